@@ -5,9 +5,12 @@
 #include <linux/filter.h>
 #include <linux/landlock.h>
 #include <linux/seccomp.h>
+#include <sched.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -26,17 +29,18 @@ constexpr int kNice = 10;
 /// io_uring_*, memfd_create, mount, bpf and keyctl.
 constexpr int kCalls[] = {
     // memory and threads
-    SYS_mmap, SYS_munmap, SYS_mprotect, SYS_mremap, SYS_madvise, SYS_brk, SYS_futex, SYS_rseq,
-    SYS_clone3, SYS_set_robust_list, SYS_sched_yield, SYS_sched_getaffinity, SYS_getcpu, SYS_gettid,
-    SYS_getpid, SYS_exit, SYS_exit_group, SYS_restart_syscall,
+    SYS_futex, SYS_munmap, SYS_mprotect, SYS_mremap, SYS_brk, SYS_rseq, SYS_set_robust_list,
+    SYS_sched_yield, SYS_sched_getaffinity, SYS_getcpu, SYS_gettid, SYS_getpid, SYS_exit,
+    SYS_exit_group, SYS_restart_syscall,
     // time, random numbers, and what the process is told of itself
     SYS_clock_gettime, SYS_clock_nanosleep, SYS_gettimeofday, SYS_getrandom, SYS_getrusage,
     SYS_sysinfo, SYS_uname, SYS_getuid, SYS_rt_sigprocmask, SYS_rt_sigaction, SYS_rt_sigreturn,
     SYS_sigaltstack,
     // descriptors
     SYS_close, SYS_read, SYS_write, SYS_pread64, SYS_pwrite64, SYS_readv, SYS_writev, SYS_lseek,
-    SYS_fstat, SYS_fcntl, SYS_fsync, SYS_fdatasync, SYS_ftruncate, SYS_fallocate, SYS_fadvise64,
-    SYS_getdents64, SYS_fstatfs, SYS_sendmsg, SYS_recvmsg, SYS_recvfrom, SYS_sendto, SYS_poll};
+    SYS_fstat, SYS_fsync, SYS_fdatasync, SYS_ftruncate, SYS_fallocate, SYS_fadvise64,
+    SYS_getdents64, SYS_fstatfs, SYS_recvmsg, SYS_recvfrom, SYS_poll, SYS_epoll_create1,
+    SYS_epoll_ctl, SYS_epoll_wait};
 
 /// Calls that name files, which Landlock bounds.
 constexpr int kFileCalls[] = {SYS_openat,   SYS_newfstatat, SYS_statx,      SYS_getcwd,
@@ -54,17 +58,59 @@ void allow(Rules& rules, std::span<const int> calls) {
     }
 }
 
-/// Allows the call if one of its arguments is `value`.
-void allow_where(Rules& rules, int call, std::uint32_t argument, std::uint32_t value) {
-    const auto place =
-        static_cast<std::uint32_t>(offsetof(seccomp_data, args) + argument * sizeof(std::uint64_t));
-    rules.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, static_cast<std::uint32_t>(call), 0, 6));
-    rules.push_back(BPF_STMT(BPF_LD | BPF_W | BPF_ABS, place));
-    rules.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 0, 3));
-    rules.push_back(BPF_STMT(BPF_LD | BPF_W | BPF_ABS, place + std::uint32_t{sizeof(value)}));
-    rules.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 0, 0, 1));
-    rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW));
-    rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM));
+/// Some bits of an argument, and what they have to be.
+struct Condition {
+    std::uint32_t argument = 0;
+    std::uint64_t bits = 0;
+    std::uint64_t value = 0;
+};
+/// The kernel looks at the low half of an argument of type int.
+constexpr std::uint64_t kInt = 0xffff'ffff;
+
+/// Allows the call if the condition holds. Otherwise the next rules decide.
+void allow_if(Rules& rules, int call, const Condition& condition) {
+    const auto low = static_cast<std::uint32_t>(offsetof(seccomp_data, args) +
+                                                condition.argument * sizeof(std::uint64_t));
+    const auto half = [](std::uint64_t number) { return static_cast<std::uint32_t>(number); };
+    const Rules added{
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, static_cast<std::uint32_t>(call), 0, 8),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, low),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, half(condition.bits)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, half(condition.value), 0, 4),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, low + 4),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, half(condition.bits >> 32U)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, half(condition.value >> 32U), 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+    };
+    rules.insert(rules.end(), added.begin(), added.end());
+}
+
+/// Adds the calls that are harmless only with some arguments.
+void allow_in_part(Rules& rules) {
+    // With MSG_FASTOPEN, a client's socket would connect to any address.
+    allow_if(rules, SYS_sendmsg, {.argument = 2, .bits = MSG_FASTOPEN});
+    allow_if(rules, SYS_sendto, {.argument = 3, .bits = MSG_FASTOPEN});
+    // RLIMIT_DATA counts neither shared memory nor stacks.
+    allow_if(rules, SYS_mmap, {.argument = 3, .bits = MAP_SHARED | MAP_GROWSDOWN});
+    // With advice from 100 on, root could take pages of the machine out of use.
+    allow_if(rules, SYS_madvise, {.argument = 2, .bits = kInt & ~std::uint64_t{63}});
+    // F_SETOWN sends signals to any process, and F_SETFL could make a socket of the node block.
+    for (const std::uint64_t command : {F_GETFD, F_SETFD, F_GETFL, F_GETLK, F_SETLK}) {
+        allow_if(rules, SYS_fcntl, {.argument = 1, .bits = kInt, .value = command});
+    }
+    // Threads, and no processes.
+    constexpr std::uint64_t kNamespaces = CLONE_NEWNS | CLONE_NEWCGROUP | CLONE_NEWUTS |
+                                          CLONE_NEWIPC | CLONE_NEWUSER | CLONE_NEWPID |
+                                          CLONE_NEWNET;
+    allow_if(rules, SYS_clone, {.bits = CLONE_THREAD | kNamespaces, .value = CLONE_THREAD});
+    // A filter cannot see the flags of clone3. On this answer the C library uses clone.
+    rules.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_clone3, 0, 1));
+    rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS));
+    // abort() signals a thread of the process itself.
+    allow_if(rules, SYS_tgkill, {.bits = kInt, .value = static_cast<std::uint64_t>(::getpid())});
+    // Limits can be read, by a call that brings no new ones. Root could raise them.
+    allow_if(rules, SYS_prlimit64, {.argument = 2, .bits = ~std::uint64_t{0}});
 }
 
 /// Landlock's rights to files that this program and the running kernel both know.
@@ -140,10 +186,7 @@ bool limit_calls(Files files) {
     };
     allow(rules, kCalls);
     if (files == Files::kAllowed) allow(rules, kFileCalls);
-    // abort() signals a thread of the process itself.
-    allow_where(rules, SYS_tgkill, 0, static_cast<std::uint32_t>(::getpid()));
-    // Limits can be read, by a call that brings no new ones. Root could raise them.
-    allow_where(rules, SYS_prlimit64, 2, 0);
+    allow_in_part(rules);
     rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM));
     const sock_fprog program{.len = static_cast<unsigned short>(rules.size()),
                              .filter = rules.data()};

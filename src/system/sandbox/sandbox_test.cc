@@ -17,6 +17,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <string>
+#include <thread>
 
 namespace dlog::sandbox {
 namespace {
@@ -57,7 +58,7 @@ int try_to_escape(int stranger, int connected) {
     int number = 0;
     const auto is_refused = [&](long result) {
         ++number;
-        return result < 0 && (errno == EPERM || errno == EACCES);
+        return result < 0 && (errno == EPERM || errno == EACCES || errno == ENOSYS);
     };
     const sockaddr_in address{
         .sin_family = AF_INET, .sin_port = 9, .sin_addr = {htonl(INADDR_LOOPBACK)}, .sin_zero = {}};
@@ -76,7 +77,14 @@ int try_to_escape(int stranger, int connected) {
         is_refused(::setrlimit(RLIMIT_DATA, &more)) &&
         is_refused(::syscall(SYS_memfd_create, "x", 0)) &&
         is_refused(::syscall(SYS_io_uring_setup, 1, nullptr)) &&
-        is_refused(::prctl(PR_SET_DUMPABLE, 1));
+        is_refused(::prctl(PR_SET_DUMPABLE, 1)) && is_refused(::fork()) &&
+        is_refused(::syscall(SYS_clone3, nullptr, 0)) &&
+        is_refused(::fcntl(connected, F_SETOWN, stranger)) &&
+        is_refused(::fcntl(connected, F_SETFL, O_ASYNC)) &&
+        is_refused(::sendto(connected, "x", 1, MSG_FASTOPEN,
+                            reinterpret_cast<const sockaddr*>(&address), sizeof(address))) &&
+        is_refused(::syscall(SYS_mmap, nullptr, 2 * kMemory, PROT_READ | PROT_WRITE,
+                             MAP_SHARED | MAP_ANONYMOUS, -1, 0));
     return is_held ? 0 : number;
 }
 
@@ -108,6 +116,7 @@ TEST_CASE("the sandbox leaves its folder, threads' memory, and no more than its 
             return ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1,
                           0);
         };
+        std::thread([] {}).join();
         if (take(kMemory / 2) == MAP_FAILED) return 2;
         return take(kMemory) == MAP_FAILED ? 0 : 3;
     });
