@@ -372,6 +372,21 @@ bool Replica::may_serve_reads() const {
            group_.may_serve_reads(services_.ports.clock.now(), services_.peers);
 }
 
+Instant Replica::promise_reads() {
+    if (closing_.is_raised()) return {};
+    const Instant until = group_.serves_reads_until(services_.peers);
+    promised_until_ = std::max(promised_until_, until);
+    return until;
+}
+
+/// Runs before a step's messages leave: one of them may let another replica lead at once.
+void Replica::check_promise() {
+    if (promised_until_ == Instant{}) return;
+    if (group_.serves_reads_until(services_.peers) >= promised_until_) return;
+    promised_until_ = {};
+    partition_->bounds().notify_all();
+}
+
 // The machine.
 
 void Replica::feed(raft::Input input) {
@@ -392,6 +407,7 @@ void Replica::feed(Event event) {
         if (const auto* received = std::get_if<raft::Received>(&next.input)) {
             hear_bounds(*received);
         }
+        check_promise();
         perform(std::move(effects), std::move(next));
     }
     is_stepping_ = false;

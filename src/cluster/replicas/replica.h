@@ -125,6 +125,7 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] Offset start_of_quorum() const override;
     [[nodiscard]] Offset held_by_all() const override;
     [[nodiscard]] bool may_serve_reads() const override;
+    [[nodiscard]] Instant promise_reads() override;
     [[nodiscard]] bool has_other_replicas() const override;
     [[nodiscard]] std::size_t live_replicas() const override;
 
@@ -159,6 +160,7 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     void feed(consensus::raft::Input input);
     void feed(Event event);
     void perform(consensus::raft::Effects effects, Event event);
+    void check_promise();
     void tell_partition();
     void set_alarm();
     static port::Task<void> propose(std::shared_ptr<Replica> self);
@@ -199,6 +201,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     std::deque<Event> events_;
     bool is_stepping_ = false;
     bool is_proposing_ = false;
+    /// The latest time that `promise_reads` has returned.
+    Instant promised_until_;
 
     std::deque<Change> changes_;
     bool is_changing_ = false;

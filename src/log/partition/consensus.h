@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "base/ids.h"
+#include "base/time.h"
 
 namespace dlog::partition {
 
@@ -45,6 +46,8 @@ class Consensus {
     [[nodiscard]] virtual bool has_other_replicas() const = 0;
     /// False when what was read may be out of date: another may have taken over.
     [[nodiscard]] virtual bool may_serve_reads() const = 0;
+    /// See `Partition::promise_reads`. By default nothing is promised.
+    [[nodiscard]] virtual Instant promise_reads() { return {}; }
     /// On a leader: the number of replicas, itself included, that can take an append now.
     [[nodiscard]] virtual std::size_t live_replicas() const = 0;
 };

@@ -102,7 +102,7 @@ Task<bool> LogCleaner::clean() {
     is_cleaning_ = true;
     const bool was_cleaned = co_await clean_once();
     is_cleaning_ = false;
-    state_.progress.notify_all();
+    state_.notify_readers();
     if (was_cleaned) {
         is_uncleanable_ = false;
         delay_ = {};
@@ -345,7 +345,7 @@ Task<bool> LogCleaner::swap_in(std::vector<Segment> group, storage::GroupCleaner
     services_.indexes.put(state_.folder.file_path(segment.base_offset, storage::FileKind::kLog),
                           index, index->memory_bytes());
     services_.metrics.cleaner_removed_records += cleaner->removed_records();
-    state_.progress.notify_all();
+    state_.notify_readers();
     if (!co_await finish_swap()) co_return false;
     std::vector<storage::WriteStep> steps;
     steps.emplace_back(storage::SealSegment{segment.base_offset, index});

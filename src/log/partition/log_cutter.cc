@@ -151,7 +151,7 @@ void LogCutter::lose_history(const storage::LostRange& lost) {
                              {{"folder", state_.folder.path()},
                               {"from_offset", lost.begin_offset},
                               {"to_offset", lost.end_offset}});
-    state_.progress.notify_all();
+    state_.notify_readers();
 }
 
 /// Brings the cuts to stable storage.

@@ -38,7 +38,7 @@ Task<void> LogRetention::remove_segments(const storage::Retired* retired) {
     if (log_.has_unwritten()) writer_.start_writing();
     if (!retired->segments.empty()) {
         services_.metrics.deleted_segments += retired->segments.size();
-        state_.progress.notify_all();
+        state_.notify_readers();
         services_.ports.log.info("old segments are dropped",
                                  {{"folder", state_.folder.path()},
                                   {"segments", retired->segments.size()},
@@ -87,7 +87,7 @@ Task<Result<Offset>> LogRetention::delete_records(std::optional<Offset> before) 
     }
     co_await writer_.pause_of_writes();
     const storage::Retired retired = log_.delete_before(start);
-    state_.progress.notify_all();
+    state_.notify_readers();
     co_await remove_segments(&retired);
     // Retention may have gone further: what is answered is what holds after a crash.
     const Offset answered = log_.log_start_offset();

@@ -132,7 +132,7 @@ void LogWriter::after_lost(const storage::LostRange& lost, DiskError error, std:
                                      {"lost_to_offset", lost.end_offset},
                                      {"acknowledged", lost_committed}});
     if (state_.consensus != nullptr) state_.consensus->lost();
-    state_.progress.notify_all();
+    state_.notify_readers();
 }
 
 // Syncing: from the files to stable storage.

@@ -367,7 +367,7 @@ void Partition::set_leadership(const Leadership& leadership) {
     const bool goes_on = leadership.is_here && leadership.epoch == state_.leadership.epoch;
     state_.leadership = leadership;
     if (!goes_on) parts_->keys.forget();
-    state_.progress.notify_all();
+    state_.notify_readers();
 }
 
 Offset Partition::first_offset() const {
@@ -462,7 +462,7 @@ void Partition::close() {
     if (state_.is_closed) return;
     state_.is_closed = true;
     parts_->keys.forget();
-    state_.progress.notify_all();
+    state_.notify_readers();
 }
 
 Task<void> Partition::drain(bool is_clean) {
@@ -482,7 +482,7 @@ Task<void> Partition::drain(bool is_clean) {
         }
     }
     is_drained_ = true;
-    state_.progress.notify_all();
+    state_.notify_readers();
 }
 
 }  // namespace dlog::partition

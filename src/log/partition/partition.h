@@ -52,6 +52,12 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] bool may_serve_reads() const {
         return state_.consensus == nullptr || state_.consensus->may_serve_reads();
     }
+    /// Returns the time until which no other replica will lead, unless `bounds` is notified before.
+    /// It lies in the past if this replica may not serve reads now.
+    [[nodiscard]] Instant promise_reads() {
+        if (state_.is_closed || !leadership().is_here || !leadership().knows_committed) return {};
+        return state_.consensus == nullptr ? kNever : state_.consensus->promise_reads();
+    }
     /// On a leader: the number of replicas that can take an append now.
     [[nodiscard]] std::size_t live_replicas() const {
         return state_.consensus == nullptr ? 1 : state_.consensus->live_replicas();
@@ -108,6 +114,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// Signalled when the high watermark, the log start or the leadership changed, an append was
     /// lost, or the partition closed.
     [[nodiscard]] port::Notifier& progress() { return state_.progress; }
+    /// Signalled when readers may find other records, or a promise of reads ends early. Its
+    /// listeners know before any producer is answered. They take note, and change nothing here.
+    [[nodiscard]] port::Notifier& bounds() { return state_.bounds; }
     [[nodiscard]] bool is_closed() const { return state_.is_closed; }
 
     [[nodiscard]] Offset log_start_offset() const;

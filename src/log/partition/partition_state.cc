@@ -43,6 +43,11 @@ void PartitionState::set_committed(Offset end) {
     if (end <= high_watermark) return;
     high_watermark = end;
     log->committed(end);
+    notify_readers();
+}
+
+void PartitionState::notify_readers() {
+    bounds.notify_all();
     progress.notify_all();
 }
 

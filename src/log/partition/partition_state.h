@@ -39,6 +39,8 @@ struct PartitionState {
     LostAppends lost_appends;
     /// See `Partition::progress`. The parts also wait for each other by it.
     port::Notifier progress;
+    /// See `Partition::bounds`.
+    port::Notifier bounds;
     port::Gate work;
     bool is_closed = false;
     /// See `Partition::keep_from`.
@@ -61,6 +63,8 @@ struct PartitionState {
     [[nodiscard]] Offset stored_offset() const;
     /// Everything before `end` is committed; ignored when that is known.
     void set_committed(Offset end);
+    /// Readers may find other records now. Notifies `bounds`, and then `progress`.
+    void notify_readers();
 };
 
 }  // namespace dlog::partition

@@ -96,7 +96,11 @@ class Group {
     [[nodiscard]] bool accepts_proposals() const { return role_ == Role::kLeader && !handover_to_; }
     /// True when no other leader can have committed anything: what is read now up to commit() is
     /// the latest there is (§6.4, §6.4.1).
-    [[nodiscard]] bool may_serve_reads(Instant now, const Peers& peers) const;
+    [[nodiscard]] bool may_serve_reads(Instant now, const Peers& peers) const {
+        return now < serves_reads_until(peers);
+    }
+    /// The end of the time in which that is true, unless the next step ends it sooner.
+    [[nodiscard]] Instant serves_reads_until(const Peers& peers) const;
 
   private:
     struct Step;

@@ -26,9 +26,9 @@ Instant Group::lease_until(const Peers& peers) const {
     return configuration.is_joint() ? std::min(until, of_set(configuration.outgoing)) : until;
 }
 
-bool Group::may_serve_reads(Instant now, const Peers& peers) const {
-    return role_ == Role::kLeader && !is_handover_sent_ && commit_.term == ballot_.term &&
-           now < lease_until(peers);
+Instant Group::serves_reads_until(const Peers& peers) const {
+    const bool leads = role_ == Role::kLeader && !is_handover_sent_ && commit_.term == ballot_.term;
+    return leads ? lease_until(peers) : Instant{};
 }
 
 void Group::check_support(Step& step) {
