@@ -25,18 +25,32 @@ class Process {
     [[nodiscard]] virtual Task<std::string> ended(Duration patience) = 0;
 };
 
-/// Memory that this process writes and another one reads. Any core may write its part.
+/// Memory that this process and another one both have. Any core may use its part.
 class SharedMemory {
   public:
     virtual ~SharedMemory() = default;
     [[nodiscard]] virtual MutableBytes bytes() = 0;
 };
 
+/// Passes connections to a process. For one core at a time.
+class Lender {
+  public:
+    virtual ~Lender() = default;
+    /// Gives the process a descriptor of the connection, which leaves its core until `Net::adopt`
+    /// takes it back. Never waits. Returns false, and changes nothing, unless the connection is a
+    /// plain socket on which nothing is pending.
+    [[nodiscard]] virtual bool lend(Connection& connection) = 0;
+};
+
 struct StartedProcess {
     std::unique_ptr<Process> process;
     /// They belong to the core that started it.
     std::vector<ConnectionPtr> streams;
-    std::shared_ptr<SharedMemory> memory;
+    std::vector<std::unique_ptr<Lender>> lenders = {};
+    /// The process can only read this.
+    std::shared_ptr<SharedMemory> memory = {};
+    /// The process writes this, so nothing in it can be trusted.
+    std::shared_ptr<SharedMemory> notes = {};
 };
 
 /// The error is a sentence without a full stop.

@@ -30,6 +30,11 @@ class TcpConnection final : public port::Connection, private Pollable {
     void leave() override;
     /// Goes on in `loop` after `leave`. False as for `adopt`.
     [[nodiscard]] bool join(Loop& loop);
+    /// The socket, if it is open, nothing is pending, and nothing was read ahead; else -1.
+    [[nodiscard]] int idle_descriptor() const {
+        const bool is_busy = is_reading_ || is_writing_ || is_pool_sending_ || ahead_ != nullptr;
+        return is_closed_ || is_busy || loop_ == nullptr ? -1 : fd_;
+    }
     [[nodiscard]] const std::string& peer() const override { return peer_; }
 
   private:

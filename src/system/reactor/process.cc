@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <cstring>
 #include <mutex>
+#include <string_view>
 #include <utility>
 
 #include "base/assert.h"
@@ -72,15 +73,16 @@ class ChildProcess final : public port::Process {
 
 class MappedMemory final : public port::SharedMemory {
   public:
+    enum class Writer : std::uint8_t { kThisProcess, kBoth };
     /// Null, with errno, without memory or descriptors. `fd` gets a descriptor for the program.
-    static std::shared_ptr<MappedMemory> make(std::size_t size, int& fd) {
+    static std::shared_ptr<MappedMemory> make(std::size_t size, Writer writer, int& fd) {
         fd = ::memfd_create("dlog-shared", MFD_CLOEXEC | MFD_ALLOW_SEALING);
         if (fd < 0 || ::ftruncate(fd, static_cast<off_t>(size)) != 0) return nullptr;
+        if (::fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW) != 0) return nullptr;
         void* const at = ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
         if (at == MAP_FAILED) return nullptr;
-        // Kernels before 5.1 do not know the third. Nothing is read back from this memory.
-        static_cast<void>(::fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW));
-        static_cast<void>(::fcntl(fd, F_ADD_SEALS, F_SEAL_FUTURE_WRITE));
+        // Kernels before 5.1 do not know this seal. Nothing is read back from such memory.
+        if (writer == Writer::kThisProcess) ::fcntl(fd, F_ADD_SEALS, F_SEAL_FUTURE_WRITE);
         return std::make_shared<MappedMemory>(static_cast<std::uint8_t*>(at), size);
     }
     MappedMemory(std::uint8_t* at, std::size_t size) : at_(at), size_(size) {}
@@ -92,6 +94,39 @@ class MappedMemory final : public port::SharedMemory {
   private:
     std::uint8_t* const at_;
     const std::size_t size_;
+};
+
+class SocketLender final : public port::Lender {
+  public:
+    explicit SocketLender(int socket) : socket_(socket) {}
+    SocketLender(const SocketLender&) = delete;
+    SocketLender& operator=(const SocketLender&) = delete;
+    ~SocketLender() override { ::close(socket_); }
+
+    bool lend(port::Connection& connection) override {
+        const auto* const plain = dynamic_cast<const TcpConnection*>(&connection);
+        const int fd = plain == nullptr ? -1 : plain->idle_descriptor();
+        if (fd < 0) return false;
+        char byte = 0;
+        iovec part{&byte, 1};
+        alignas(cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = {};
+        msghdr message{};
+        message.msg_iov = &part;
+        message.msg_iovlen = 1;
+        message.msg_control = control;
+        message.msg_controllen = sizeof(control);
+        cmsghdr* const rights = CMSG_FIRSTHDR(&message);
+        rights->cmsg_level = SOL_SOCKET;
+        rights->cmsg_type = SCM_RIGHTS;
+        rights->cmsg_len = CMSG_LEN(sizeof(fd));
+        std::memcpy(CMSG_DATA(rights), &fd, sizeof(fd));
+        if (::sendmsg(socket_, &message, MSG_DONTWAIT | MSG_NOSIGNAL) != 1) return false;
+        connection.leave();
+        return true;
+    }
+
+  private:
+    const int socket_;
 };
 
 /// The program's descriptors. They lie above the numbers that it gets them by.
@@ -118,7 +153,20 @@ class ProgramEnds {
     std::vector<int> all_;
 };
 
-/// Returns an errno value, and 0 if all is well.
+std::vector<char*> environment_of(const Command& command) {
+    std::vector<char*> variables;
+    for (char** variable = environ; *variable != nullptr; ++variable) {
+        const auto fits = [text = std::string_view(*variable)](const std::string& beginning) {
+            return text.starts_with(beginning);
+        };
+        if (std::ranges::any_of(command.inherited, fits)) variables.push_back(*variable);
+    }
+    variables.push_back(nullptr);
+    return variables;
+}
+
+// These return an errno value, and 0 if all is well.
+
 int spawn_program(const Command& command, const std::vector<int>& descriptors, pid_t& pid) {
     std::vector<char*> arguments{const_cast<char*>(command.program.c_str())};
     for (const std::string& one : command.arguments) {
@@ -146,48 +194,67 @@ int spawn_program(const Command& command, const std::vector<int>& descriptors, p
         error = ::posix_spawn_file_actions_adddup2(&actions, descriptors[i],
                                                    kFirstStream + static_cast<int>(i));
     }
+    for (const int fd : {STDIN_FILENO, STDOUT_FILENO}) {
+        if (error != 0) break;
+        error = ::posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
+    }
     if (error == 0) {
         error = ::posix_spawn(&pid, command.program.c_str(), &actions, &attributes,
-                              arguments.data(), environ);
+                              arguments.data(), environment_of(command).data());
     }
     ::posix_spawnattr_destroy(&attributes);
     ::posix_spawn_file_actions_destroy(&actions);
     return error;
 }
 
-std::unexpected<std::string> refuse(const Command& command, int error) {
-    return std::unexpected("the program " + command.program +
-                           " could not be started: " + std::strerror(error));
+int add_stream(Loop& loop, const Command& command, ProgramEnds& ends,
+               port::StartedProcess& started) {
+    int pair[2];
+    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) return errno;
+    // Only the node's end does not block.
+    ::fcntl(pair[0], F_SETFL, O_NONBLOCK);
+    started.streams.push_back(TcpConnection::adopt(loop, pair[0], command.program));
+    const int error = started.streams.back() == nullptr ? errno : 0;
+    return ends.add(pair[1]) ? error : errno;
+}
+
+int add_lender(ProgramEnds& ends, port::StartedProcess& started) {
+    int pair[2];
+    // Not SOCK_DGRAM: such a socket could send to any other of this machine.
+    if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) return errno;
+    started.lenders.push_back(std::make_unique<SocketLender>(pair[0]));
+    return ends.add(pair[1]) ? 0 : errno;
+}
+
+int add_memory(std::size_t size, MappedMemory::Writer writer, ProgramEnds& ends,
+               std::shared_ptr<port::SharedMemory>& memory) {
+    if (size == 0) return 0;
+    int fd = -1;
+    memory = MappedMemory::make(size, writer, fd);
+    const int error = memory == nullptr ? errno : 0;
+    return fd < 0 || ends.add(fd) ? error : errno;
 }
 
 }  // namespace
 
 port::StartResult start_process(Loop& loop, const Command& command) {
+    using enum MappedMemory::Writer;
     port::StartedProcess started;
-    ProgramEnds ends(command.stream_count + 1);
-    for (std::size_t i = 0; i < command.stream_count; ++i) {
-        int pair[2];
-        if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
-            return refuse(command, errno);
-        }
-        // Only the node's end does not block.
-        ::fcntl(pair[0], F_SETFL, O_NONBLOCK);
-        port::ConnectionPtr stream = TcpConnection::adopt(loop, pair[0], command.program);
-        const int error = errno;
-        if (!ends.add(pair[1])) return refuse(command, errno);
-        if (stream == nullptr) return refuse(command, error);
-        started.streams.push_back(std::move(stream));
+    ProgramEnds ends(command.stream_count + command.lender_count + 2);
+    int error = 0;
+    for (std::size_t i = 0; i < command.stream_count && error == 0; ++i) {
+        error = add_stream(loop, command, ends, started);
     }
-    if (command.memory_bytes > 0) {
-        int fd = -1;
-        started.memory = MappedMemory::make(command.memory_bytes, fd);
-        const int error = errno;
-        if (fd >= 0 && !ends.add(fd)) return refuse(command, errno);
-        if (started.memory == nullptr) return refuse(command, error);
+    for (std::size_t i = 0; i < command.lender_count && error == 0; ++i) {
+        error = add_lender(ends, started);
     }
+    if (error == 0) error = add_memory(command.memory_bytes, kThisProcess, ends, started.memory);
+    if (error == 0) error = add_memory(command.notes_bytes, kBoth, ends, started.notes);
     pid_t pid = 0;
-    if (const int error = spawn_program(command, ends.all(), pid); error != 0) {
-        return refuse(command, error);
+    if (error == 0) error = spawn_program(command, ends.all(), pid);
+    if (error != 0) {
+        return std::unexpected("the program " + command.program +
+                               " could not be started: " + std::strerror(error));
     }
     started.process = std::make_unique<ChildProcess>(loop, pid);
     return started;

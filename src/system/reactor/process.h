@@ -13,10 +13,16 @@ namespace dlog::reactor {
 struct Command {
     std::string program;  ///< a path
     std::vector<std::string> arguments;
+    /// The beginnings of the variables that it inherits, such as "TZ=". Others may hold secrets.
+    std::vector<std::string> inherited = {};
     /// The program finds them as the descriptors 3, 4 and so on.
     std::size_t stream_count = 0;
-    /// Behind them it finds memory of this size, which it can map to read.
+    /// Behind them it finds sockets, on which each message brings a lent connection (SCM_RIGHTS).
+    std::size_t lender_count = 0;
+    /// Behind those it finds memory of this size, which it can map to read.
     std::size_t memory_bytes = 0;
+    /// Last it finds memory of this size, which it can map to write.
+    std::size_t notes_bytes = 0;
 };
 
 /// To be called on the loop's core, whose thread lives as long as the process is needed: the
