@@ -2,11 +2,13 @@
 
 import os
 import pathlib
+import signal
 import subprocess
 import time
 
+import psycopg
 import pytest
-from node import BINARY, Node, answers, free_port
+from node import BINARY, Node, answers, free_port, wait_until
 
 PASSWORD = "pw-0123456789"
 EVERYTHING = ["--operation", "all", "--cluster", "--topic", "*", "--group", "*"]
@@ -16,12 +18,12 @@ class Guarded:
     """A node whose port for PostgreSQL's clients asks to sign in. `root` may do everything; `bob` may read the topic
     `open` and have topics whose names begin with `ORD`."""
 
-    def __init__(self, folder: pathlib.Path):
+    def __init__(self, folder: pathlib.Path, settings: dict[str, str] | None = None):
         self.port = free_port()
-        self.node = Node(folder / "node", {"postgres": f"sasl://127.0.0.1:{self.port}"})
+        self.node = Node(folder / "node", {"postgres": f"sasl://127.0.0.1:{self.port}", **(settings or {})})
         password = folder / "password"
         password.write_text(PASSWORD)
-        for user in ["root", "bob"]:
+        for user in ["root", "bob", "cy", "di"]:
             self.dlog("user", "add", user, "--password-file", str(password))
         for user in ["ANONYMOUS", "root"]:
             self.dlog("acl", "add", "--allow", user, *EVERYTHING)
@@ -33,6 +35,9 @@ class Guarded:
     def dlog(self, *words: str) -> None:
         command = [BINARY, *words, "--bootstrap", self.node.bootstrap]
         subprocess.run(command, check=True, capture_output=True, timeout=60)
+
+    def connect(self, user: str) -> psycopg.Connection:
+        return psycopg.connect(f"postgresql://{user}:{PASSWORD}@127.0.0.1:{self.port}/dlog", autocommit=True)
 
     def ask(self, user: str, *statements: str) -> str:
         """What psql says, errors too. It goes on after an error."""
@@ -88,3 +93,67 @@ def test_a_view_of_another_user_hides_no_table(guarded):
 def test_settings_of_a_session_do_not_reach_others(guarded):
     guarded.ask("bob", "SET default_order = 'DESC'", "SET default_null_order = 'nulls_first'")
     assert guarded.ask("root", "SELECT a FROM (VALUES (1), (2), (NULL)) AS t(a) ORDER BY a") == "1\n2\n\n"
+
+
+def holds(pid: int, text: bytes) -> bool:
+    """Whether the text is anywhere in the memory that the process has touched."""
+    with open(f"/proc/{pid}/mem", "rb", buffering=0) as memory:
+        for line in pathlib.Path(f"/proc/{pid}/maps").read_text().splitlines():
+            places, rights = line.split()[:2]
+            first, end = (int(place, 16) for place in places.split("-"))
+            if (rights.startswith("rw") or "memfd" in line) and end - first < 1 << 30:
+                memory.seek(first)
+                if text in memory.read(end - first):
+                    return True
+    return False
+
+
+def test_what_a_user_may_not_read_was_never_in_his_engine(tmp_path, monkeypatch):
+    monkeypatch.setenv("SOME_PASSWORD", "env-0815")
+    guarded = Guarded(tmp_path)
+    with guarded.node, guarded.connect("root") as root:
+        (for_root,) = guarded.node.engines
+        root.execute("CREATE TABLE secret (id BIGINT PRIMARY KEY, pin VARCHAR)")
+        root.execute("INSERT INTO secret VALUES (1, 'pin-' || 4711)")
+        assert root.execute("SELECT min(pin) FROM secret").fetchone() == ("pin-4711",)
+        with guarded.connect("bob") as bob:
+            (for_bob,) = set(guarded.node.engines) - {for_root}
+            with pytest.raises(psycopg.errors.InsufficientPrivilege):
+                bob.execute("SELECT * FROM secret")
+            assert holds(for_root, b"pin-4711")
+            assert not holds(for_bob, b"pin-4711") and not holds(for_bob, b"env-0815")
+            os.kill(for_bob, signal.SIGKILL)
+            with pytest.raises(psycopg.OperationalError):
+                bob.execute("SELECT 1")
+        assert root.execute("SELECT count(*) FROM secret").fetchone() == (1,)
+
+
+def test_a_new_right_holds_from_the_next_session_and_a_lost_one_ends_this_one(guarded):
+    rule = ["--allow", "cy", "--operation", "read", "--topic", "secret"]
+    guarded.dlog("acl", "add", "--allow", "cy", "--operation", "describe", "--topic", "secret")
+    with guarded.connect("cy") as earlier, guarded.connect("bob") as other:
+        guarded.dlog("acl", "add", *rule)
+        with pytest.raises(psycopg.errors.InsufficientPrivilege, match="newer than this session"):
+            earlier.execute("SELECT pin FROM secret")
+        with guarded.connect("cy") as later:
+            later.execute("BEGIN")
+            assert later.execute("SELECT pin FROM secret").fetchone() == ("pin-4711",)
+            guarded.dlog("acl", "delete", *rule)
+            with pytest.raises(psycopg.OperationalError, match="has lost a right"):
+                later.execute("SELECT pin FROM secret")
+        assert earlier.execute("SELECT 1").fetchone() == other.execute("SELECT 1").fetchone() == (1,)
+
+
+def test_users_with_the_same_rules_share_one_of_a_few_engines(tmp_path):
+    guarded = Guarded(tmp_path, {"sql-engines-max": "2"})
+    with guarded.node:
+        for user in ["cy", "di"]:
+            guarded.dlog("acl", "add", "--allow", user, "--operation", "read", "--topic", "news")
+        with guarded.connect("cy") as cy, guarded.connect("di"):
+            assert guarded.node.metric("dlog_sql_engines") == 1
+            with guarded.connect("bob"):
+                assert "raise sql.engines.max" in guarded.ask("root", "SELECT 1")
+            wait_until(lambda: guarded.ask("root", "SELECT 1") == "1\n", "bob's engine makes room")
+            assert len(guarded.node.engines) == 2
+            assert cy.execute("SELECT 1").fetchone() == (1,)
+        assert guarded.node.metric("dlog_sql_engines_lost_total") == 0

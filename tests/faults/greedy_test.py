@@ -1,30 +1,18 @@
-"""Statements that want more than there is end their engine at worst: the node, its other clients and its memory stay."""
+"""Statements that want more than there is end their engine at worst: the node and its other clients go on."""
 
 import concurrent.futures
 import os
-import pathlib
 import signal
 
 import confluent_kafka
 import psycopg
 import pytest
+from greedy import GREEDY, written_mib
 from node import Node, wait_until
 
 MEMORY_MIB = 256
-# What one process of the engine may write to, see `server/engine_command`.
+# What one process of the engine may write to, with its stacks: see `server/engine_command`.
 PROCESS_MIB = 2 * MEMORY_MIB + 512
-
-GREEDY = [
-    "SELECT len(list(i)) FROM range(60000000) t(i)",
-    "SELECT len(string_agg(i::VARCHAR, ',')) FROM range(40000000) t(i)",
-    "SELECT i % 1000000 k, list(i::VARCHAR || 'abcdefghijkl') l FROM range(8000000) t(i) GROUP BY k ORDER BY len(l) DESC, k LIMIT 1",
-    "SELECT len(list_transform(range(30000000), lambda x: x || 'a'))",
-    "SELECT max(len(x)) FROM (SELECT repeat('x', 200000000) x FROM range(5))",
-    "SELECT len(xpath('<r>' || repeat('<a/>', 3900000) || '</r>', '//a[1]'))",
-    "SELECT len(json_group_array(i)) FROM range(30000000) t(i)",
-    "SELECT histogram(i) IS NULL FROM range(8000000) t(i)",
-    "SELECT len(regexp_extract_all(repeat('ab ', 30000000), '\\w+'))",
-]
 
 
 @pytest.fixture
@@ -35,20 +23,6 @@ def node(tmp_path):
 
 def connect(node: Node, user: str = "ann") -> psycopg.Connection:
     return psycopg.connect(f"host=127.0.0.1 port={node.postgres_port} user={user} dbname=dlog", autocommit=True)
-
-
-def engines(node: Node) -> list[int]:
-    tasks = pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/children")
-    return [int(pid) for children in tasks for pid in children.read_text().split()]
-
-
-def written_mib(pid: int) -> int:
-    """The memory that is the process's own; 0 for one that has just ended."""
-    try:
-        status = pathlib.Path(f"/proc/{pid}/status").read_text()
-    except OSError:
-        return 0
-    return int((status.partition("RssAnon:")[2].split() or ["0"])[0]) >> 10
 
 
 def run_greedily(node: Node, statement: str) -> str:
@@ -75,7 +49,7 @@ def test_greedy_statements_end_neither_the_node_nor_its_other_work(node):
         while not all(one.done() for one in greedy):
             producer.produce("t", b'{"n":1}', on_delivery=lambda error, _: error and failed.append(error))
             assert producer.flush(20) == 0
-            assert all(written_mib(pid) <= PROCESS_MIB for pid in engines(node))
+            assert all(written_mib(pid) <= PROCESS_MIB for pid in node.engines)
     # Out of memory, cancelled, or ended with the engine.
     assert {one.result() for one in greedy} <= {"", "53200", "57014", "57P02", "57P03", "08006"}
     assert failed == []
@@ -88,7 +62,7 @@ def test_greedy_statements_end_neither_the_node_nor_its_other_work(node):
 def test_a_statement_that_nothing_stops_ends_with_its_engine(node):
     with connect(node) as other, connect(node, "eve") as greedy:
         assert other.execute("SELECT 1").fetchone() == (1,)
-        (first,) = engines(node)
+        (first,) = node.engines
         greedy.execute("SET statement_timeout = '100ms'")
         with pytest.raises(psycopg.OperationalError, match="SQL engine has ended"):
             greedy.execute("SELECT len(regexp_extract_all(repeat('x', 4000000), 'x*y|x'))")
@@ -97,8 +71,8 @@ def test_a_statement_that_nothing_stops_ends_with_its_engine(node):
             other.execute("SELECT 1")
     with connect(node) as other:
         assert other.execute("SELECT 1").fetchone() == (1,)
-    wait_until(lambda: first not in engines(node), "the first engine ends")
-    assert len(engines(node)) == 1
+    wait_until(lambda: first not in node.engines, "the first engine ends")
+    assert len(node.engines) == 1
 
 
 def test_an_engine_that_is_killed_takes_nothing_along(node):
@@ -109,7 +83,7 @@ def test_an_engine_that_is_killed_takes_nothing_along(node):
             connection.execute("INSERT INTO k VALUES (%s, 0)", [number])
             connection.execute("BEGIN")
             connection.execute("UPDATE k SET n = 1")
-            for pid in engines(node):
+            for pid in node.engines:
                 os.kill(pid, signal.SIGKILL)
             with pytest.raises(psycopg.OperationalError):
                 connection.execute("COMMIT")

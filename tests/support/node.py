@@ -1,5 +1,6 @@
 """A dlog node as a child process on a free port, with a data folder of its own."""
 
+import contextlib
 import fcntl
 import functools
 import os
@@ -66,10 +67,23 @@ def wait_until(condition, what: str, wait_s: float = 90) -> None:
         time.sleep(0.02)
 
 
+def children_of(pid: int) -> list[int]:
+    """For a node, these are its SQL engines."""
+    found = []
+    for children in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
+        with contextlib.suppress(OSError):  # The thread has just ended.
+            found += map(int, children.read_text().split())
+    return found
+
+
 def cpu_s(pid: int) -> float:
-    """User and system time of a process."""
+    """User and system time of a process and of its children, be they alive or not."""
     fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    used = sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+    for child in children_of(pid):
+        with contextlib.suppress(OSError):
+            used += cpu_s(child)
+    return used
 
 
 def child_cpu_s() -> float:
@@ -122,6 +136,11 @@ class Node:
     @property
     def pid(self) -> int:
         return self.process.pid
+
+    @property
+    def engines(self) -> list[int]:
+        """The processes that run its SQL."""
+        return children_of(self.pid)
 
     def command(self) -> list[str]:
         flags = {

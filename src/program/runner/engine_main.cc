@@ -18,10 +18,10 @@
 
 #include "base/bytes.h"
 #include "base/heap.h"
-#include "channel/record_slots.h"
 #include "channel/start_options.h"
 #include "duck/freed_memory.h"
 #include "engine/engine.h"
+#include "page/layout.h"
 #include "remote/frame_stream.h"
 #include "remote/node_link.h"
 #include "runner/query_threads.h"
@@ -36,16 +36,15 @@ namespace {
 constexpr int kFirstStream = 3;
 constexpr std::chrono::seconds kLookInterval(10);
 
-/// The memory in which the node shows records, for all cores. Ends the program without it.
-ByteView map_records(int descriptor, std::size_t core_count) {
-    const std::size_t size = channel::kCoreBytes * core_count;
-    void* const at = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, descriptor, 0);
+/// Maps memory that the node has passed, and closes its descriptor. Ends the program if that fails.
+MutableBytes map_memory(int descriptor, std::size_t size, int protection) {
+    void* const at = ::mmap(nullptr, size, protection, MAP_SHARED, descriptor, 0);
     if (at == MAP_FAILED) {
-        std::perror("dlog-engine: the node's records");
+        std::perror("dlog-engine: the node's memory");
         std::exit(EXIT_FAILURE);
     }
     ::close(descriptor);
-    return {static_cast<const std::uint8_t*>(at), size};
+    return {static_cast<std::uint8_t*>(at), size};
 }
 
 void make_folder(const std::string& folder) {
@@ -67,10 +66,6 @@ std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& op
     if (has_files) {
         is_held = sandbox::limit_calls(sandbox::Files::kAllowed) && is_held;
     } else {
-        std::fputs(
-            "dlog-engine: this kernel has no Landlock: tables stay in memory, and nothing "
-            "is written to disk for large statements\n",
-            stderr);
         options.engine.spill_folder.clear();
         options.engine.tables_folder.clear();
     }
@@ -90,6 +85,31 @@ std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& op
     return *std::move(opened);
 }
 
+/// Serves each core on a thread of its own, and returns when the node has gone.
+void serve(std::deque<runner::Sessions>& cores, runner::QueryThreads& queries,
+           runner::TableFiles& files) {
+    std::counting_semaphore<> ended(0);
+    std::vector<std::jthread> threads;
+    for (runner::Sessions& sessions : cores) {
+        threads.emplace_back([&] {
+            sessions.serve();
+            ended.release();
+        });
+    }
+    for (std::size_t left = cores.size(); left > 0;) {
+        if (ended.try_acquire_for(kLookInterval)) {
+            --left;
+            continue;
+        }
+        files.drop_idle();
+        // The allocators keep what a large statement has freed.
+        if (queries.finish(std::chrono::milliseconds(0))) {
+            duck::give_back_memory();
+            give_back_memory();
+        }
+    }
+}
+
 }  // namespace
 
 int main(int count, char** arguments) {
@@ -100,52 +120,38 @@ int main(int count, char** arguments) {
         return 2;
     }
     keep_freed_memory();
-    const int core_count = static_cast<int>(options->core_count);
+    const std::size_t core_count = options->core_count;
+    const int first_lender = kFirstStream + 2 * static_cast<int>(core_count);
+    const int memory_file = first_lender + static_cast<int>(core_count);
+    const int notes_file = memory_file + 1;
     // Whatever else the node had open when it started this.
-    const int memory = kFirstStream + 2 * core_count;
-    ::close_range(static_cast<unsigned>(memory + 1), ~0U, 0);
-    const ByteView records = map_records(memory, options->core_count);
+    ::closefrom(notes_file + 1);
+    const ByteView memory = map_memory(memory_file, core_count * page::kCoreBytes, PROT_READ);
+    const MutableBytes notes =
+        map_memory(notes_file, core_count * page::kCoreNotesBytes, PROT_READ | PROT_WRITE);
     const std::unique_ptr<engine::Engine> engine = open_engine_in_sandbox(*options);
 
     std::deque<remote::FrameStream> clients;
     std::deque<remote::NodeLink> logs;
-    for (int i = 0; i < core_count; ++i) {
-        clients.emplace_back(kFirstStream + 2 * i);
-        logs.emplace_back(kFirstStream + 2 * i + 1,
-                          records.subspan(static_cast<std::size_t>(i) * channel::kCoreBytes,
-                                          channel::kCoreBytes));
-    }
-    channel::Started started;
-    if (options->engine.tables_folder.empty()) {
-        started.missing =
-            "this kernel has no Landlock: tables stay in memory, and large statements "
-            "have to fit there";
-    }
-    (void)clients.front().send({}, started);
     runner::QueryThreads queries(options->statements_max);
     runner::TableFiles files(*engine);
-    {
-        std::counting_semaphore<> ended(0);
-        std::vector<std::jthread> readers;
-        for (std::size_t i = 0; i < clients.size(); ++i) {
-            readers.emplace_back([&, i] {
-                runner::Sessions(clients[i], logs[i], *engine, queries, files).serve();
-                ended.release();
-            });
-        }
-        for (int left = core_count; left > 0;) {
-            if (ended.try_acquire_for(kLookInterval)) {
-                --left;
-            } else {
-                files.drop_idle();
-                // A large statement should not be remembered by its memory.
-                if (queries.finish(std::chrono::milliseconds(0))) {
-                    duck::give_back_memory();
-                    give_back_memory();
-                }
-            }
-        }
+    std::deque<runner::Sessions> cores;
+    for (std::size_t core = 0; core < core_count; ++core) {
+        const int stream = kFirstStream + 2 * static_cast<int>(core);
+        const runner::SessionHome home{
+            .core = core,
+            .clients = clients.emplace_back(stream),
+            .log = logs.emplace_back(stream + 1, page::slots_in(memory, core)),
+            .pages = remote::NodePages(memory),
+            .engine = *engine,
+            .threads = queries};
+        cores.emplace_back(home, first_lender + static_cast<int>(core), page::notes_in(notes, core),
+                           files);
     }
+    channel::Started started;
+    started.has_landlock = !options->engine.tables_folder.empty();
+    (void)clients.front().send({}, started);
+    serve(cores, queries, files);
     // A statement that still runs has no client any more.
     if (!queries.finish(std::chrono::milliseconds(100))) ::_exit(EXIT_SUCCESS);
     files.stop();

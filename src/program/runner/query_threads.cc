@@ -9,8 +9,6 @@
 
 namespace dlog::runner {
 
-namespace {}  // namespace
-
 QueryThreads::~QueryThreads() {
     {
         const std::lock_guard lock(mutex_);

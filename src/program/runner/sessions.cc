@@ -1,94 +1,100 @@
 #include "runner/sessions.h"
 
-#include <mutex>
+#include <sys/epoll.h>
+#include <unistd.h>
+
+#include <cerrno>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 
-#include "answers/conversation.h"
-#include "answers/drop_check.h"
+#include "base/assert.h"
 #include "base/bytes.h"
-#include "channel/log_messages.h"
 #include "channel/session_messages.h"
-#include "remote/remote_log.h"
 
 namespace dlog::runner {
 
-/// One statement runs at a time, on a thread for queries. Interrupts come from the thread that
-/// serves.
-class Sessions::ClientSession {
-  public:
-    ClientSession(Sessions& sessions, std::int64_t number, std::string user, wire::SessionKind kind)
-        : clients_(sessions.clients_),
-          engine_(sessions.engine_),
-          number_(number),
-          user_(std::move(user)),
-          log_(std::make_shared<remote::RemoteLog>(sessions.log_, number)),
-          conversation_(answers::make_conversation(std::move(kind))) {}
+namespace {
 
-    [[nodiscard]] const std::string& user() const { return user_; }
+/// The node's stream in epoll. The numbers of sessions begin with 1.
+constexpr std::int64_t kNode = 0;
+constexpr int kCheckIntervalMs = 10;
+constexpr int kEventsMost = 64;
 
-    void advance(std::int64_t topics_version, Buffer input) {
-        if (session_ == nullptr) open();
-        log_->trust_topics(topics_version);
-        set_running(true);
-        wire::Answer answer = conversation_->advance(*session_, std::move(input));
-        set_running(false);
-        const channel::Address address{.session = number_};
-        if (answer.error) {
-            (void)clients_.send(address, channel::to_message(*answer.error));
-        } else {
-            const channel::Piece piece = channel::to_message(answer);
-            (void)clients_.send(address, piece, answer.bytes);
-        }
-    }
+}  // namespace
 
-    void interrupt(wire::Interrupt reason) {
-        channel::Interrupted message;
-        {
-            const std::lock_guard lock(mutex_);
-            conversation_->interrupted(reason);
-            if (session_ != nullptr) session_->interrupt();
-            message.is_running = is_running_;
-        }
-        (void)clients_.send({.session = number_}, message);
-    }
+Sessions::Sessions(const SessionHome& home, int lender, std::span<page::Note> notes,
+                   TableFiles& files)
+    : home_(home), lender_(lender), notes_(notes), files_(files), epoll_(::epoll_create1(0)) {
+    epoll_event event{.events = EPOLLIN, .data = {.u64 = kNode}};
+    const int added = ::epoll_ctl(epoll_, EPOLL_CTL_ADD, home_.clients.socket(), &event);
+    DLOG_ASSERT(added == 0, errno);
+}
 
-    void close() {
-        if (session_ != nullptr) conversation_->close(*session_);
-    }
-
-  private:
-    void open() {
-        auto session = answers::check_drops(engine_.connect(log_, user_), log_);
-        const std::lock_guard lock(mutex_);
-        session_ = std::move(session);
-    }
-    void set_running(bool is_running) {
-        const std::lock_guard lock(mutex_);
-        is_running_ = is_running;
-    }
-
-    remote::FrameStream& clients_;
-    engine::Engine& engine_;
-    const std::int64_t number_;
-    const std::string user_;
-    const std::shared_ptr<remote::RemoteLog> log_;
-    std::mutex mutex_;
-    std::unique_ptr<engine::Session> session_;  ///< opened with the first statement
-    const std::unique_ptr<answers::Conversation> conversation_;
-    bool is_running_ = false;
-};
+Sessions::~Sessions() {
+    sessions_.clear();
+    ::close(epoll_);
+}
 
 void Sessions::serve() {
-    while (auto frame = clients_.read()) take(*std::move(frame));
+    epoll_event events[kEventsMost];
+    for (;;) {
+        const int count =
+            ::epoll_wait(epoll_, events, kEventsMost, timed_.empty() ? -1 : kCheckIntervalMs);
+        DLOG_ASSERT(count >= 0 || errno == EINTR, errno);
+        for (int i = 0; i < count; ++i) {
+            const auto number = static_cast<std::int64_t>(events[i].data.u64);
+            if (number == kNode) {
+                if (!read_node()) return;
+            } else if (ServedSession* const session = find(number)) {
+                session->read_client();
+                timed_.insert(number);
+            }
+        }
+        check_times();
+    }
+}
+
+bool Sessions::read_node() {
+    do {
+        std::optional<remote::FromNode> frame = home_.clients.read();
+        if (!frame) return false;
+        take(*std::move(frame));
+    } while (home_.clients.has_read_ahead());
+    return true;
+}
+
+void Sessions::check_times() {
+    const auto now = std::chrono::steady_clock::now();
+    if (now - checked_at_ < std::chrono::milliseconds(kCheckIntervalMs)) return;
+    checked_at_ = now;
+    std::erase_if(timed_, [this](std::int64_t number) {
+        ServedSession* const session = find(number);
+        return session == nullptr || !session->check_time();
+    });
+}
+
+ServedSession* Sessions::find(std::int64_t number) const {
+    const auto found = sessions_.find(number);
+    return found == sessions_.end() ? nullptr : found->second.get();
+}
+
+void Sessions::advance(std::int64_t number, const channel::Advance& message, Buffer input) {
+    ServedSession* const session = find(number);
+    DLOG_ASSERT(session != nullptr, number);
+    if (message.note < 0) return session->advance(message.topics_version, std::move(input));
+    const auto note = static_cast<std::size_t>(message.note);
+    DLOG_ASSERT(note < notes_.size(), note);
+    session->advance_with(LentConnection::receive(lender_, epoll_, number, notes_[note]),
+                          message.topics_version, std::move(input));
+    timed_.insert(number);
 }
 
 void Sessions::take(remote::FromNode frame) {
     const std::int64_t number = frame.address.session;
     const auto open = [&](std::string user, wire::SessionKind kind) {
-        sessions_.emplace(number, std::make_shared<ClientSession>(*this, number, std::move(user),
+        sessions_.emplace(number, std::make_shared<ServedSession>(home_, number, std::move(user),
                                                                   std::move(kind)));
     };
     if (const auto* const postgres = std::get_if<channel::OpenPostgres>(&frame.message)) {
@@ -100,27 +106,25 @@ void Sessions::take(remote::FromNode frame) {
         return;
     }
     if (std::holds_alternative<channel::AskCopies>(frame.message)) {
-        return files_.answer(
-            std::move(frame.payload), [&clients = clients_, number](std::optional<Buffer> answer) {
-                channel::Copies message;
-                message.is_refused = !answer;
-                (void)clients.send({.session = number}, message, answer.value_or(Buffer()));
-            });
+        return files_.answer(std::move(frame.payload), [&clients = home_.clients,
+                                                        number](std::optional<Buffer> answer) {
+            channel::Copies message;
+            message.is_refused = !answer;
+            (void)clients.send({.session = number}, message, answer.value_or(Buffer()));
+        });
     }
-    const auto found = sessions_.find(number);
-    if (found == sessions_.end()) return;
-    const std::shared_ptr<ClientSession> session = found->second;
+    if (const auto* const wanted = std::get_if<channel::Advance>(&frame.message)) {
+        return advance(number, *wanted, std::move(frame.payload));
+    }
+    ServedSession* const session = find(number);
+    if (session == nullptr) return;
     if (const auto* const interrupt = std::get_if<channel::Interrupt>(&frame.message)) {
         if (const auto reason = channel::reason_in(*interrupt)) session->interrupt(*reason);
-    } else if (const auto* const advance = std::get_if<channel::Advance>(&frame.message)) {
-        threads_.add(session->user(), [session, version = advance->topics_version,
-                                       input = std::move(frame.payload)]() mutable {
-            session->advance(version, std::move(input));
-        });
+    } else if (std::holds_alternative<channel::Recall>(frame.message)) {
+        session->recall();
     } else if (std::holds_alternative<channel::CloseSession>(frame.message)) {
-        sessions_.erase(found);
-        // Its end may wait for the log, as its statements do.
-        threads_.add(session->user(), [session] { session->close(); });
+        session->close();
+        sessions_.erase(number);
     }
 }
 

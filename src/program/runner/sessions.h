@@ -1,40 +1,51 @@
 /// The sessions of one core's clients.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
+#include <span>
 
-#include "engine/engine.h"
+#include "page/note.h"
 #include "remote/frame_stream.h"
-#include "remote/node_link.h"
-#include "runner/query_threads.h"
+#include "runner/served_session.h"
 #include "runner/table_files.h"
 
 namespace dlog::runner {
 
-/// Belongs to the thread that serves; statements run on `threads`.
+/// Belongs to the thread that serves. It outlives the jobs of its sessions.
 class Sessions {
   public:
-    /// All of these outlive it, and the jobs that it has given to `threads`.
-    Sessions(remote::FrameStream& clients, remote::NodeLink& log, engine::Engine& engine,
-             QueryThreads& threads, TableFiles& files)
-        : clients_(clients), log_(log), engine_(engine), threads_(threads), files_(files) {}
+    /// The core's connections come over the socket `lender`. `notes` and `files` outlive this.
+    Sessions(const SessionHome& home, int lender, std::span<page::Note> notes, TableFiles& files);
+    Sessions(const Sessions&) = delete;
+    Sessions& operator=(const Sessions&) = delete;
+    ~Sessions();
 
-    /// Returns when the node has gone.
+    /// Waits for frames of the node, and for the clients whose connections it has lent. Returns
+    /// when the node has gone.
     void serve();
 
   private:
-    class ClientSession;
-
+    /// Returns false when the node has gone.
+    [[nodiscard]] bool read_node();
     void take(remote::FromNode frame);
+    void advance(std::int64_t number, const channel::Advance& message, Buffer input);
+    void check_times();
+    /// Null if the session has ended.
+    [[nodiscard]] ServedSession* find(std::int64_t number) const;
 
-    remote::FrameStream& clients_;
-    remote::NodeLink& log_;
-    engine::Engine& engine_;
-    QueryThreads& threads_;
+    const SessionHome home_;
+    const int lender_;
+    const std::span<page::Note> notes_;
     TableFiles& files_;
-    std::map<std::int64_t, std::shared_ptr<ClientSession>> sessions_;
+    const int epoll_;
+    std::map<std::int64_t, std::shared_ptr<ServedSession>> sessions_;
+    /// The sessions that may be working for a lent connection.
+    std::set<std::int64_t> timed_;
+    std::chrono::steady_clock::time_point checked_at_;
 };
 
 }  // namespace dlog::runner

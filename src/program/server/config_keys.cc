@@ -436,13 +436,22 @@ std::vector<ConfigKey> sql_keys() {
              "make may take as much again, and one of them an eighth of it.",
          .minimum = 64 << 20,
          .maximum = std::int64_t{1} << 50},
+        {.name = "sql.engines.max",
+         .type = KeyType::kInteger,
+         .default_value = "8",
+         .value_name = "N",
+         .documentation =
+             "Processes that run SQL statements at a time. Users with the same rights share one. "
+             "Once there are access rules, each process has a part of `sql.memory.bytes`.",
+         .minimum = 1,
+         .maximum = 64},
         {.name = "sql.statements.max",
          .type = KeyType::kInteger,
          .default_value = "16",
          .value_name = "N",
          .documentation =
-             "SQL statements that run at a time; others wait. One user's are at most half of "
-             "those that other users leave.",
+             "SQL statements that run at a time in one process; others wait. One user's are at "
+             "most half of those that other users leave.",
          .minimum = 1,
          .maximum = 1024},
     };

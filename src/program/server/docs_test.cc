@@ -10,6 +10,7 @@
 #include "control/cluster_metrics.h"
 #include "server/config_keys.h"
 #include "server/process_metrics.h"
+#include "sql/engine_service.h"
 
 namespace {
 
@@ -72,9 +73,13 @@ TEST_CASE("docs/operations.md has the table of all configuration keys as they ar
 }
 
 TEST_CASE("docs/operations.md has the table of all metrics as they are") {
-    // This node is alone and has no metrics of a cluster: those are added.
+    // This node is alone and has no metrics of SQL or of a cluster: those are added.
     dlog::broker::testing::Cluster node;
-    check_part("metrics", metrics_table(node.metrics() + dlog::control::render_cluster_metrics({}) +
+    const dlog::sql::EngineService service(node.program().node->cores(), {}, {});
+    dlog::node::MetricSums sql;
+    service.measure(dlog::CoreId(0), sql);
+    check_part("metrics", metrics_table(node.metrics() + sql.text() +
+                                        dlog::control::render_cluster_metrics({}) +
                                         dlog::server::process_metrics_text()));
 }
 

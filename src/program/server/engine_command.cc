@@ -2,23 +2,39 @@
 
 #include <unistd.h>
 
-#include <climits>
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <cstdlib>
+#include <filesystem>
 #include <memory>
-#include <string>
+#include <string_view>
+#include <system_error>
 
-#include "channel/record_slots.h"
 #include "channel/start_options.h"
-#include "sql/engine_service.h"
+#include "page/layout.h"
+#include "sql/engine_host.h"
 
 namespace dlog::server {
 
 namespace {
 
 constexpr std::string_view kProgram = "dlog-engine";
-/// For the stacks of threads, which count in full, and for what DuckDB does not count.
-constexpr std::size_t kProcessBytes = std::size_t{512} << 20;
+/// For what DuckDB does not count.
+constexpr std::size_t kUncountedBytes = std::size_t{320} << 20;
+/// A thread's stack counts in full, however little of it is used.
+constexpr std::size_t kStackBytes = std::size_t{8} << 20;
+constexpr std::size_t kMemoryLeast = std::size_t{64} << 20;
+
+constexpr const char* kSpill = "/sql-spill";
+constexpr const char* kTables = "/sql-tables";
+/// Has a folder for each set of rights, but for that of users who may do everything.
+constexpr const char* kOfRights = "/sql-engines";
+constexpr std::chrono::hours kUnusedMost(7 * 24);
+
+std::string folder_for(const std::string& data_dir, const std::string& rights) {
+    return rights.empty() ? data_dir : data_dir + kOfRights + "/" + rights;
+}
 
 std::string folder_of_program() {
     const std::unique_ptr<char, decltype(&std::free)> real(::realpath("/proc/self/exe", nullptr),
@@ -36,25 +52,47 @@ std::string find_program() {
 
 }  // namespace
 
-std::string spill_folder(const Config& config) {
-    return config.text("data.dir") + "/sql-spill";
-}
-
-reactor::Command engine_command(const Config& config, std::size_t core_count) {
-    const auto memory_bytes = static_cast<std::size_t>(config.integer("sql.memory.bytes"));
+reactor::Command engine_command(const Config& config, std::size_t core_count,
+                                const std::string& rights, std::size_t sharer_count) {
+    const auto all_bytes = static_cast<std::size_t>(config.integer("sql.memory.bytes"));
+    const std::size_t memory_bytes = std::max(all_bytes / sharer_count, kMemoryLeast);
+    const auto statements_max = static_cast<std::uint32_t>(config.integer("sql.statements.max"));
+    // A core has a thread that serves it, and one of DuckDB's. A few more copy tables.
+    const std::size_t thread_count = statements_max + 2 * core_count + 4;
+    const std::string folder = folder_for(config.text("data.dir"), rights);
     channel::StartOptions options{
         .engine = {.memory_bytes = memory_bytes,
-                   .spill_folder = spill_folder(config),
-                   .tables_folder = config.text("data.dir") + "/sql-tables",
+                   .spill_folder = folder + kSpill,
+                   .tables_folder = folder + kTables,
                    .threads = static_cast<std::uint32_t>(core_count)},
         // DuckDB may take as much again for lists and texts.
-        .process_bytes = 2 * memory_bytes + kProcessBytes,
-        .statements_max = static_cast<std::uint32_t>(config.integer("sql.statements.max")),
+        .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes,
+        .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count)};
     return {.program = find_program(),
             .arguments = channel::to_arguments(options),
+            .inherited = {"TZ=", "TZDIR=", "LANG=", "LC_", "LD_LIBRARY_PATH="},
             .stream_count = sql::kStreamsOfCore * core_count,
-            .memory_bytes = channel::kCoreBytes * core_count};
+            .lender_count = core_count,
+            .memory_bytes = page::kCoreBytes * core_count,
+            .notes_bytes = page::kCoreNotesBytes * core_count};
+}
+
+void clean_engine_folders(const std::string& data_dir, const std::optional<std::string>& rights) {
+    namespace fs = std::filesystem;
+    std::error_code ignored;  // The next call tries again.
+    fs::remove_all(folder_for(data_dir, rights.value_or("")) + kSpill, ignored);
+    const auto oldest = fs::file_time_type::clock::now() - kUnusedMost;
+    for (fs::directory_iterator next(data_dir + kOfRights, ignored);
+         next != fs::directory_iterator(); next.increment(ignored)) {
+        // This folder is there while its engine runs. Its removal changes the time of the one
+        // above.
+        const fs::path spill = next->path().string() + kSpill;
+        if (!rights) fs::remove_all(spill, ignored);
+        if (!fs::exists(spill, ignored) && next->last_write_time(ignored) < oldest) {
+            fs::remove_all(next->path(), ignored);
+        }
+    }
 }
 
 }  // namespace dlog::server

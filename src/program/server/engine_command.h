@@ -1,7 +1,8 @@
-/// How this program starts the process of the SQL engine.
+/// How this program starts processes of the SQL engine, and where they keep their files.
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 #include "reactor/process.h"
@@ -9,9 +10,13 @@
 
 namespace dlog::server {
 
-/// Where statements have rows that do not fit into memory.
-[[nodiscard]] std::string spill_folder(const Config& config);
-/// The program dlog-engine lies beside the running program, or in ../lib/dlog once installed.
-[[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count);
+/// The arguments are those of `sql::EngineRunner::start`. The program dlog-engine lies beside the
+/// running program, or in ../lib/dlog once installed.
+[[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,
+                                              const std::string& rights, std::size_t sharer_count);
+
+/// As `sql::EngineRunner::clean_up`: removes the rows that statements had on disk, and the tables
+/// for rights that nobody has used for a week.
+void clean_engine_folders(const std::string& data_dir, const std::optional<std::string>& rights);
 
 }  // namespace dlog::server

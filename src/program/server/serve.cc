@@ -153,7 +153,7 @@ sql::InnerAccess inner_access(broker::Broker& node) {
 class Server {
   public:
     Server(std::vector<port::Ports> cores, node::NodeConfig config, Security security,
-           sql::ServiceConfig sql)
+           sql::EngineRunner sql)
         : cores_(std::move(cores)),
           security_(std::move(security)),
           peer_nets_(make_secure_nets(cores_, security_.peers.credentials,
@@ -272,17 +272,24 @@ void handle_signals(Running& running) {
     });
 }
 
+/// Both arguments outlive what it returns.
+sql::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config) {
+    const auto start = [&reactor, &config](const std::string& rights, std::size_t sharer_count) {
+        return reactor.start_process(
+            engine_command(config, reactor.core_count(), rights, sharer_count));
+    };
+    return {.start = start,
+            .clean_up = std::bind_front(clean_engine_folders, config.text("data.dir")),
+            .engines_most = static_cast<std::size_t>(config.integer("sql.engines.max"))};
+}
+
 port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, const Config* config,
                                Security security, Instant began) {
     std::vector<port::Ports> cores;
     for (std::uint32_t core = 0; core < running->reactor.core_count(); ++core) {
         cores.push_back(running->reactor.ports(CoreId{core}));
     }
-    sql::ServiceConfig sql{.spill_folder = spill_folder(*config)};
-    sql.start = [running, command = engine_command(*config, cores.size())](std::size_t streams) {
-        DLOG_ASSERT(streams == command.stream_count, streams);
-        return running->reactor.start_process(command);
-    };
+    sql::EngineRunner sql = engine_runner(running->reactor, *config);
     const std::string data_dir = node_config.data_dir;
     const NodeId node_id = node_config.node_id;
     running->server = std::make_unique<Server>(std::move(cores), std::move(node_config),

@@ -2,6 +2,7 @@
 // and ask for what is not theirs.
 #include <doctest/doctest.h>
 
+#include <cstdlib>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 #include "broker/testing_node.h"
 #include "channel/frame.h"
 #include "channel/log_messages.h"
+#include "page/layout.h"
 #include "port/pipe.h"
 #include "port/process.h"
 #include "sim/run_task.h"
@@ -45,7 +47,18 @@ Task<void> write_bytes(port::Connection* stream, Buffer bytes) {
     (void)co_await stream->write(std::move(parts));
 }
 
-/// The engine's ends of its streams.
+class HeapMemory final : public port::SharedMemory {
+  public:
+    explicit HeapMemory(std::size_t size)
+        : size_(size), bytes_(static_cast<std::uint8_t*>(std::calloc(size, 1)), &std::free) {}
+    MutableBytes bytes() override { return {bytes_.get(), size_}; }
+
+  private:
+    const std::size_t size_;
+    const std::unique_ptr<std::uint8_t, decltype(&std::free)> bytes_;
+};
+
+/// The engine's ends of its streams, and the memory that it shares.
 class Engine {
   public:
     Engine(port::ConnectionPtr sessions, port::ConnectionPtr questions)
@@ -57,6 +70,9 @@ class Engine {
     Task<bool> await() {
         while (auto frame = co_await read_frame(sessions_.get())) {
             session = frame->address.session;
+            if (const auto* const advance = std::get_if<channel::Advance>(&frame->message)) {
+                loan = advance->note;
+            }
             if (std::holds_alternative<Message>(frame->message)) co_return true;
         }
         co_return false;
@@ -82,11 +98,26 @@ class Engine {
     }
     Task<std::optional<FromNode>> told() { co_return co_await read_frame(questions_.get()); }
     void die() {
+        is_dead = true;
         sessions_->close();
         questions_->close();
     }
 
+    /// Asks, and waits for the answer.
+    Task<std::optional<FromNode>> call(channel::ToNode question) {
+        co_await ask(std::move(question));
+        co_return co_await told();
+    }
+    [[nodiscard]] page::Note& note() const {
+        return page::notes_in(notes->bytes(), 0)[static_cast<std::size_t>(loan)];
+    }
+    [[nodiscard]] const page::Page& page() const { return page::page_in(memory->bytes(), 0); }
+
     std::int64_t session = 0;
+    std::int32_t loan = -1;
+    bool is_dead = false;
+    const std::shared_ptr<HeapMemory> memory = std::make_shared<HeapMemory>(page::kCoreBytes);
+    const std::shared_ptr<HeapMemory> notes = std::make_shared<HeapMemory>(page::kCoreNotesBytes);
 
   private:
     const port::ConnectionPtr sessions_;
@@ -95,12 +126,10 @@ class Engine {
 };
 using Script = Task<void> (*)(Engine* engine);
 
-class HeapMemory final : public port::SharedMemory {
+/// Passes nothing on: the script plays the engine's side of the connection.
+class ScriptedLender final : public port::Lender {
   public:
-    MutableBytes bytes() override { return bytes_; }
-
-  private:
-    std::vector<std::uint8_t> bytes_ = std::vector<std::uint8_t>(channel::kCoreBytes);
+    bool lend(port::Connection& /*connection*/) override { return true; }
 };
 
 class ScriptedProcess final : public port::Process {
@@ -116,11 +145,13 @@ class ScriptedProcess final : public port::Process {
 /// A node whose engine follows `script`, anew in each process.
 struct Node {
     explicit Node(Script first) : script(first), cluster(1, open_config(), 1) {
-        service.emplace(cluster.program().node->cores(), access(),
-                        ServiceConfig{.start = [this](std::size_t) { return start(); }});
+        service.emplace(
+            cluster.program().node->cores(), access(),
+            EngineRunner{.start = [this](const std::string&, std::size_t) { return start(); }});
     }
     ~Node() {
         run(service->stop());
+        engine.reset();
         cluster.stop();
     }
     static node::NodeConfig open_config() {
@@ -141,12 +172,13 @@ struct Node {
         ++starts;
         port::Pipe sessions = port::make_pipe(ports().disk, ports().spawn, "engine");
         port::Pipe questions = port::make_pipe(ports().disk, ports().spawn, "engine");
-        const auto engine =
-            std::make_shared<Engine>(std::move(sessions.client), std::move(questions.client));
+        engine = std::make_shared<Engine>(std::move(sessions.client), std::move(questions.client));
         ports().spawn.spawn(follow(script, engine));
         port::StartedProcess started{.process = std::make_unique<ScriptedProcess>(engine),
                                      .streams = {},
-                                     .memory = std::make_shared<HeapMemory>()};
+                                     .memory = engine->memory,
+                                     .notes = engine->notes};
+        started.lenders.push_back(std::make_unique<ScriptedLender>());
         started.streams.push_back(std::move(sessions.server));
         started.streams.push_back(std::move(questions.server));
         return started;
@@ -190,7 +222,23 @@ struct Node {
         return answer;
     }
 
+    /// Like `ask`, with a connection that is lent.
+    std::string ask_lending() {
+        const std::unique_ptr<Session> session = open();
+        run(lend(session.get()), seconds(120));
+        run(session->close());
+        return answer;
+    }
+    Task<void> lend(Session* session) {
+        const port::Pipe client = port::make_pipe(ports().disk, ports().spawn, "client");
+        REQUIRE(session->lend(*client.server, Buffer::copy_of(as_bytes("query"))));
+        const wire::Returned back = co_await session->take_back(ports().clock.now() + seconds(60));
+        answer = as_text(back.unread.view());
+        if (back.is_answering) co_await advance(session);
+    }
+
     Script script;
+    std::shared_ptr<Engine> engine;  ///< the latest
     std::string answer;
     int starts = 0;
     broker::testing::Cluster cluster;
@@ -259,6 +307,23 @@ TEST_CASE("an engine that sends nonsense is ended") {
         });
         CHECK(has(node.ask(), "57P02"));
     }
+    SUBCASE("a connection that was not lent") {
+        Node node([](Engine* engine) -> Task<void> {
+            (void)co_await engine->await<channel::Advance>();
+            co_await engine->send(channel::Returned());
+        });
+        CHECK(has(node.ask(), "57P02"));
+    }
+    SUBCASE("questions whose answers it does not read") {
+        Node node([](Engine* engine) -> Task<void> {
+            (void)co_await engine->await<channel::Advance>();
+            // The error repeats the name.
+            channel::FindOffsets question;
+            question.topic = std::string(30'000, 'x');
+            for (int i = 0; i < 20'000 && !engine->is_dead; ++i) co_await engine->ask(question);
+        });
+        CHECK(has(node.ask(), "57P02"));
+    }
     SUBCASE("more questions than there can be threads") {
         Node node([](Engine* engine) -> Task<void> {
             (void)co_await engine->await<channel::Advance>();
@@ -296,8 +361,10 @@ TEST_CASE("an engine without sessions ends after five minutes") {
     CHECK(node.ask() == "hello");
     node.cluster.world.run_for(seconds(200));
     CHECK(node.ask() == "hello");
+    node.cluster.world.run_for(seconds(290));
+    CHECK(node.ask() == "hello");
     CHECK(node.starts == 1);
-    node.cluster.world.run_for(seconds(400));
+    node.cluster.world.run_for(seconds(370));
     CHECK(node.ask() == "hello");
     CHECK(node.starts == 2);
 }
@@ -328,16 +395,19 @@ Task<void> count_records(Engine* engine) {
     co_await engine->answer(std::to_string(range.record_count), wire::Next::kEnd);
 }
 
+/// Waits for a statement, and makes the topic "t".
+Task<void> begin_with_topic(Engine* engine) {
+    (void)co_await engine->await<channel::Advance>();
+    channel::CreateTopic topic;
+    topic.name = "t";
+    topic.settings.push_back({"partitions", "1"});
+    (void)co_await engine->call(topic);
+}
+
 TEST_CASE("an engine that dies takes back what it has not committed") {
     Node node([](Engine* engine) -> Task<void> {
-        (void)co_await engine->await<channel::Advance>();
-        channel::CreateTopic topic;
-        topic.name = "t";
-        topic.settings.push_back({"partitions", "1"});
-        co_await engine->ask(topic);
-        (void)co_await engine->told();
-        co_await engine->ask(write_to("t", false));
-        (void)co_await engine->told();
+        co_await begin_with_topic(engine);
+        (void)co_await engine->call(write_to("t", false));
         engine->die();
     });
     CHECK(has(node.ask(), "57P02"));
@@ -346,19 +416,82 @@ TEST_CASE("an engine that dies takes back what it has not committed") {
 }
 
 TEST_CASE("after an engine's death during COMMIT nobody says that it failed") {
-    Node node([](Engine* engine) -> Task<void> {
-        (void)co_await engine->await<channel::Advance>();
-        channel::CreateTopic topic;
-        topic.name = "t";
-        topic.settings.push_back({"partitions", "1"});
-        co_await engine->ask(topic);
-        (void)co_await engine->told();
-        co_await engine->ask(write_to("t", true));
-        engine->die();
-    });
+    Script script = nullptr;
+    SUBCASE("while the log commits") {
+        script = [](Engine* engine) -> Task<void> {
+            co_await begin_with_topic(engine);
+            co_await engine->ask(write_to("t", true));
+            engine->die();
+        };
+    }
+    SUBCASE("before the client is told") {
+        script = [](Engine* engine) -> Task<void> {
+            co_await begin_with_topic(engine);
+            (void)co_await engine->call(write_to("t", true));
+            engine->die();
+        };
+    }
+    Node node(script);
     CHECK(has(node.ask(), "08007"));
     node.script = count_records;
     CHECK(node.ask() == "1");
+}
+
+TEST_CASE("a client whose connection was lent hears what its engine's note allows") {
+    SUBCASE("a commit without an answer") {
+        Node node([](Engine* engine) -> Task<void> {
+            co_await begin_with_topic(engine);
+            (void)co_await engine->call(write_to("t", true));
+            engine->die();
+        });
+        CHECK(has(node.ask_lending(), "08007"));
+    }
+    SUBCASE("a commit that was answered") {
+        Node node([](Engine* engine) -> Task<void> {
+            co_await begin_with_topic(engine);
+            (void)co_await engine->call(write_to("t", true));
+            engine->note().end_write(true);
+            engine->die();
+        });
+        CHECK(has(node.ask_lending(), "57P02"));
+    }
+    SUBCASE("nothing behind half a message") {
+        Node node([](Engine* engine) -> Task<void> {
+            (void)co_await engine->await<channel::Advance>();
+            engine->note().begin_write();
+            engine->die();
+        });
+        CHECK(node.ask_lending().empty());
+    }
+}
+
+TEST_CASE("a connection comes back when it is recalled, with what the engine has read of it") {
+    Node node([](Engine* engine) -> Task<void> {
+        if (co_await engine->await<channel::Recall>()) {
+            co_await engine->send(channel::Returned(), "half a mess");
+        }
+    });
+    CHECK(node.ask_lending() == "half a mess");
+}
+
+TEST_CASE("the page has a partition's end before its writer is answered") {
+    Node node([](Engine* engine) -> Task<void> {
+        co_await begin_with_topic(engine);
+        channel::FindRanges question;
+        question.topics = {"t"};
+        (void)co_await engine->call(question);
+        for (int i = 0; i < 3; ++i) (void)co_await engine->call(write_to("t", true));
+        co_await engine->answer("written");
+    });
+    const std::unique_ptr<Session> session = node.open();
+    node.run(node.advance(session.get()));
+    REQUIRE(node.answer == "written");
+    const node::View& view = *node.cluster.program().node->cores()[0]->view;
+    const TopicId topic = view.find(std::string_view("t"))->topic->id;
+    const auto range = node.engine->page().read(topic, node.ports().clock.now());
+    REQUIRE(range.has_value());
+    CHECK(range->record_count == 3);
+    node.run(session->close());
 }
 
 }  // namespace

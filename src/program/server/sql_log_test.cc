@@ -78,7 +78,7 @@ class FarLog {
                 0);
         run([&](port::Ports& ports) { return accept(this, &ports); });
         far_.emplace(socket, shared_);
-        log_.emplace(*far_, 1);
+        log_.emplace(*far_, 1, remote::NodePages());
     }
     FarLog(const FarLog&) = delete;
     FarLog& operator=(const FarLog&) = delete;
@@ -108,9 +108,10 @@ class FarLog {
         auto connection = co_await self->listener_->accept();
         REQUIRE(connection.has_value());
         self->near_.emplace(ports->spawn, *std::move(connection));
-        self->calls_.emplace(*self->node_.node->cores()[self->core_], self->node_.access,
-                             access::Caller{.principal = {.name = "ann"}}, self->node_.names,
-                             *self->near_, self->memory_, 1);
+        self->calls_.emplace(
+            *self->node_.node->cores()[self->core_], self->node_.access,
+            Rights(*self->node_.node->cores()[self->core_], {.principal = {.name = "ann"}}),
+            self->node_.names, *self->near_, self->memory_, 1);
         ports->spawn.spawn(answer(self));
     }
     static port::Task<void> answer(FarLog* self) {
@@ -137,7 +138,7 @@ class FarLog {
     std::optional<EngineLink> near_;
     std::optional<LogCalls> calls_;
     port::Gate work_;
-    std::vector<std::uint8_t> shared_ = std::vector<std::uint8_t>(channel::kCoreBytes);
+    std::vector<std::uint8_t> shared_ = std::vector<std::uint8_t>(page::kCoreBytes);
     RecordMemory memory_{shared_};
     // The engine's.
     std::optional<remote::NodeLink> far_;

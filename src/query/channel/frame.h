@@ -21,12 +21,12 @@ namespace dlog::channel {
 /// The messages from the node to the engine.
 using ToEngine =
     std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession, AskCopies, Failed,
-                 Done, Truth, TopicList, RangeList, OffsetList, Batches, CopyPiece>;
+                 Done, Truth, TopicList, RangeList, OffsetList, Batches, CopyPiece, Recall>;
 /// The messages from the engine to the node.
 using ToNode = std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic,
                             MayKnow, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead,
                             CheckWrite, WriteRecords, EndWrite, CreateTopic, DropTopic, SetSchema,
-                            FindCopy, ReadCopy, EndCopy, FreeSlot>;
+                            FindCopy, ReadCopy, EndCopy, FreeSlot, Returned>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

@@ -22,6 +22,10 @@ void check(const Head& head, Buffer bytes, const Buffer& payload) {
         const auto answer = answer_in(*piece, payload);
         DLOG_ASSERT(!answer || answer->statement_timeout >= Duration{});
     }
+    if (const auto* const told = std::get_if<Returned>(&frame->message)) {
+        const auto returned = returned_in(*told, payload);
+        DLOG_ASSERT(!returned || std::min(returned->worked, returned->statement_timeout).ns >= 0);
+    }
     if (const auto* const failed = std::get_if<Failed>(&frame->message)) {
         DLOG_ASSERT(error_in(*failed).sqlstate.size() == 5);
     }

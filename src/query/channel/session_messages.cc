@@ -19,6 +19,11 @@ std::optional<Enum> value_of(std::int8_t number, Enum last) {
     return static_cast<Enum>(number);
 }
 
+/// The node counts with times. A client cannot set a limit of more than 24 days.
+bool is_time(std::int64_t time_ms) {
+    return time_ms >= 0 && time_ms <= INT32_MAX;
+}
+
 std::int8_t number_of(const wire::HttpStatement& statement) {
     if (const auto* const format = std::get_if<wire::RowFormat>(&statement.format)) {
         return static_cast<std::int8_t>(*format);
@@ -85,10 +90,7 @@ Piece to_message(const wire::Answer& answer) {
 
 std::optional<wire::Answer> answer_in(const Piece& message, Buffer bytes) {
     const auto next = value_of(message.next, wire::Next::kEnd);
-    // The node counts with it: a client cannot set more than 24 days.
-    const bool is_time =
-        message.statement_timeout_ms >= 0 && message.statement_timeout_ms <= INT32_MAX;
-    if (!next || !is_time) return std::nullopt;
+    if (!next || !is_time(message.statement_timeout_ms)) return std::nullopt;
     wire::Answer answer{.bytes = std::move(bytes),
                         .next = *next,
                         .is_in_transaction = message.is_in_transaction,
@@ -97,6 +99,22 @@ std::optional<wire::Answer> answer_in(const Piece& message, Buffer bytes) {
         answer.changed_rows = static_cast<std::uint64_t>(message.changed_rows);
     }
     return answer;
+}
+
+Returned to_message(const wire::Returned& returned) {
+    Returned message;
+    message.is_answering = returned.is_answering;
+    message.worked_ms = returned.worked.ms();
+    message.statement_timeout_ms = returned.statement_timeout.ms();
+    return message;
+}
+
+std::optional<wire::Returned> returned_in(const Returned& message, Buffer unread) {
+    if (!is_time(message.worked_ms) || !is_time(message.statement_timeout_ms)) return std::nullopt;
+    return wire::Returned{.unread = std::move(unread),
+                          .is_answering = message.is_answering,
+                          .worked = milliseconds(message.worked_ms),
+                          .statement_timeout = milliseconds(message.statement_timeout_ms)};
 }
 
 std::optional<wire::Interrupt> reason_in(const Interrupt& message) {

@@ -24,6 +24,11 @@ namespace dlog::channel {
 /// Returns nothing for a `next` that does not exist.
 [[nodiscard]] std::optional<wire::Answer> answer_in(const Piece& message, Buffer bytes);
 
+/// The frame carries what is unread.
+[[nodiscard]] Returned to_message(const wire::Returned& returned);
+/// Returns nothing for times that cannot be.
+[[nodiscard]] std::optional<wire::Returned> returned_in(const Returned& message, Buffer unread);
+
 [[nodiscard]] std::optional<wire::Interrupt> reason_in(const Interrupt& message);
 
 }  // namespace dlog::channel

@@ -19,7 +19,8 @@ struct StartOptions {
     /// Statements that run at a time; others wait for their turn.
     std::uint32_t statements_max = 16;
     /// Each core of the node has two streams, for sessions and for what they ask the log. They are
-    /// the descriptors from 3 on.
+    /// the descriptors from 3 on. A socket for each core's connections follows, then the node's
+    /// memory and the engine's notes (page/layout.h).
     std::uint32_t core_count = 1;
 };
 

@@ -8,7 +8,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "channel/log_messages.h"
-#include "channel/record_slots.h"
+#include "page/layout.h"
 
 namespace dlog::remote {
 
@@ -42,7 +42,7 @@ Batches NodeLink::batches_in(const FromNode& answer) {
         message.slot = slot;
         tell(session, message);
     };
-    return {.bytes = records_.subspan(static_cast<std::size_t>(told->slot) * channel::kSlotBytes,
+    return {.bytes = records_.subspan(static_cast<std::size_t>(told->slot) * page::kSlotBytes,
                                       static_cast<std::size_t>(told->size)),
             .memory = std::shared_ptr<const void>(records_.data(), free)};
 }

@@ -21,7 +21,7 @@ namespace dlog::remote {
 class NodeLink {
   public:
     /// Takes over the descriptor of a connected socket. `records` is the core's part of the shared
-    /// memory, which outlives this (channel/record_slots.h); it may be empty.
+    /// memory, which outlives this (page/layout.h); it may be empty.
     explicit NodeLink(int socket, ByteView records = {}) : stream_(socket), records_(records) {}
     NodeLink(const NodeLink&) = delete;
     NodeLink& operator=(const NodeLink&) = delete;

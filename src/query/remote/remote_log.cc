@@ -1,5 +1,6 @@
 #include "remote/remote_log.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -90,11 +91,29 @@ engine::Result<bool> RemoteLog::may_know(std::string_view name) {
     return told.message.is_true;
 }
 
+bool RemoteLog::has_read(std::span<const engine::TopicPtr> topics) {
+    const std::lock_guard lock(mutex_);
+    return std::ranges::all_of(topics, [&](const engine::TopicPtr& topic) {
+        const auto found = read_.find(topic->id);
+        return found != read_.end() && found->second == trusted_version_ && found->second >= 0;
+    });
+}
+
+void RemoteLog::note_read(std::span<const engine::TopicPtr> topics) {
+    const std::lock_guard lock(mutex_);
+    if (read_.size() >= kKnownMost) read_.clear();
+    for (const engine::TopicPtr& topic : topics) read_[topic->id] = trusted_version_;
+}
+
 engine::Result<std::vector<std::vector<engine::OffsetRange>>> RemoteLog::ranges(
     std::span<const engine::TopicPtr> topics) {
+    if (has_read(topics)) {
+        if (auto shown = pages_.ranges(topics)) return *std::move(shown);
+    }
     channel::FindRanges question;
     for (const engine::TopicPtr& topic : topics) question.topics.push_back(topic->name);
     DLOG_TRY_ASSIGN(const auto told, ask<channel::RangeList>(link_, session_, question));
+    note_read(topics);
     channel::TopicRanges ranges = channel::ranges_in(told.message);
     ranges.resize(topics.size());
     // Since the statement began, the topic may have got more partitions.

@@ -15,6 +15,7 @@
 
 #include "engine/log.h"
 #include "remote/node_link.h"
+#include "remote/node_pages.h"
 
 namespace dlog::remote {
 
@@ -22,7 +23,8 @@ namespace dlog::remote {
 /// calls wait. `link` outlives it, and all that it returns.
 class RemoteLog final : public engine::Log {
   public:
-    RemoteLog(NodeLink& link, std::int64_t session) : link_(link), session_(session) {}
+    RemoteLog(NodeLink& link, std::int64_t session, NodePages pages)
+        : link_(link), session_(session), pages_(pages) {}
 
     /// What the node has told of topics in this version still holds, until the next call.
     void trust_topics(std::int64_t version) { trusted_version_ = version; }
@@ -49,6 +51,7 @@ class RemoteLog final : public engine::Log {
   private:
     NodeLink& link_;
     const std::int64_t session_;
+    const NodePages pages_;
     /// The number of the last cursor, writer or copy.
     std::atomic<std::int64_t> last_number_ = 0;
 
@@ -59,10 +62,14 @@ class RemoteLog final : public engine::Log {
     };
     /// What the node has said of the topic, if it still holds.
     [[nodiscard]] std::optional<KnownTopic> known(std::string_view name);
+    /// Whether the node has let this session read all of these, and that still holds.
+    [[nodiscard]] bool has_read(std::span<const engine::TopicPtr> topics);
+    void note_read(std::span<const engine::TopicPtr> topics);
 
     std::atomic<std::int64_t> trusted_version_ = 0;
     std::mutex mutex_;
     std::map<std::string, KnownTopic, std::less<>> known_;  ///< by the name that was asked for
+    std::map<std::string, std::int64_t> read_;  ///< by id, the version in which a topic was read
 };
 
 }  // namespace dlog::remote

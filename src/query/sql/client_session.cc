@@ -6,12 +6,12 @@
 namespace dlog::sql {
 
 ClientSession::ClientSession(port::Spawn& home, FindLane find_lane,
-                             std::shared_ptr<EngineLane> lane, access::Caller caller,
+                             std::shared_ptr<EngineLane> lane, Rights rights,
                              wire::SessionKind kind)
     : home_(home), find_lane_(std::move(find_lane)) {
-    held_->session = open_session(lane, caller, kind);
+    held_->session = open_session(lane, rights, kind);
     if (std::holds_alternative<wire::PostgresClient>(kind)) {
-        opening_.emplace(std::move(caller), std::move(kind));
+        opening_.emplace(std::move(rights), std::move(kind));
     }
 }
 
@@ -22,7 +22,7 @@ port::Task<wire::Answer> ClientSession::advance(Buffer input) {
     auto lane = co_await find_lane_();
     if (!lane) co_return answer;
     const auto old =
-        std::exchange(held_->session, open_session(*lane, opening->caller, opening->kind));
+        std::exchange(held_->session, open_session(*lane, opening->rights, opening->kind));
     old->watch_end(nullptr);
     held_->session->watch_end(watcher_);
     co_await old->close();

@@ -5,11 +5,11 @@
 #include <memory>
 #include <optional>
 
-#include "access/principal.h"
 #include "port/spawn.h"
 #include "port/task.h"
 #include "sql/engine_lane.h"
 #include "sql/engine_session.h"
+#include "sql/rights.h"
 #include "sql/service.h"
 #include "wire/frames.h"
 
@@ -22,9 +22,16 @@ class ClientSession final : public Session {
 
     /// `home` is that of the lane's core.
     ClientSession(port::Spawn& home, FindLane find_lane, std::shared_ptr<EngineLane> lane,
-                  access::Caller caller, wire::SessionKind kind);
+                  Rights rights, wire::SessionKind kind);
 
     [[nodiscard]] port::Task<wire::Answer> advance(Buffer input) override;
+    [[nodiscard]] bool lend(port::Connection& connection, const Buffer& input) override {
+        opening_.reset();
+        return held_->session->lend(connection, input);
+    }
+    [[nodiscard]] port::Task<wire::Returned> take_back(Instant latest) override {
+        return held_->session->take_back(latest);
+    }
     void interrupt(wire::Interrupt reason) override;
     [[nodiscard]] port::Task<void> close() override;
     void watch_end(port::Notifier* changed) override;
@@ -44,7 +51,7 @@ class ClientSession final : public Session {
     const std::shared_ptr<Held> held_ = std::make_shared<Held>();
     /// What the session was opened for, until its client was greeted. A statement is not run twice.
     struct Opening {
-        access::Caller caller;
+        Rights rights;
         wire::SessionKind kind;
     };
     std::optional<Opening> opening_;

@@ -1,5 +1,6 @@
 #include "sql/engine_lane.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -8,8 +9,11 @@
 #include "base/log.h"
 #include "channel/log_messages.h"
 #include "keyrings/keyrings.h"
+#include "node/on.h"
+#include "page/layout.h"
 #include "port/clock.h"
 #include "sql/engine_session.h"
+#include "sql/rights.h"
 
 namespace dlog::sql {
 
@@ -19,13 +23,30 @@ namespace {
 constexpr Duration kCopyAnswerMost = seconds(10);
 /// How soon an engine ends that has read what was forgotten.
 constexpr Duration kSecretInterval = milliseconds(500);
+/// Questions that are being answered, and answers that the engine has not read. A scan has 2 MiB.
+constexpr std::size_t kQuestionBytesMost = std::size_t{512} << 20;
 
 }  // namespace
+
+EngineLane::EngineLane(node::Core& core, LaneParts parts, const EngineHome& home,
+                       std::string rights)
+    : core_(core),
+      home_(home),
+      link_(core.ports.spawn, std::move(parts.sessions)),
+      questions_(core.ports.spawn, std::move(parts.questions)),
+      memory_(std::move(parts.memory)),
+      notes_(std::move(parts.notes)),
+      records_(page::slots_in(memory_->bytes(), core.id().value)),
+      page_(core, page::page_in(memory_->bytes(), core.id().value)),
+      loans_(std::move(parts.lender), page::notes_in(notes_->bytes(), core.id().value)),
+      rights_(std::move(rights)),
+      used_at_(core.ports.clock.now()) {}
 
 port::Task<void> EngineLane::run_questions(EngineLane* self) {
     const port::Gate::Hold hold = self->work_.enter();
     const bool is_honest = co_await self->questions_.run(
-        [self](FromEngine frame) { return self->receive_question(std::move(frame)); });
+        [self](FromEngine frame) { return self->receive_question(std::move(frame)); },
+        kQuestionBytesMost);
     if (!is_honest) self->kill("it has asked what makes no sense");
     self->link_.close();
 }
@@ -47,15 +68,25 @@ port::Task<void> EngineLane::finish() {
     while (work_.held() > 0) co_await work_.left().wait();
 }
 
+bool EngineLane::receive_start(const channel::Started& started) {
+    if (home_.is_ready.exchange(true)) return false;
+    const std::string_view rights = rights_.empty() ? "all" : std::string_view(rights_);
+    if (started.has_landlock) {
+        core_.ports.log.info("the SQL engine has started",
+                             {{"rights", rights}, {"sandbox", "seccomp, Landlock, RLIMIT_DATA"}});
+    } else {
+        core_.ports.log.warn(
+            "the SQL engine has started on a kernel without Landlock, so it opens no file: tables "
+            "stay in memory, and large statements have to fit there",
+            {{"rights", rights}, {"sandbox", "seccomp, RLIMIT_DATA"}});
+    }
+    return true;
+}
+
 bool EngineLane::receive(FromEngine frame) {
     const std::int64_t number = frame.address.session;
     if (const auto* const started = std::get_if<channel::Started>(&frame.message)) {
-        if (!started->missing.empty()) {
-            core_.ports.log.warn("the SQL engine has not all that it should have",
-                                 {{"reason", started->missing}});
-        }
-        home_.is_ready = true;
-        return number == 0;
+        return number == 0 && receive_start(*started);
     }
     if (number <= 0 || number > last_number_) return false;
     if (const auto* const copies = std::get_if<channel::Copies>(&frame.message)) {
@@ -113,9 +144,32 @@ void EngineLane::SecretWatch::fired() {
     clock.arm(*this, clock.now() + kSecretInterval);
 }
 
-void EngineLane::check_rights() {
+void EngineLane::view_changed() {
+    page_.show_version();
+    // Many sessions have the same caller.
+    std::vector<Rights> known;
     const auto sessions = sessions_;
-    for (const auto& [number, session] : sessions) session->check_rights();
+    for (const auto& [number, session] : sessions) {
+        const access::Caller& caller = session->caller();
+        auto now = std::ranges::find(known, caller, &Rights::caller);
+        if (now == known.end()) now = known.emplace(now, core_, caller);
+        session->check_rights(*now);
+    }
+}
+
+void EngineLane::show_range(const std::string& topic) {
+    const node::TopicView* const known = core_.view->find(std::string_view(topic));
+    if (known == nullptr || known->partition_count() != 1 || !known->is_held(0)) return;
+    core_.ports.spawn.spawn(show_range_at(this, &core_.other(known->owner(0)), known->topic->id));
+}
+
+port::Task<void> EngineLane::show_range_at(EngineLane* self, node::Core* owner, TopicId topic) {
+    const port::Gate::Hold hold = self->work_.enter();
+    co_await node::on(&self->core_, owner, [self, topic](node::Core& there) {
+        const std::shared_ptr<EngineLane>& lane = self->home_.lanes[there.id().value];
+        // The next process may be for other rights.
+        if (lane != nullptr && lane->memory_ == self->memory_) lane->page_.show_range(topic);
+    });
 }
 
 port::Task<std::optional<Buffer>> EngineLane::ask_copies(Buffer question) {
@@ -138,6 +192,7 @@ void EngineLane::add(std::int64_t number, std::shared_ptr<EngineSession> session
 
 void EngineLane::forget(std::int64_t number) {
     sessions_.erase(number);
+    used_at_ = core_.ports.clock.now();
 }
 
 }  // namespace dlog::sql

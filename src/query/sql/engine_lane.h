@@ -2,53 +2,63 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
+#include <vector>
 
 #include "base/buffer.h"
-#include "base/bytes.h"
 #include "base/ids.h"
+#include "base/time.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/net.h"
+#include "port/process.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "sql/engine_link.h"
 #include "sql/engine_process.h"
 #include "sql/inner_client.h"
+#include "sql/loans.h"
+#include "sql/page_writer.h"
 #include "sql/record_memory.h"
 #include "sql/writer.h"
 
 namespace dlog::sql {
 
+class EngineLane;
 class EngineSession;
 
-/// What the lanes of a node share. It outlives them.
+/// What the lanes of one engine share. It outlives them.
 struct EngineHome {
     const InnerAccess& access;
     TransactionNames& names;
     EngineProcess& process;
+    /// By core, each of which touches only its own; null without a process.
+    const std::vector<std::shared_ptr<EngineLane>>& lanes;
     const std::atomic<bool>& is_stopping;
     /// Set when the process says that it is ready.
     std::atomic<bool>& is_ready;
 };
 
-/// Belongs to its core. Has the stream to one process, and the sessions that go over it.
-class EngineLane {
-  public:
+/// One core's part of a `port::StartedProcess`.
+struct LaneParts {
     /// Sessions have one stream, and what they ask the log another, so that threads of the engine
     /// find their answers there.
-    EngineLane(node::Core& core, port::ConnectionPtr sessions, port::ConnectionPtr questions,
-               MutableBytes memory, const EngineHome& home)
-        : core_(core),
-          home_(home),
-          link_(core.ports.spawn, std::move(sessions)),
-          questions_(core.ports.spawn, std::move(questions)),
-          records_(memory) {}
+    port::ConnectionPtr sessions;
+    port::ConnectionPtr questions;
+    std::unique_ptr<port::Lender> lender;
+    std::shared_ptr<port::SharedMemory> memory;
+    std::shared_ptr<port::SharedMemory> notes;
+};
+
+/// Belongs to its core. Has the streams to one process, and the sessions that go over them.
+class EngineLane {
+  public:
+    EngineLane(node::Core& core, LaneParts parts, const EngineHome& home, std::string rights);
     EngineLane(const EngineLane&) = delete;
     EngineLane& operator=(const EngineLane&) = delete;
 
@@ -61,17 +71,23 @@ class EngineLane {
         link_.close();
         questions_.close();
     }
+    /// While this is set, it is not known yet whether the process is to end.
+    void set_paused(bool is_paused) { is_paused_ = is_paused; }
+    [[nodiscard]] bool takes_sessions() const { return !is_paused_ && !has_ended(); }
     /// Ends the process, and so all sessions on all cores.
     void kill(std::string reason) const { home_.process.kill(std::move(reason)); }
 
-    /// Ends the sessions whose users may not read any more what they have read. To be called when
-    /// the core has a new view.
-    void check_rights();
+    /// To be called when the core has a new view. Ends the sessions whose users have lost a right.
+    void view_changed();
 
     /// Brings another node's question about the files of tables to the engine.
     [[nodiscard]] port::Task<std::optional<Buffer>> ask_copies(Buffer question);
 
-    [[nodiscard]] bool has_sessions() const { return !sessions_.empty(); }
+    /// The rights of all callers whose sessions go over it (`Rights::name`).
+    [[nodiscard]] const std::string& rights() const { return rights_; }
+    [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
+    /// When it was opened, or its last session ended.
+    [[nodiscard]] Instant used_at() const { return used_at_; }
     /// The process has gone, or will at once.
     [[nodiscard]] bool has_ended() const { return link_.has_ended() || home_.process.is_killed(); }
     [[nodiscard]] bool is_stopping() const { return home_.is_stopping; }
@@ -81,6 +97,9 @@ class EngineLane {
     [[nodiscard]] EngineLink& link() { return link_; }
     [[nodiscard]] EngineLink& questions() { return questions_; }
     [[nodiscard]] RecordMemory& records() { return records_; }
+    [[nodiscard]] Loans& loans() { return loans_; }
+    /// Lets the engine find the topic's range on the page from now on, if this node leads it.
+    void show_range(const std::string& topic);
     [[nodiscard]] const InnerAccess& access() const { return home_.access; }
     [[nodiscard]] TransactionNames& names() const { return home_.names; }
     [[nodiscard]] port::Gate::Hold enter() { return work_.enter(); }
@@ -107,13 +126,22 @@ class EngineLane {
     void note_secret(const std::string& topic);
     [[nodiscard]] bool receive(FromEngine frame);
     [[nodiscard]] bool receive_question(FromEngine frame);
+    [[nodiscard]] bool receive_start(const channel::Started& started);
     static port::Task<void> run_questions(EngineLane* self);
+    static port::Task<void> show_range_at(EngineLane* self, node::Core* owner, TopicId topic);
 
     node::Core& core_;
     const EngineHome& home_;
     EngineLink link_;
     EngineLink questions_;
+    const std::shared_ptr<port::SharedMemory> memory_;
+    const std::shared_ptr<port::SharedMemory> notes_;
     RecordMemory records_;
+    PageWriter page_;
+    Loans loans_;
+    const std::string rights_;
+    Instant used_at_;
+    bool is_paused_ = false;
     std::map<std::int64_t, std::shared_ptr<EngineSession>> sessions_;
     std::map<std::int64_t, CopyCall> copy_calls_;
     std::int64_t last_number_ = 0;            ///< of a session or of a call for copies

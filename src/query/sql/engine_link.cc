@@ -9,6 +9,13 @@
 
 namespace dlog::sql {
 
+namespace {
+
+/// The memory that a frame takes beside its bytes, roughly.
+constexpr std::size_t kFrameCost = 512;
+
+}  // namespace
+
 port::Task<bool> EngineLink::read_all(MutableBytes into) {
     const auto is_read = co_await port::read_exactly(*connection_, into);
     if (!is_read || !*is_read) close();
@@ -30,11 +37,13 @@ port::Task<std::optional<FromEngine>> EngineLink::read() {
     co_return channel::parse_frame<channel::ToNode>(*head, std::move(message), std::move(payload));
 }
 
-port::Task<bool> EngineLink::run(Receive receive) {
+port::Task<bool> EngineLink::run(Receive receive, std::size_t held_bytes_most) {
     bool is_honest = true;
     while (!has_ended_ && is_honest) {
         std::optional<FromEngine> frame = co_await read();
-        if (!has_ended_) is_honest = frame && receive(*std::move(frame));
+        if (has_ended_) break;
+        is_honest =
+            frame && held_bytes_ + waiting_bytes_ <= held_bytes_most && receive(*std::move(frame));
     }
     close();
     while (writing_.held() > 0) co_await writing_.left().wait();
@@ -54,6 +63,7 @@ bool EngineLink::send(const channel::Address& address, const channel::ToEngine& 
     for (const Buffer& piece : payload) payload_bytes += piece.size();
     auto frame = channel::encode_frame(address, message, payload_bytes);
     if (!frame) return false;
+    waiting_bytes_ += frame->size() + payload_bytes + kFrameCost;
     waiting_.emplace_back(*std::move(frame));
     for (Buffer& piece : payload) waiting_.emplace_back(std::move(piece));
     if (writing_.held() == 0) home_.spawn(write_waiting(this));
@@ -63,6 +73,7 @@ bool EngineLink::send(const channel::Address& address, const channel::ToEngine& 
 port::Task<void> EngineLink::write_waiting(EngineLink* self) {
     const port::Gate::Hold hold = self->writing_.enter();
     while (!self->waiting_.empty()) {
+        self->waiting_bytes_ = 0;
         // Without a reader the stream ends, which `run` notices.
         if (!co_await self->connection_->write(std::exchange(self->waiting_, {}))) co_return;
     }

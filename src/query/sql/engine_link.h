@@ -1,6 +1,8 @@
 /// The node's end of the stream of frames to its SQL engine, one for each core.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <utility>
@@ -29,8 +31,12 @@ class EngineLink {
     EngineLink& operator=(const EngineLink&) = delete;
 
     /// Returns when the engine has gone, or after `close`. Then nothing of this is under way any
-    /// more. Returns false if the engine has sent what is no frame, or was refused.
-    [[nodiscard]] port::Task<bool> run(Receive receive);
+    /// more. Returns false if the engine has sent what is no frame, or was refused. So it does if
+    /// the engine goes on sending while more than `held_bytes_most` are held for it.
+    [[nodiscard]] port::Task<bool> run(Receive receive, std::size_t held_bytes_most = SIZE_MAX);
+    /// Counts memory that is held for the engine. Frames that it has not read count by themselves.
+    void hold(std::size_t size) { held_bytes_ += size; }
+    void release(std::size_t size) { held_bytes_ -= size; }
     void close();
     [[nodiscard]] bool has_ended() const { return has_ended_; }
 
@@ -48,6 +54,8 @@ class EngineLink {
     port::Spawn& home_;
     const port::ConnectionPtr connection_;
     std::vector<port::OutPart> waiting_;  ///< frames that were sent meanwhile
+    std::size_t waiting_bytes_ = 0;
+    std::size_t held_bytes_ = 0;
     port::Gate writing_;
     bool has_ended_ = false;
 };

@@ -20,6 +20,8 @@ namespace {
 
 /// An interrupt is sent again after this time: a statement that begins forgets what came before.
 constexpr Duration kInterruptAgain = milliseconds(100);
+/// An engine reads less of a client at a time.
+constexpr std::size_t kUnreadBytesMost = 64 << 10;
 
 std::vector<Buffer> payload_of(Buffer bytes) {
     std::vector<Buffer> payload;
@@ -45,38 +47,85 @@ wire::Error loss_of(bool is_stopping, bool is_committing) {
 
 }  // namespace
 
-EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number,
-                             access::Caller caller, bool is_postgres)
+EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, Rights rights,
+                             bool is_postgres)
     : lane_(std::move(lane)),
       hold_(lane_->enter()),
       number_(number),
       is_postgres_(is_postgres),
-      log_(lane_->core(), lane_->access(), std::move(caller), lane_->names(), lane_->questions(),
-           lane_->records(), number) {}
+      log_(lane_->core(), lane_->access(), std::move(rights), lane_->names(), lane_->questions(),
+           lane_->records(), number) {
+    log_.on_ranges([this](const std::string& topic) { lane_->show_range(topic); });
+}
 
 wire::Answer EngineSession::last_answer() const {
     if (!is_postgres_) return {.error = loss_};
+    if (is_half_written_) return {};
     wire::Output output;
     write_report(output, wire::Severity::kFatal, *loss_);
     return {.bytes = output.take()};
 }
 
-port::Task<wire::Answer> EngineSession::advance(Buffer input) {
-    DLOG_ASSERT(!is_advancing_);
-    const std::shared_ptr<EngineSession> self = shared_from_this();
-    // It may have been opened behind the end.
-    if (lane_->link().has_ended()) lose_engine();
-    if (loss_) co_return last_answer();
-    answer_.reset();
+void EngineSession::begin(Buffer input) {
+    DLOG_ASSERT(!is_advancing_ && !answer_);
     interrupt_.reset();
     is_advancing_ = true;
     log_.set_interrupted(false);
     channel::Advance message;
     message.topics_version = log_.topics_version();
+    message.note = loan_.value_or(-1);
     (void)lane_->link().send({.session = number_}, message, payload_of(std::move(input)));
-    while (!answer_ && !has_lost_engine_) (void)co_await changed_.wait();
+}
+
+port::Task<wire::Answer> EngineSession::advance(Buffer input) {
+    DLOG_ASSERT(!loan_ && (!is_advancing_ || input.empty()), input.size());
+    const std::shared_ptr<EngineSession> self = shared_from_this();
+    // It may have been opened behind the end.
+    if (lane_->link().has_ended()) lose_engine();
+    if (!is_advancing_ && !loss_) begin(std::move(input));
+    while (is_advancing_ && !answer_ && !has_lost_engine_) (void)co_await changed_.wait();
     is_advancing_ = false;
-    co_return loss_ ? last_answer() : *std::exchange(answer_, std::nullopt);
+    if (!answer_ || (loss_ && !has_untold_commit_)) co_return last_answer();
+    // The client has to learn what became of its commit, whatever else has happened.
+    is_half_written_ = false;
+    if (answer_->next != wire::Next::kOutput) has_untold_commit_ = false;
+    co_return *std::exchange(answer_, std::nullopt);
+}
+
+bool EngineSession::lend(port::Connection& connection, const Buffer& input) {
+    if (loss_ || lane_->has_ended()) return false;
+    loan_ = lane_->loans().lend(connection);
+    if (loan_) begin(input);
+    return loan_.has_value();
+}
+
+port::Task<wire::Returned> EngineSession::take_back(Instant latest) {
+    const std::shared_ptr<EngineSession> self = shared_from_this();
+    while (!returned_) {
+        if (co_await changed_.wait_until(lane_->core().ports.clock, latest)) continue;
+        (void)lane_->link().send({.session = number_}, channel::Recall());
+        latest = kNever;
+    }
+    co_return *std::exchange(returned_, std::nullopt);
+}
+
+void EngineSession::end_loan(wire::Returned returned) {
+    const page::Note& note = lane_->loans().note(*loan_);
+    is_half_written_ = note.is_writing();
+    if (note.answer_count() != answers_before_commit_) has_untold_commit_ = false;
+    lane_->loans().end(*std::exchange(loan_, std::nullopt));
+    is_advancing_ = returned.is_answering;
+    returned_ = std::move(returned);
+}
+
+bool EngineSession::ask(FromEngine question) {
+    has_asked_ = true;
+    const auto* const write = std::get_if<channel::WriteRecords>(&question.message);
+    if (write != nullptr && write->is_commit) {
+        has_untold_commit_ = true;
+        if (loan_) answers_before_commit_ = lane_->loans().note(*loan_).answer_count();
+    }
+    return log_.ask(std::move(question));
 }
 
 bool EngineSession::receive(FromEngine frame) {
@@ -84,7 +133,14 @@ bool EngineSession::receive(FromEngine frame) {
         if (!told->is_running) interrupted_at_ = lane_->core().ports.clock.now();
         return true;
     }
-    if (!is_advancing_ || answer_) return false;
+    if (const auto* const told = std::get_if<channel::Returned>(&frame.message)) {
+        auto returned = channel::returned_in(*told, std::move(frame.payload));
+        if (!loan_ || !returned || returned->unread.size() > kUnreadBytesMost) return false;
+        end_loan(*std::move(returned));
+        changed_.notify_all();
+        return true;
+    }
+    if (!is_advancing_ || answer_ || loan_) return false;
     if (const auto* const piece = std::get_if<channel::Piece>(&frame.message)) {
         answer_ = channel::answer_in(*piece, std::move(frame.payload));
     } else if (const auto* const failed = std::get_if<channel::Failed>(&frame.message)) {
@@ -99,18 +155,18 @@ bool EngineSession::receive(FromEngine frame) {
 
 void EngineSession::lose_engine() {
     has_lost_engine_ = true;
-    if (!loss_) loss_ = loss_of(lane_->is_stopping(), log_.is_committing());
+    if (loan_) end_loan({.is_answering = true});
+    if (!loss_ || has_untold_commit_) loss_ = loss_of(lane_->is_stopping(), has_untold_commit_);
     if (lane_->is_stopping()) log_.end();
     changed_.notify_all();
     if (watcher_ != nullptr) watcher_->notify_all();
 }
 
-void EngineSession::check_rights() {
-    const std::string topic = loss_ ? std::string() : log_.lost_topic();
-    if (topic.empty()) return;
+void EngineSession::check_rights(const Rights& now) {
+    if (loss_ || now.includes(log_.rights())) return;
     loss_ = {.sqlstate = "57P01",
-             .message = "the session has ended: its user has lost the right to read " + topic,
-             .hint = "Connect again to go on with what is left."};
+             .message = "the session has ended, since its user has lost a right",
+             .hint = "Connect again to go on with the rights that are left."};
     interrupt(wire::Interrupt::kUnwanted);
     if (watcher_ != nullptr) watcher_->notify_all();
 }
@@ -124,24 +180,31 @@ void EngineSession::interrupt(wire::Interrupt reason) {
     if (!is_advancing_) return;
     if (!std::exchange(interrupt_, reason)) {
         interrupted_at_ = lane_->core().ports.clock.now();
-        lane_->core().ports.spawn.spawn(enforce(shared_from_this()));
+        if (!is_enforcing_) lane_->core().ports.spawn.spawn(enforce(shared_from_this()));
     }
 }
 
 port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
     node::Core& core = self->lane_->core();
-    while (!co_await self->changed_.wait_until(core.ports.clock,
-                                               core.ports.clock.now() + kInterruptAgain)) {
-        if (!self->interrupt_ || self->has_lost_engine_) co_return;
+    self->is_enforcing_ = true;
+    const auto goes_on = [&] {
+        return self->interrupt_ && self->is_advancing_ && !self->answer_ && !self->has_lost_engine_;
+    };
+    while (goes_on()) {
+        const Instant again = core.ports.clock.now() + kInterruptAgain;
+        if (co_await self->changed_.wait_until(core.ports.clock, again)) continue;
+        if (!goes_on()) break;
         // A commit cannot be taken back, and ends by its own deadlines.
         if (self->log_.is_committing()) self->interrupted_at_ = core.ports.clock.now();
         if (core.ports.clock.now() - self->interrupted_at_ >= kInterruptMost) {
-            co_return self->lane_->kill("a statement could not be cancelled");
+            self->lane_->kill("a statement could not be cancelled");
+            break;
         }
         channel::Interrupt message;
         message.reason = static_cast<std::int8_t>(*self->interrupt_);
         (void)self->lane_->link().send({.session = self->number_}, message);
     }
+    self->is_enforcing_ = false;
 }
 
 port::Task<void> EngineSession::close() {
@@ -152,12 +215,11 @@ port::Task<void> EngineSession::close() {
 }
 
 std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& lane,
-                                            const access::Caller& caller,
-                                            const wire::SessionKind& kind) {
+                                            const Rights& rights, const wire::SessionKind& kind) {
     EngineLink& link = lane->link();
     const std::int64_t number = lane->next_number();
     const channel::Address address{.session = number};
-    const std::string& user = caller.principal.name;
+    const std::string& user = rights.caller().principal.name;
     const auto* const client = std::get_if<wire::PostgresClient>(&kind);
     if (client != nullptr) {
         (void)link.send(address, channel::to_message(user, *client));
@@ -166,8 +228,10 @@ std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& l
         (void)link.send(address, channel::to_message(user, statement),
                         payload_of(Buffer::copy_of(as_bytes(statement.text))));
     }
-    const auto session = std::make_shared<EngineSession>(lane, number, caller, client != nullptr);
+    const auto session = std::make_shared<EngineSession>(lane, number, rights, client != nullptr);
     lane->add(number, session);
+    // The rules may have changed while the engine started.
+    session->check_rights(Rights(lane->core(), rights.caller()));
     return session;
 }
 

@@ -8,11 +8,12 @@
 #include "access/principal.h"
 #include "base/buffer.h"
 #include "base/time.h"
+#include "port/net.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "sql/engine_lane.h"
 #include "sql/log_calls.h"
-#include "sql/service.h"
+#include "sql/rights.h"
 #include "wire/frames.h"
 
 namespace dlog::sql {
@@ -23,13 +24,15 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     /// An interrupt that does not end its statement within this time ends the engine.
     static constexpr Duration kInterruptMost = seconds(2);
 
-    EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, access::Caller caller,
+    EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, Rights rights,
                   bool is_postgres);
     EngineSession(const EngineSession&) = delete;
     EngineSession& operator=(const EngineSession&) = delete;
 
     // These are as in `Session`.
     [[nodiscard]] port::Task<wire::Answer> advance(Buffer input);
+    [[nodiscard]] bool lend(port::Connection& connection, const Buffer& input);
+    [[nodiscard]] port::Task<wire::Returned> take_back(Instant latest);
     void interrupt(wire::Interrupt reason);
     [[nodiscard]] port::Task<void> close();
     void watch_end(port::Notifier* changed) { watcher_ = changed; }
@@ -42,17 +45,20 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     // These return false for what no honest engine sends.
 
     [[nodiscard]] bool receive(FromEngine frame);
-    [[nodiscard]] bool ask(FromEngine question) {
-        has_asked_ = true;
-        return log_.ask(std::move(question));
-    }
+    [[nodiscard]] bool ask(FromEngine question);
+
+    [[nodiscard]] const access::Caller& caller() const { return log_.rights().caller(); }
     /// The engine has gone.
     void lose_engine();
-    /// The node has other rules, perhaps: ends the session if its user has lost a right by them.
-    void check_rights();
+    /// Ends the session if its caller has lost a right. `now` are the caller's present rights.
+    void check_rights(const Rights& now);
 
   private:
     static port::Task<void> enforce(std::shared_ptr<EngineSession> self);
+    /// Asks the engine for the next piece; with a loan, for all that the client wants.
+    void begin(Buffer input);
+    /// The engine writes to the client no more. Its note says what the client has got.
+    void end_loan(wire::Returned returned);
     [[nodiscard]] wire::Answer last_answer() const;
 
     const std::shared_ptr<EngineLane> lane_;
@@ -64,11 +70,20 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     port::Notifier changed_;
     port::Notifier* watcher_ = nullptr;
     std::optional<wire::Answer> answer_;
+    /// The engine owes a piece, or has the connection.
     bool is_advancing_ = false;
+    std::optional<std::int32_t> loan_;
+    std::optional<wire::Returned> returned_;
+    /// The client may have got a part of a message, so that it would not understand an error.
+    bool is_half_written_ = false;
+    /// A commit has begun, and the client has no answer since.
+    bool has_untold_commit_ = false;
+    std::uint32_t answers_before_commit_ = 0;  ///< by the note of the loan
     bool has_lost_engine_ = false;
     bool has_asked_ = false;  ///< The log was asked for it.
     /// Why the statement that runs is to end.
     std::optional<wire::Interrupt> interrupt_;
+    bool is_enforcing_ = false;
     /// When the interrupt came, or the last time at which the statement was still waiting for its
     /// turn.
     Instant interrupted_at_;
@@ -78,7 +93,7 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
 
 /// Opens a session on the lane's core, which has it until it is closed.
 [[nodiscard]] std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& lane,
-                                                          const access::Caller& caller,
+                                                          const Rights& rights,
                                                           const wire::SessionKind& kind);
 
 }  // namespace dlog::sql

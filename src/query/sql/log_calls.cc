@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "channel/log_messages.h"
+#include "sql/topic_identity.h"
 
 namespace dlog::sql {
 
@@ -34,7 +35,7 @@ engine::Error nonsense() {
 
 }  // namespace
 
-LogCalls::LogCalls(node::Core& core, const InnerAccess& access, access::Caller caller,
+LogCalls::LogCalls(node::Core& core, const InnerAccess& access, Rights rights,
                    TransactionNames& names, EngineLink& link, RecordMemory& records,
                    std::int64_t session)
     : core_(core),
@@ -43,7 +44,7 @@ LogCalls::LogCalls(node::Core& core, const InnerAccess& access, access::Caller c
       link_(link),
       records_(records),
       session_(session),
-      log_(core, access, std::move(caller)) {}
+      log_(core, access, std::move(rights)) {}
 
 bool LogCalls::ask(FromEngine question) {
     if (calls_.is_closed() || calls_.held() >= kCallsMost) return calls_.is_closed();
@@ -54,8 +55,11 @@ bool LogCalls::ask(FromEngine question) {
 port::Task<void> LogCalls::answer_alone(LogCalls* self, FromEngine question) {
     const port::Gate::Hold hold = self->calls_.enter();
     const std::int64_t call = question.address.call;
+    const std::size_t size = question.bytes.size() + question.payload.size();
+    self->link_.hold(size);
     co_await std::visit([&](const auto& message) { return self->answer(call, message); },
                         question.message);
+    self->link_.release(size);
 }
 
 template <class Message>
@@ -101,6 +105,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindRanges& 
     const auto ranges = co_await log_.find_ranges(question.topics);
     if (!ranges) co_return fail(call, ranges.error());
     tell(call, channel::to_message(*ranges));
+    for (const std::string& topic : question.topics) on_ranges_(topic);
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindOffsets& question) {
@@ -121,6 +126,9 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::CheckMark& q
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::ReadOn& question) {
+    if (const auto allowed = log_.check_read(question.topic); !allowed) {
+        co_return fail(call, allowed.error());
+    }
     std::shared_ptr<RangeReader> reader;
     if (const auto known = readers_.find(question.cursor); known != readers_.end()) {
         reader = known->second;
@@ -147,7 +155,7 @@ port::Task<std::vector<Buffer>> LogCalls::show(std::vector<Buffer> batches,
                                                channel::Batches* message) {
     std::size_t size = 0;
     for (const Buffer& piece : batches) size += piece.size();
-    if (size < kShownLeast || size > channel::kSlotBytes || reader->is_secret()) co_return batches;
+    if (size < kShownLeast || size > page::kSlotBytes || reader->is_secret()) co_return batches;
     const auto slot = records_.take();
     if (!slot) co_return batches;
     std::uint8_t* to = records_.view(*slot).data();
@@ -234,12 +242,15 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::SetSchema& q
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindCopy& question) {
-    if (copies_.size() >= kCopiesMost || copies_.contains(question.copy)) {
+    const bool may_have =
+        log_.check_read(question.topic) && is_there(core_, question.topic, question.topic_id);
+    if (!may_have || copies_.size() >= kCopiesMost || copies_.contains(question.copy)) {
         co_return fail(call, nonsense());
     }
     const auto used = std::make_shared<Used<TableCopy>>(
         std::make_unique<TableCopy>(core_, access_,
-                                    WantedCopy{.topic = question.topic,
+                                    WantedCopy{.rights = log_.rights().name(),
+                                               .topic = question.topic,
                                                .topic_id = question.topic_id,
                                                .version = question.version,
                                                .least = question.least}),

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <string>
+#include <utility>
 #include <vector>
 
-#include "access/principal.h"
 #include "base/buffer.h"
 #include "channel/frame.h"
 #include "engine/error.h"
@@ -18,6 +20,7 @@
 #include "sql/node_log.h"
 #include "sql/range_reader.h"
 #include "sql/record_memory.h"
+#include "sql/rights.h"
 #include "sql/table_copies.h"
 #include "sql/writer.h"
 
@@ -27,17 +30,21 @@ namespace dlog::sql {
 /// and `records` outlive it. `co_await close()` before it is destroyed.
 class LogCalls {
   public:
-    LogCalls(node::Core& core, const InnerAccess& access, access::Caller caller,
-             TransactionNames& names, EngineLink& link, RecordMemory& records,
-             std::int64_t session);
+    LogCalls(node::Core& core, const InnerAccess& access, Rights rights, TransactionNames& names,
+             EngineLink& link, RecordMemory& records, std::int64_t session);
     LogCalls(const LogCalls&) = delete;
     LogCalls& operator=(const LogCalls&) = delete;
 
     /// Answers a question in its own time. Returns false if no honest engine asks so.
     [[nodiscard]] bool ask(FromEngine question);
 
+    /// `listener` hears of each topic whose ranges the session has got.
+    void on_ranges(std::function<void(const std::string& topic)> listener) {
+        on_ranges_ = std::move(listener);
+    }
+
     [[nodiscard]] std::int64_t topics_version() const { return log_.version(); }
-    [[nodiscard]] std::string lost_topic() const { return log_.lost_topic(); }
+    [[nodiscard]] const Rights& rights() const { return log_.rights(); }
     /// While this is set, what waits for the log fails soon. Commits go on.
     void set_interrupted(bool is_interrupted) { log_.set_interrupted(is_interrupted); }
     /// Whether a commit is under way, whose end the engine does not know.
@@ -97,6 +104,7 @@ class LogCalls {
     RecordMemory& records_;
     const std::int64_t session_;
     NodeLog log_;
+    std::function<void(const std::string& topic)> on_ranges_ = [](const std::string&) {};
     std::map<std::int64_t, std::shared_ptr<RangeReader>> readers_;
     ByNumber<TopicWriter> writers_;
     ByNumber<TableCopy> copies_;

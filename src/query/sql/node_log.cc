@@ -64,12 +64,24 @@ std::optional<std::int32_t> take_number(std::map<std::string, std::string>& sett
 bool NodeLog::may(Operation operation, std::string_view topic) const {
     const access::Rules& rules = core_.view->state().rules();
     const access::Policy& policy = core_.config.access;
+    const access::Caller& caller = rights_.caller();
     if (topic == metadata::kAuditTopicName) {
-        const access::Reason reason = rules.without_rules(policy, caller_);
+        const access::Reason reason = rules.without_rules(policy, caller);
         return operation != Operation::kWrite &&
                (reason == access::Reason::kOwner || reason == access::Reason::kSuperUser);
     }
-    return rules.may(policy, caller_, operation, ResourceType::kTopic, topic);
+    return rights_.may(operation, topic) &&
+           rules.may(policy, caller, operation, ResourceType::kTopic, topic);
+}
+
+engine::Result<void> NodeLog::check_not_new(Operation operation, const std::string& action,
+                                            std::string_view topic) const {
+    if (rights_.may(operation, topic)) return {};
+    if (!Rights(core_, rights_.caller()).may(operation, topic)) return {};
+    engine::Error error = not_allowed(action, std::string(topic));
+    error.detail = "The rule that lets you " + action + " it is newer than this session.";
+    error.hint = "Connect again.";
+    return std::unexpected(std::move(error));
 }
 
 channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
@@ -129,31 +141,29 @@ bool NodeLog::may_know(std::string_view name) const {
            may(Operation::kDescribe, lower_ascii(name));
 }
 
-engine::Result<void> NodeLog::check_write(std::string_view topic) const {
-    if (core_.view != nullptr && may(Operation::kWrite, topic)) return {};
-    return std::unexpected(not_allowed("write to", std::string(topic)));
+engine::Result<void> NodeLog::check_read(std::string_view topic) const {
+    if (core_.view != nullptr && may(Operation::kRead, topic)) return {};
+    DLOG_TRY(check_not_new(Operation::kRead, "read", topic));
+    return std::unexpected(not_allowed("read", std::string(topic)));
 }
 
-std::string NodeLog::lost_topic() const {
-    const auto is_lost = [&](const std::string& topic) {
-        return core_.view->find(std::string_view(topic)) != nullptr &&
-               !may(Operation::kRead, topic);
-    };
-    const auto lost = std::ranges::find_if(read_, is_lost);
-    return lost == read_.end() ? std::string() : *lost;
+engine::Result<void> NodeLog::check_write(std::string_view topic) const {
+    if (core_.view != nullptr && may(Operation::kWrite, topic)) return {};
+    DLOG_TRY(check_not_new(Operation::kWrite, "write to", topic));
+    return std::unexpected(not_allowed("write to", std::string(topic)));
 }
 
 InnerClient& NodeLog::client() {
     if (client_ != nullptr && client_->is_ended()) ended_clients_.push_back(std::move(client_));
     if (client_ == nullptr) {
-        client_ = std::make_unique<InnerClient>(core_, access_, caller_, is_interrupted_);
+        client_ = std::make_unique<InnerClient>(core_, access_, rights_.caller(), is_interrupted_);
     }
     return *client_;
 }
 
 std::unique_ptr<InnerClient> NodeLog::make_writing_client() {
     // Rights on topics were the user's to have; those on transactional ids are the node's.
-    access::Caller writer = caller_;
+    access::Caller writer = rights_.caller();
     writer.is_owner = true;
     return std::make_unique<InnerClient>(core_, access_, std::move(writer), is_interrupted_);
 }
@@ -162,13 +172,10 @@ port::Task<engine::Result<channel::TopicRanges>> NodeLog::find_ranges(
     std::vector<std::string> topics) {
     client::TopicSizes sizes;
     for (const std::string& topic : topics) {
-        if (core_.view == nullptr || !may(Operation::kRead, topic)) {
-            co_return std::unexpected(not_allowed("read", topic));
-        }
+        DLOG_CO_TRY(check_read(topic));
         const node::TopicView* const known = core_.view->find(std::string_view(topic));
         if (known == nullptr) co_return std::unexpected(no_such_topic(topic));
         sizes[topic] = known->partition_count();
-        read_.insert(topic);
     }
     InnerClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
@@ -189,8 +196,8 @@ port::Task<engine::Result<channel::TopicRanges>> NodeLog::find_ranges(
 
 port::Task<engine::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
     std::string topic, std::int64_t timestamp_ms) {
-    const node::TopicView* const known =
-        core_.view == nullptr ? nullptr : core_.view->find(std::string_view(topic));
+    DLOG_CO_TRY(check_read(topic));
+    const node::TopicView* const known = core_.view->find(std::string_view(topic));
     if (known == nullptr) co_return std::unexpected(no_such_topic(topic));
     std::vector<std::int64_t> offsets(static_cast<std::size_t>(known->partition_count()),
                                       std::numeric_limits<std::int64_t>::max());
@@ -211,8 +218,8 @@ port::Task<engine::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
 
 port::Task<engine::Result<bool>> NodeLog::still_has(std::string topic, std::int32_t partition,
                                                     engine::ReadMark read) {
-    const node::TopicView* const known =
-        core_.view == nullptr ? nullptr : core_.view->find(std::string_view(topic));
+    DLOG_CO_TRY(check_read(topic));
+    const node::TopicView* const known = core_.view->find(std::string_view(topic));
     if (known == nullptr || partition < 0 || partition >= known->partition_count()) {
         co_return std::unexpected(no_such_topic(topic));
     }
@@ -228,6 +235,7 @@ port::Task<engine::Result<bool>> NodeLog::still_has(std::string topic, std::int3
 }
 
 port::Task<engine::Result<void>> NodeLog::create(channel::CreateTopic wanted) {
+    DLOG_CO_TRY(check_not_new(Operation::kCreate, "create", wanted.name));
     client::NewTopic topic{.name = std::move(wanted.name)};
     std::map<std::string, std::string> settings;
     for (auto& [name, value] : wanted.settings) settings.emplace(std::move(name), std::move(value));
@@ -251,6 +259,7 @@ port::Task<engine::Result<void>> NodeLog::create(channel::CreateTopic wanted) {
 }
 
 port::Task<engine::Result<void>> NodeLog::drop(std::string topic) {
+    DLOG_CO_TRY(check_not_new(Operation::kDelete, "delete", topic));
     InnerClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     const auto deleted = co_await client::delete_topics(client.cluster(), {topic},
@@ -260,6 +269,7 @@ port::Task<engine::Result<void>> NodeLog::drop(std::string topic) {
 }
 
 port::Task<engine::Result<void>> NodeLog::set_schema(std::string topic, std::string schema) {
+    DLOG_CO_TRY(check_not_new(Operation::kAlterConfigs, "change", topic));
     std::vector<client::SettingChange> changes;
     changes.push_back({.name = std::string(schema::kSetting), .value = std::move(schema)});
     InnerClient& client = this->client();

@@ -1,14 +1,14 @@
 /// The log as one user of SQL sees it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "access/principal.h"
 #include "access/rule.h"
 #include "channel/log_messages.h"
 #include "channel/messages/log.h"
@@ -17,15 +17,18 @@
 #include "node/view.h"
 #include "port/task.h"
 #include "sql/inner_client.h"
+#include "sql/rights.h"
 
 namespace dlog::sql {
 
 /// Asks the node for what it knows of topics, and all else as a Kafka client in the user's name.
-/// Belongs to its core. It outlives its tasks, and is closed before it is destroyed.
+/// It allows what the rules allow now, and allowed when the session began: others share the engine
+/// by these `rights`. Belongs to its core. It outlives its tasks, and is closed before it is
+/// destroyed.
 class NodeLog {
   public:
-    NodeLog(node::Core& core, const InnerAccess& access, access::Caller caller)
-        : core_(core), access_(access), caller_(std::move(caller)) {}
+    NodeLog(node::Core& core, const InnerAccess& access, Rights rights)
+        : core_(core), access_(access), rights_(std::move(rights)) {}
     NodeLog(const NodeLog&) = delete;
     NodeLog& operator=(const NodeLog&) = delete;
 
@@ -41,11 +44,12 @@ class NodeLog {
     [[nodiscard]] channel::TopicList find_topic(std::string_view name) const;
     /// Whether the user may know if there is a topic of this name.
     [[nodiscard]] bool may_know(std::string_view name) const;
-    /// The error: the user may not write to the topic.
-    [[nodiscard]] engine::Result<void> check_write(std::string_view topic) const;
+    [[nodiscard]] const Rights& rights() const { return rights_; }
 
-    /// A topic that the user has read and may not read any more; empty if there is none.
-    [[nodiscard]] std::string lost_topic() const;
+    // The error: the user may not do it.
+
+    [[nodiscard]] engine::Result<void> check_read(std::string_view topic) const;
+    [[nodiscard]] engine::Result<void> check_write(std::string_view topic) const;
 
     [[nodiscard]] port::Task<engine::Result<channel::TopicRanges>> find_ranges(
         std::vector<std::string> topics);
@@ -73,14 +77,17 @@ class NodeLog {
 
   private:
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
+    /// Refuses what only a rule allows that is newer than the session. `action` as in "read".
+    [[nodiscard]] engine::Result<void> check_not_new(access::Operation operation,
+                                                     const std::string& action,
+                                                     std::string_view topic) const;
     [[nodiscard]] channel::TopicList::TopicData describe(const node::TopicView& view) const;
 
     node::Core& core_;
     const InnerAccess& access_;
-    const access::Caller caller_;
+    const Rights rights_;
     const std::shared_ptr<std::atomic<bool>> is_interrupted_ =
         std::make_shared<std::atomic<bool>>(false);
-    std::set<std::string> read_;           ///< topics
     std::unique_ptr<InnerClient> client_;  ///< made when first needed
     /// The clients that an interrupt has ended. Cursors may still hold them.
     std::vector<std::unique_ptr<InnerClient>> ended_clients_;

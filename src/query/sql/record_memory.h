@@ -7,16 +7,16 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "channel/record_slots.h"
+#include "page/layout.h"
 
 namespace dlog::sql {
 
 /// One core's part. Nothing is read back from it, since the engine might not keep its hands off.
 class RecordMemory {
   public:
-    /// `bytes` are channel::kCoreBytes, or none: then there is never a free slot.
+    /// `bytes` are the core's slots, or none: then there is never a free one.
     explicit RecordMemory(MutableBytes bytes) : bytes_(bytes) {
-        for (std::size_t i = bytes.size() / channel::kSlotBytes; i > 0; --i) {
+        for (std::size_t i = bytes.size() / page::kSlotBytes; i > 0; --i) {
             free_.push_back(static_cast<std::int32_t>(i) - 1);
         }
         is_taken_.resize(free_.size());
@@ -30,8 +30,7 @@ class RecordMemory {
         return slot;
     }
     [[nodiscard]] MutableBytes view(std::int32_t slot) const {
-        return bytes_.subspan(static_cast<std::size_t>(slot) * channel::kSlotBytes,
-                              channel::kSlotBytes);
+        return bytes_.subspan(static_cast<std::size_t>(slot) * page::kSlotBytes, page::kSlotBytes);
     }
     /// False for a slot that is free, or does not exist.
     [[nodiscard]] bool give_back(std::int32_t slot) {

@@ -8,6 +8,9 @@
 #include "access/principal.h"
 #include "base/buffer.h"
 #include "base/ids.h"
+#include "base/time.h"
+#include "node/metric_sums.h"
+#include "port/net.h"
 #include "port/spawn.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -24,6 +27,15 @@ class Session {
     /// brought, nor more output than one returns. One call at a time, and none after the end. If
     /// too many statements run, it waits for its turn.
     [[nodiscard]] virtual port::Task<wire::Answer> advance(Buffer input) = 0;
+    /// Like `advance` with input, but the engine answers on `connection`, and goes on with what the
+    /// client sends there. Returns false if it cannot have this connection. Otherwise `take_back`
+    /// is the next call, and the connection has left its core until then.
+    [[nodiscard]] virtual bool lend(port::Connection& /*connection*/, const Buffer& /*input*/) {
+        return false;
+    }
+    /// Returns when the engine has given the connection back, which it is asked to at `latest`. If
+    /// it `is_answering`, the next `advance` takes no input, and returns that piece.
+    [[nodiscard]] virtual port::Task<wire::Returned> take_back(Instant /*latest*/) { co_return {}; }
     /// Any thread: the statement that runs fails soon with 57014. A later one does not, unless the
     /// reason is kUnwanted.
     virtual void interrupt(wire::Interrupt reason) = 0;
@@ -43,6 +55,8 @@ class Service {
         port::Spawn& home, access::Caller caller, wire::SessionKind kind) = 0;
     /// The calling core has a new view of the topics and rules.
     virtual void view_changed(CoreId /*core*/) {}
+    /// Adds the numbers of the calling core.
+    virtual void measure(CoreId /*core*/, node::MetricSums& /*sums*/) const {}
     /// Answers the SQL service of another node; returns nothing to refuse.
     [[nodiscard]] virtual port::Task<std::optional<Buffer>> answer(port::Spawn& /*home*/,
                                                                    Buffer /*question*/) {

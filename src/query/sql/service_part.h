@@ -22,6 +22,8 @@ class ServicePart final : public node::Part {
         service_.view_changed(core_.id());
     }
 
+    void measure(node::MetricSums& sums) const override { service_.measure(core_.id(), sums); }
+
     [[nodiscard]] std::vector<node::Call> calls() override {
         return {{replicas::kSqlCall, [this](node::Core& core, Buffer question) {
                      return service_.answer(core.ports.spawn, std::move(question));

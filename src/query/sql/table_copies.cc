@@ -21,13 +21,20 @@ constexpr int kWaitsMost = 600;
 
 }  // namespace
 
+Buffer TableCopy::wrap(const Buffer& call) const {
+    channel::EngineCall wrapped;
+    wrapped.rights = wanted_.rights;
+    wrapped.call = call.view();
+    return replicas::encode_body(std::move(wrapped));
+}
+
 port::Task<bool> TableCopy::find() {
     const node::ViewPtr view = core_.view;
     if (view == nullptr || access_.ask == nullptr) co_return false;
     channel::TablePositionCall call;
     call.topic_id = wanted_.topic_id;
     call.version = wanted_.version;
-    const Buffer question = replicas::encode_body(std::move(call));
+    const Buffer question = wrap(replicas::encode_body(std::move(call)));
     for (const auto& [node, state] : view->state().nodes()) {
         if (node == core_.config.node_id) continue;
         const auto answer = co_await access_.ask(core_.id(), node, question,
@@ -49,7 +56,7 @@ port::Task<engine::Result<std::optional<Buffer>>> TableCopy::next() {
     call.number = number_;
     call.at = size_;
     const auto answer =
-        co_await access_.ask(core_.id(), source_, replicas::encode_body(std::move(call)),
+        co_await access_.ask(core_.id(), source_, wrap(replicas::encode_body(std::move(call))),
                              core_.ports.clock.now() + kPieceMost);
     if (!answer) co_return fail("it does not answer, or has the copy no more");
     const auto piece = replicas::decode_body<channel::TableCopyAnswer>(answer->view());

@@ -17,6 +17,8 @@ namespace dlog::sql {
 
 /// As `engine::Log::find_copy` has it.
 struct WantedCopy {
+    /// Those of the engine that wants it (`Rights::name`). An engine for others could forge rows.
+    std::string rights;
     std::string topic;
     std::string topic_id;
     std::string version;
@@ -37,6 +39,8 @@ class TableCopy {
     [[nodiscard]] port::Task<engine::Result<std::optional<Buffer>>> next();
 
   private:
+    /// The body of a call to another node, which has `call` for its engine.
+    [[nodiscard]] Buffer wrap(const Buffer& call) const;
     [[nodiscard]] std::unexpected<engine::Error> fail(const char* reason) const;
 
     node::Core& core_;

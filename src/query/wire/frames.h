@@ -78,6 +78,18 @@ struct Answer {
     std::optional<std::uint64_t> changed_rows = {};
 };
 
+/// The state in which the engine gives back a connection that it was lent.
+struct Returned {
+    /// Bytes of the client that the session has not taken.
+    Buffer unread = {};
+    /// The session owes a piece of an answer. Otherwise it needs input.
+    bool is_answering = false;
+    /// How long it has worked on that piece.
+    Duration worked = {};
+    /// As in the last `Answer`.
+    Duration statement_timeout = {};
+};
+
 /// Why a statement is interrupted.
 enum class Interrupt : std::uint8_t {
     kRequested,

@@ -1,5 +1,6 @@
 #include "postgres/connection.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,8 @@ constexpr std::size_t kAheadBytesMost = 256 << 10;
 constexpr std::size_t kSmallMessageBytes = 1 << 20;
 /// A message has a minute, and a second more for each MiB.
 constexpr Duration kMessageMost = seconds(60);
+/// After this time a lent connection comes back, so that a session that rests is noticed.
+constexpr Duration kLoanMost = seconds(60);
 
 }  // namespace
 
@@ -63,7 +66,7 @@ port::Task<void> ClientConnection::read_ahead(ClientConnection* self) {
     const port::Gate::Hold hold = self->gate_.enter();
     Buffer room = Buffer::allocate(kReadBytes);
     while (!self->is_closing_) {
-        if (self->ahead_.size() >= kAheadBytesMost) {
+        if (self->is_lent_ || self->ahead_.size() >= kAheadBytesMost) {
             (void)co_await self->changed_.wait();
             continue;
         }
@@ -122,10 +125,11 @@ port::Task<bool> ClientConnection::await_message() {
     co_return false;
 }
 
-port::Task<wire::Answer> ClientConnection::advance(Buffer messages) {
+port::Task<wire::Answer> ClientConnection::advance(Buffer messages, Duration worked) {
     port::Clock& clock = core_.ports.clock;
-    if (statement_timeout_.ns > 0 && !is_closing_) {
-        clock.arm(interrupter_, clock.now() + statement_timeout_);
+    // It is armed already if the client went while its connection was lent.
+    if (statement_timeout_.ns > 0 && !is_closing_ && !interrupter_.is_armed()) {
+        clock.arm(interrupter_, clock.now() + statement_timeout_ - worked);
     }
     is_running_ = true;
     wire::Answer answer = co_await session_.advance(std::move(messages));
@@ -134,6 +138,26 @@ port::Task<wire::Answer> ClientConnection::advance(Buffer messages) {
     statement_timeout_ = answer.statement_timeout;
     if (answer.next != wire::Next::kOutput) large_message_ = {};
     co_return answer;
+}
+
+port::Task<wire::Answer> ClientConnection::lend_or_advance(Buffer messages) {
+    // This holds right after `read_ahead` has got whole messages, and before it reads on.
+    const bool is_at_rest = input_.empty() && ahead_.empty() && !has_client_finished_ &&
+                            !is_closing_ && messages.size() <= kReadBytes;
+    if (!is_at_rest || !session_.lend(*connection_, messages)) {
+        co_return co_await advance(std::move(messages));
+    }
+    is_lent_ = true;
+    const wire::Returned returned =
+        co_await session_.take_back(std::min(ends_, core_.ports.clock.now() + kLoanMost));
+    is_lent_ = false;
+    is_running_ = returned.is_answering;
+    statement_timeout_ = returned.statement_timeout;
+    ahead_.bytes(returned.unread.view());
+    if (!core_.ports.net.adopt(*connection_)) close();
+    changed_.notify_all();
+    if (!returned.is_answering) co_return wire::Answer{.next = wire::Next::kInput};
+    co_return co_await advance({}, returned.worked);
 }
 
 port::Task<bool> ClientConnection::send(Buffer bytes) {
@@ -157,7 +181,7 @@ port::Task<void> ClientConnection::serve() {
             co_return co_await end_because(
                 {.sqlstate = "28000", .message = "the sign-in has ended: connect again"});
         }
-        answer = co_await advance(needs_input ? take_messages() : Buffer());
+        answer = co_await (needs_input ? lend_or_advance(take_messages()) : advance({}));
     }
 }
 

@@ -16,7 +16,8 @@
 namespace dlog::postgres {
 
 /// Belongs to its core. Reads ahead while a statement runs, so that a client that goes away ends
-/// it. A client that does not take its rows holds what fits into one answer, and no thread.
+/// it. A client that does not take its rows holds what fits into one answer, and no thread. While
+/// statements are short, the engine has the connection, and this core nothing to do.
 class ClientConnection {
   public:
     /// A session may rest for so long.
@@ -51,7 +52,10 @@ class ClientConnection {
     [[nodiscard]] port::Task<bool> await_message();
     /// Takes all whole messages that have come.
     [[nodiscard]] Buffer take_messages();
-    [[nodiscard]] port::Task<wire::Answer> advance(Buffer messages);
+    /// `worked` is the time that the session has spent on the answer already.
+    [[nodiscard]] port::Task<wire::Answer> advance(Buffer messages, Duration worked = {});
+    /// Like `advance`, but lends the connection if it can: then it returns what is left to do.
+    [[nodiscard]] port::Task<wire::Answer> lend_or_advance(Buffer messages);
     [[nodiscard]] port::Task<bool> send(Buffer bytes);
     [[nodiscard]] port::Task<void> end_because(wire::Error error);
     void take_what_came();
@@ -71,6 +75,7 @@ class ClientConnection {
     port::Gate gate_;
     port::Notifier changed_;
     bool is_running_ = false;
+    bool is_lent_ = false;
     bool is_closing_ = false;
     bool has_client_finished_ = false;
 };

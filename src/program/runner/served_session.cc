@@ -1,0 +1,141 @@
+#include "runner/served_session.h"
+
+#include <utility>
+
+#include "answers/drop_check.h"
+#include "channel/log_messages.h"
+#include "channel/session_messages.h"
+#include "wire/messages.h"
+
+namespace dlog::runner {
+
+namespace {
+
+/// Beside a statement that takes so long, the way through the node costs nothing.
+constexpr std::chrono::milliseconds kShortMost(10);
+
+}  // namespace
+
+ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::string user,
+                             wire::SessionKind kind)
+    : home_(home),
+      number_(number),
+      user_(std::move(user)),
+      log_(std::make_shared<remote::RemoteLog>(home.log, number, home.pages)),
+      conversation_(answers::make_conversation(std::move(kind))) {}
+
+void ServedSession::advance(std::int64_t topics_version, Buffer input) {
+    const std::lock_guard lock(mutex_);
+    start(topics_version, std::move(input));
+}
+
+void ServedSession::advance_with(std::unique_ptr<LentConnection> client,
+                                 std::int64_t topics_version, Buffer input) {
+    const std::lock_guard lock(mutex_);
+    client_ = std::move(client);
+    start(topics_version, std::move(input));
+    if (client_ == nullptr) give_back();
+}
+
+void ServedSession::read_client() {
+    const std::lock_guard lock(mutex_);
+    if (client_ == nullptr || is_answering_) return;
+    Buffer input = client_->read();
+    if (input.empty() || wire::whole_messages(input.view()).size() < input.size()) {
+        return give_back(std::move(input));
+    }
+    start(home_.pages.topics_version(home_.core), std::move(input));
+}
+
+bool ServedSession::check_time() {
+    const std::lock_guard lock(mutex_);
+    if (client_ == nullptr || !is_answering_) return false;
+    if (Clock::now() - began_at_ < kShortMost) return true;
+    give_back();
+    return false;
+}
+
+void ServedSession::recall() {
+    const std::lock_guard lock(mutex_);
+    if (client_ != nullptr) give_back();
+}
+
+void ServedSession::interrupt(wire::Interrupt reason) {
+    const std::lock_guard lock(mutex_);
+    if (client_ != nullptr) give_back();
+    conversation_->interrupted(reason);
+    if (session_ != nullptr) session_->interrupt();
+    channel::Interrupted message;
+    message.is_running = is_running_;
+    (void)home_.clients.send({.session = number_}, message);
+}
+
+void ServedSession::close() {
+    // Its end may wait for the log, as its statements do.
+    home_.threads.add(user_, [self = shared_from_this()] {
+        if (self->session_ != nullptr) self->conversation_->close(*self->session_);
+    });
+}
+
+void ServedSession::start(std::int64_t topics_version, Buffer input) {
+    is_answering_ = true;
+    began_at_ = Clock::now();
+    home_.threads.add(
+        user_, [self = shared_from_this(), topics_version, input = std::move(input)]() mutable {
+            self->run(topics_version, std::move(input));
+        });
+}
+
+void ServedSession::run(std::int64_t topics_version, Buffer input) {
+    std::unique_ptr<engine::Session> opened;
+    if (session_ == nullptr) opened = answers::check_drops(home_.engine.connect(log_, user_), log_);
+    log_->trust_topics(topics_version);
+    std::unique_lock lock(mutex_);
+    if (opened != nullptr) session_ = std::move(opened);
+    is_running_ = true;
+    lock.unlock();
+    wire::Answer answer = conversation_->advance(*session_, std::move(input));
+    lock.lock();
+    is_running_ = false;
+    statement_timeout_ = answer.statement_timeout;
+    if (client_ != nullptr && answer_client(answer)) return;
+    is_answering_ = false;
+    lock.unlock();
+    const channel::Address address{.session = number_};
+    if (answer.error) {
+        (void)home_.clients.send(address, channel::to_message(*answer.error));
+    } else {
+        (void)home_.clients.send(address, channel::to_message(answer), answer.bytes);
+    }
+}
+
+bool ServedSession::answer_client(wire::Answer& answer) {
+    const bool needs_input = answer.next == wire::Next::kInput;
+    const std::size_t size = answer.bytes.size();
+    // The node closes the connection, so it gets the last words.
+    const bool is_end = answer.next == wire::Next::kEnd;
+    const std::size_t written = is_end ? 0 : client_->write(answer.bytes.view(), needs_input);
+    if (is_end || written < size) {
+        if (written > 0) answer.bytes = answer.bytes.slice(written, size - written);
+        give_back();
+        return false;
+    }
+    if (needs_input) {
+        is_answering_ = false;
+        if (!client_->watch()) give_back();
+    } else {
+        start(home_.pages.topics_version(home_.core), {});
+    }
+    return true;
+}
+
+void ServedSession::give_back(Buffer unread) {
+    client_.reset();
+    const auto worked = std::chrono::nanoseconds(Clock::now() - began_at_);
+    const wire::Returned returned{.is_answering = is_answering_,
+                                  .worked = Duration{is_answering_ ? worked.count() : 0},
+                                  .statement_timeout = statement_timeout_};
+    (void)home_.clients.send({.session = number_}, channel::to_message(returned), unread);
+}
+
+}  // namespace dlog::runner

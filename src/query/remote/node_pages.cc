@@ -1,0 +1,59 @@
+#include "remote/node_pages.h"
+
+#include <time.h>
+
+#include <charconv>
+
+#include "base/ids.h"
+#include "base/time.h"
+
+namespace dlog::remote {
+
+namespace {
+
+/// The clock of the node's cores.
+Instant monotonic_now() {
+    timespec now{};
+    ::clock_gettime(CLOCK_MONOTONIC, &now);
+    return Instant{now.tv_nsec} + seconds(now.tv_sec);
+}
+
+/// Reads what `sql::id_text` writes; any other text is no topic's id.
+TopicId id_of(const engine::Topic& topic) {
+    constexpr std::size_t kDigits = 16;
+    TopicId id;
+    if (topic.id.size() != 2 * kDigits) return id;
+    const char* const text = topic.id.data();
+    std::from_chars(text, text + kDigits, id.high, 16);
+    std::from_chars(text + kDigits, text + 2 * kDigits, id.low, 16);
+    return id;
+}
+
+}  // namespace
+
+std::optional<page::Range> NodePages::find(const engine::Topic& topic, Instant now) const {
+    if (topic.partition_count != 1) return std::nullopt;
+    const TopicId id = id_of(topic);
+    for (std::size_t core = 0; core < memory_.size() / page::kCoreBytes; ++core) {
+        if (auto range = page::page_in(memory_, core).read(id, now)) return range;
+    }
+    return std::nullopt;
+}
+
+std::optional<std::vector<std::vector<engine::OffsetRange>>> NodePages::ranges(
+    std::span<const engine::TopicPtr> topics) const {
+    // Writes that were acknowledged after this moment need not be seen.
+    const Instant now = monotonic_now();
+    std::vector<std::vector<engine::OffsetRange>> ranges;
+    for (const engine::TopicPtr& topic : topics) {
+        const std::optional<page::Range> range = find(*topic, now);
+        // A transaction may have ended in one topic and not yet in the other.
+        if (!range || (range->has_transactions && topics.size() > 1)) return std::nullopt;
+        engine::OffsetRange found{.first = range->first, .end = range->end, .epoch = range->epoch};
+        if (range->record_count >= 0) found.record_count = range->record_count;
+        ranges.push_back({found});
+    }
+    return ranges;
+}
+
+}  // namespace dlog::remote

@@ -1,0 +1,36 @@
+/// What the cores of the node have written for the engine (page/page.h).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/bytes.h"
+#include "engine/log.h"
+#include "page/layout.h"
+
+namespace dlog::remote {
+
+/// A view of the node's memory, which outlives it. Any thread may call it.
+class NodePages {
+  public:
+    /// Without memory it knows no ranges.
+    explicit NodePages(ByteView memory = {}) : memory_(memory) {}
+
+    [[nodiscard]] std::int64_t topics_version(std::size_t core) const {
+        return page::page_in(memory_, core).topics_version();
+    }
+    /// Like `engine::Log::ranges`, but without a look at rights. Returns nothing if the node has to
+    /// be asked.
+    [[nodiscard]] std::optional<std::vector<std::vector<engine::OffsetRange>>> ranges(
+        std::span<const engine::TopicPtr> topics) const;
+
+  private:
+    [[nodiscard]] std::optional<page::Range> find(const engine::Topic& topic, Instant now) const;
+
+    ByteView memory_;
+};
+
+}  // namespace dlog::remote

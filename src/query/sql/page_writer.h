@@ -1,0 +1,55 @@
+/// Keeps a core's page up to date, from which the engine reads where partitions end.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <memory>
+
+#include "base/ids.h"
+#include "node/core.h"
+#include "page/page.h"
+#include "partition/partition.h"
+#include "port/sync.h"
+
+namespace dlog::sql {
+
+/// Belongs to its core. `page` outlives it.
+class PageWriter {
+  public:
+    PageWriter(node::Core& core, page::Page& page) : core_(core), page_(page) { show_version(); }
+    PageWriter(const PageWriter&) = delete;
+    PageWriter& operator=(const PageWriter&) = delete;
+
+    /// To be called when the core has a new view.
+    void show_version();
+    /// Shows the range of the topic's first partition from now on, if this core has it. It writes
+    /// the leader's lease anew, which grows without a notice.
+    void show_range(TopicId topic);
+
+  private:
+    /// Writes a partition's range whenever it changes.
+    class Follower final : public port::Notifier::Listener {
+      public:
+        Follower(page::Page& page, const partition::PartitionPtr& partition);
+        /// The page says no more what it has written.
+        ~Follower();
+        [[nodiscard]] bool follows(const partition::PartitionPtr& partition) const {
+            return partition_.lock() == partition;
+        }
+        void write();
+
+      private:
+        void notified() override { write(); }
+
+        page::Page& page_;
+        const TopicId topic_;
+        const std::weak_ptr<partition::Partition> partition_;
+    };
+
+    node::Core& core_;
+    page::Page& page_;
+    /// By their places on the page.
+    std::map<std::size_t, Follower> followers_;
+};
+
+}  // namespace dlog::sql

@@ -1,0 +1,153 @@
+"""While its statements are short, a client talks to the engine directly. It cannot tell, whatever happens."""
+
+import os
+import pathlib
+import signal
+import socket
+import struct
+
+import confluent_kafka
+import psycopg
+import pytest
+from node import Node, NodeCluster, wait_until
+
+LONG = "SELECT sum(levenshtein(repeat('a', 9000 + i::INT), repeat('b', 9000))) FROM range(100000) r(i)"
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with Node(tmp_path_factory.mktemp("lent")) as running:
+        yield running
+
+
+def connect(node: Node) -> psycopg.Connection:
+    return psycopg.connect(f"host=127.0.0.1 port={node.postgres_port} user=ann dbname=dlog", autocommit=True)
+
+
+def have_lent(node: Node, connection: psycopg.Connection) -> None:
+    """On a busy machine any statement may take so long that the connection goes back."""
+    wait_until(lambda: connection.execute("SELECT 1") and node.metric("dlog_sql_connections_lent") == 1, "a loan")
+
+
+def line_of(connection: psycopg.Connection) -> socket.socket:
+    """For bytes that no driver would send so. The connection is of no other use afterwards."""
+    line = socket.socket(fileno=os.dup(connection.fileno()))
+    line.settimeout(60)
+    return line
+
+
+def query(text: str) -> bytes:
+    return b"Q" + struct.pack("!i", len(text) + 5) + text.encode() + b"\0"
+
+
+def messages(line: socket.socket):
+    """Yields type and body until the connection ends. The last body may be incomplete."""
+    with line.makefile("rb") as stream:
+        while len(head := stream.read(5)) == 5:
+            yield head[:1], stream.read(struct.unpack("!i", head[1:])[0] - 4)
+
+
+def test_short_statements_do_not_wake_the_node(node):
+    def wakes() -> int:
+        states = (file.read_text() for file in pathlib.Path(f"/proc/{node.pid}/task").glob("*/status"))
+        return sum(int(state.partition("\nvoluntary_ctxt_switches:")[2].split()[0]) for state in states)
+
+    with connect(node) as connection:
+        connection.execute("CREATE TABLE users (id BIGINT PRIMARY KEY, name VARCHAR)")
+        connection.execute("INSERT INTO users VALUES (1, 'ann')")
+
+        def is_quiet() -> bool:
+            before = wakes()
+            for _ in range(200):
+                assert connection.execute("SELECT name FROM users WHERE id = %s", [1]).fetchone() == ("ann",)
+            return wakes() - before < 100
+
+        wait_until(is_quiet, "200 statements wake the node less than 100 times", 30)
+
+
+def test_messages_in_pieces_and_in_bunches_are_answered_in_order(node):
+    with connect(node) as connection, line_of(connection) as line:
+        have_lent(node, connection)
+        bunch = b"".join(query(f"SELECT {number}") for number in range(300))
+        line.sendall(bunch[:7])
+        wait_until(lambda: node.metric("dlog_sql_connections_lent") == 0, "half a message goes back")
+        line.sendall(bunch[7:] + b"X\0\0\0\4")
+        assert [int(body[6:]) for kind, body in messages(line) if kind == b"D"] == list(range(300))
+
+
+def test_a_client_that_is_slow_to_read_gets_every_byte(node):
+    with connect(node) as connection, line_of(connection) as line:
+        have_lent(node, connection)
+        line.sendall(query("SELECT lpad(i::VARCHAR, 1000, '0') FROM range(30000) r(i)") + b"X\0\0\0\4")
+        wait_until(lambda: node.metric("dlog_sql_connections_lent") == 0, "the connection goes back")
+        assert [int(body[6:]) for kind, body in messages(line) if kind == b"D"] == list(range(30000))
+
+
+def test_limits_hold_for_a_statement_that_began_on_a_lent_connection(node):
+    with connect(node) as connection:
+        connection.execute("SET statement_timeout = '1s'")
+        have_lent(node, connection)
+        with pytest.raises(psycopg.errors.QueryCanceled, match="timeout"):
+            connection.execute(LONG)
+        have_lent(node, connection)
+        # Nothing runs, so nothing is cancelled.
+        connection.cancel()
+        wait_until(lambda: node.metric("dlog_sql_connections_lent") == 0, "the connection goes back")
+        assert connection.execute("SELECT 2").fetchone() == (2,)
+
+
+def test_the_node_tells_a_client_whose_engine_has_ended(node):
+    with connect(node) as connection, line_of(connection) as line:
+        have_lent(node, connection)
+        os.kill(node.engines[0], signal.SIGKILL)
+        ((kind, body),) = messages(line)
+        assert kind == b"E" and b"C57P02\0" in body
+    wait_until(lambda: node.metric("dlog_sql_sessions") == 0, "the session is gone")
+
+
+def check_reads_after_writes(nodes: list[Node], bootstrap: str, rounds: int) -> None:
+    """Each node has to show the row that was acknowledged last."""
+    producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap, "linger.ms": 0, "enable.idempotence": True})
+    connections = [connect(node) for node in nodes]
+    for number in range(rounds):
+        producer.produce("counter", key=b"1", value=b'{"n":%d}' % number)
+        assert producer.flush(60) == 0
+        for connection in connections:
+            assert connection.execute("SELECT n FROM counter WHERE id = 1").fetchone() == (number,)
+    for connection in connections:
+        connection.close()
+
+
+def test_a_statement_sees_the_write_that_was_just_acknowledged(node):
+    with connect(node) as connection:
+        connection.execute("CREATE TABLE counter (id BIGINT PRIMARY KEY, n BIGINT)")
+    check_reads_after_writes([node], node.bootstrap, 300)
+
+
+def test_an_engine_does_not_believe_a_leader_that_was_replaced(tmp_path):
+    cluster = NodeCluster(tmp_path)
+    try:
+        nodes = list(cluster.nodes.values())
+        with connect(nodes[0]) as connection:
+            connection.execute("CREATE TABLE counter (id BIGINT PRIMARY KEY, n BIGINT)")
+        check_reads_after_writes(nodes, cluster.bootstrap, 20)
+        metadata = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap}).list_topics("counter", 60)
+        leader = cluster.nodes[metadata.topics["counter"].partitions[0].leader]
+        other = next(node for node in nodes if node is not leader)
+        with connect(leader) as stale, connect(other) as fresh:
+            ask = "SELECT n FROM counter WHERE id = 1"
+            wait_until(lambda: stale.execute(ask) and leader.metric("dlog_sql_connections_lent") == 1, "a loan")
+            # Its engine goes on, with the connection and the page.
+            os.kill(leader.pid, signal.SIGSTOP)
+            wait_until(lambda: other.metric("dlog_failover_seconds_count") > 0, "another node leads")
+            fresh.execute("UPDATE counter SET n = 1000")
+            with line_of(stale) as line:
+                line.sendall(query(ask))
+                line.settimeout(0.3)
+                with pytest.raises(TimeoutError):
+                    line.recv(1, socket.MSG_PEEK)
+                os.kill(leader.pid, signal.SIGCONT)
+                line.settimeout(60)
+                assert next(body[6:] for kind, body in messages(line) if kind in b"DE") == b"1000"
+    finally:
+        cluster.close()
