@@ -13,7 +13,7 @@ namespace dlog::reactor {
 struct Command {
     std::string program;  ///< a path
     std::vector<std::string> arguments;
-    /// The beginnings of the variables that it inherits, such as "TZ=". Others may hold secrets.
+    /// The beginnings of the variables that it inherits, such as "LC_". Others may hold secrets.
     std::vector<std::string> inherited = {};
     /// The program finds them as the descriptors 3, 4 and so on.
     std::size_t stream_count = 0;

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <linux/audit.h>
+#include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/landlock.h>
 #include <linux/seccomp.h>
@@ -67,8 +68,8 @@ struct Condition {
 /// The kernel looks at the low half of an argument of type int.
 constexpr std::uint64_t kInt = 0xffff'ffff;
 
-/// Allows the call if the condition holds. Otherwise the next rules decide.
-void allow_if(Rules& rules, int call, const Condition& condition) {
+/// If the condition holds, `verdict` decides about the call. Otherwise the next rules do.
+void decide_if(Rules& rules, int call, const Condition& condition, std::uint32_t verdict) {
     const auto low = static_cast<std::uint32_t>(offsetof(seccomp_data, args) +
                                                 condition.argument * sizeof(std::uint64_t));
     const auto half = [](std::uint64_t number) { return static_cast<std::uint32_t>(number); };
@@ -80,10 +81,24 @@ void allow_if(Rules& rules, int call, const Condition& condition) {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, low + 4),
         BPF_STMT(BPF_ALU | BPF_AND | BPF_K, half(condition.bits >> 32U)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, half(condition.value >> 32U), 0, 1),
-        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+        BPF_STMT(BPF_RET | BPF_K, verdict),
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
     };
     rules.insert(rules.end(), added.begin(), added.end());
+}
+
+void allow_if(Rules& rules, int call, const Condition& condition) {
+    decide_if(rules, call, condition, SECCOMP_RET_ALLOW);
+}
+
+/// Standard error is the node's log, or its terminal. Lines can be added to it, and that is all.
+void guard_standard_error(Rules& rules) {
+    constexpr std::uint32_t kRefused = SECCOMP_RET_ERRNO | EPERM;
+    for (const int call : {SYS_read, SYS_readv, SYS_pread64, SYS_pwrite64, SYS_lseek, SYS_ftruncate,
+                           SYS_fallocate}) {
+        decide_if(rules, call, {.bits = kInt, .value = STDERR_FILENO}, kRefused);
+    }
+    decide_if(rules, SYS_mmap, {.argument = 4, .bits = kInt, .value = STDERR_FILENO}, kRefused);
 }
 
 /// Adds the calls that are harmless only with some arguments.
@@ -122,11 +137,10 @@ std::uint64_t file_rights(long version) {
     return rights;
 }
 
-/// All but executing, and making devices, sockets and links.
+/// Plain files, and nothing else: whoever cleans up there need not fear folders without end.
 constexpr std::uint64_t kOwnFolder = LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_WRITE_FILE |
                                      LANDLOCK_ACCESS_FS_READ_DIR | LANDLOCK_ACCESS_FS_MAKE_REG |
-                                     LANDLOCK_ACCESS_FS_REMOVE_FILE | LANDLOCK_ACCESS_FS_MAKE_DIR |
-                                     LANDLOCK_ACCESS_FS_REMOVE_DIR | (std::uint64_t{1} << 14U);
+                                     LANDLOCK_ACCESS_FS_REMOVE_FILE | (std::uint64_t{1} << 14U);
 
 bool add_path(int ruleset, const std::string& path, std::uint64_t rights) {
     const int folder = ::open(path.c_str(), O_PATH | O_CLOEXEC);
@@ -136,6 +150,17 @@ bool add_path(int ruleset, const std::string& path, std::uint64_t rights) {
         ::syscall(SYS_landlock_add_rule, ruleset, LANDLOCK_RULE_PATH_BENEATH, &rule, 0) == 0;
     ::close(folder);
     return is_added;
+}
+
+/// Root keeps only what it needs for a data folder that belongs to another user.
+bool drop_capabilities() {
+    __user_cap_header_struct header{.version = _LINUX_CAPABILITY_VERSION_3, .pid = 0};
+    __user_cap_data_struct held[_LINUX_CAPABILITY_U32S_3] = {};
+    if (::syscall(SYS_capget, &header, held) != 0) return false;
+    const std::uint32_t kept = held[0].effective & CAP_TO_MASK(CAP_DAC_OVERRIDE);
+    const __user_cap_data_struct left[_LINUX_CAPABILITY_U32S_3] = {
+        {.effective = kept, .permitted = kept, .inheritable = 0}};
+    return ::syscall(SYS_capset, &header, left) == 0;
 }
 
 }  // namespace
@@ -152,6 +177,8 @@ bool limit_process(std::size_t memory_bytes) {
         ::close(file);
     }
     ::setpriority(PRIO_PROCESS, 0, kNice);
+    // Some containers refuse this too. seccomp forbids what a capability would allow.
+    static_cast<void>(drop_capabilities());
     return is_limited && ::prctl(PR_SET_PDEATHSIG, SIGKILL) == 0;
 }
 
@@ -184,6 +211,7 @@ bool limit_calls(Files files) {
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS),
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
     };
+    guard_standard_error(rules);
     allow(rules, kCalls);
     if (files == Files::kAllowed) allow(rules, kFileCalls);
     allow_in_part(rules);

@@ -9,9 +9,9 @@
 namespace dlog::sandbox {
 
 /// Limits the memory that the process writes to, beside its shared libraries; stacks of threads
-/// count. It ends together with the thread that started it, leaves no core file, gives way to other
-/// processes, and goes first when the machine has no memory left. Returns false if the kernel
-/// refuses.
+/// count. It ends together with the thread that started it, leaves no core file, drops root's
+/// capabilities, gives way to other processes, and goes first when the machine has no memory left.
+/// Returns false if the kernel refuses.
 [[nodiscard]] bool limit_process(std::size_t memory_bytes);
 
 /// From now on the calling thread, and those that it starts, can open only files in these folders.

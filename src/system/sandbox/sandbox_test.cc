@@ -54,7 +54,7 @@ int run_apart(uid_t user, Attempt attempt) {
 }
 
 /// Returns 0, or the number of the first attempt that succeeds.
-int try_to_escape(int stranger, int connected) {
+int try_to_escape(int stranger, int connected, const std::string& folder) {
     int number = 0;
     const auto is_refused = [&](long result) {
         ++number;
@@ -78,6 +78,9 @@ int try_to_escape(int stranger, int connected) {
         is_refused(::syscall(SYS_memfd_create, "x", 0)) &&
         is_refused(::syscall(SYS_io_uring_setup, 1, nullptr)) &&
         is_refused(::prctl(PR_SET_DUMPABLE, 1)) && is_refused(::fork()) &&
+        is_refused(::mkdir((folder + "/deep").c_str(), 0700)) &&
+        is_refused(::lseek(STDERR_FILENO, 0, SEEK_CUR)) &&
+        is_refused(::ftruncate(STDERR_FILENO, -1)) &&
         is_refused(::syscall(SYS_clone3, nullptr, 0)) &&
         is_refused(::fcntl(connected, F_SETOWN, stranger)) &&
         is_refused(::fcntl(connected, F_SETFL, O_ASYNC)) &&
@@ -97,7 +100,7 @@ TEST_CASE("whoever is in the sandbox reaches nothing outside of it") {
         const int first_escape = run_apart(user, [&] {
             if (!limit_process(kMemory) || !limit_files({folder.path})) return 101;
             if (!limit_calls(Files::kAllowed)) return 102;
-            return try_to_escape(parent, sockets[0]);
+            return try_to_escape(parent, sockets[0], folder.path);
         });
         CHECK(first_escape == 0);
     }
