@@ -4,13 +4,29 @@
 
 namespace dlog::guard {
 
-port::Task<MemoryBudget::Hold> MemoryBudget::take(std::size_t bytes) {
-    while (!is_closed_ && used_ > 0 && bytes > bytes_max_ - std::min(used_, bytes_max_)) {
-        co_await freed_.wait();
-    }
+namespace {
+
+constexpr std::size_t kUserShares = 8;
+
+bool fits(std::size_t bytes, std::size_t used, std::size_t most) {
+    return used == 0 || bytes <= most - std::min(used, most);
+}
+
+}  // namespace
+
+bool MemoryBudget::has_room(std::size_t bytes, const std::optional<std::string>& user) const {
+    const auto own = user ? used_by_.find(*user) : used_by_.end();
+    return fits(bytes, used_, bytes_max_) &&
+           (own == used_by_.end() || fits(bytes, own->second, bytes_max_ / kUserShares));
+}
+
+port::Task<MemoryBudget::Hold> MemoryBudget::take(std::size_t bytes,
+                                                  std::optional<std::string> user) {
+    while (!is_closed_ && !has_room(bytes, user)) co_await freed_.wait();
     if (is_closed_) co_return Hold{};
     used_ += bytes;
-    co_return Hold(this, bytes);
+    if (user) used_by_[*user] += bytes;
+    co_return Hold(this, bytes, std::move(user));
 }
 
 void MemoryBudget::close() {
@@ -18,9 +34,10 @@ void MemoryBudget::close() {
     freed_.notify_all();
 }
 
-void MemoryBudget::give_back(std::size_t bytes) {
+void MemoryBudget::give_back(std::size_t bytes, const std::optional<std::string>& user) {
     DLOG_ASSERT(used_ >= bytes, used_, bytes);
     used_ -= bytes;
+    if (user && (used_by_[*user] -= bytes) == 0) used_by_.erase(*user);
     freed_.notify_all();
 }
 

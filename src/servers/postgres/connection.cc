@@ -37,6 +37,7 @@ ClientConnection::ClientConnection(guard::CoreGuard& guard, Client client, sql::
     : guard_(guard),
       core_(guard.core),
       connection_(std::move(client.connection)),
+      user_(client.caller.principal.name),
       ends_(client.ends),
       session_(session),
       interrupter_(core_.ports.clock, session) {
@@ -111,7 +112,9 @@ port::Task<bool> ClientConnection::await_message() {
             const std::size_t size = bytes.size() < wire::kHeadBytes
                                          ? 0
                                          : load_big_endian<std::uint32_t>(bytes.data() + 1);
-            if (size > kSmallMessageBytes) large_message_ = co_await guard_.budget.take(size);
+            if (size > kSmallMessageBytes) {
+                large_message_ = co_await guard_.budget.take(size, user_);
+            }
             deadline = clock.now() + kMessageMost + seconds(static_cast<std::int64_t>(size >> 20));
         }
         if (ahead_.empty() && !has_client_finished_ && !is_closing_ &&

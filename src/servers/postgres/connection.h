@@ -1,6 +1,8 @@
 /// One client's connection after it came in.
 #pragma once
 
+#include <string>
+
 #include "base/buffer.h"
 #include "base/time.h"
 #include "node/core.h"
@@ -63,6 +65,7 @@ class ClientConnection {
     guard::CoreGuard& guard_;
     node::Core& core_;
     const port::ConnectionPtr connection_;
+    const std::string user_;
     const Instant ends_;
     sql::Session& session_;
     Interrupter interrupter_;

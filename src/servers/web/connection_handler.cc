@@ -71,7 +71,8 @@ port::Task<bool> ConnectionHandler::await_service() {
 port::Task<void> ConnectionHandler::make_room(const http::RequestHead* head) {
     const std::uint64_t most = route_->body_bytes_max;
     const std::uint64_t size = head->is_chunked ? most : std::min(head->body_bytes, most);
-    if (size > kSmallBodyBytes) body_ = co_await gateway_.guard().budget.take(size);
+    if (size <= kSmallBodyBytes) co_return;
+    body_ = co_await gateway_.guard().budget.take(size, caller_.principal.name);
 }
 
 port::Task<Response> ConnectionHandler::answer(http::Request request) {
