@@ -62,8 +62,11 @@ port::Task<Result<std::unique_ptr<SqlSession>>> SqlSession::open(Cluster* cluste
             co_return session;
         }
         if (const auto* const failure = std::get_if<SqlFailure>(&message)) {
-            co_return unexpected(
-                Error{.kind = ErrorKind::kUnsupported, .detail = failure->message});
+            std::string text = failure->message;
+            for (const std::string& more : {failure->detail, failure->hint}) {
+                if (!more.empty()) text += "\n  " + more;
+            }
+            co_return unexpected(Error{.kind = ErrorKind::kRefused, .detail = std::move(text)});
         }
     }
 }
