@@ -120,10 +120,23 @@ Result<std::string> DuckSession::run(const duckdb::TransactionStatement& stateme
         is_read_only_ = mode == Mode::TRANSACTION_READ_ONLY;
     if (is_begin == is_open) return is_begin ? "BEGIN" : is_rollback ? "ROLLBACK" : "COMMIT";
     has_failed_ = false;
+    // DuckDB looks for an interrupt once more after a commit, and would say that it has failed.
+    hold_interrupts(true);
     const auto result = connection_.Query(is_begin ? "BEGIN" : is_rollback ? "ROLLBACK" : "COMMIT");
+    hold_interrupts(false);
     if (result->HasError())
         return std::unexpected(error_from(cause_of(result->GetErrorObject()), {}));
     return is_begin ? "BEGIN" : is_rollback ? "ROLLBACK" : "COMMIT";
+}
+
+void DuckSession::hold_interrupts(bool is_held) {
+    const std::lock_guard lock(interrupt_mutex_);
+    holds_interrupts_ = is_held;
+}
+
+void DuckSession::interrupt() {
+    const std::lock_guard lock(interrupt_mutex_);
+    if (!holds_interrupts_) connection_.Interrupt();
 }
 
 bool DuckSession::is_read_only_by_default() const {

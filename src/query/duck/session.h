@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "duck/duckdb.h"
@@ -20,7 +21,7 @@ class DuckSession : public engine::Session {
     engine::Result<std::vector<std::string>> split(std::string_view text) override;
     engine::Result<std::unique_ptr<engine::Statement>> prepare(std::string_view text) override;
     engine::TransactionState transaction() const override;
-    void interrupt() override { connection_.Interrupt(); }
+    void interrupt() override;
 
     duckdb::ClientContext& context() { return *connection_.context; }
     SessionState& state() { return *state_; }
@@ -45,11 +46,14 @@ class DuckSession : public engine::Session {
 
   private:
     bool is_read_only_by_default() const;
+    void hold_interrupts(bool is_held);
 
     std::shared_ptr<duckdb::DuckDB> database_;
     duckdb::Connection connection_;
     duckdb::shared_ptr<SessionState> state_;
     std::uint64_t damage_count_ = 0;
+    std::mutex interrupt_mutex_;
+    bool holds_interrupts_ = false;
     bool has_failed_ = false;
     bool is_read_only_ = false;  ///< the transaction that BEGIN has opened
 };
