@@ -126,7 +126,14 @@ bool TableView::read(duckdb::ClientContext& context, const KeyedTable& table,
             return false;
         }
         if (!is_open_) open(context, table, range);
+        if (may_miss_deletions(log, table, range)) {
+            distrust();
+            return false;
+        }
+        const auto began_at = std::chrono::steady_clock::now();
+        const bool is_newest = range.end >= state_.end;
         fold(context, table, range);
+        if (is_newest) read_at_ = began_at;
     } catch (...) {
         check();
         throw;
@@ -141,6 +148,24 @@ bool TableView::has_lost(engine::Log& log, const KeyedTable& table,
     if (is_told && range.end >= state_.first) return false;
     return !value_or_raise(
         log.still_has(table.topic(), 0, {.end = state_.end, .epoch = state_.epoch}));
+}
+
+bool TableView::may_miss_deletions(engine::Log& log, const KeyedTable& table,
+                                   const engine::OffsetRange& range) const {
+    const engine::Topic& topic = *table.topic();
+    if (!topic.deletions_ms || state_.end == 0 || range.end <= state_.end || range.is_dense())
+        return false;
+    using std::chrono::milliseconds;
+    if (read_at_ && duration_cast<milliseconds>(std::chrono::steady_clock::now() - *read_at_) <
+                        milliseconds(*topic.deletions_ms))
+        return false;
+    const std::int64_t now =
+        duckdb::Timestamp::GetEpochMs(duckdb::Timestamp::GetCurrentTimestamp());
+    const std::int64_t kept_ms =
+        std::min(topic.history_ms, now) + std::min(*topic.deletions_ms, now);
+    if (kept_ms >= now) return false;
+    const std::int64_t young = value_or_raise(log.first_at(table.topic(), now - kept_ms)).at(0);
+    return std::min(young, range.end) > state_.end;
 }
 
 void TableView::open(duckdb::ClientContext& context, const KeyedTable& table,

@@ -4,11 +4,13 @@
 
 #include <array>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -73,7 +75,7 @@ class TableView {
 
     /// Reads the log up to the range's end, then calls `look`. No other thread folds meanwhile, so
     /// that transactions which DuckDB begins there see what the state says. Returns false if the
-    /// log has lost records that the view has: a new one has to read it. Throws.
+    /// view's rows are not the topic's any more: a new one has to read it. Throws.
     bool read(duckdb::ClientContext& context, const KeyedTable& table, engine::OffsetRange range,
               const std::function<void(const ViewState&)>& look);
 
@@ -97,6 +99,10 @@ class TableView {
     /// if the view is too far for the statement.
     bool has_lost(engine::Log& log, const KeyedTable& table,
                   const engine::OffsetRange& range) const;
+    /// Whether compaction may have removed a deletion that the view has not read: then it has a row
+    /// that no record has. The log is asked only if the view was not used for that long.
+    bool may_miss_deletions(engine::Log& log, const KeyedTable& table,
+                            const engine::OffsetRange& range) const;
     /// Opens the file, or makes it if it is not there. Returns false if it was damaged, or has
     /// records that the log has lost: it is gone then.
     bool attach(duckdb::Connection& connection, engine::Log& log, const KeyedTable& table);
@@ -123,6 +129,8 @@ class TableView {
     /// `tail` goes to the file when it has so many records.
     std::int64_t merge_at_ = 0;
     bool is_open_ = false;
+    /// When it last had all records of its topic; nothing if that was in an earlier process.
+    std::optional<std::chrono::steady_clock::time_point> read_at_;
     std::atomic<std::int64_t> saved_ = 0;
     std::atomic<bool> is_broken_ = false;
 };

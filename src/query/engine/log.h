@@ -51,6 +51,9 @@ struct Topic {
     std::string secrecy = {};
     /// A SELECT, whose rows SQL shows instead of the topic's own; empty if it is no view.
     std::string view = {};
+    /// How long compaction leaves a record that deletes its key, beyond `history_ms`.
+    /// Nothing: for ever.
+    std::optional<std::int64_t> deletions_ms = {};
 
     /// The newest record of each key is a row of the table; else each record is one.
     [[nodiscard]] bool is_keyed() const { return std::ranges::any_of(fields, &Field::is_key); }
