@@ -1,5 +1,6 @@
 """What a user of SQL can do to others, and learn of what he may not read."""
 
+import contextlib
 import os
 import pathlib
 import signal
@@ -145,7 +146,7 @@ def test_a_new_right_holds_from_the_next_session_and_a_lost_one_ends_this_one(gu
 
 
 def test_users_with_the_same_rules_share_one_of_a_few_engines(tmp_path):
-    guarded = Guarded(tmp_path, {"sql-engines-max": "2"})
+    guarded = Guarded(tmp_path, {"sql-engines-max": "3"})
     with guarded.node:
         for user in ["cy", "di"]:
             guarded.dlog("acl", "add", "--allow", user, "--operation", "read", "--topic", "news")
@@ -153,7 +154,47 @@ def test_users_with_the_same_rules_share_one_of_a_few_engines(tmp_path):
             assert guarded.node.metric("dlog_sql_engines") == 1
             with guarded.connect("bob"):
                 assert "raise sql.engines.max" in guarded.ask("root", "SELECT 1")
+                ask = [BINARY, "sql", "-c", "SELECT 1", "--bootstrap"]
+                refused = subprocess.run([*ask, guarded.node.bootstrap], capture_output=True, text=True, timeout=60)
+                assert "raise sql.engines.max" in refused.stderr
+                subprocess.run([*ask, f"unix:{guarded.node.data}/dlog.sock"], check=True, timeout=60)
             wait_until(lambda: guarded.ask("root", "SELECT 1") == "1\n", "bob's engine makes room")
-            assert len(guarded.node.engines) == 2
+            assert len(guarded.node.engines) == 3
             assert cy.execute("SELECT 1").fetchone() == (1,)
         assert guarded.node.metric("dlog_sql_engines_lost_total") == 0
+
+
+def test_a_rule_that_denies_ends_only_the_sessions_that_it_takes_something_from(guarded):
+    guarded.dlog("acl", "add", "--allow", "di", "--operation", "read", "--topic", "news*")
+    with guarded.connect("di") as session:
+        guarded.dlog("acl", "add", "--deny", "di", "--operation", "read", "--topic", "weather")
+        guarded.dlog("acl", "add", "--deny", "di", "--operation", "delete", "--topic", "news")
+        assert session.execute("SELECT 1").fetchone() == (1,)
+        guarded.dlog("acl", "add", "--deny", "di", "--operation", "read", "--topic", "news.private")
+        with pytest.raises(psycopg.OperationalError, match="has lost a right"):
+            session.execute("SELECT 1")
+
+
+def test_other_users_of_the_machine_cannot_read_the_files_of_tables(guarded):
+    assert guarded.ask("root", "SELECT count(*) FROM secret") == "1\n"
+    files = list(guarded.node.data.glob("sql-*/**/*"))
+    assert any(file.suffix == ".duckdb" for file in files)
+    assert [file for file in files if file.stat().st_mode & 0o007] == []
+
+
+def test_the_time_zone_of_the_machine_changes_no_value(tmp_path, monkeypatch):
+    monkeypatch.setenv("TZ", "Asia/Tokyo")
+    with Node(tmp_path) as node, psycopg.connect(f"postgresql://ann@127.0.0.1:{node.postgres_port}/dlog") as session:
+        assert session.execute("SELECT epoch('1970-01-01 00:00'::TIMESTAMPTZ)").fetchone() == (0,)
+
+
+def test_a_user_who_only_announces_large_messages_holds_up_nobody(tmp_path):
+    guarded = Guarded(tmp_path, {"cores": "1", "queued-max-request-bytes": "128MiB"})
+    with guarded.node, contextlib.ExitStack() as stack:
+        for _ in range(70):
+            greedy = stack.enter_context(contextlib.closing(guarded.connect("bob")))
+            os.write(greedy.fileno(), b"Q" + (2 << 20).to_bytes(4))
+        with guarded.connect("root") as root:
+            assert root.execute("SELECT length(%s)", ["x" * (3 << 20)]).fetchone() == (3 << 20,)
+            # No session of bob's had to end for this.
+            assert guarded.node.metric("dlog_sql_sessions") == 71

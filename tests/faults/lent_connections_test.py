@@ -11,7 +11,7 @@ import psycopg
 import pytest
 from node import Node, NodeCluster, wait_until
 
-LONG = "SELECT sum(levenshtein(repeat('a', 9000 + i::INT), repeat('b', 9000))) FROM range(100000) r(i)"
+LONG = "SELECT sum(levenshtein(repeat('a', 900 + i::INT % 9), repeat('b', 900))) FROM range(10000000) r(i)"
 
 
 @pytest.fixture(scope="module")
@@ -73,6 +73,13 @@ def test_messages_in_pieces_and_in_bunches_are_answered_in_order(node):
         wait_until(lambda: node.metric("dlog_sql_connections_lent") == 0, "half a message goes back")
         line.sendall(bunch[7:] + b"X\0\0\0\4")
         assert [int(body[6:]) for kind, body in messages(line) if kind == b"D"] == list(range(300))
+
+
+def test_an_answer_does_not_wait_for_the_next_statement(node):
+    with connect(node) as connection, line_of(connection) as line:
+        line.sendall(query("SELECT 1") + query(LONG))
+        assert next(body[6:] for kind, body in messages(line) if kind == b"D") == b"1"
+        line.shutdown(socket.SHUT_RDWR)
 
 
 def test_a_client_that_is_slow_to_read_gets_every_byte(node):

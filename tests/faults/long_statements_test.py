@@ -8,7 +8,7 @@ import pytest
 from node import Node
 
 # Many minutes of work each. Each match of the last one reads the rest of the text, in one call that nothing can stop.
-LONG = "SELECT sum(levenshtein(repeat('a', 9000 + i::INT), repeat('b', 9000))) FROM range(100000) r(i)"
+LONG = "SELECT sum(levenshtein(repeat('a', 900 + i::INT % 9), repeat('b', 900))) FROM range(10000000) r(i)"
 UNSTOPPABLE = "SELECT len(regexp_extract_all(repeat('x', 4000000), 'x*y|x'))"
 
 

@@ -1,5 +1,6 @@
 /// The program dlog-engine: runs the statements of a node's clients.
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -51,15 +52,22 @@ void make_folder(const std::string& folder) {
     if (folder.empty()) return;
     std::error_code ignored;  // DuckDB says what is wrong with a folder when it needs it.
     std::filesystem::create_directories(folder, ignored);
+    // An earlier version has let everybody in.
+    std::filesystem::permissions(folder, std::filesystem::perms::others_all,
+                                 std::filesystem::perm_options::remove, ignored);
 }
 
 /// Gives up what statements do not need, and opens the engine. Ends the program if that fails.
 std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& options) {
     std::error_code ignored;  // Rows of statements that an earlier process had.
     std::filesystem::remove_all(options.engine.spill_folder, ignored);
+    // Tables are as private as their topics.
+    ::umask(::umask(0) | S_IWGRP | S_IRWXO);
     make_folder(options.engine.spill_folder);
     make_folder(options.engine.tables_folder);
-    ::tzset();  // reads a file
+    // Sessions begin in UTC, whatever the machine's zone is. It is read from a file.
+    ::setenv("TZ", "UTC", 1);
+    ::tzset();
     bool is_held = sandbox::limit_process(options.process_bytes);
     const bool has_files =
         sandbox::limit_files({options.engine.spill_folder, options.engine.tables_folder});

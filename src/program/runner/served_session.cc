@@ -114,7 +114,8 @@ bool ServedSession::answer_client(wire::Answer& answer) {
     const std::size_t size = answer.bytes.size();
     // The node closes the connection, so it gets the last words.
     const bool is_end = answer.next == wire::Next::kEnd;
-    const std::size_t written = is_end ? 0 : client_->write(answer.bytes.view(), needs_input);
+    const ByteView bytes = answer.bytes.view();
+    const std::size_t written = is_end ? 0 : client_->write(bytes, wire::ends_ready(bytes));
     if (is_end || written < size) {
         if (written > 0) answer.bytes = answer.bytes.slice(written, size - written);
         give_back();

@@ -431,9 +431,9 @@ std::vector<ConfigKey> sql_keys() {
          .default_value = "1073741824",
          .value_name = "BYTES",
          .documentation =
-             "What all SQL statements of this node may use together; what does not fit "
-             "goes to the data folder while they run. The lists and texts that functions "
-             "make may take as much again, and one of them an eighth of it.",
+             "The memory for SQL statements, which the processes of `sql.engines.max` divide; what "
+             "does not fit goes to the data folder while they run. The lists and texts that "
+             "functions make may take as much again.",
          .minimum = 64 << 20,
          .maximum = std::int64_t{1} << 50},
         {.name = "sql.engines.max",
@@ -442,7 +442,7 @@ std::vector<ConfigKey> sql_keys() {
          .value_name = "N",
          .documentation =
              "Processes that run SQL statements at a time. Users with the same rights share one. "
-             "Once there are access rules, each process has a part of `sql.memory.bytes`.",
+             "One is kept for the node's owner and super users.",
          .minimum = 1,
          .maximum = 64},
         {.name = "sql.statements.max",

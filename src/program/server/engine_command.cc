@@ -71,7 +71,7 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
         .core_count = static_cast<std::uint32_t>(core_count)};
     return {.program = find_program(),
             .arguments = channel::to_arguments(options),
-            .inherited = {"TZ=", "TZDIR=", "LANG=", "LC_", "LD_LIBRARY_PATH="},
+            .inherited = {"LD_LIBRARY_PATH="},
             .stream_count = sql::kStreamsOfCore * core_count,
             .lender_count = core_count,
             .memory_bytes = page::kCoreBytes * core_count,

@@ -113,9 +113,22 @@ class Engine {
     }
     [[nodiscard]] const page::Page& page() const { return page::page_in(memory->bytes(), 0); }
 
+    /// Asks for the id of the topic "t", and returns the question for its ranges.
+    Task<channel::FindRanges> find_topic() {
+        channel::FindTopic question;
+        question.name = "t";
+        const auto found = co_await call(question);
+        topic_id = std::get<channel::TopicList>(found.value().message).topics.at(0).id;
+        channel::FindRanges ranges;
+        ranges.topics = {"t"};
+        ranges.ids = {topic_id};
+        co_return ranges;
+    }
+
     std::int64_t session = 0;
     std::int32_t loan = -1;
     bool is_dead = false;
+    std::string topic_id;  ///< of "t"
     const std::shared_ptr<HeapMemory> memory = std::make_shared<HeapMemory>(page::kCoreBytes);
     const std::shared_ptr<HeapMemory> notes = std::make_shared<HeapMemory>(page::kCoreNotesBytes);
 
@@ -142,7 +155,7 @@ class ScriptedProcess final : public port::Process {
     const std::shared_ptr<Engine> engine_;
 };
 
-/// A node whose engine follows `script`, anew in each process.
+/// A node whose engine follows `script`, anew in each process. Without one it dies as it starts.
 struct Node {
     explicit Node(Script first) : script(first), cluster(1, open_config(), 1) {
         service.emplace(
@@ -184,6 +197,8 @@ struct Node {
         return started;
     }
     static Task<void> follow(Script script, std::shared_ptr<Engine> engine) {
+        if (script == nullptr) co_return engine->die();
+        co_await engine->send(channel::Started());
         co_await script(engine.get());
         // A process that has nothing to do any more waits for its end.
         while (co_await engine->await<channel::CloseSession>()) {
@@ -253,11 +268,6 @@ Task<void> greet(Engine* engine) {
     while (co_await engine->await<channel::Advance>()) co_await engine->answer("hello");
 }
 
-Task<void> die_at_once(Engine* engine) {
-    engine->die();
-    co_return;
-}
-
 TEST_CASE("whoever an engine dies under is told so, and the next one finds another") {
     Node node([](Engine* engine) -> Task<void> {
         if (co_await engine->await<channel::Advance>()) engine->die();
@@ -271,8 +281,8 @@ TEST_CASE("whoever an engine dies under is told so, and the next one finds anoth
 }
 
 TEST_CASE("an engine that does not live is started less and less often") {
-    Node node(die_at_once);
-    for (int i = 0; i < 10; ++i) CHECK(node.ask() != "hello");
+    Node node(nullptr);
+    for (int i = 0; i < 10; ++i) CHECK(has(node.ask(), "57P03"));
     CHECK(node.starts <= 4);
     node.script = greet;
     node.cluster.world.run_for(seconds(31));
@@ -331,7 +341,7 @@ TEST_CASE("an engine that sends nonsense is ended") {
             slow.name = "t";
             for (int i = 0; i < 3000; ++i) co_await engine->ask(slow);
         });
-        CHECK(has(node.ask(), "57P02"));
+        CHECK(has(node.ask(), "the SQL engine has ended"));
     }
 }
 
@@ -352,6 +362,7 @@ TEST_CASE("a statement that cannot be cancelled ends with its engine") {
     CHECK(node.answer.empty());
     node.cluster.world.run_for(seconds(1));
     CHECK(has(node.answer, "57P02"));
+    CHECK(has(node.answer, "a statement of User:ann could not be cancelled"));
     CHECK(session->has_ended());
     node.run(session->close());
 }
@@ -364,16 +375,17 @@ TEST_CASE("an engine without sessions ends after five minutes") {
     node.cluster.world.run_for(seconds(290));
     CHECK(node.ask() == "hello");
     CHECK(node.starts == 1);
-    node.cluster.world.run_for(seconds(370));
+    node.cluster.world.run_for(seconds(315));
     CHECK(node.ask() == "hello");
     CHECK(node.starts == 2);
 }
 
-channel::WriteRecords write_to(std::string topic, bool is_commit) {
+/// A record for the topic "t".
+channel::WriteRecords write_to(const Engine* engine, bool is_commit) {
     channel::WriteRecords message;
     message.writer = 1;
     message.is_commit = is_commit;
-    message.topics.push_back({.name = std::move(topic), .id = {}});
+    message.topics.push_back({.name = "t", .id = engine->topic_id});
     auto& record = message.records.emplace_back();
     record.partition = 0;
     record.timestamp_ms = 1;
@@ -385,10 +397,7 @@ channel::WriteRecords write_to(std::string topic, bool is_commit) {
 /// Answers with the number of records that a reader of "t" sees.
 Task<void> count_records(Engine* engine) {
     (void)co_await engine->await<channel::Advance>();
-    channel::FindRanges question;
-    question.topics = {"t"};
-    co_await engine->ask(question);
-    const auto told = co_await engine->told();
+    const auto told = co_await engine->call(co_await engine->find_topic());
     const auto* const ranges = told ? std::get_if<channel::RangeList>(&told->message) : nullptr;
     if (ranges == nullptr) co_return;
     const auto& range = ranges->topics.at(0).partitions.at(0);
@@ -402,15 +411,17 @@ Task<void> begin_with_topic(Engine* engine) {
     topic.name = "t";
     topic.settings.push_back({"partitions", "1"});
     (void)co_await engine->call(topic);
+    (void)co_await engine->find_topic();
 }
 
 TEST_CASE("an engine that dies takes back what it has not committed") {
     Node node([](Engine* engine) -> Task<void> {
         co_await begin_with_topic(engine);
-        (void)co_await engine->call(write_to("t", false));
+        (void)co_await engine->call(write_to(engine, false));
         engine->die();
     });
-    CHECK(has(node.ask(), "57P02"));
+    // The topic stays.
+    CHECK(has(node.ask(), "08007"));
     node.script = count_records;
     CHECK(node.ask() == "0");
 }
@@ -420,14 +431,14 @@ TEST_CASE("after an engine's death during COMMIT nobody says that it failed") {
     SUBCASE("while the log commits") {
         script = [](Engine* engine) -> Task<void> {
             co_await begin_with_topic(engine);
-            co_await engine->ask(write_to("t", true));
+            co_await engine->ask(write_to(engine, true));
             engine->die();
         };
     }
     SUBCASE("before the client is told") {
         script = [](Engine* engine) -> Task<void> {
             co_await begin_with_topic(engine);
-            (void)co_await engine->call(write_to("t", true));
+            (void)co_await engine->call(write_to(engine, true));
             engine->die();
         };
     }
@@ -441,7 +452,7 @@ TEST_CASE("a client whose connection was lent hears what its engine's note allow
     SUBCASE("a commit without an answer") {
         Node node([](Engine* engine) -> Task<void> {
             co_await begin_with_topic(engine);
-            (void)co_await engine->call(write_to("t", true));
+            (void)co_await engine->call(write_to(engine, true));
             engine->die();
         });
         CHECK(has(node.ask_lending(), "08007"));
@@ -449,7 +460,7 @@ TEST_CASE("a client whose connection was lent hears what its engine's note allow
     SUBCASE("a commit that was answered") {
         Node node([](Engine* engine) -> Task<void> {
             co_await begin_with_topic(engine);
-            (void)co_await engine->call(write_to("t", true));
+            (void)co_await engine->call(write_to(engine, true));
             engine->note().end_write(true);
             engine->die();
         });
@@ -477,10 +488,8 @@ TEST_CASE("a connection comes back when it is recalled, with what the engine has
 TEST_CASE("the page has a partition's end before its writer is answered") {
     Node node([](Engine* engine) -> Task<void> {
         co_await begin_with_topic(engine);
-        channel::FindRanges question;
-        question.topics = {"t"};
-        (void)co_await engine->call(question);
-        for (int i = 0; i < 3; ++i) (void)co_await engine->call(write_to("t", true));
+        (void)co_await engine->call(co_await engine->find_topic());
+        for (int i = 0; i < 3; ++i) (void)co_await engine->call(write_to(engine, true));
         co_await engine->answer("written");
     });
     const std::unique_ptr<Session> session = node.open();

@@ -83,6 +83,7 @@ wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Out
     if (Done begun = begin_session(session); !begun) {
         end_because(turn, std::move(begun).error());
     }
+    bool is_flushed = false;
     while (!has_ended_ && !is_stopped_) {
         if (output.size() >= kOutputBytesMost) return wire::Next::kOutput;
         if (running_ != nullptr) {
@@ -104,6 +105,11 @@ wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Out
             break;
         }
         if (!*message) return wire::Next::kInput;
+        // A client that sends on does not wait for the next statement to get the last answer.
+        if (!output.empty() && (is_flushed || wire::ends_ready(output.view()))) {
+            return wire::Next::kOutput;
+        }
+        is_flushed = (*message)->type == from_client::kFlush;
         input = input.subspan(wire::kHeadBytes + (*message)->body.size());
         step(turn, **message);
     }

@@ -77,6 +77,7 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->model = message.model;
     topic->is_readable = message.is_readable;
     topic->history_ms = message.history_ms;
+    topic->deletions_ms = message.deletions_ms;
     topic->secrecy = message.secrecy;
     topic->view = text_in(message.view);
     if (message.schema.empty()) return topic;

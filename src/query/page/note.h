@@ -13,7 +13,7 @@ class Note {
     void clear() { value_ = 0; }
     /// The client is about to get bytes.
     void begin_write() { value_ = value_ | 1U; }
-    /// The client has got them all. With `is_last`, it has the answers to all that it has sent.
+    /// The client has got them all. With `is_last`, they end an answer.
     void end_write(bool is_last) { value_ = (value_ & ~1U) + (is_last ? 2 : 0); }
 
     /// The client may have got a part of a message.

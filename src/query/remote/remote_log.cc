@@ -111,10 +111,17 @@ engine::Result<std::vector<std::vector<engine::OffsetRange>>> RemoteLog::ranges(
         if (auto shown = pages_.ranges(topics)) return *std::move(shown);
     }
     channel::FindRanges question;
-    for (const engine::TopicPtr& topic : topics) question.topics.push_back(topic->name);
-    DLOG_TRY_ASSIGN(const auto told, ask<channel::RangeList>(link_, session_, question));
+    for (const engine::TopicPtr& topic : topics) {
+        question.topics.push_back(topic->name);
+        question.ids.push_back(topic->id);
+    }
+    const auto told = ask<channel::RangeList>(link_, session_, question);
+    if (!told) {
+        forget_topics();
+        return std::unexpected(told.error());
+    }
     note_read(topics);
-    channel::TopicRanges ranges = channel::ranges_in(told.message);
+    channel::TopicRanges ranges = channel::ranges_in(told->message);
     ranges.resize(topics.size());
     // Since the statement began, the topic may have got more partitions.
     for (std::size_t i = 0; i < topics.size(); ++i) {
@@ -165,16 +172,18 @@ std::unique_ptr<engine::TableCopy> RemoteLog::find_copy(const engine::TopicPtr& 
 }
 
 std::unique_ptr<engine::Writer> RemoteLog::write() {
-    return open_writer(link_, session_, ++last_number_, [this](const engine::Topic& topic) {
+    const auto may_write = [this](const engine::Topic& topic) {
         const auto told = known(topic.name);
         return told && told->is_writable;
-    });
+    };
+    return open_writer(link_, session_, ++last_number_,
+                       {.may_write = may_write, .has_failed = [this] { forget_topics(); }});
 }
 
 engine::Result<void> RemoteLog::create(engine::NewTopic topic) {
     const std::string schema =
         topic.fields.empty() ? std::string() : channel::schema_text(topic.fields);
-    trust_topics(-1);
+    forget_topics();
     channel::CreateTopic question;
     question.name = std::move(topic.name);
     question.schema = as_bytes(schema);
@@ -184,7 +193,7 @@ engine::Result<void> RemoteLog::create(engine::NewTopic topic) {
 }
 
 engine::Result<void> RemoteLog::drop(const engine::TopicPtr& topic) {
-    trust_topics(-1);
+    forget_topics();
     channel::DropTopic question;
     question.name = topic->name;
     DLOG_TRY(ask<channel::Done>(link_, session_, question));
@@ -194,7 +203,7 @@ engine::Result<void> RemoteLog::drop(const engine::TopicPtr& topic) {
 engine::Result<void> RemoteLog::set_fields(const engine::TopicPtr& topic,
                                            std::vector<engine::Field> fields) {
     const std::string schema = channel::schema_text(fields);
-    trust_topics(-1);
+    forget_topics();
     channel::SetSchema question;
     question.topic = topic->name;
     question.schema = as_bytes(schema);

@@ -60,6 +60,8 @@ class RemoteLog final : public engine::Log {
         engine::TopicPtr topic;
         bool is_writable = false;
     };
+    /// Topics have changed, or may have: a statement that runs again asks for them.
+    void forget_topics() { trust_topics(-1); }
     /// What the node has said of the topic, if it still holds.
     [[nodiscard]] std::optional<KnownTopic> known(std::string_view name);
     /// Whether the node has let this session read all of these, and that still holds.

@@ -30,8 +30,8 @@ std::size_t bytes_in(const engine::NewRecord& record) {
 
 class RemoteWriter final : public engine::Writer {
   public:
-    RemoteWriter(NodeLink& link, std::int64_t session, std::int64_t number, MayWrite may_write)
-        : link_(link), session_(session), number_(number), may_write_(std::move(may_write)) {}
+    RemoteWriter(NodeLink& link, std::int64_t session, std::int64_t number, WriterHooks hooks)
+        : link_(link), session_(session), number_(number), hooks_(std::move(hooks)) {}
     RemoteWriter(const RemoteWriter&) = delete;
     RemoteWriter& operator=(const RemoteWriter&) = delete;
     ~RemoteWriter() override {
@@ -61,7 +61,7 @@ class RemoteWriter final : public engine::Writer {
     /// A statement that may not write fails before the transaction is committed.
     engine::Result<void> check(const engine::Topic& topic) {
         if (checked_.contains(topic.name)) return {};
-        if (may_write_(topic)) {
+        if (hooks_.may_write(topic)) {
             checked_.insert(topic.name);
             return {};
         }
@@ -82,6 +82,7 @@ class RemoteWriter final : public engine::Writer {
         held_bytes_ = 0;
         // The node ends a writer that has committed.
         if (is_commit) is_open_ = false;
+        if (!done) hooks_.has_failed();
         DLOG_TRY(std::move(done));
         return {};
     }
@@ -89,7 +90,7 @@ class RemoteWriter final : public engine::Writer {
     NodeLink& link_;
     const std::int64_t session_;
     const std::int64_t number_;
-    const MayWrite may_write_;
+    const WriterHooks hooks_;
     std::set<std::string> checked_;
     std::vector<engine::NewRecord> held_;
     std::size_t held_bytes_ = 0;
@@ -99,8 +100,8 @@ class RemoteWriter final : public engine::Writer {
 }  // namespace
 
 std::unique_ptr<engine::Writer> open_writer(NodeLink& link, std::int64_t session,
-                                            std::int64_t number, MayWrite may_write) {
-    return std::make_unique<RemoteWriter>(link, session, number, std::move(may_write));
+                                            std::int64_t number, WriterHooks hooks) {
+    return std::make_unique<RemoteWriter>(link, session, number, std::move(hooks));
 }
 
 }  // namespace dlog::remote

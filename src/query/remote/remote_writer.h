@@ -10,12 +10,17 @@
 
 namespace dlog::remote {
 
-/// Whether it is known that the user may write to the topic.
-using MayWrite = std::function<bool(const engine::Topic& topic)>;
+/// The writer's session.
+struct WriterHooks {
+    /// Whether it is known that the user may write to the topic.
+    std::function<bool(const engine::Topic& topic)> may_write;
+    /// The node has refused records, perhaps since their topic has changed.
+    std::function<void()> has_failed;
+};
 
 /// Sends what fits into one batch at the commit, and larger writes on their way there. `number` is
 /// new within the session.
 [[nodiscard]] std::unique_ptr<engine::Writer> open_writer(NodeLink& link, std::int64_t session,
-                                                          std::int64_t number, MayWrite may_write);
+                                                          std::int64_t number, WriterHooks hooks);
 
 }  // namespace dlog::remote

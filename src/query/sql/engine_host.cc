@@ -1,6 +1,7 @@
 #include "sql/engine_host.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "base/assert.h"
@@ -18,12 +19,14 @@ constexpr Duration kGoodbyeMost = seconds(10);
 constexpr std::size_t kFailuresMost = 3;
 constexpr Duration kFailureMemory = seconds(60);
 constexpr Duration kPauseMost = seconds(30);
+/// So often within the time that an engine may rest, the node looks whether it has.
+constexpr std::int64_t kIdleChecks = 30;
 
-wire::Error unavailable(std::string message, std::string detail = {}) {
+wire::Error unavailable(std::string message, std::string detail, std::string hint) {
     return {.sqlstate = "57P03",  // cannot_connect_now
             .message = std::move(message),
             .detail = std::move(detail),
-            .hint = "The node's log says more."};
+            .hint = std::move(hint)};
 }
 
 }  // namespace
@@ -36,7 +39,8 @@ EngineHost::EngineHost(const EngineSettings& settings)
             .process = process_,
             .lanes = lanes_,
             .is_stopping = is_stopping_,
-            .is_ready = is_ready_} {}
+            .is_ready = is_ready_,
+            .first_user = first_user_} {}
 
 EngineHost::~EngineHost() {
     DLOG_ASSERT(work_.held() == 0 && !process_.is_there(), work_.held());
@@ -50,16 +54,18 @@ port::Task<void> EngineHost::settle() {
     while (!is_stopping_ && (is_changing_ || is_ending())) (void)co_await changed_.wait();
 }
 
-port::Task<wire::Result<void>> EngineHost::start(std::string rights) {
+port::Task<wire::Result<void>> EngineHost::start(std::string rights, std::string user) {
     DLOG_ASSERT(!has_process() && !is_stopping_);
     const port::Gate::Hold hold = work_.enter();
     // An engine for other rights has other files, and may well start.
     if (rights != rights_) failures_.clear();
     rights_ = std::move(rights);
+    first_user_ = std::move(user);
     if (const Duration pause = pause_before_start(); pause > Duration{}) {
         co_return std::unexpected(
             unavailable("the SQL engine does not start",
-                        "It starts again in " + std::to_string(pause.ms() / 1000 + 1) + " s."));
+                        "It starts again in " + std::to_string(pause.ms() / 1000 + 1) + " s.",
+                        "The node's log says why."));
     }
     is_changing_ = true;
     is_ready_ = false;
@@ -71,7 +77,9 @@ port::Task<wire::Result<void>> EngineHost::start(std::string rights) {
         co_await open_lanes(*std::move(started));
     } else {
         first().ports.log.error("the SQL engine cannot start", {{"reason", started.error()}});
-        result = std::unexpected(unavailable("the SQL engine cannot start", started.error()));
+        result = std::unexpected(
+            unavailable("the SQL engine cannot start", started.error(),
+                        "dlog-engine and libduckdb.so have to lie beside the program dlog."));
     }
     is_changing_ = false;
     changed_.notify_all();
@@ -154,12 +162,17 @@ port::Task<void> EngineHost::end_process(Duration patience) {
     while (ended_ < settings_.cores.size()) (void)co_await changed_.wait();
     const std::string reason = process_.reset();
     if (is_stopping_) co_return;
+    const std::string_view rights = rights_.empty() ? "all" : std::string_view(rights_);
     if (patience == Duration{}) {
         ++loss_count_;
         if (!is_ready_) failures_.push_back(first().ports.clock.now());
         first().ports.log.warn(
             "the SQL engine has ended, and its sessions with it: the next one starts it again",
-            {{"reason", reason.empty() ? "it ended by itself" : reason}, {"end", how}});
+            {{"rights", rights},
+             {"reason", reason.empty() ? "the node has not ended it" : reason},
+             {"end", how}});
+    } else {
+        first().ports.log.info("the SQL engine has no sessions, and ends", {{"rights", rights}});
     }
     co_await first().ports.spawn.offload([this] { settings_.runner.clean_up(rights_); });
 }
@@ -167,7 +180,8 @@ port::Task<void> EngineHost::end_process(Duration patience) {
 void EngineHost::IdleWatch::fired() {
     if (host_.is_stopping_ || !host_.process_.is_there()) return;
     const port::Ports& ports = host_.first().ports;
-    ports.clock.arm(*this, ports.clock.now() + Duration{host_.settings_.runner.idle_most.ns / 5});
+    ports.clock.arm(
+        *this, ports.clock.now() + Duration{host_.settings_.runner.idle_most.ns / kIdleChecks});
     ports.spawn.spawn(watch(&host_));
 }
 

@@ -74,8 +74,8 @@ class EngineHost {
     [[nodiscard]] Instant used_at() const { return used_at_; }
     /// The processes that have ended without being asked to.
     [[nodiscard]] std::uint64_t loss_count() const { return loss_count_; }
-    /// Starts a process for callers with these rights. There is none so far.
-    [[nodiscard]] port::Task<wire::Result<void>> start(std::string rights);
+    /// Starts a process for the user, and others with these rights. There is none so far.
+    [[nodiscard]] port::Task<wire::Result<void>> start(std::string rights, std::string user);
     /// Returns when the process neither starts nor ends.
     [[nodiscard]] port::Task<void> settle();
     /// Ends the process if it has had no session for so long. Returns whether there is none.
@@ -114,6 +114,7 @@ class EngineHost {
     EngineProcess process_;
     std::atomic<bool> is_stopping_ = false;
     std::atomic<bool> is_ready_ = false;  ///< The process has been ready.
+    std::string first_user_;
     const EngineHome home_;
 
     // The rest belongs to the first core.

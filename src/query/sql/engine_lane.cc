@@ -68,17 +68,37 @@ port::Task<void> EngineLane::finish() {
     while (work_.held() > 0) co_await work_.left().wait();
 }
 
+wire::Error EngineLane::end_error() const {
+    if (is_stopping()) {
+        return {.sqlstate = "57P01",
+                .message = "terminating connection due to administrator command"};
+    }
+    const std::string reason = home_.process.reason();
+    if (reason.empty() && !home_.is_ready) {
+        return {.sqlstate = "57P03",  // cannot_connect_now
+                .message = "the SQL engine has ended while it started",
+                .hint = "The node's log says why."};
+    }
+    return {.sqlstate = "57P02",  // crash_shutdown
+            .message = "the SQL engine has ended, and with it all of its sessions",
+            .detail = reason.empty() ? "It has run out of memory, has failed, or was killed."
+                                     : "The node has ended it: " + reason + ".",
+            .hint = "Connect again, and repeat what was not committed."};
+}
+
 bool EngineLane::receive_start(const channel::Started& started) {
     if (home_.is_ready.exchange(true)) return false;
     const std::string_view rights = rights_.empty() ? "all" : std::string_view(rights_);
     if (started.has_landlock) {
         core_.ports.log.info("the SQL engine has started",
-                             {{"rights", rights}, {"sandbox", "seccomp, Landlock, RLIMIT_DATA"}});
+                             {{"user", home_.first_user},
+                              {"rights", rights},
+                              {"sandbox", "seccomp, Landlock, RLIMIT_DATA"}});
     } else {
         core_.ports.log.warn(
             "the SQL engine has started on a kernel without Landlock, so it opens no file: tables "
             "stay in memory, and large statements have to fit there",
-            {{"rights", rights}, {"sandbox", "seccomp, RLIMIT_DATA"}});
+            {{"user", home_.first_user}, {"rights", rights}, {"sandbox", "seccomp, RLIMIT_DATA"}});
     }
     return true;
 }

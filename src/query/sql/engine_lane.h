@@ -26,6 +26,7 @@
 #include "sql/page_writer.h"
 #include "sql/record_memory.h"
 #include "sql/writer.h"
+#include "wire/error.h"
 
 namespace dlog::sql {
 
@@ -42,6 +43,8 @@ struct EngineHome {
     const std::atomic<bool>& is_stopping;
     /// Set when the process says that it is ready.
     std::atomic<bool>& is_ready;
+    /// For the log: the user whose session has started it. It changes only between two processes.
+    const std::string& first_user;
 };
 
 /// One core's part of a `port::StartedProcess`.
@@ -91,6 +94,8 @@ class EngineLane {
     /// The process has gone, or will at once.
     [[nodiscard]] bool has_ended() const { return link_.has_ended() || home_.process.is_killed(); }
     [[nodiscard]] bool is_stopping() const { return home_.is_stopping; }
+    /// What a session's client is told when the process has gone.
+    [[nodiscard]] wire::Error end_error() const;
 
     // For sessions.
     [[nodiscard]] node::Core& core() const { return core_; }

@@ -32,6 +32,11 @@ class EngineProcess {
         is_killed_ = true;
         process_->kill();
     }
+    /// Any core. Why it was killed; empty if it was not, or for no reason.
+    [[nodiscard]] std::string reason() {
+        const std::lock_guard lock(mutex_);
+        return reason_;
+    }
     /// As `port::Process::ended`.
     [[nodiscard]] port::Task<std::string> ended(Duration patience) {
         return process_->ended(patience);

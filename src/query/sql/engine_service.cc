@@ -44,8 +44,9 @@ port::Task<wire::Result<std::unique_ptr<Session>>> EngineService::connect(port::
                                                                           wire::SessionKind kind) {
     node::Core& core = *settings_.cores.at(home.core().value);
     Rights rights(core, std::move(caller));
-    ClientSession::FindLane find = [this, core = &core, name = rights.name()] {
-        return lane_of(core, name);
+    ClientSession::FindLane find = [this, core = &core, name = rights.name(),
+                                    user = rights.caller().principal.text()] {
+        return lane_of(core, name, user);
     };
     auto lane = co_await find();
     if (!lane) co_return std::unexpected(std::move(lane).error());
@@ -62,20 +63,22 @@ EngineService::LanePtr EngineService::find_lane(CoreId core, const std::string& 
 }
 
 port::Task<wire::Result<EngineService::LanePtr>> EngineService::lane_of(node::Core* core,
-                                                                        std::string rights) {
+                                                                        std::string rights,
+                                                                        std::string user) {
     const Instant deadline = core->ports.clock.now() + kRoomMost;
     for (;;) {
         if (LanePtr lane = find_lane(core->id(), rights)) co_return lane;
         co_await port::hop(core->ports.spawn, first().id());
         // The end of a lane may still be on its way there.
         co_await port::yield(first().ports.spawn);
-        auto provided = co_await provide(rights, deadline);
+        auto provided = co_await provide(rights, user, deadline);
         co_await port::hop(first().ports.spawn, core->id());
         if (!provided) co_return std::unexpected(std::move(provided).error());
     }
 }
 
-port::Task<wire::Result<void>> EngineService::provide(std::string rights, Instant deadline) {
+port::Task<wire::Result<void>> EngineService::provide(std::string rights, std::string user,
+                                                      Instant deadline) {
     const port::Gate::Hold hold = work_.enter();
     co_await clean_folders();
     for (;;) {
@@ -91,17 +94,24 @@ port::Task<wire::Result<void>> EngineService::provide(std::string rights, Instan
             co_await (*same)->settle();
             co_return wire::Result<void>();
         }
-        const auto free = std::ranges::find(hosts_, false, &EngineHost::has_process);
-        if (free != hosts_.end()) co_return co_await (*free)->start(std::move(rights));
-        if (co_await make_room()) continue;
+        const std::vector<EngineHost*> hosts = hosts_for(rights);
+        const auto free = std::ranges::find(hosts, false, &EngineHost::has_process);
+        if (free != hosts.end()) co_return co_await (*free)->start(rights, user);
+        if (co_await make_room(hosts)) continue;
         if (first().ports.clock.now() >= deadline) co_return std::unexpected(no_room());
         co_await port::sleep_for(first().ports.clock, kRoomInterval);
     }
 }
 
-port::Task<bool> EngineService::make_room() {
+std::vector<EngineHost*> EngineService::hosts_for(const std::string& rights) const {
+    // The first is kept for those who may do everything, so that nobody can lock the owner out.
+    if (rights.empty() || hosts_.size() == 1) return {hosts_.front().get()};
     std::vector<EngineHost*> hosts;
-    for (const auto& host : hosts_) hosts.push_back(host.get());
+    for (std::size_t i = 1; i < hosts_.size(); ++i) hosts.push_back(hosts_[i].get());
+    return hosts;
+}
+
+port::Task<bool> EngineService::make_room(std::vector<EngineHost*> hosts) {
     std::ranges::sort(hosts, {}, &EngineHost::used_at);
     for (EngineHost* const host : hosts) {
         // A process that has only just started is about to get its first session.

@@ -45,15 +45,19 @@ class EngineService final : public Service {
     /// Runs on the core. Null if no process for these rights takes sessions there.
     [[nodiscard]] LanePtr find_lane(CoreId core, const std::string& rights) const;
     /// Like `find_lane`, but starts a process if there is none.
-    [[nodiscard]] port::Task<wire::Result<LanePtr>> lane_of(node::Core* core, std::string rights);
+    [[nodiscard]] port::Task<wire::Result<LanePtr>> lane_of(node::Core* core, std::string rights,
+                                                            std::string user);
 
     // These run on the first core.
 
     /// Returns when there may be a process for these rights. The error: it does not start, or all
     /// engines are in use by others until `deadline`.
-    [[nodiscard]] port::Task<wire::Result<void>> provide(std::string rights, Instant deadline);
+    [[nodiscard]] port::Task<wire::Result<void>> provide(std::string rights, std::string user,
+                                                         Instant deadline);
+    /// The hosts that may have an engine for these rights.
+    [[nodiscard]] std::vector<EngineHost*> hosts_for(const std::string& rights) const;
     /// Ends the engine that has had no session for longest. Returns false if all have some.
-    [[nodiscard]] port::Task<bool> make_room();
+    [[nodiscard]] static port::Task<bool> make_room(std::vector<EngineHost*> hosts);
     /// Does its work once, before the first engine starts.
     [[nodiscard]] port::Task<void> clean_folders();
 

@@ -11,6 +11,7 @@
 #include "channel/session_messages.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "wire/messages.h"
 #include "wire/output.h"
 #include "wire/report.h"
 
@@ -29,20 +30,19 @@ std::vector<Buffer> payload_of(Buffer bytes) {
     return payload;
 }
 
-wire::Error loss_of(bool is_stopping, bool is_committing) {
-    if (is_committing) {
-        return {.sqlstate = "08007",  // transaction_resolution_unknown
-                .message = "the SQL engine has ended during COMMIT",
-                .hint = "Look whether the transaction's rows are there before you run it again."};
-    }
-    if (is_stopping) {
-        return {.sqlstate = "57P01",
-                .message = "terminating connection due to administrator command"};
-    }
-    return {.sqlstate = "57P02",  // crash_shutdown
-            .message = "the SQL engine has ended, and with it all of its sessions",
-            .detail = "A statement took more memory than there is, or could not be cancelled.",
-            .hint = "Connect again, and repeat what was not committed."};
+/// Whether the question changes something that the end of its session does not take back.
+bool is_lasting(const channel::ToNode& question) {
+    const auto* const write = std::get_if<channel::WriteRecords>(&question);
+    return (write != nullptr && write->is_commit) ||
+           std::holds_alternative<channel::CreateTopic>(question) ||
+           std::holds_alternative<channel::DropTopic>(question) ||
+           std::holds_alternative<channel::SetSchema>(question);
+}
+
+wire::Error unknown_commit() {
+    return {.sqlstate = "08007",  // transaction_resolution_unknown
+            .message = "the SQL engine has ended before it could say whether a change was made",
+            .hint = "Look whether the rows or tables are there before you run it again."};
 }
 
 }  // namespace
@@ -88,7 +88,7 @@ port::Task<wire::Answer> EngineSession::advance(Buffer input) {
     if (!answer_ || (loss_ && !has_untold_commit_)) co_return last_answer();
     // The client has to learn what became of its commit, whatever else has happened.
     is_half_written_ = false;
-    if (answer_->next != wire::Next::kOutput) has_untold_commit_ = false;
+    if (wire::ends_ready(answer_->bytes.view())) has_untold_commit_ = false;
     co_return *std::exchange(answer_, std::nullopt);
 }
 
@@ -120,8 +120,7 @@ void EngineSession::end_loan(wire::Returned returned) {
 
 bool EngineSession::ask(FromEngine question) {
     has_asked_ = true;
-    const auto* const write = std::get_if<channel::WriteRecords>(&question.message);
-    if (write != nullptr && write->is_commit) {
+    if (is_lasting(question.message)) {
         has_untold_commit_ = true;
         if (loan_) answers_before_commit_ = lane_->loans().note(*loan_).answer_count();
     }
@@ -156,7 +155,8 @@ bool EngineSession::receive(FromEngine frame) {
 void EngineSession::lose_engine() {
     has_lost_engine_ = true;
     if (loan_) end_loan({.is_answering = true});
-    if (!loss_ || has_untold_commit_) loss_ = loss_of(lane_->is_stopping(), has_untold_commit_);
+    if (has_untold_commit_) loss_ = unknown_commit();
+    if (!loss_) loss_ = lane_->end_error();
     if (lane_->is_stopping()) log_.end();
     changed_.notify_all();
     if (watcher_ != nullptr) watcher_->notify_all();
@@ -197,7 +197,8 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
         // A commit cannot be taken back, and ends by its own deadlines.
         if (self->log_.is_committing()) self->interrupted_at_ = core.ports.clock.now();
         if (core.ports.clock.now() - self->interrupted_at_ >= kInterruptMost) {
-            self->lane_->kill("a statement could not be cancelled");
+            self->lane_->kill("a statement of " + self->caller().principal.text() +
+                              " could not be cancelled");
             break;
         }
         channel::Interrupt message;

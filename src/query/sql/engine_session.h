@@ -76,7 +76,7 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     std::optional<wire::Returned> returned_;
     /// The client may have got a part of a message, so that it would not understand an error.
     bool is_half_written_ = false;
-    /// A commit has begun, and the client has no answer since.
+    /// A commit or a change of a topic has begun, and the client has no answer since.
     bool has_untold_commit_ = false;
     std::uint32_t answers_before_commit_ = 0;  ///< by the note of the loan
     bool has_lost_engine_ = false;

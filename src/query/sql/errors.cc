@@ -69,6 +69,11 @@ engine::Error no_such_topic(const std::string& name) {
     return {.sqlstate = "42P01", .message = "relation \"" + name + "\" does not exist"};
 }
 
+engine::Error was_dropped(const std::string& name) {
+    return {.sqlstate = "40001",
+            .message = "could not serialize access: the table " + name + " was dropped meanwhile"};
+}
+
 engine::Error not_allowed(const std::string& action, const std::string& topic) {
     return {.sqlstate = "42501",
             .message = "permission denied for table " + topic,

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "channel/log_messages.h"
+#include "sql/errors.h"
 #include "sql/topic_identity.h"
 
 namespace dlog::sql {
@@ -102,7 +103,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::MayKnow& que
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindRanges& question) {
-    const auto ranges = co_await log_.find_ranges(question.topics);
+    const auto ranges = co_await log_.find_ranges(question);
     if (!ranges) co_return fail(call, ranges.error());
     tell(call, channel::to_message(*ranges));
     for (const std::string& topic : question.topics) on_ranges_(topic);
@@ -185,7 +186,11 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::CheckWrite& 
 }
 
 engine::Result<void> LogCalls::check_write(const channel::WriteRecords& question) const {
-    for (const auto& topic : question.topics) DLOG_TRY(log_.check_write(topic.name));
+    for (const auto& topic : question.topics) {
+        DLOG_TRY(log_.check_write(topic.name));
+        // Offsets that the records expect would be those of other rows in a later topic.
+        if (!is_there(core_, topic.name, topic.id)) return std::unexpected(was_dropped(topic.name));
+    }
     for (const auto& record : question.records) {
         const auto topic = static_cast<std::size_t>(record.topic);
         if (topic >= question.topics.size()) return std::unexpected(nonsense());
@@ -194,9 +199,6 @@ engine::Result<void> LogCalls::check_write(const channel::WriteRecords& question
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::WriteRecords& question) {
-    if (const auto allowed = check_write(question); !allowed) {
-        co_return fail(call, allowed.error());
-    }
     if (!writers_.contains(question.writer)) {
         if (writers_.size() >= kWritersMost) co_return fail(call, nonsense());
         writers_.emplace(question.writer,
@@ -207,7 +209,8 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::WriteRecords
     if (used->is_busy) co_return fail(call, nonsense());
     used->is_busy = true;
     if (question.is_commit) ++commits_;
-    const auto done = co_await used->object->write(&question);
+    engine::Result<void> done = check_write(question);
+    if (done) done = co_await used->object->write(&question);
     if (question.is_commit) --commits_;
     tell_done(call, done);
     // The engine asks no more of a writer that has committed.

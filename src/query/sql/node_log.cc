@@ -94,6 +94,7 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.is_readable = true;
     topic.model = metadata::model_of(view.topic->configs);
     topic.history_ms = view.config.min_compaction_lag_ms;
+    topic.deletions_ms = view.config.delete_retention_ms;
     topic.view = setting_of(view, kViewSetting);
     if (view.config.encrypts_values) {
         topic.secrecy = core_.part<keyrings::Keyrings>().version_of(view.topic->id);
@@ -169,7 +170,9 @@ std::unique_ptr<InnerClient> NodeLog::make_writing_client() {
 }
 
 port::Task<engine::Result<channel::TopicRanges>> NodeLog::find_ranges(
-    std::vector<std::string> topics) {
+    channel::FindRanges question) {
+    const std::vector<std::string>& topics = question.topics;
+    question.ids.resize(topics.size());
     client::TopicSizes sizes;
     for (const std::string& topic : topics) {
         DLOG_CO_TRY(check_read(topic));
@@ -184,9 +187,13 @@ port::Task<engine::Result<channel::TopicRanges>> NodeLog::find_ranges(
                                                     client.cluster().default_deadline());
     if (!found) co_return std::unexpected(client.error_of(found.error()));
     channel::TopicRanges ranges;
-    for (const std::string& topic : topics) {
+    for (std::size_t i = 0; i < topics.size(); ++i) {
         auto& partitions = ranges.emplace_back();
-        for (const client::RangeAnswer& range : found->at(topic)) {
+        for (const client::RangeAnswer& range : found->at(topics[i])) {
+            // A leader of an earlier version names no id.
+            if (!range.topic_id.is_zero() && id_text(range.topic_id) != question.ids[i]) {
+                co_return std::unexpected(was_dropped(topics[i]));
+            }
             partitions.push_back({.first = range.first, .end = range.end, .epoch = range.epoch});
             if (range.record_count >= 0) partitions.back().record_count = range.record_count;
         }

@@ -52,7 +52,7 @@ class NodeLog {
     [[nodiscard]] engine::Result<void> check_write(std::string_view topic) const;
 
     [[nodiscard]] port::Task<engine::Result<channel::TopicRanges>> find_ranges(
-        std::vector<std::string> topics);
+        channel::FindRanges question);
     [[nodiscard]] port::Task<engine::Result<std::vector<std::int64_t>>> find_offsets(
         std::string topic, std::int64_t timestamp_ms);
     [[nodiscard]] port::Task<engine::Result<bool>> still_has(std::string topic,

@@ -1,6 +1,8 @@
 #include "sql/rights.h"
 
 #include <algorithm>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "access/host.h"
@@ -17,10 +19,33 @@ namespace {
 
 /// Begins with the length of the name, so that no name can pass for a second rule.
 std::string text_of(const access::Rule& rule) {
-    access::Rule anybody = rule;
-    anybody.principal = access::kEveryUser;
-    anybody.host = access::kWildcard;
-    return std::to_string(anybody.resource_name.size()) + " " + anybody.text() + "\n";
+    return std::to_string(rule.resource_name.size()) + " " + rule.text() + "\n";
+}
+
+bool comes_before(const access::Rule& one, const access::Rule& other) {
+    const auto key = [](const access::Rule& rule) {
+        return std::tie(rule.resource_type, rule.resource_name, rule.pattern_type, rule.operation);
+    };
+    return key(one) < key(other);
+}
+
+/// Whether the first rule's pattern fits the name in the second one's.
+bool covers(const access::Rule& one, const access::Rule& other) {
+    if (one.pattern_type == access::PatternType::kPrefixed) {
+        return other.resource_name.starts_with(one.resource_name);
+    }
+    return one.resource_name == access::kWildcard || one.resource_name == other.resource_name;
+}
+
+bool overlaps(const access::Rule& denying, const access::Rule& allowing) {
+    // Other operations include these two.
+    const bool is_included = denying.operation == Operation::kDescribe ||
+                             denying.operation == Operation::kDescribeConfigs;
+    const bool has_operation = is_included || denying.operation == allowing.operation ||
+                               denying.operation == Operation::kAll ||
+                               allowing.operation == Operation::kAll;
+    return has_operation && denying.resource_type == allowing.resource_type &&
+           (covers(denying, allowing) || covers(allowing, denying));
 }
 
 /// Of the rules about the cluster, only that to create topics means something in SQL.
@@ -45,23 +70,36 @@ Rights::Rights(const node::Core& core, access::Caller caller)
     for (const std::string& role : rules_.roles_of(caller_)) {
         add_rules_of(std::string(access::kRoleType) + ":" + role);
     }
+    for (std::vector<access::Rule>* const rules : {&allowing_, &denying_}) {
+        std::ranges::sort(*rules, comes_before);
+        rules->erase(std::ranges::unique(*rules).begin(), rules->end());
+    }
 }
 
 void Rights::add_rules_of(const std::string& principal) {
     const std::string host = access::normal_host(caller_.host);
-    for (const access::Rule& rule : rules_.matching({.principal = principal})) {
+    for (access::Rule& rule : rules_.matching({.principal = principal})) {
         const bool is_here = rule.host == access::kWildcard || rule.host == host;
         if (!is_here || !is_about_topics(rule)) continue;
-        auto& texts = rule.permission == access::Permission::kAllow ? allowing_ : denying_;
-        texts.insert(text_of(rule));
+        rule.principal = access::kEveryUser;
+        rule.host = access::kWildcard;
+        auto& rules = rule.permission == access::Permission::kAllow ? allowing_ : denying_;
+        rules.push_back(std::move(rule));
     }
+}
+
+bool Rights::is_limited_by(const access::Rule& denying) const {
+    return std::ranges::any_of(allowing_,
+                               [&](const access::Rule& rule) { return overlaps(denying, rule); });
 }
 
 std::string Rights::name() const {
     if (may_all_) return {};
     std::string all;
-    for (const std::string& text : allowing_) all += text;
-    for (const std::string& text : denying_) all += text;
+    for (const access::Rule& rule : allowing_) all += text_of(rule);
+    for (const access::Rule& rule : denying_) {
+        if (is_limited_by(rule)) all += text_of(rule);
+    }
     const digest::Bytes sum = digest::hash_of(digest::Hash::kSha256, as_bytes(all));
     return hex(ByteView(sum).first(16));
 }
@@ -75,15 +113,20 @@ bool Rights::may(Operation operation, std::string_view topic) const {
 
 bool Rights::includes(const Rights& earlier) const {
     if (may_all_ || earlier.may_all_) return may_all_;
-    return std::ranges::includes(allowing_, earlier.allowing_) &&
-           std::ranges::includes(earlier.denying_, denying_);
+    const auto takes_away = [&](const access::Rule& rule) {
+        return !std::ranges::binary_search(earlier.denying_, rule, comes_before) &&
+               earlier.is_limited_by(rule);
+    };
+    return std::ranges::includes(allowing_, earlier.allowing_, comes_before) &&
+           std::ranges::none_of(denying_, takes_away);
 }
 
 std::size_t count_sets_of_rights(const node::Core& core) {
     if (core.view == nullptr) return 1;
     std::set<std::string> principals;
     for (access::Rule& rule : core.view->state().rules().matching({})) {
-        if (is_about_topics(rule)) principals.insert(std::move(rule.principal));
+        if (rule.permission != access::Permission::kAllow || !is_about_topics(rule)) continue;
+        principals.insert(std::move(rule.principal));
     }
     return principals.size() + 1;
 }

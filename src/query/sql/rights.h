@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstddef>
-#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "access/principal.h"
 #include "access/rule.h"
@@ -24,23 +24,26 @@ class Rights {
     [[nodiscard]] std::string name() const;
     /// Whether the rules allowed it at that moment.
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
-    /// False if a rule that allowed something is gone since `earlier`, or one that denies is new.
+    /// False if a rule of `earlier` that allowed something is gone, or a new rule denies some of
+    /// it.
     [[nodiscard]] bool includes(const Rights& earlier) const;
 
   private:
     void add_rules_of(const std::string& principal);
+    /// Whether the rule, which denies, takes something away from those that allow.
+    [[nodiscard]] bool is_limited_by(const access::Rule& denying) const;
 
     const access::Policy* policy_;
     access::Caller caller_;
     access::Rules rules_;
     bool may_all_ = false;
-    /// The rules that apply, each as a text that names no principal.
-    std::set<std::string> allowing_;
-    std::set<std::string> denying_;
+    /// The rules that apply, without their principals and hosts: in order, each once.
+    std::vector<access::Rule> allowing_;
+    std::vector<access::Rule> denying_;
 };
 
-/// Estimates how many sets of rights the callers of this node have: one for each user or role with
-/// rules about topics, and one for those who may do everything.
+/// Estimates how many sets of rights the callers of this node have: one for each user or role that
+/// is allowed something with topics, and one for those who may do everything.
 [[nodiscard]] std::size_t count_sets_of_rights(const node::Core& core);
 
 }  // namespace dlog::sql

@@ -130,6 +130,12 @@ ByteView whole_messages(ByteView bytes) {
     }
 }
 
+bool ends_ready(ByteView answer) {
+    constexpr std::string_view kHead("Z\0\0\0\5", kHeadBytes);
+    // The state of the transaction follows.
+    return answer.size() > kHeadBytes && as_text(answer.last(kHeadBytes + 1)).starts_with(kHead);
+}
+
 Parsed<Parse> parse_parse(ByteView body) {
     Reader reader(body);
     Parse parse;

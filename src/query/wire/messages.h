@@ -83,6 +83,9 @@ struct Message {
 /// All whole messages that `bytes` begin with. If one of them is refused, these are all bytes: it
 /// is not known where the next one begins.
 [[nodiscard]] ByteView whole_messages(ByteView bytes);
+/// Whether these bytes of a server end with ReadyForQuery: then the client knows what became of
+/// all that it has asked before.
+[[nodiscard]] bool ends_ready(ByteView answer);
 
 struct Parse {
     std::string_view name;

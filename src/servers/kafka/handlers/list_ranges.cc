@@ -52,6 +52,7 @@ port::Task<void> find_range(node::Core* owner, Part* part,
     }
     const partition::PartitionPtr& partition = *latest;
     const Offset end = partition->readable_to(partition::Isolation::kCommitted);
+    answer.topic_id = part->topic_id;
     answer.end = end.value;
     answer.first = std::min(partition->log_start_offset(), end).value;
     const auto count = partition->count_committed(end);
