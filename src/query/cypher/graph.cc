@@ -129,16 +129,32 @@ Result<void> Graph::find_nodes(std::string_view label, std::string_view key, con
     return {};
 }
 
-Result<std::span<const RelationshipPtr>> Graph::relationships_of(const Node& node) {
-    if (source_ != nullptr && !is_expanded_.contains(node.id)) {
-        // One query loads them for all known nodes, since these will be asked for next.
-        std::vector<std::int64_t> ids;
-        for (const NodePtr& each : in_order_)
-            if (is_expanded_.insert(each->id).second) ids.push_back(each->id);
-        DLOG_TRY(source_->load_relationships(ids, *this));
-        fill_ends();
+Result<void> Graph::expand(const Node& node, const Hop& hop) {
+    if (source_ == nullptr || created_nodes_.contains(node.id)) return {};
+    auto known = std::ranges::find_if(expanded_, [&](const auto& one) { return one.first == hop; });
+    if (known == expanded_.end()) known = expanded_.insert(known, {hop, {}});
+    std::unordered_set<std::int64_t>& expanded = known->second;
+    if (expanded.contains(node.id)) return {};
+    // One call loads them for all known nodes, since these will be asked for next.
+    std::vector<std::int64_t> ids;
+    for (const NodePtr& each : in_order_)
+        if (!created_nodes_.contains(each->id) && expanded.insert(each->id).second)
+            ids.push_back(each->id);
+    DLOG_TRY(source_->load_relationships(ids, hop, *this));
+    fill_ends();
+    return {};
+}
+
+Result<std::vector<RelationshipPtr>> Graph::relationships_of(const Node& node, const Hop& hop) {
+    DLOG_TRY(expand(node, hop));
+    // A copy, since other hops add to the node's list while the caller follows these.
+    std::vector<RelationshipPtr> followed;
+    for (const RelationshipPtr& each : by_node_[node.id]) {
+        const NodePtr& start = hop.direction == Direction::kLeft ? each->to : each->from;
+        const bool leaves = hop.direction == Direction::kEither || start->id == node.id;
+        if (leaves && hop.has_type(each->type)) followed.push_back(each);
     }
-    return by_node_[node.id];
+    return followed;
 }
 
 void Graph::fill_ends() {
@@ -176,7 +192,7 @@ NodePtr Graph::create_node(std::int64_t id, std::vector<std::string> labels, Map
     DLOG_ASSERT(!has(id), id);
     std::ranges::sort(labels);
     labels.erase(std::ranges::unique(labels).begin(), labels.end());
-    is_expanded_.insert(id);
+    created_nodes_.insert(id);
     touch(id, true);
     return add(Node{.id = id, .labels = std::move(labels), .properties = std::move(properties)});
 }

@@ -1,6 +1,7 @@
 /// A graph in memory: all of one, or as much of a stored one as a query asks for.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -21,6 +22,18 @@ namespace dlog::cypher {
 
 class Graph;
 
+/// The relationships that one step of a pattern follows from a node.
+struct Hop {
+    Direction direction = Direction::kEither;
+    /// An empty list stands for any type.
+    std::vector<std::string> types = {};
+
+    bool operator==(const Hop&) const = default;
+    [[nodiscard]] bool has_type(std::string_view type) const {
+        return types.empty() || std::ranges::find(types, type) != types.end();
+    }
+};
+
 /// Where a graph is stored. Each call puts elements into `graph`, where those that it has stay as
 /// they are.
 class Source {
@@ -30,9 +43,10 @@ class Source {
     /// property of that name may be one of `values`.
     [[nodiscard]] virtual Result<void> load_nodes(std::string_view label, std::string_view key,
                                                   std::span<const Value> values, Graph& graph) = 0;
-    /// The relationships that begin or end at these nodes, and the nodes at their other ends.
+    /// At least the relationships that the hop follows from these nodes, and the nodes at their
+    /// other ends.
     [[nodiscard]] virtual Result<void> load_relationships(std::span<const std::int64_t> nodes,
-                                                          Graph& graph) = 0;
+                                                          const Hop& hop, Graph& graph) = 0;
     /// The relationships with these ids that are still there, and the nodes at their ends.
     [[nodiscard]] virtual Result<void> load_ways(std::span<const std::int64_t> relationships,
                                                  Graph& graph) = 0;
@@ -74,8 +88,9 @@ class Graph {
     /// Tells the source which values `find_nodes` will ask for, so that it is asked once for all.
     [[nodiscard]] Result<void> expect_nodes(std::string_view label, std::string_view key,
                                             std::span<const Value> values);
-    /// The relationships that begin or end at the node. The span is valid until the graph changes.
-    [[nodiscard]] Result<std::span<const RelationshipPtr>> relationships_of(const Node& node);
+    /// The relationships that the hop follows from the node, deleted ones too.
+    [[nodiscard]] Result<std::vector<RelationshipPtr>> relationships_of(const Node& node,
+                                                                        const Hop& hop = {});
 
     /// Whether `find_ways` can be called. The source does not know what the query has changed.
     [[nodiscard]] bool knows_ways() const { return source_ != nullptr && touched_.empty(); }
@@ -110,6 +125,8 @@ class Graph {
     };
     Index& index(std::string_view label, std::string_view key);
     static void put(Index& index, const NodePtr& node);
+    /// Asks the source for the hop's relationships, unless it has given those of this node.
+    [[nodiscard]] Result<void> expand(const Node& node, const Hop& hop);
     /// Puts the nodes that were loaded meanwhile in place of those of which only the id was known.
     void fill_ends();
     void touch(std::int64_t id, bool is_new);
@@ -121,8 +138,10 @@ class Graph {
     std::vector<NodePtr> in_order_;
     std::unordered_map<std::int64_t, RelationshipPtr> relationships_;
     std::unordered_map<std::int64_t, std::vector<RelationshipPtr>> by_node_;
-    /// Nodes whose relationships the source has given.
-    std::unordered_set<std::int64_t> is_expanded_;
+    /// For each hop, the nodes whose relationships the source has given.
+    std::vector<std::pair<Hop, std::unordered_set<std::int64_t>>> expanded_;
+    /// The source has no relationships of these nodes.
+    std::unordered_set<std::int64_t> created_nodes_;
     /// Labels whose nodes the source has given; an empty one stands for all.
     std::unordered_set<std::string> loaded_labels_;
     /// As above, for one value of one property: label, key and sort key, divided by zeros.

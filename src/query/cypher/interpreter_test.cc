@@ -97,10 +97,11 @@ class MemorySource : public Source {
         }
         return {};
     }
-    Result<void> load_relationships(std::span<const std::int64_t> nodes, Graph& graph) override {
+    Result<void> load_relationships(std::span<const std::int64_t> nodes, const Hop& hop,
+                                    Graph& graph) override {
         ++expansions;
         for (const std::int64_t id : nodes) {
-            const auto found = all_.relationships_of(Node{.id = id}).value();
+            const auto found = all_.relationships_of(Node{.id = id}, hop).value();
             for (const RelationshipPtr& each : found) add(each, graph);
         }
         return {};

@@ -104,24 +104,6 @@ std::size_t Links::bytes() const {
            links_.capacity() * sizeof(links_[0]);
 }
 
-std::optional<std::vector<std::int64_t>> Links::around(std::span<const std::int64_t> nodes,
-                                                       std::size_t most) const {
-    std::vector<std::int64_t> found;
-    for (const std::int64_t id : nodes) {
-        const std::uint32_t node = nodes_.find(id);
-        if (node == IdNumbers::kNone) continue;
-        for (const std::size_t end : {0U, 1U})
-            for (std::uint32_t at = newest_[node][end]; at != IdNumbers::kNone;
-                 at = links_[at].next[end]) {
-                if (found.size() == most) return std::nullopt;
-                found.push_back(relationships_.id_at(at));
-            }
-    }
-    std::ranges::sort(found);
-    found.erase(std::ranges::unique(found).begin(), found.end());
-    return found;
-}
-
 /// Two areas grow, one around each end, always the one with the smaller border. When they touch,
 /// the ways lead through the nodes that are on both borders.
 class Links::Search {

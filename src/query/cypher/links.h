@@ -8,8 +8,6 @@
 #include <cstdint>
 #include <limits>
 #include <map>
-#include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -100,10 +98,6 @@ class Links {
     bool add(std::int64_t id, std::string_view type, std::int64_t from, std::int64_t to);
     /// Searches from both ends at once, breadth first, so that it looks at few relationships.
     [[nodiscard]] Ways shortest(const WayQuery& query) const;
-    /// The relationships that begin or end at these nodes, each once. Nothing if there are more
-    /// than `most`.
-    [[nodiscard]] std::optional<std::vector<std::int64_t>> around(
-        std::span<const std::int64_t> nodes, std::size_t most) const;
     [[nodiscard]] std::size_t size() const { return links_.size(); }
     [[nodiscard]] std::size_t bytes() const;
 

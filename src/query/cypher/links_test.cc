@@ -19,19 +19,6 @@ TEST_CASE("a search for ways gives up once it has looked at too many relationshi
     CHECK(ways.relationships.empty());
 }
 
-TEST_CASE("the relationships around some nodes are found once, unless they are too many") {
-    Links links;
-    CHECK(links.add(10, "KNOWS", 1, 2));
-    CHECK(links.add(11, "KNOWS", 2, 3));
-    CHECK(links.add(12, "LIKES", 2, 2));
-    CHECK(links.add(13, "LIKES", 3, 4));
-    const std::vector<std::int64_t> nodes = {1, 2, 9};
-    const auto found = links.around(nodes, 100);
-    REQUIRE(found.has_value());
-    CHECK(*found == std::vector<std::int64_t>{10, 11, 12});
-    CHECK(!links.around(nodes, 2).has_value());
-}
-
 TEST_CASE("a relationship that was made anew between other nodes does not fit") {
     Links links;
     CHECK(links.add(10, "KNOWS", 1, 2));

@@ -230,7 +230,7 @@ bool Matcher::fits(const Wanted& wanted, const NodePtr& from,
 
 Result<bool> Matcher::follow_one(Walk& walk, std::size_t step, const NodePtr& node,
                                  const Wanted& wanted) {
-    DLOG_TRY_ASSIGN(const auto relationships, graph_.relationships_of(*node));
+    DLOG_TRY_ASSIGN(const auto relationships, graph_.relationships_of(*node, wanted.hop()));
     for (const RelationshipPtr& each : relationships) {
         DLOG_TRY(spend());
         if (!fits(wanted, node, each) || is_used(each)) continue;
@@ -263,7 +263,7 @@ Result<bool> Matcher::follow_many(Walk& walk, std::size_t step, const NodePtr& n
                                   const Wanted& wanted) {
     struct Place {
         NodePtr node;
-        std::span<const RelationshipPtr> relationships = {};
+        std::vector<RelationshipPtr> relationships = {};
         std::size_t next = 0;
     };
     const Hops& hops = *wanted.pattern.hops;
@@ -278,7 +278,7 @@ Result<bool> Matcher::follow_many(Walk& walk, std::size_t step, const NodePtr& n
         Place place{.node = next};
         // If the way can go no further, nothing behind the node needs to be loaded.
         if (!hops.most || static_cast<std::int64_t>(way.size()) < *hops.most) {
-            DLOG_TRY_ASSIGN(place.relationships, graph_.relationships_of(*next));
+            DLOG_TRY_ASSIGN(place.relationships, graph_.relationships_of(*next, wanted.hop()));
         }
         places.push_back(std::move(place));
         return {};
@@ -399,11 +399,11 @@ Result<bool> Matcher::search(Walk& walk, std::size_t step, const NodePtr& node,
         std::vector<std::int64_t> next;
         for (const std::int64_t id : border) {
             const NodePtr from = all.at(id).node;
-            std::span<const RelationshipPtr> relationships;
+            std::vector<RelationshipPtr> relationships;
             if (area != nullptr) {
                 relationships = area->relationships.at(id);
             } else {
-                DLOG_TRY_ASSIGN(relationships, graph_.relationships_of(*from));
+                DLOG_TRY_ASSIGN(relationships, graph_.relationships_of(*from, wanted.hop()));
             }
             for (const RelationshipPtr& each : relationships) {
                 DLOG_TRY(spend());

@@ -54,6 +54,7 @@ class Matcher {
         Direction direction;
         Map properties;
 
+        [[nodiscard]] Hop hop() const { return {.direction = direction, .types = pattern.types}; }
         /// The number of relationships of a shortest path.
         [[nodiscard]] Hops hops() const {
             return pattern.hops.value_or(Hops{.least = 1, .most = 1});

@@ -1,5 +1,6 @@
 #include "duck/cypher_graph.h"
 
+#include <algorithm>
 #include <iterator>
 #include <limits>
 #include <unordered_map>
@@ -7,6 +8,7 @@
 
 #include <duckdb/main/database_manager.hpp>
 
+#include "base/result.h"
 #include "cypher/json.h"
 #include "cypher/translator.h"
 #include "cypher/translator_state.h"
@@ -34,7 +36,7 @@ std::string in_ids(std::span<const std::int64_t> ids) {
 /// no more, it reads all elements.
 constexpr std::int64_t kFewMost = 20'000;
 /// One lookup takes as long as it takes to load so many elements.
-constexpr std::int64_t kStepElements = 200;
+constexpr std::int64_t kStepElements = 20;
 constexpr std::int64_t kAllElements = std::numeric_limits<std::int32_t>::max();
 
 std::string text_at(const duckdb::Value& value) {
@@ -45,9 +47,13 @@ std::int64_t id_at(const duckdb::ColumnDataRow& row, duckdb::idx_t column) {
     return row.GetValue(column).GetValue<std::int64_t>();
 }
 
-cypher::Result<cypher::Map> properties_at(const duckdb::Value& value) {
-    if (value.IsNull()) return cypher::Map();
-    auto properties = cypher::decode_properties(value.ToString());
+std::optional<std::string> json_at(const duckdb::Value& value) {
+    return value.IsNull() ? std::nullopt : std::optional(value.ToString());
+}
+
+cypher::Result<cypher::Map> properties_of(const std::optional<std::string>& json) {
+    if (!json) return cypher::Map();
+    auto properties = cypher::decode_properties(*json);
     // The error's place is in the stored text, not in the query.
     if (!properties) properties.error().at = 0;
     return properties;
@@ -113,19 +119,49 @@ duckdb::unique_ptr<duckdb::MaterializedQueryResult> StoredGraph::ask(const std::
         std::move(result));
 }
 
-cypher::Result<void> StoredGraph::add_nodes(const std::string& condition, cypher::Graph& graph) {
+GraphElements* StoredGraph::elements() {
+    if (!end_) return nullptr;
+    if (elements_) return elements_->get();
+    context_.RunFunctionInTransaction(
+        [&] {
+            auto& table = duckdb::Catalog::GetEntry<duckdb::TableCatalogEntry>(
+                context_, duckdb::DatabaseManager::GetDefaultDatabase(context_), DEFAULT_SCHEMA,
+                graph_.topic->name);
+            elements_ =
+                is_keyed(table) ? GraphElements::open(context_, table.Cast<KeyedTable>()) : nullptr;
+        },
+        false);
+    return elements_->get();
+}
+
+std::vector<NodeRow> StoredGraph::select_nodes(const std::string& condition) {
     const auto rows = ask("SELECT id, labels, props FROM (" + graph_.sql.nodes +
                           ") WHERE id IS NOT NULL" + condition);
+    std::vector<NodeRow> all;
     for (const auto& row : rows->Collection().Rows()) {
-        auto properties = properties_at(row.GetValue(2));
-        if (!properties) return std::unexpected(std::move(properties).error());
-        cypher::Node node{.id = id_at(row, 0), .properties = *std::move(properties)};
+        if (context_.IsInterrupted()) throw duckdb::InterruptException();
+        all.push_back({.id = id_at(row, 0), .properties = json_at(row.GetValue(2))});
         if (const duckdb::Value labels = row.GetValue(1); !labels.IsNull())
             for (const duckdb::Value& label : duckdb::ListValue::GetChildren(labels))
-                node.labels.push_back(label.ToString());
-        std::ranges::sort(node.labels);
-        graph.add(std::move(node));
-        if (auto checked = check(context_, graph); !checked) return checked;
+                all.back().labels.push_back(label.ToString());
+    }
+    return all;
+}
+
+std::vector<NodeRow> StoredGraph::read_nodes(std::span<const std::int64_t> ids) {
+    if (ids.empty()) return {};
+    if (std::ssize(ids) <= kFewMost && elements() != nullptr)
+        if (auto found = elements()->nodes(ids)) return *std::move(found);
+    return select_nodes(" AND id" + in_ids(ids));
+}
+
+cypher::Result<void> StoredGraph::add_nodes(std::vector<NodeRow> rows, cypher::Graph& graph) {
+    for (NodeRow& row : rows) {
+        DLOG_TRY_ASSIGN(cypher::Map properties, properties_of(std::exchange(row.properties, {})));
+        std::ranges::sort(row.labels);
+        graph.add(cypher::Node{
+            .id = row.id, .labels = std::move(row.labels), .properties = std::move(properties)});
+        DLOG_TRY(check(context_, graph));
     }
     return {};
 }
@@ -138,8 +174,13 @@ cypher::Result<void> StoredGraph::load_nodes(std::string_view label, std::string
     if (!label.empty()) condition += " AND list_contains(labels, " + sql_text(label) + ')';
     const auto ids = find_nodes(key, values);
     if (auto room = take_room(ids ? std::ssize(*ids) : kAllElements); !room) return room;
-    if (ids && ids->empty()) return {};
-    if (ids) return add_nodes(condition + " AND id" + in_ids(*ids), graph);
+    if (ids) {
+        std::vector<NodeRow> rows = read_nodes(*ids);
+        std::erase_if(rows, [&](const NodeRow& row) {
+            return !label.empty() && std::ranges::find(row.labels, label) == row.labels.end();
+        });
+        return add_nodes(std::move(rows), graph);
+    }
     if (!key.empty()) {
         const std::string wanted(cypher::kKeyFunction);
         const std::string all =
@@ -148,7 +189,7 @@ cypher::Result<void> StoredGraph::load_nodes(std::string_view label, std::string
                      ") IN (SELECT " + wanted + "(unnest(" + cypher::kElementsFunction + '(' +
                      sql_text(all) + "))))";
     }
-    return add_nodes(condition, graph);
+    return add_nodes(select_nodes(condition), graph);
 }
 
 std::optional<std::vector<std::int64_t>> StoredGraph::find_nodes(
@@ -186,48 +227,68 @@ void StoredGraph::read_values(std::string_view key, std::int64_t first,
 }
 
 cypher::Result<void> StoredGraph::load_relationships(std::span<const std::int64_t> nodes,
-                                                     cypher::Graph& graph) {
-    std::optional<std::vector<std::int64_t>> known;
-    if (is_large() && std::ssize(nodes) <= kFewMost)
-        look_at_links([&](const cypher::Links& links) { known = links.around(nodes, kFewMost); });
-    if (known) return load_ways(*known, graph);
-    if (auto room = take_room(kAllElements); !room) return room;
+                                                     const cypher::Hop& hop, cypher::Graph& graph) {
+    if (nodes.empty()) return {};
+    const auto most = static_cast<std::size_t>(std::min(room_.value_or(kFewMost), kFewMost));
+    if (std::ssize(nodes) <= kFewMost && elements() != nullptr) {
+        if (auto found = elements()->follow(nodes, hop, most)) {
+            DLOG_TRY(take_room(std::ssize(*found)));
+            return add_relationships(*std::move(found), graph);
+        }
+    }
+    DLOG_TRY(take_room(kAllElements));
     const std::string ids = in_ids(nodes);
-    return add_relationships("a" + ids + " OR b" + ids, graph);
+    std::string condition = hop.direction == cypher::Direction::kLeft ? "b" + ids : "a" + ids;
+    if (hop.direction == cypher::Direction::kEither) condition += " OR b" + ids;
+    std::vector<RelationshipRow> rows = select_relationships(condition);
+    std::erase_if(rows, [&](const RelationshipRow& row) { return !hop.has_type(row.type); });
+    return add_relationships(std::move(rows), graph);
 }
 
 cypher::Result<void> StoredGraph::load_ways(std::span<const std::int64_t> relationships,
                                             cypher::Graph& graph) {
     if (relationships.empty()) return {};
-    if (auto room = take_room(std::ssize(relationships)); !room) return room;
-    return add_relationships("id" + in_ids(relationships), graph);
+    DLOG_TRY(take_room(std::ssize(relationships)));
+    if (std::ssize(relationships) <= kFewMost && elements() != nullptr)
+        if (auto found = elements()->relationships(relationships))
+            return add_relationships(*std::move(found), graph);
+    return add_relationships(select_relationships("id" + in_ids(relationships)), graph);
 }
 
-cypher::Result<void> StoredGraph::add_relationships(const std::string& condition,
-                                                    cypher::Graph& graph) {
+std::vector<RelationshipRow> StoredGraph::select_relationships(const std::string& condition) {
     const auto rows =
         ask("SELECT id, type, a, b, props FROM (" + graph_.sql.edges +
             ") WHERE id IS NOT NULL AND a IS NOT NULL AND b IS NOT NULL AND (" + condition + ')');
-    std::vector<std::int64_t> unknown;
-    for (const auto& row : rows->Collection().Rows())
-        for (const duckdb::idx_t end : {2, 3})
-            if (const std::int64_t id = id_at(row, end); !graph.has(id)) unknown.push_back(id);
-    if (!unknown.empty())
-        if (auto added = add_nodes(" AND id" + in_ids(unknown), graph); !added) return added;
+    std::vector<RelationshipRow> all;
     for (const auto& row : rows->Collection().Rows()) {
-        const std::int64_t from = id_at(row, 2);
-        const std::int64_t to = id_at(row, 3);
+        if (context_.IsInterrupted()) throw duckdb::InterruptException();
+        all.push_back({.id = id_at(row, 0),
+                       .type = text_at(row.GetValue(1)),
+                       .from = id_at(row, 2),
+                       .to = id_at(row, 3),
+                       .properties = json_at(row.GetValue(4))});
+    }
+    return all;
+}
+
+cypher::Result<void> StoredGraph::add_relationships(std::vector<RelationshipRow> rows,
+                                                    cypher::Graph& graph) {
+    std::vector<std::int64_t> unknown;
+    for (const RelationshipRow& row : rows)
+        for (const std::int64_t end : {row.from, row.to})
+            if (!graph.has(end)) unknown.push_back(end);
+    DLOG_TRY(add_nodes(read_nodes(unknown), graph));
+    for (RelationshipRow& row : rows) {
         // A relationship whose node has been deleted meanwhile is left out.
-        if (!graph.has(from) || !graph.has(to)) continue;
-        auto properties = properties_at(row.GetValue(4));
-        if (!properties) return std::unexpected(std::move(properties).error());
-        graph.add(
-            cypher::Relationship{.id = id_at(row, 0),
-                                 .type = text_at(row.GetValue(1)),
-                                 .from = std::make_shared<cypher::Node>(cypher::Node{.id = from}),
-                                 .to = std::make_shared<cypher::Node>(cypher::Node{.id = to}),
-                                 .properties = *std::move(properties)});
-        if (auto checked = check(context_, graph); !checked) return checked;
+        if (graph.has(row.id) || !graph.has(row.from) || !graph.has(row.to)) continue;
+        DLOG_TRY_ASSIGN(cypher::Map properties, properties_of(std::exchange(row.properties, {})));
+        graph.add(cypher::Relationship{
+            .id = row.id,
+            .type = std::move(row.type),
+            .from = std::make_shared<cypher::Node>(cypher::Node{.id = row.from}),
+            .to = std::make_shared<cypher::Node>(cypher::Node{.id = row.to}),
+            .properties = std::move(properties)});
+        DLOG_TRY(check(context_, graph));
     }
     return {};
 }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,6 +14,7 @@
 #include "cypher/interpreter.h"
 #include "cypher/links.h"
 #include "duck/duckdb.h"
+#include "duck/graph_elements.h"
 #include "duck/graph_tables.h"
 
 namespace dlog::duck {
@@ -35,7 +37,7 @@ class StoredGraph : public cypher::Source {
                                     std::span<const cypher::Value> values,
                                     cypher::Graph& graph) override;
     cypher::Result<void> load_relationships(std::span<const std::int64_t> nodes,
-                                            cypher::Graph& graph) override;
+                                            const cypher::Hop& hop, cypher::Graph& graph) override;
     cypher::Result<void> load_ways(std::span<const std::int64_t> relationships,
                                    cypher::Graph& graph) override;
     cypher::Result<cypher::Ways> find_ways(const cypher::WayQuery& query) override;
@@ -53,8 +55,18 @@ class StoredGraph : public cypher::Source {
                                                         std::span<const cypher::Value> values);
     /// Adds the nodes whose records have this offset or a later one.
     void read_values(std::string_view key, std::int64_t first, cypher::NodeValues& values);
-    cypher::Result<void> add_nodes(const std::string& condition, cypher::Graph& graph);
-    cypher::Result<void> add_relationships(const std::string& condition, cypher::Graph& graph);
+    /// Null if the indexes of the graph's view cannot be used.
+    GraphElements* elements();
+
+    // These find rows by SQL, or by an index if there is one.
+
+    std::vector<NodeRow> select_nodes(const std::string& condition);
+    std::vector<NodeRow> read_nodes(std::span<const std::int64_t> ids);
+    std::vector<RelationshipRow> select_relationships(const std::string& condition);
+
+    cypher::Result<void> add_nodes(std::vector<NodeRow> rows, cypher::Graph& graph);
+    /// Adds the nodes at their ends too.
+    cypher::Result<void> add_relationships(std::vector<RelationshipRow> rows, cypher::Graph& graph);
     /// Calls `use` with links that have all relationships which the transaction sees.
     void look_at_links(const std::function<void(const cypher::Links&)>& use);
     /// Adds the relationships whose records have this offset or a later one.
@@ -69,6 +81,8 @@ class StoredGraph : public cypher::Source {
     /// The transaction sees the records before it, and nothing else; not set if it has changed the
     /// graph itself, or if the graph is made of tables.
     std::optional<engine::ReadMark> end_;
+    /// Set at the first use.
+    std::optional<std::unique_ptr<GraphElements>> elements_;
     /// The transaction's own, if those that statements share do not fit.
     std::optional<cypher::Links> links_;
     /// Elements that may still be loaded, if there is a limit.

@@ -119,8 +119,10 @@ class DuckEngine : public engine::Engine {
             refuse_variants(*connection.context, SYSTEM_CATALOG);
             define_numeric_products(*connection.context);
         });
-        const auto locked = connection.Query("SET enable_external_access = false");
-        if (locked->HasError()) locked->GetErrorObject().Throw();
+        // To read one text of those that FSST compresses, DuckDB adds up the lengths of all before
+        // it. The setting has no effect before the database is open.
+        run(connection, "SET disabled_compression_methods = 'fsst'");
+        run(connection, "SET enable_external_access = false");
         return database;
     }
 

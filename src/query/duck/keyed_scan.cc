@@ -1,23 +1,22 @@
 #include "duck/keyed_scan.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include <duckdb/planner/binder.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
-#include <duckdb/planner/filter/constant_filter.hpp>
+#include <duckdb/planner/operator/logical_column_data_get.hpp>
 #include <duckdb/planner/operator/logical_delete.hpp>
 #include <duckdb/planner/operator/logical_filter.hpp>
 #include <duckdb/planner/operator/logical_merge_into.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/planner_extension.hpp>
-#include <duckdb/storage/data_table.hpp>
-#include <duckdb/storage/table/scan_state.hpp>
-#include <duckdb/transaction/duck_transaction.hpp>
 
 #include "base/assert.h"
 #include "duck/decimals.h"
 #include "duck/errors.h"
+#include "duck/fixed_values.h"
 #include "duck/key_conditions.h"
 #include "duck/keyed_rows.h"
 #include "duck/literals.h"
@@ -34,6 +33,10 @@ using duckdb::ClientContext;
 using duckdb::LogicalOperator;
 
 constexpr const char* kChangesFunction = "dlog_changes";
+/// A scan reads so many rows in the time in which one is read by its place.
+constexpr std::int64_t kScanFactor = 200;
+/// So many rows are read by their places whatever the size of their table.
+constexpr std::int64_t kFewRows = 100;
 
 // ---- The transaction's own changes, as a table function
 
@@ -168,16 +171,12 @@ std::string rows_for(ClientContext& context, const KeyedScanData& scan, const Vi
            column_list(state.column_count) + " FROM " + changes + " WHERE NOT gone";
 }
 
-duckdb::unique_ptr<duckdb::Expression> column_of(
-    const KeyedTable& table, duckdb::column_t column, const duckdb::BoundStatement& rows,
-    const duckdb::vector<duckdb::ColumnBinding>& from) {
-    const auto at = [&](std::size_t i) -> duckdb::unique_ptr<duckdb::Expression> {
-        DLOG_ASSERT(i < from.size(), i, from.size());
-        return duckdb::make_uniq<duckdb::BoundColumnRefExpression>(rows.types[i], from[i]);
-    };
+/// The place in `KeyedRows::types` of a column that a scan gives; nothing if all rows have the
+/// same.
+std::optional<duckdb::idx_t> place_of(const KeyedTable& table, duckdb::column_t column) {
     const std::size_t own = table.sources().size();
-    if (column < own) return at(column);
-    const auto part = [&](RowPart which) { return at(own + static_cast<std::size_t>(which)); };
+    if (column < own) return column;
+    const auto part = [&](RowPart which) { return own + static_cast<std::size_t>(which); };
     switch (table.source(column)) {
         case Source::kKey:
             return part(RowPart::kKey);
@@ -189,11 +188,90 @@ duckdb::unique_ptr<duckdb::Expression> column_of(
             return part(RowPart::kTimestamp);
         case Source::kOffset:
             return part(RowPart::kOffset);
-        case Source::kPartition:
-            return duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value::INTEGER(0));
         default:
-            return duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value::BOOLEAN(true));
+            return std::nullopt;
     }
+}
+
+/// A projection that gives what the table's scan would. `rows` has the columns at these `places`.
+duckdb::unique_ptr<LogicalOperator> project(const duckdb::LogicalGet& get, const KeyedTable& table,
+                                            duckdb::unique_ptr<LogicalOperator> rows,
+                                            const std::vector<duckdb::idx_t>& places) {
+    rows->ResolveOperatorTypes();
+    const auto from = rows->GetColumnBindings();
+    duckdb::vector<duckdb::unique_ptr<duckdb::Expression>> wanted;
+    const auto add_constant = [&](const duckdb::Value& value) {
+        wanted.push_back(duckdb::make_uniq<duckdb::BoundConstantExpression>(value));
+    };
+    for (const auto& id : get.GetColumnIds()) {
+        if (const auto place = place_of(table, id.GetPrimaryIndex())) {
+            const auto i =
+                static_cast<std::size_t>(std::ranges::find(places, *place) - places.begin());
+            DLOG_ASSERT(i < from.size(), i, from.size());
+            wanted.push_back(
+                duckdb::make_uniq<duckdb::BoundColumnRefExpression>(rows->types[i], from[i]));
+        } else if (table.source(id.GetPrimaryIndex()) == Source::kPartition) {
+            add_constant(duckdb::Value::INTEGER(0));
+        } else {
+            add_constant(duckdb::Value::BOOLEAN(true));
+        }
+    }
+    if (wanted.empty()) add_constant(duckdb::Value::BOOLEAN(true));
+    auto result = duckdb::make_uniq<duckdb::LogicalProjection>(get.table_index, std::move(wanted));
+    result->children.push_back(std::move(rows));
+    return result;
+}
+
+const ViewState& seen_view(ClientContext& context, KeyedTable& table) {
+    see(context, table, [](const ViewState&) {});
+    return *LogTransaction::of(context, table.ParentCatalog()).seen(*table.topic());
+}
+
+/// The few rows that the filter may let pass, found by an index. Null if there are many, or none of
+/// its conditions has an index.
+duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput& input,
+                                                  duckdb::LogicalGet& get,
+                                                  const duckdb::LogicalFilter& filter) {
+    auto& scan = get.bind_data->Cast<KeyedScanData>();
+    const auto fixed = find_fixed_values(input.context, filter, get, scan.table);
+    auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
+    if (fixed.empty() || (!scan.at && !transaction.changes(scan.table.topic()).all().empty()))
+        return nullptr;
+    const ViewState& view = seen_view(input.context, scan.table);
+    const std::int64_t end = end_of(input.context, scan);
+    check_history(scan.table, view, end);
+    const auto all_types = KeyedRows::types(scan.table);
+    std::vector<duckdb::idx_t> places;
+    duckdb::vector<duckdb::LogicalType> types;
+    for (const auto& id : get.GetColumnIds()) {
+        const auto place = place_of(scan.table, id.GetPrimaryIndex());
+        if (!place) continue;
+        places.push_back(*place);
+        types.push_back(all_types[*place]);
+    }
+    auto found = duckdb::make_uniq<duckdb::ColumnDataCollection>(input.context, types);
+    duckdb::DataChunk chunk;
+    chunk.Initialize(duckdb::Allocator::DefaultAllocator(), types);
+    const auto add = [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
+        for (duckdb::idx_t i = 0; i < types.size(); ++i)
+            duckdb::VectorOperations::Copy(rows.data[i], chunk.data[i], row + 1, row, chunk.size());
+        chunk.SetCardinality(chunk.size() + 1);
+        if (chunk.size() < STANDARD_VECTOR_SIZE) return;
+        found->Append(chunk);
+        chunk.Reset();
+    };
+    const auto most =
+        static_cast<std::size_t>(kFewRows + (view.base_count + view.tail_count) / kScanFactor);
+    RowLookup lookup(input.context, scan.table, view, end, places);
+    const auto finds = [&](const FixedValue& value) {
+        return lookup.find_values(value.column, {value.bytes}, most, add);
+    };
+    if (!std::ranges::any_of(fixed, finds)) return nullptr;
+    if (chunk.size() > 0) found->Append(chunk);
+    return project(get, scan.table,
+                   duckdb::make_uniq<duckdb::LogicalColumnDataGet>(
+                       input.binder.GenerateTableIndex(), types, std::move(found)),
+                   places);
 }
 
 /// Lets `dlog_changes()` know the table.
@@ -218,7 +296,8 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
                                                      duckdb::LogicalFilter* filter) {
     auto& scan = get.bind_data->Cast<KeyedScanData>();
     const KeyConditions conditions(filter, get, scan.table);
-    duckdb::unique_ptr<LogicalOperator> result;
+    auto result = filter == nullptr ? nullptr : find_few_rows(input, get, *filter);
+    if (result) return result;
     see(input.context, scan.table, [&](const ViewState& state) {
         const auto session = SessionState::of(input.context);
         const BoundTable bound(*session, scan.table);
@@ -228,16 +307,9 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
         const auto binder = duckdb::Binder::CreateBinder(input.context, &input.binder);
         auto rows = binder->Bind(*select.node);
         conditions.add_to(rows.plan);
-        rows.plan->ResolveOperatorTypes();
-        const auto from = rows.plan->GetColumnBindings();
-        duckdb::vector<duckdb::unique_ptr<duckdb::Expression>> wanted;
-        for (const auto& id : get.GetColumnIds())
-            wanted.push_back(column_of(scan.table, id.GetPrimaryIndex(), rows, from));
-        if (wanted.empty())
-            wanted.push_back(
-                duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value::BOOLEAN(true)));
-        result = duckdb::make_uniq<duckdb::LogicalProjection>(get.table_index, std::move(wanted));
-        result->children.push_back(std::move(rows.plan));
+        std::vector<duckdb::idx_t> places(rows.types.size());
+        std::iota(places.begin(), places.end(), 0);
+        result = project(get, scan.table, std::move(rows.plan), places);
     });
     return result;
 }
@@ -297,10 +369,6 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
 
 // ---- One row without a plan
 
-/// Row groups that are searched for one key, those whose least and greatest key enclose it. More
-/// than a few do so only if keys come in no order.
-constexpr int kRowGroupsMost = 60;
-
 /// The copy outlives what the chunk refers to.
 duckdb::unique_ptr<duckdb::DataChunk> copy_row(duckdb::DataChunk& rows, duckdb::idx_t row,
                                                const std::vector<duckdb::idx_t>& columns) {
@@ -314,101 +382,54 @@ duckdb::unique_ptr<duckdb::DataChunk> copy_row(duckdb::DataChunk& rows, duckdb::
     return copy;
 }
 
-/// Reads one of a view's two tables as DuckDB's own scans do, in the order in which rows were
-/// added. The last row that passes the filters counts; `base` has only one of each key.
-FoundRow last_row(ClientContext& context, const std::string& database, const std::string& name,
-                  const std::vector<duckdb::idx_t>& columns, duckdb::TableFilterSet& filters) {
-    auto& catalog = duckdb::Catalog::GetCatalog(context, database);
-    auto& table = catalog.GetEntry<duckdb::TableCatalogEntry>(context, DEFAULT_SCHEMA, name);
-    const auto all_types = table.GetTypes();
-    duckdb::vector<duckdb::LogicalType> types;
-    duckdb::vector<duckdb::StorageIndex> ids;
-    std::vector<duckdb::idx_t> places;
-    for (const duckdb::idx_t column : columns) {
-        types.push_back(all_types[column]);
-        places.push_back(ids.size());
-        ids.emplace_back(column);
-    }
-    duckdb::DataChunk rows;
-    rows.Initialize(duckdb::Allocator::DefaultAllocator(), types);
-    auto& storage = table.GetStorage();
-    auto& transaction = duckdb::DuckTransaction::Get(context, catalog);
-    duckdb::ParallelTableScanState groups;
-    storage.InitializeParallelScan(context, groups, {});
-    duckdb::TableScanState scan;
-    scan.Initialize(std::move(ids), &context, &filters);
-    FoundRow found;
-    for (int count = 0; storage.NextParallelScan(context, groups, scan) > 0; ++count) {
-        if (context.IsInterrupted()) throw duckdb::InterruptException();
-        if (count == kRowGroupsMost) return {.is_known = false};
-        while (true) {
-            rows.Reset();
-            storage.Scan(transaction, rows, scan);
-            if (rows.size() == 0) break;
-            found.row = copy_row(rows, rows.size() - 1, places);
-        }
-        if (found.row && name == "base") break;
-    }
-    return found;
-}
-
-/// Returns the transaction's own change of the row; null if there is none.
-const RowChange* find_change(const KeyedTable& table, const Changes& changes,
-                             const std::vector<duckdb::Value>& key) {
-    if (changes.all().empty()) return nullptr;
+/// The key of the record that the row with these values of its key's columns has.
+std::string key_text(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
     const auto columns = table.key_columns();
+    DLOG_ASSERT(key.size() == columns.size(), key.size(), columns.size());
+    if (key.size() == 1 && key[0].type().id() == duckdb::LogicalTypeId::VARCHAR)
+        return duckdb::StringValue::Get(key[0]);
+    if (key.size() == 1 && key[0].type().IsIntegral())
+        return std::to_string(key[0].GetValue<std::int64_t>());
     duckdb::DataChunk row;
     row.InitializeEmpty(table.GetTypes());
     for (std::size_t i = 0; i < columns.size(); ++i) row.data[columns[i]].Reference(key[i]);
     row.SetCardinality(1);
-    return changes.find(RowKeys(table).read(row).at(0).value());
+    return RowKeys(table).read(row).at(0).value();
 }
 
 }  // namespace
 
+RowLookup open_lookup(ClientContext& context, KeyedTable& table,
+                      std::vector<duckdb::idx_t> columns) {
+    const ViewState& view = seen_view(context, table);
+    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
+    const std::int64_t end = transaction.ranges(table.topic()).at(0).end;
+    check_history(table, view, end);
+    return {context, table, view, end, std::move(columns)};
+}
+
 FoundRow look_up_row(ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::Value>& key,
                      const std::vector<duckdb::idx_t>& columns) {
-    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
     // Needed even for a row that the transaction has written itself: its first look at a table
     // decides as of when it sees all of them.
-    see(context, table, [](const ViewState&) {});
-    if (const auto* change = find_change(table, transaction.changes(table.topic()), key)) {
+    RowLookup lookup = open_lookup(context, table, columns);
+    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
+    const std::string text = key_text(table, key);
+    if (const RowChange* const change = transaction.changes(table.topic()).find(text)) {
         if (!change->value) return {};
         KeyedRows rows(context, table);
         rows.add({.offset = change->expected, .key = change->key, .value = *change->value});
         return {.row = copy_row(rows.chunk(), 0, columns)};
     }
-
-    const ViewState& view = *transaction.seen(*table.topic());
-    const std::int64_t end = transaction.ranges(table.topic()).at(0).end;
-    if (end < view.merged) return {.is_known = false};
-    auto wanted = columns;
-    duckdb::TableFilterSet filters;
-    const auto filter = [&](duckdb::idx_t column, duckdb::ExpressionType comparison,
-                            const duckdb::Value& value) {
-        filters.filters[wanted.size()] =
-            duckdb::make_uniq<duckdb::ConstantFilter>(comparison, value);
-        wanted.push_back(column);
-    };
-    const auto place_of = [&](RowPart part) {
-        return view.column_count + static_cast<duckdb::idx_t>(part);
-    };
-    const auto key_columns = table.key_columns();
-    DLOG_ASSERT(key.size() == key_columns.size(), key.size(), key_columns.size());
-    for (std::size_t i = 0; i < key.size(); ++i)
-        filter(key_columns[i], duckdb::ExpressionType::COMPARE_EQUAL, key[i]);
-    filter(place_of(RowPart::kOffset), duckdb::ExpressionType::COMPARE_LESSTHAN,
-           duckdb::Value::BIGINT(end));
-    if (view.tail_count > 0 && end > view.merged) {
-        wanted.push_back(place_of(RowPart::kGone));
-        auto newest = last_row(context, view.databases()[1], "tail", wanted, filters);
-        wanted.pop_back();
-        if (newest.row && newest.row->GetValue(wanted.size(), 0).GetValue<bool>()) return {};
-        if (newest.row || !newest.is_known) return newest;
-    }
-    if (view.base_count == 0) return {};
-    return last_row(context, view.databases()[0], "base", wanted, filters);
+    std::vector<duckdb::idx_t> places(columns.size());
+    std::iota(places.begin(), places.end(), 0);
+    FoundRow found;
+    found.is_known = lookup.find_keys({text}, Making::kWhenItPays,
+                                      [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
+                                          found.row = copy_row(rows, row, places);
+                                      });
+    return found;
 }
 
 std::optional<std::string> find_row(ClientContext& context, KeyedTable& table,
@@ -417,11 +438,18 @@ std::optional<std::string> find_row(ClientContext& context, KeyedTable& table,
     auto& transaction = LogTransaction::of(context, table.ParentCatalog());
     const engine::OffsetRange range = transaction.ranges(table.topic()).at(0);
     std::optional<std::string> found;
+    const duckdb::idx_t key = table.sources().size() + static_cast<duckdb::idx_t>(RowPart::kKey);
+    const auto take = [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
+        if (!found) found.emplace(bytes_at(rows.data[0], row));
+    };
+    if (open_lookup(context, table, {key})
+            .find_keys({keys.begin(), keys.end()}, Making::kAtOnce, take))
+        return found;
     read_view(context, table, range, [&](const ViewState& state) {
         check_history(table, state, range.end);
         const std::string wanted = "key IN (SELECT unnest($1))";
         duckdb::vector<duckdb::Value> values;
-        for (const std::string& key : keys) values.emplace_back(key);
+        for (const std::string& one : keys) values.emplace_back(one);
         duckdb::Connection connection(*context.db);
         const auto prepared =
             connection.Prepare("SELECT key FROM (" + rows_before(state, range.end, wanted) +

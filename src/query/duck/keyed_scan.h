@@ -8,6 +8,7 @@
 
 #include "duck/duckdb.h"
 #include "duck/keyed_table.h"
+#include "duck/row_lookup.h"
 
 namespace dlog::duck {
 
@@ -18,7 +19,7 @@ void register_keyed_tables(duckdb::DBConfig& config);
 void add_changes_function(duckdb::DatabaseInstance& database);
 
 struct FoundRow {
-    /// False if a plan has to find it: several threads are faster, or the view is ahead.
+    /// False if a plan has to find it, since there is no index yet.
     bool is_known = true;
     /// Null if there is none.
     duckdb::unique_ptr<duckdb::DataChunk> row = nullptr;
@@ -29,6 +30,10 @@ struct FoundRow {
 FoundRow look_up_row(duckdb::ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::Value>& key,
                      const std::vector<duckdb::idx_t>& columns);
+
+/// Finds rows as the transaction sees the table, but for its own changes.
+RowLookup open_lookup(duckdb::ClientContext& context, KeyedTable& table,
+                      std::vector<duckdb::idx_t> columns);
 
 /// Returns one of the keys that has a row, as the transaction sees the table without its own
 /// changes. Returns nothing if none has.

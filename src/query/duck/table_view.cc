@@ -14,6 +14,7 @@
 #include "duck/errors.h"
 #include "duck/keyed_rows.h"
 #include "duck/transaction.h"
+#include "duck/view_indexes.h"
 
 namespace dlog::duck {
 namespace {
@@ -178,10 +179,15 @@ void TableView::open(duckdb::ClientContext& context, const KeyedTable& table,
     run(connection, "ATTACH IF NOT EXISTS ':memory:' AS " + tail + " (HIDDEN true)");
     run(connection, "CREATE OR REPLACE TABLE " + tail + ".main.tail(" + column_definitions(table) +
                         ", gone BOOLEAN)");
+    begin_tail();
+    is_open_ = true;
+}
+
+void TableView::begin_tail() {
     state_.tail_count = 0;
+    state_.indexes = std::make_shared<ViewIndexes>(database_);
     merge_at_ = std::max(options_.tail_most, state_.base_count / 20);
     saved_ = has_file_ ? state_.merged : 0;
-    is_open_ = true;
 }
 
 bool TableView::attach(duckdb::Connection& connection, engine::Log& log, const KeyedTable& table) {
@@ -366,16 +372,14 @@ void TableView::merge(engine::Log& log, const KeyedTable& table) {
                             ", gone BOOLEAN)");
         state_.base_count =
             run(connection, "SELECT count(*) FROM " + base)->GetValue<std::int64_t>(0, 0);
+        state_.merged = state_.end;
+        state_.first = first;
+        begin_tail();
     } catch (...) {
         // Records may be in both.
         is_broken_ = true;
         throw;
     }
-    state_.merged = state_.end;
-    state_.first = first;
-    state_.tail_count = 0;
-    merge_at_ = std::max(options_.tail_most, state_.base_count / 20);
-    saved_ = has_file_ ? state_.merged : 0;
 }
 
 void TableView::check() {

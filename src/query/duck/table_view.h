@@ -21,6 +21,8 @@
 
 namespace dlog::duck {
 
+class ViewIndexes;
+
 /// The state of a view when a transaction first looked at it. DuckDB shows the transaction its
 /// tables as they were then.
 struct ViewState {
@@ -36,6 +38,8 @@ struct ViewState {
     std::int64_t tail_count = 0;
     /// `hist` has forgotten what ended before this offset.
     std::int64_t first = 0;
+    /// Another merge brings others.
+    std::shared_ptr<ViewIndexes> indexes = nullptr;
 
     /// The file's and that of `tail`.
     std::array<std::string, 2> databases() const { return {database, database + "_tail"}; }
@@ -117,6 +121,8 @@ class TableView {
     /// Adds records to `tail`, but not too many. Returns false when there are no more.
     bool extend_tail(duckdb::ClientContext& context, const KeyedTable& table, engine::Cursor& from);
     void merge(engine::Log& log, const KeyedTable& table);
+    /// `base` is new, and `tail` empty.
+    void begin_tail();
     /// After an error: whether the databases can still be read.
     void check();
 

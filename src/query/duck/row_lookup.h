@@ -1,0 +1,70 @@
+/// Finds rows of a keyed table by the indexes of its view, without a plan and without a scan.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "duck/duckdb.h"
+#include "duck/keyed_rows.h"
+#include "duck/table_view.h"
+#include "duck/view_indexes.h"
+#include "duck/view_table.h"
+
+namespace dlog::duck {
+
+/// Finds the rows that the records before one offset make. The transaction's own changes are not
+/// among them. For one thread, within the transaction that sees the view so.
+///
+/// Its functions return false if the statement has to do without an index, and have not called
+/// `use` then. They throw.
+class RowLookup {
+  public:
+    /// The row begins with the columns that were asked for, and lives until the call returns.
+    using Use = std::function<void(duckdb::DataChunk& rows, duckdb::idx_t row)>;
+
+    /// `view` outlives it, and still has the history of `end`. `columns` are places in
+    /// `KeyedRows::types`, but not that of `gone`.
+    RowLookup(duckdb::ClientContext& context, const KeyedTable& table, const ViewState& view,
+              std::int64_t end, std::vector<duckdb::idx_t> columns);
+
+    /// `keys` are as `RowKeys` writes them.
+    [[nodiscard]] bool find_keys(std::vector<std::string_view> keys, Making making, const Use& use);
+    /// `values` are as `bytes_at` reads them in the column. Also returns false if more than `most`
+    /// rows of one of the view's tables would have to be read.
+    [[nodiscard]] bool find_values(duckdb::idx_t column, std::vector<std::string_view> values,
+                                   std::size_t most, const Use& use);
+
+  private:
+    enum class Part : std::uint8_t { kBase, kHistory, kTail };
+    /// The rows of one table that may be wanted.
+    struct Candidates {
+        Part part;
+        ViewTable table;
+        std::vector<std::int64_t> places = {};
+    };
+
+    [[nodiscard]] duckdb::idx_t place_of(RowPart part) const;
+    /// The tables that may have rows as of the offset. `tail` comes last, and its keys are read.
+    [[nodiscard]] std::vector<Candidates> open_tables();
+    [[nodiscard]] bool find_merged(Candidates& found, duckdb::idx_t column,
+                                   std::span<const std::string_view> values, std::size_t most,
+                                   Making making);
+    /// Calls `use` for those that have one of the `values`, which are in order, and are rows then.
+    void read(Candidates& found, duckdb::idx_t column, std::span<const std::string_view> values,
+              const Use& use);
+
+    duckdb::ClientContext& context_;
+    const ViewState& view_;
+    const std::int64_t end_;
+    const bool has_tail_;
+    const std::vector<duckdb::idx_t> columns_;
+    const duckdb::idx_t key_column_;  ///< the first of the PRIMARY KEY
+};
+
+}  // namespace dlog::duck

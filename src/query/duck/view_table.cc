@@ -1,0 +1,83 @@
+#include "duck/view_table.h"
+
+#include <algorithm>
+
+#include <duckdb/storage/data_table.hpp>
+#include <duckdb/storage/table/scan_state.hpp>
+#include <duckdb/transaction/duck_transaction.hpp>
+
+namespace dlog::duck {
+
+using duckdb::FlatVector;
+using duckdb::idx_t;
+using duckdb::LogicalType;
+
+bool has_plain_bytes(const LogicalType& type) {
+    if (type.HasAlias()) return false;
+    if (type.id() == duckdb::LogicalTypeId::BIGINT) return true;
+    return type.id() == duckdb::LogicalTypeId::VARCHAR &&
+           duckdb::StringType::GetCollation(type).empty();
+}
+
+std::string_view bytes_at(const duckdb::Vector& vector, idx_t row) {
+    if (FlatVector::IsNull(vector, row)) return {};
+    if (vector.GetType().id() == duckdb::LogicalTypeId::BIGINT) {
+        const std::int64_t& number = FlatVector::GetData<std::int64_t>(vector)[row];
+        return {reinterpret_cast<const char*>(&number), sizeof(number)};
+    }
+    const duckdb::string_t& text = FlatVector::GetData<duckdb::string_t>(vector)[row];
+    return {text.GetData(), text.GetSize()};
+}
+
+ViewTable::ViewTable(duckdb::ClientContext& context, const std::string& database, const char* name)
+    : context_(context),
+      table_(duckdb::Catalog::GetCatalog(context, database)
+                 .GetEntry<duckdb::TableCatalogEntry>(context, DEFAULT_SCHEMA, name)) {}
+
+std::size_t ViewTable::place_count() const {
+    return table_.GetStorage().GetTotalRows();
+}
+
+void ViewTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& columns,
+                      const Use& use) {
+    duckdb::vector<LogicalType> types;
+    duckdb::vector<duckdb::StorageIndex> ids;
+    for (const idx_t column : columns) {
+        types.push_back(table_.GetColumn(duckdb::LogicalIndex(column)).Type());
+        ids.emplace_back(column);
+    }
+    auto& transaction = duckdb::DuckTransaction::Get(context_, table_.ParentCatalog());
+    while (!places.empty()) {
+        if (context_.IsInterrupted()) throw duckdb::InterruptException();
+        const std::size_t count = std::min<std::size_t>(places.size(), STANDARD_VECTOR_SIZE);
+        duckdb::DataChunk rows;
+        rows.Initialize(duckdb::Allocator::DefaultAllocator(), types, count);
+        const duckdb::Vector wanted(LogicalType::ROW_TYPE, duckdb::data_ptr_cast(places.data()));
+        // It holds the blocks in which the rows' texts lie.
+        duckdb::ColumnFetchState blocks;
+        table_.GetStorage().Fetch(transaction, rows, ids, wanted, count, blocks);
+        use(rows);
+        places = places.subspan(count);
+    }
+}
+
+void ViewTable::scan(idx_t column, const Use& use) {
+    auto& transaction = duckdb::DuckTransaction::Get(context_, table_.ParentCatalog());
+    duckdb::DataChunk rows;
+    rows.Initialize(duckdb::Allocator::DefaultAllocator(),
+                    {table_.GetColumn(duckdb::LogicalIndex(column)).Type(), LogicalType::ROW_TYPE});
+    duckdb::TableScanState state;
+    table_.GetStorage().InitializeScan(
+        context_, transaction, state,
+        {duckdb::StorageIndex(column), duckdb::StorageIndex(duckdb::COLUMN_IDENTIFIER_ROW_ID)});
+    for (;;) {
+        if (context_.IsInterrupted()) throw duckdb::InterruptException();
+        rows.Reset();
+        table_.GetStorage().Scan(transaction, rows, state);
+        if (rows.size() == 0) return;
+        rows.Flatten();
+        use(rows);
+    }
+}
+
+}  // namespace dlog::duck
