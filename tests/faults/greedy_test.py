@@ -3,6 +3,7 @@
 import concurrent.futures
 import os
 import signal
+import sys
 
 import confluent_kafka
 import psycopg
@@ -89,3 +90,24 @@ def test_an_engine_that_is_killed_takes_nothing_along(node):
                 connection.execute("COMMIT")
     with connect(node) as connection:
         assert connection.execute("SELECT count(*), max(n) FROM k").fetchone() == (20, 0)
+
+
+# Starts a program on a kernel that seems to have no Landlock: landlock_create_ruleset (444) fails with ENOSYS.
+WITHOUT_LANDLOCK = """
+import ctypes, os, struct, sys
+rules = [(0x20, 0, 0, 0), (0x15, 0, 1, 444), (0x06, 0, 0, 0x50000 | 38), (0x06, 0, 0, 0x7FFF0000)]
+code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *rule) for rule in rules))
+prctl = ctypes.CDLL(None).prctl
+assert prctl(38, 1, 0, 0, 0) == 0 and prctl(22, 2, struct.pack("HP", len(rules), ctypes.addressof(code)), 0, 0) == 0
+os.execv(sys.argv[1], sys.argv[1:])
+"""
+
+
+def test_without_landlock_an_engine_works_without_files(tmp_path):
+    with Node(tmp_path, within=[sys.executable, "-c", WITHOUT_LANDLOCK]) as node, connect(node) as connection:
+        connection.execute("CREATE TABLE k (id BIGINT PRIMARY KEY, n BIGINT)")
+        connection.execute("INSERT INTO k SELECT range, range FROM range(50000)")
+        assert connection.execute("SELECT sum(n) FROM k").fetchone() == (1249975000,)
+        assert connection.execute("SELECT n FROM k WHERE id = 7").fetchone() == (7,)
+        assert "a kernel without Landlock" in node.log
+        assert list(node.data.glob("sql-*/*")) == []
