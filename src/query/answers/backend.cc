@@ -106,9 +106,8 @@ wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Out
         }
         if (!*message) return wire::Next::kInput;
         // A client that sends on does not wait for the next statement to get the last answer.
-        if (!output.empty() && (is_flushed || wire::ends_ready(output.view()))) {
-            return wire::Next::kOutput;
-        }
+        const bool is_due = !output.empty() && (is_flushed || wire::ends_ready(output.view()));
+        if (is_due && (*message)->type != from_client::kTerminate) return wire::Next::kOutput;
         is_flushed = (*message)->type == from_client::kFlush;
         input = input.subspan(wire::kHeadBytes + (*message)->body.size());
         step(turn, **message);
