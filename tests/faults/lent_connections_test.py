@@ -103,10 +103,18 @@ def test_limits_hold_for_a_statement_that_began_on_a_lent_connection(node):
         assert connection.execute("SELECT 2").fetchone() == (2,)
 
 
+def is_asleep(pid: int) -> bool:
+    threads = pathlib.Path(f"/proc/{pid}/task").glob("*/stat")
+    return all(thread.read_text().rpartition(")")[2].split()[0] == "S" for thread in threads)
+
+
 def test_the_node_tells_a_client_whose_engine_has_ended(node):
     with connect(node) as connection, line_of(connection) as line:
         have_lent(node, connection)
-        os.kill(node.engines[0], signal.SIGKILL)
+        (engine,) = node.engines
+        # An engine that is killed before it has noted the end of its write may have left half a message.
+        wait_until(lambda: is_asleep(engine), "the engine has nothing to do")
+        os.kill(engine, signal.SIGKILL)
         ((kind, body),) = messages(line)
         assert kind == b"E" and b"C57P02\0" in body
     wait_until(lambda: node.metric("dlog_sql_sessions") == 0, "the session is gone")
