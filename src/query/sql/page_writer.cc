@@ -1,7 +1,8 @@
 #include "sql/page_writer.h"
 
-#include <algorithm>
 #include <cstdint>
+
+#include "partition/committed_range.h"
 
 namespace dlog::sql {
 
@@ -34,12 +35,12 @@ void PageWriter::Follower::write() {
         stop_listening();
         return page_.write({.topic = topic_, .until = until});
     }
-    const Offset end = partition->readable_to(partition::Isolation::kCommitted);
+    const partition::CommittedRange range = partition::committed_range(*partition);
     page_.write({.topic = topic_,
-                 .first = std::min(partition->log_start_offset(), end).value,
-                 .end = end.value,
-                 .record_count = partition->count_committed(end).value_or(-1),
-                 .epoch = partition->epoch_of(Offset(end.value - 1)).value,
+                 .first = range.first.value,
+                 .end = range.end.value,
+                 .record_count = range.record_count.value_or(-1),
+                 .epoch = range.epoch.value,
                  .has_transactions = partition->has_transactions(),
                  .until = until});
     if (!is_listening()) partition->bounds().add(*this);

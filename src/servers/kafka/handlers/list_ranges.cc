@@ -7,6 +7,7 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
 #include "node/core.h"
+#include "partition/committed_range.h"
 #include "protocol/messages/list_ranges.h"
 
 namespace dlog::kafka {
@@ -51,14 +52,13 @@ port::Task<void> find_range(node::Core* owner, Part* part,
         co_return;
     }
     const partition::PartitionPtr& partition = *latest;
-    const Offset end = partition->readable_to(partition::Isolation::kCommitted);
+    const partition::CommittedRange range = partition::committed_range(*partition);
     answer.topic_id = part->topic_id;
-    answer.end = end.value;
-    answer.first = std::min(partition->log_start_offset(), end).value;
-    const auto count = partition->count_committed(end);
-    answer.record_count = count.value_or(-1);
+    answer.end = range.end.value;
+    answer.first = range.first.value;
+    answer.record_count = range.record_count.value_or(-1);
     answer.is_plain = !partition->has_transactions();
-    answer.epoch = partition->epoch_of(Offset(end.value - 1)).value;
+    answer.epoch = range.epoch.value;
     // An epoch of which the log has nothing ends where the one before it does.
     const LeaderEpoch epoch{part->asked->epoch};
     const auto ended = partition->end_of_epoch(epoch);

@@ -1,0 +1,29 @@
+/// The records of a partition that a reader of committed records sees.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "base/ids.h"
+#include "partition/partition.h"
+
+namespace dlog::partition {
+
+struct CommittedRange {
+    Offset first;
+    Offset end;
+    /// Not set if the records have to be read to count them.
+    std::optional<std::int64_t> record_count;
+    LeaderEpoch epoch;  ///< of the last record
+};
+
+[[nodiscard]] inline CommittedRange committed_range(const Partition& partition) {
+    const Offset end = partition.readable_to(Isolation::kCommitted);
+    return {.first = std::min(partition.log_start_offset(), end),
+            .end = end,
+            .record_count = partition.count_committed(end),
+            .epoch = partition.epoch_of(Offset(end.value - 1))};
+}
+
+}  // namespace dlog::partition
