@@ -22,6 +22,7 @@
 #include "duck/literals.h"
 #include "duck/plan_copies.h"
 #include "duck/plan_rules.h"
+#include "duck/scan_plan.h"
 #include "duck/table_view.h"
 #include "duck/transaction.h"
 #include "duck/upserts.h"
@@ -146,8 +147,7 @@ std::int64_t end_of(ClientContext& context, const KeyedScanData& scan) {
     std::int64_t end = scan.at->value;
     if (!scan.at->is_offset) end = transaction.first_at(topic, milliseconds_before(end) + 1).at(0);
     // Compaction may have taken records that were older than this when newer ones came.
-    const auto now = duckdb::Timestamp::GetEpochMs(duckdb::Timestamp::GetCurrentTimestamp());
-    const std::int64_t earliest = now - topic->history_ms;
+    const std::int64_t earliest = now_ms() - topic->history_ms;
     if (end < std::min(newest, value_or_raise(transaction.log().first_at(topic, earliest)).at(0)))
         raise({.sqlstate = "22023",
                .message = "the rows of \"" + scan.table.name + "\" are known since " +

@@ -222,6 +222,10 @@ bool ScanData::Equals(const duckdb::FunctionData& other) const {
            timestamps == scan.timestamps && at == scan.at && ends == scan.ends;
 }
 
+std::int64_t now_ms() {
+    return duckdb::Timestamp::GetEpochMs(duckdb::Timestamp::GetCurrentTimestamp());
+}
+
 std::int64_t milliseconds_before(std::int64_t microseconds) {
     const std::int64_t whole = microseconds / 1000;
     return whole * 1000 > microseconds ? whole - 1 : whole;

@@ -85,6 +85,8 @@ std::unique_ptr<engine::Cursor> open_piece(engine::Log& log, const ScanData& dat
 std::int64_t microseconds(std::int64_t timestamp_ms);
 /// The last whole one that is not after the time.
 std::int64_t milliseconds_before(std::int64_t microseconds);
+/// The present time, as the timestamps of records count it.
+std::int64_t now_ms();
 
 /// The whole range of each partition that may have rows for the plan, in order.
 std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const ScanData& data);

@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "duck/errors.h"
 #include "duck/keyed_rows.h"
+#include "duck/scan_plan.h"
 #include "duck/transaction.h"
 #include "duck/view_indexes.h"
 
@@ -49,9 +50,7 @@ std::string column_definitions(const KeyedTable& table) {
 
 /// The first offset that AT may still ask for, and somewhat before it.
 std::int64_t history_start(engine::Log& log, const engine::TopicPtr& topic) {
-    const std::int64_t now =
-        duckdb::Timestamp::GetEpochMs(duckdb::Timestamp::GetCurrentTimestamp());
-    return value_or_raise(log.first_at(topic, now - topic->history_ms - kSpareMs)).at(0);
+    return value_or_raise(log.first_at(topic, now_ms() - topic->history_ms - kSpareMs)).at(0);
 }
 
 }  // namespace
@@ -160,8 +159,7 @@ bool TableView::may_miss_deletions(engine::Log& log, const KeyedTable& table,
     if (read_at_ && duration_cast<milliseconds>(std::chrono::steady_clock::now() - *read_at_) <
                         milliseconds(*topic.deletions_ms))
         return false;
-    const std::int64_t now =
-        duckdb::Timestamp::GetEpochMs(duckdb::Timestamp::GetCurrentTimestamp());
+    const std::int64_t now = now_ms();
     const std::int64_t kept_ms =
         std::min(topic.history_ms, now) + std::min(*topic.deletions_ms, now);
     if (kept_ms >= now) return false;
