@@ -162,7 +162,7 @@ port::Task<void> EngineHost::end_process(Duration patience) {
     while (ended_ < settings_.cores.size()) (void)co_await changed_.wait();
     const std::string reason = process_.reset();
     if (is_stopping_) co_return;
-    const std::string_view rights = rights_.empty() ? "all" : std::string_view(rights_);
+    const std::string_view rights = shown_rights(rights_);
     if (patience == Duration{}) {
         ++loss_count_;
         if (!is_ready_) failures_.push_back(first().ports.clock.now());

@@ -88,7 +88,7 @@ wire::Error EngineLane::end_error() const {
 
 bool EngineLane::receive_start(const channel::Started& started) {
     if (home_.is_ready.exchange(true)) return false;
-    const std::string_view rights = rights_.empty() ? "all" : std::string_view(rights_);
+    const std::string_view rights = shown_rights(rights_);
     if (started.has_landlock) {
         core_.ports.log.info("the SQL engine has started",
                              {{"user", home_.first_user},

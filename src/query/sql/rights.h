@@ -42,6 +42,11 @@ class Rights {
     std::vector<access::Rule> denying_;
 };
 
+/// Returns a `Rights::name` as the node's log shows it.
+[[nodiscard]] inline std::string_view shown_rights(std::string_view name) {
+    return name.empty() ? "all" : name;
+}
+
 /// Estimates how many sets of rights the callers of this node have: one for each user or role that
 /// is allowed something with topics, and one for those who may do everything.
 [[nodiscard]] std::size_t count_sets_of_rights(const node::Core& core);
