@@ -59,8 +59,6 @@ void make_folder(const std::string& folder) {
 
 /// Gives up what statements do not need, and opens the engine. Ends the program if that fails.
 std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& options) {
-    std::error_code ignored;  // Rows of statements that an earlier process had.
-    std::filesystem::remove_all(options.engine.spill_folder, ignored);
     // Tables are as private as their topics.
     ::umask(::umask(0) | S_IWGRP | S_IRWXO);
     make_folder(options.engine.spill_folder);
