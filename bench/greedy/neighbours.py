@@ -24,14 +24,11 @@ sys.path.insert(0, str(ROOT / "tests/support"))
 import psycopg  # noqa: E402
 from greedy import GREEDY, written_mib  # noqa: E402
 from node import BINARY, BUILD, Node, wait_until  # noqa: E402
+from sql_clients import connect  # noqa: E402
 
 CLIENTS = 30
 RATE = 200  # records a second
 SETTINGS = {"sql-memory-bytes": "256MiB"}
-
-
-def connect(node: Node, user: str) -> psycopg.Connection:
-    return psycopg.connect(f"host=127.0.0.1 port={node.postgres_port} user={user} dbname=dlog", autocommit=True)
 
 
 def produce(node: Node, seconds: float) -> dict:

@@ -9,11 +9,7 @@ import drivers
 import psycopg
 import pytest
 from node import Node, NodeCluster
-
-
-def connect(node: Node, **options) -> psycopg.Connection:
-    options = {"user": "ann", "dbname": "dlog", "autocommit": True, **options}
-    return psycopg.connect(host="127.0.0.1", port=node.postgres_port, **options)
+from sql_clients import connect
 
 
 def psql(node: Node, command: str, *options: str) -> str:

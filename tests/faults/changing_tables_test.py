@@ -10,6 +10,7 @@ import confluent_kafka
 import psycopg
 import pytest
 from node import Node, NodeCluster, wait_until
+from sql_clients import connect
 
 CREATE = "CREATE TABLE {} (k BIGINT PRIMARY KEY, v VARCHAR)"
 
@@ -18,10 +19,6 @@ CREATE = "CREATE TABLE {} (k BIGINT PRIMARY KEY, v VARCHAR)"
 def node(tmp_path_factory):
     with Node(tmp_path_factory.mktemp("changing"), {"log-cleaner-backoff-ms": "50"}) as running:
         yield running
-
-
-def connect(node: Node) -> psycopg.Connection:
-    return psycopg.connect(f"host=127.0.0.1 port={node.postgres_port} user=ann dbname=dlog", autocommit=True)
 
 
 def make_anew(connection: psycopg.Connection, table: str, value: str) -> None:

@@ -11,6 +11,7 @@ import psycopg
 import pytest
 from greedy import GREEDY, written_mib
 from node import Node, wait_until
+from sql_clients import connect
 
 MEMORY_MIB = 256
 # What one process of the engine may write to, with its stacks: see `server/engine_command`.
@@ -21,10 +22,6 @@ PROCESS_MIB = 2 * MEMORY_MIB + 512
 def node(tmp_path):
     with Node(tmp_path, {"sql-memory-bytes": f"{MEMORY_MIB}MiB", "sql-statements-max": "4"}) as running:
         yield running
-
-
-def connect(node: Node, user: str = "ann") -> psycopg.Connection:
-    return psycopg.connect(f"host=127.0.0.1 port={node.postgres_port} user={user} dbname=dlog", autocommit=True)
 
 
 def run_greedily(node: Node, statement: str) -> str:

@@ -9,19 +9,15 @@ import struct
 import confluent_kafka
 import psycopg
 import pytest
+from greedy import LONG
 from node import Node, NodeCluster, wait_until
-
-LONG = "SELECT sum(levenshtein(repeat('a', 900 + i::INT % 9), repeat('b', 900))) FROM range(10000000) r(i)"
+from sql_clients import connect
 
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     with Node(tmp_path_factory.mktemp("lent")) as running:
         yield running
-
-
-def connect(node: Node) -> psycopg.Connection:
-    return psycopg.connect(f"host=127.0.0.1 port={node.postgres_port} user=ann dbname=dlog", autocommit=True)
 
 
 def have_lent(node: Node, connection: psycopg.Connection) -> None:

@@ -5,10 +5,11 @@ import socket
 
 import psycopg
 import pytest
+from greedy import LONG
 from node import Node
+from sql_clients import connect
 
-# Many minutes of work each. Each match of the last one reads the rest of the text, in one call that nothing can stop.
-LONG = "SELECT sum(levenshtein(repeat('a', 900 + i::INT % 9), repeat('b', 900))) FROM range(10000000) r(i)"
+# Many minutes of work: each match reads the rest of the text, in one call that nothing can stop.
 UNSTOPPABLE = "SELECT len(regexp_extract_all(repeat('x', 4000000), 'x*y|x'))"
 
 
@@ -16,10 +17,6 @@ UNSTOPPABLE = "SELECT len(regexp_extract_all(repeat('x', 4000000), 'x*y|x'))"
 def node(tmp_path):
     with Node(tmp_path, {"sql-statements-max": "4"}) as running:
         yield running
-
-
-def connect(node: Node, user: str) -> psycopg.Connection:
-    return psycopg.connect(f"host=127.0.0.1 port={node.postgres_port} user={user} dbname=dlog", autocommit=True)
 
 
 def begin(node: Node, user: str, statement: str) -> psycopg.Connection:

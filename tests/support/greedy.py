@@ -1,6 +1,9 @@
-"""Statements that want more memory than there is."""
+"""Statements that want more memory or time than there is."""
 
 import pathlib
+
+# Many minutes of work, which a cancel can stop.
+LONG = "SELECT sum(levenshtein(repeat('a', 900 + i::INT % 9), repeat('b', 900))) FROM range(10000000) r(i)"
 
 GREEDY = [
     "SELECT len(list(i)) FROM range(60000000) t(i)",
