@@ -1,4 +1,4 @@
-"""What greedy statements and kills of the SQL engine do to a producer on the same node.
+"""Measures how greedy statements and kills of the SQL engine delay a producer on the same node.
 
 The producer sends one small record at a fixed rate. Its latency is measured on a quiet node, beside 30 clients that
 repeat greedy statements, and beside those while the engine is killed ten times a second. The floor is a quiet node

@@ -14,7 +14,7 @@ from node import Node, wait_until
 from sql_clients import connect
 
 MEMORY_MIB = 256
-# What one process of the engine may write to, with its stacks: see `server/engine_command`.
+# One process of the engine may write to so much memory, with its stacks: see `server/engine_command`.
 PROCESS_MIB = 2 * MEMORY_MIB + 512
 
 

@@ -21,7 +21,7 @@
 
 namespace dlog::runner {
 
-/// What the sessions of one core of the node work with. All of it outlives them and their jobs.
+/// The sessions of one core share these objects, which outlive the sessions and their jobs.
 struct SessionHome {
     std::size_t core;
     remote::FrameStream& clients;

@@ -12,7 +12,7 @@
 namespace dlog::cypher {
 
 /// Written by hand, since SQL has it read a value for each row: a library would first build a tree,
-/// only to copy it into values. DuckDB's own reader is in the engine's module alone, and the
+/// only to copy it into values. DuckDB's own reader is in the engine's program alone, and the
 /// command line reads graphs too.
 class JsonReader {
   public:

@@ -1,5 +1,5 @@
 /// Errors on their way: the log's pass through DuckDB as its exceptions, and what DuckDB throws
-/// leaves the module as an `Error` with one of PostgreSQL's codes.
+/// leaves the engine as an `Error` with one of PostgreSQL's codes.
 #pragma once
 
 #include <string_view>

@@ -10,7 +10,7 @@
 namespace dlog::engine {
 namespace {
 
-/// What a plan says of rows that an index has found.
+/// EXPLAIN shows this operator if an index has found the rows.
 constexpr std::string_view kByIndex = "COLUMN_DATA_SCAN";
 
 /// With `|| ''` behind the column, no index is used.

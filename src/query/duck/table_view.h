@@ -38,7 +38,7 @@ struct ViewState {
     std::int64_t tail_count = 0;
     /// `hist` has forgotten what ended before this offset.
     std::int64_t first = 0;
-    /// Another merge brings others.
+    /// Each merge replaces these indexes, since it moves rows.
     std::shared_ptr<ViewIndexes> indexes = nullptr;
 
     /// The file's and that of `tail`.

@@ -64,7 +64,7 @@ void read_tail(ViewTable& tail, std::int64_t first, std::int64_t end,
         for (idx_t row = 0; row < rows.size(); ++row) add(rows, row);
         count += rows.size();
     });
-    // Nothing is deleted there, so a record's place is its number.
+    // `tail` only grows, so each of these places has a record.
     DLOG_ASSERT(count == places.size(), count, places.size());
 }
 

@@ -52,7 +52,7 @@ struct Topic {
     /// A SELECT, whose rows SQL shows instead of the topic's own; empty if it is no view.
     std::string view = {};
     /// How long compaction leaves a record that deletes its key, beyond `history_ms`.
-    /// Nothing: for ever.
+    /// If it is not set, such records stay for ever.
     std::optional<std::int64_t> deletions_ms = {};
 
     /// The newest record of each key is a row of the table; else each record is one.

@@ -11,7 +11,7 @@
 
 namespace dlog::page {
 
-/// What a core reads of a partition at a time.
+/// A core reads at most so many bytes of a partition at a time.
 constexpr std::size_t kSlotBytes = std::size_t{2} << 20;
 /// Enough for the scans that run at a time, each with a slot ahead. Without a free one, records go
 /// through the stream.

@@ -1,4 +1,4 @@
-/// What one core of a node tells its SQL engine without being asked.
+/// Shared memory in which a core shows its SQL engine where partitions end.
 #pragma once
 
 #include <array>

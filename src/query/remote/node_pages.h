@@ -1,4 +1,4 @@
-/// What the cores of the node have written for the engine (page/page.h).
+/// Reads the pages of the node's cores (page/page.h) in the engine's process.
 #pragma once
 
 #include <cstddef>

@@ -19,7 +19,7 @@ constexpr Duration kGoodbyeMost = seconds(10);
 constexpr std::size_t kFailuresMost = 3;
 constexpr Duration kFailureMemory = seconds(60);
 constexpr Duration kPauseMost = seconds(30);
-/// So often within the time that an engine may rest, the node looks whether it has.
+/// The node checks an engine for sessions so many times within `idle_most`.
 constexpr std::int64_t kIdleChecks = 30;
 
 wire::Error unavailable(std::string message, std::string detail, std::string hint) {
@@ -193,7 +193,7 @@ port::Task<bool> EngineHost::end_if_idle(Duration idle_least) {
     const port::Gate::Hold hold = work_.enter();
     while (is_changing_) (void)co_await changed_.wait();
     if (!process_.is_there()) co_return true;
-    // Whoever wants a session now waits for the end of the change.
+    // New sessions wait until this check has ended the process or kept it.
     is_changing_ = true;
     bool is_used = false;
     for (node::Core* const core : settings_.cores) {

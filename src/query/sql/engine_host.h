@@ -34,8 +34,8 @@ struct EngineRunner {
     /// that share the memory for SQL. For each core it has kStreamsOfCore streams, a lender or
     /// none, and memory as in page/layout.h. The first core calls it.
     std::function<port::StartResult(const std::string& rights, std::size_t sharer_count)> start;
-    /// Removes what the engine with these rights has left behind; without rights, what all have.
-    /// Those engines do not run meanwhile. It may wait for the disk.
+    /// Removes the temporary files of the engine with these rights, or of all engines if none are
+    /// given. The caller makes sure that these engines are not running. The call may block.
     std::function<void(const std::optional<std::string>& rights)> clean_up = [](const auto&) {};
     /// Processes at a time.
     std::size_t engines_most = 1;
@@ -43,7 +43,7 @@ struct EngineRunner {
     Duration idle_most = seconds(300);
 };
 
-/// What all engines of a node share. It outlives them.
+/// All engines of a node share these settings, which outlive them.
 struct EngineSettings {
     std::vector<node::Core*> cores;
     InnerAccess access;

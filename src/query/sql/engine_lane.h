@@ -33,7 +33,7 @@ namespace dlog::sql {
 class EngineLane;
 class EngineSession;
 
-/// What the lanes of one engine share. It outlives them.
+/// The lanes of one engine share this state, which outlives them.
 struct EngineHome {
     const InnerAccess& access;
     TransactionNames& names;
@@ -94,7 +94,7 @@ class EngineLane {
     /// The process has gone, or will at once.
     [[nodiscard]] bool has_ended() const { return link_.has_ended() || home_.process.is_killed(); }
     [[nodiscard]] bool is_stopping() const { return home_.is_stopping; }
-    /// What a session's client is told when the process has gone.
+    /// Returns the error that clients get when the process has ended.
     [[nodiscard]] wire::Error end_error() const;
 
     // For sessions.

@@ -10,7 +10,7 @@ namespace dlog::sql {
 
 [[nodiscard]] engine::Error engine_error(const client::Error& error);
 [[nodiscard]] engine::Error no_such_topic(const std::string& name);
-/// Another transaction has dropped the topic that a statement knows by this name.
+/// Returns the error 40001 for a table that was dropped while a transaction used it.
 [[nodiscard]] engine::Error was_dropped(const std::string& name);
 /// `action` as in "read".
 [[nodiscard]] engine::Error not_allowed(const std::string& action, const std::string& topic);

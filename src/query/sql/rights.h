@@ -1,4 +1,4 @@
-/// What a session of SQL may do, and with whom it shares a process of the engine.
+/// The rights of an SQL session. Sessions with equal rights share a process of the engine.
 #pragma once
 
 #include <cstddef>
@@ -19,8 +19,8 @@ class Rights {
     Rights(const node::Core& core, access::Caller caller);
 
     [[nodiscard]] const access::Caller& caller() const { return caller_; }
-    /// The same for callers to whom the same rules apply: 32 hexadecimal digits. It is empty for
-    /// those who may do everything.
+    /// Returns a hash of the rules that apply, as 32 hexadecimal digits. Returns an empty text if
+    /// the caller may do everything.
     [[nodiscard]] std::string name() const;
     /// Whether the rules allowed it at that moment.
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;

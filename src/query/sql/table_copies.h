@@ -17,7 +17,7 @@ namespace dlog::sql {
 
 /// As `engine::Log::find_copy` has it.
 struct WantedCopy {
-    /// Those of the engine that wants it (`Rights::name`). An engine for others could forge rows.
+    /// The asking engine's `Rights::name`. An engine with other rights could forge rows.
     std::string rights;
     std::string topic;
     std::string topic_id;
