@@ -138,6 +138,16 @@ struct NewRecord {
     std::optional<std::int64_t> expected = {};
 };
 
+/// All records that a commit has written to one topic. They have consecutive offsets in one
+/// partition, in the order in which they were added.
+struct Appended {
+    std::string topic_id;
+    std::int32_t partition = 0;
+    std::int64_t first = 0;  ///< the offset of the first record
+    std::int32_t epoch = kNoEpoch;
+    std::vector<std::int64_t> timestamps_ms = {};  ///< one for each record, as the log has it
+};
+
 /// The writes of one transaction. If it is destroyed without a commit, no reader ever sees them.
 class Writer {
   public:
@@ -146,6 +156,9 @@ class Writer {
     [[nodiscard]] virtual Result<void> add(std::vector<NewRecord> records) = 0;
     /// When it returns, every reader sees all records; after an error, none.
     [[nodiscard]] virtual Result<void> commit() = 0;
+    /// Where a successful commit has put the records. A topic is missing if its records are not
+    /// consecutive, or if the log does not know their place: the caller then has to read them.
+    [[nodiscard]] virtual std::span<const Appended> appended() const { return {}; }
 };
 
 struct NewTopic {

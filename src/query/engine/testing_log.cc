@@ -71,13 +71,33 @@ class TestingWriter : public Writer {
     Result<void> commit() override {
         std::lock_guard lock(log_.mutex_);
         if (auto checked = log_.check_locked(records_); !checked) return checked;
-        log_.append_locked(std::exchange(records_, {}));
+        std::set<std::string> scattered;
+        for (const auto& stored : log_.append_locked(std::exchange(records_, {})))
+            if (!note(*stored)) scattered.insert(stored->source.topic->id);
+        std::erase_if(appended_,
+                      [&](const Appended& run) { return scattered.contains(run.topic_id); });
         return {};
     }
 
+    std::span<const Appended> appended() const override { return appended_; }
+
   private:
+    /// Returns false if an earlier record of the topic went to another partition.
+    bool note(const TestingLog::Stored& stored) {
+        const std::string& id = stored.source.topic->id;
+        auto run = std::ranges::find(appended_, id, &Appended::topic_id);
+        if (run == appended_.end())
+            run = appended_.insert(run, {.topic_id = id,
+                                         .partition = *stored.source.partition,
+                                         .first = stored.view.offset,
+                                         .epoch = stored.epoch});
+        run->timestamps_ms.push_back(stored.view.timestamp_ms);
+        return run->partition == *stored.source.partition;
+    }
+
     TestingLog& log_;
     std::vector<NewRecord> records_;
+    std::vector<Appended> appended_;
 };
 
 void TestingLog::add_topic(Topic topic) {
@@ -144,7 +164,8 @@ std::map<std::string, std::string> TestingLog::settings(std::string_view topic) 
     return topics_.find(topic)->second.settings;
 }
 
-void TestingLog::append_locked(std::vector<NewRecord> records) {
+std::vector<TestingLog::StoredPtr> TestingLog::append_locked(std::vector<NewRecord> records) {
+    std::vector<StoredPtr> appended;
     for (NewRecord& record : records) {
         const auto found = topics_.find(record.topic->name);
         if (found == topics_.end()) continue;
@@ -168,8 +189,9 @@ void TestingLog::append_locked(std::vector<NewRecord> records) {
         if (stored->source.key) stored->view.key = *stored->source.key;
         if (stored->source.value) stored->view.value = *stored->source.value;
         stored->view.headers = stored->headers;
-        partition.records.push_back(std::move(stored));
+        appended.push_back(partition.records.emplace_back(std::move(stored)));
     }
+    return appended;
 }
 
 Result<void> TestingLog::check_locked(const std::vector<NewRecord>& records) {

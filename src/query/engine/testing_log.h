@@ -80,7 +80,7 @@ class TestingLog : public Log {
         std::vector<Partition> partitions;
     };
 
-    void append_locked(std::vector<NewRecord> records);
+    std::vector<StoredPtr> append_locked(std::vector<NewRecord> records);
     /// Whether the newest records of their keys are those that the records expect.
     Result<void> check_locked(const std::vector<NewRecord>& records);
     Result<State*> state_locked(std::string_view topic);
