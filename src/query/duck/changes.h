@@ -32,6 +32,8 @@ class Changes {
 
     /// Returns the next records that COMMIT is to write; none when all are taken.
     std::vector<engine::NewRecord> take(const engine::TopicPtr& topic);
+    /// After the commit: the changes that `take` has made records of, in their order.
+    std::vector<RowChange> take_written();
 
   private:
     std::vector<RowChange> changes_;

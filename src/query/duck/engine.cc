@@ -2,6 +2,7 @@
 #include <mutex>
 
 #include <duckdb/main/valid_checker.hpp>
+#include <duckdb/storage/object_cache.hpp>
 
 #include "duck/catalog.h"
 #include "duck/cypher_functions.h"
@@ -21,6 +22,7 @@
 #include "duck/sparql_statement.h"
 #include "duck/spill_cipher.h"
 #include "duck/spill_space.h"
+#include "duck/tail_scan.h"
 #include "engine/engine.h"
 
 namespace dlog::duck {
@@ -60,7 +62,34 @@ class DuckEngine : public engine::Engine {
         }
     }
 
+    std::vector<engine::TopicPtr> open_tables() override { return current().second->open_tables(); }
+
+    engine::Result<bool> fold_table(engine::Log& log, const engine::TopicPtr& topic,
+                                    const std::atomic<bool>& is_unwanted) override {
+        const auto [database, views] = current();
+        try {
+            const duckdb::Connection connection(*database);
+            return views->fold({.context = *connection.context,
+                                .log = log,
+                                .topic = topic,
+                                .is_unwanted = is_unwanted});
+        } catch (const std::exception& thrown) {
+            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+    }
+
+    engine::TableMemory table_memory() override {
+        const auto [database, views] = current();
+        return {.index_bytes = database->instance->GetObjectCache().GetCurrentMemory(),
+                .tail_bytes = views->tail_bytes()};
+    }
+
   private:
+    std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<TableViews>> current() {
+        std::lock_guard lock(mutex_);
+        return {database_, views_};
+    }
+
     /// A view, and the database that it lives in.
     std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<TableView>> find(
         std::string_view topic_id, std::string_view version) {
@@ -103,6 +132,7 @@ class DuckEngine : public engine::Engine {
         add_document_functions(*database->instance);
         add_cypher_functions(*database->instance);
         add_changes_function(*database->instance);
+        add_tail_function(*database->instance);
         add_row_function(*database->instance);
         add_sparql_functions(*database->instance);
         add_sparql_function(*database->instance);
@@ -127,7 +157,7 @@ class DuckEngine : public engine::Engine {
     }
 
     std::shared_ptr<TableViews> make_views() const {
-        return std::make_shared<TableViews>(options_.tables_folder, options_.table_tail_records);
+        return std::make_shared<TableViews>(options_);
     }
 
     engine::Options options_;

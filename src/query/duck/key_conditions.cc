@@ -11,6 +11,8 @@
 #include <duckdb/planner/operator/logical_filter.hpp>
 #include <duckdb/planner/operator/logical_get.hpp>
 
+#include "duck/tail_scan.h"
+
 namespace dlog::duck {
 namespace {
 
@@ -109,7 +111,8 @@ void KeyConditions::add_to(duckdb::unique_ptr<duckdb::LogicalOperator>& rows) co
     for (auto& child : rows->children) add_to(child);
     if (rows->type != duckdb::LogicalOperatorType::LOGICAL_GET) return;
     auto& scan = rows->Cast<LogicalGet>();
-    if (!scan.GetTable()) return;  // the transaction's own changes
+    if (!scan.GetTable() && scan.function.name != kTailFunction)
+        return;  // the transaction's own changes
     auto filter = duckdb::make_uniq<duckdb::LogicalFilter>();
     for (const auto& condition : conditions_) {
         auto asked = condition->Copy();

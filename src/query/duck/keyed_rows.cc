@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include <duckdb/common/type_visitor.hpp>
+
 #include "base/row_key.h"
 #include "duck/errors.h"
 #include "duck/row_records.h"
@@ -24,12 +26,9 @@ void set_text_or_null(Vector& vector, std::size_t row, std::string_view text) {
     set_text(vector, row, text);
 }
 
-/// DuckDB holds only UTF-8: other bytes are written as those of a BLOB, `\xFF`.
 void set_bytes(Vector& vector, std::size_t row, std::string_view bytes) {
-    if (Value::StringIsValid(bytes.data(), bytes.size())) return set_text(vector, row, bytes);
-    set_text(vector, row,
-             duckdb::Blob::ToString(
-                 duckdb::string_t(bytes.data(), static_cast<std::uint32_t>(bytes.size()))));
+    const auto text = escaped(bytes);
+    set_text(vector, row, text ? *text : bytes);
 }
 
 template <class T>
@@ -81,6 +80,33 @@ std::string cell_text(const Vector& vector, std::size_t row) {
 
 }  // namespace
 
+std::optional<std::string> escaped(std::string_view bytes) {
+    if (Value::StringIsValid(bytes.data(), bytes.size())) return std::nullopt;
+    return duckdb::Blob::ToString(
+        duckdb::string_t(bytes.data(), static_cast<std::uint32_t>(bytes.size())));
+}
+
+RowShape::RowShape(const KeyedTable& table)
+    : types(KeyedRows::types(table)),
+      is_document(table.topic()->is_document()),
+      is_facts(table.topic()->model == "facts") {
+    for (const Source source : table.sources())
+        fields.push_back(table.topic()->fields[field_index(source)]);
+    depends_on_zone = std::ranges::any_of(types, [](const LogicalType& type) {
+        return type.IsNested() &&
+               (duckdb::TypeVisitor::Contains(type, LogicalTypeId::TIMESTAMP_TZ) ||
+                duckdb::TypeVisitor::Contains(type, LogicalTypeId::TIME_TZ));
+    });
+}
+
+duckdb::vector<std::string> KeyedRows::names(const KeyedTable& table) {
+    duckdb::vector<std::string> names;
+    for (std::size_t i = 0; i < table.sources().size(); ++i)
+        names.push_back("c" + std::to_string(i));
+    names.insert(names.end(), {"key", "rest", "error", "moment", "pos", "gone"});
+    return names;
+}
+
 duckdb::vector<LogicalType> KeyedRows::types(const KeyedTable& table) {
     duckdb::vector<LogicalType> types = table.GetTypes();
     types.insert(types.end(),
@@ -89,13 +115,11 @@ duckdb::vector<LogicalType> KeyedRows::types(const KeyedTable& table) {
     return types;
 }
 
-KeyedRows::KeyedRows(duckdb::ClientContext& context, const KeyedTable& table)
-    : own_count_(table.sources().size()),
-      is_document_(table.topic()->is_document()),
-      json_(context) {
-    chunk_.Initialize(duckdb::Allocator::DefaultAllocator(), types(table));
+KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std::size_t capacity)
+    : own_count_(shape.fields.size()), is_document_(shape.is_document), json_(context) {
+    chunk_.Initialize(duckdb::Allocator::DefaultAllocator(), shape.types, capacity);
     for (std::size_t i = 0; i < own_count_; ++i) {
-        const auto& field = table.topic()->fields[field_index(table.sources()[i])];
+        const engine::Field& field = shape.fields[i];
         fields_.push_back({field.name, chunk_.data[i].GetType(), &chunk_.data[i]});
         if (field.is_key) key_.push_back(fields_.back());
     }

@@ -20,17 +20,41 @@ namespace dlog::duck {
 /// (its offset) and gone.
 enum class RowPart : std::uint8_t { kKey, kRest, kError, kTimestamp, kOffset, kGone };
 
+/// All that decides which row a record makes. Unlike a table, it outlives transactions.
+struct RowShape {
+    explicit RowShape(const KeyedTable& table);
+
+    /// Of the table's own columns.
+    std::vector<engine::Field> fields;
+    /// As `KeyedRows::types`.
+    duckdb::vector<duckdb::LogicalType> types;
+    bool is_document = false;
+    bool is_facts = false;
+    /// DuckDB reads the times within lists and structs, and takes the session's zone for them.
+    bool depends_on_zone = false;
+};
+
+/// Returns the bytes as SQL writes a BLOB, `\xFF`, if they are no UTF-8. DuckDB holds no others.
+[[nodiscard]] std::optional<std::string> escaped(std::string_view bytes);
+
 /// Collects a chunk of rows: the table's own columns, then those of `RowPart`. The key's columns
 /// come from the record's key, the others from its value. A key that is not the text which
 /// `RowKeys` writes for these columns leaves them NULL: no two rows share a key. For one thread.
 class KeyedRows {
   public:
-    KeyedRows(duckdb::ClientContext& context, const KeyedTable& table);
+    /// It has room for so many rows.
+    KeyedRows(duckdb::ClientContext& context, const RowShape& shape,
+              std::size_t capacity = STANDARD_VECTOR_SIZE);
+    KeyedRows(duckdb::ClientContext& context, const KeyedTable& table,
+              std::size_t capacity = STANDARD_VECTOR_SIZE)
+        : KeyedRows(context, RowShape(table), capacity) {}
 
     static duckdb::vector<duckdb::LogicalType> types(const KeyedTable& table);
+    /// The table's own columns are c0, c1 and so on.
+    static duckdb::vector<std::string> names(const KeyedTable& table);
 
     void add(const engine::Record& record);
-    bool is_full() const { return chunk_.size() == STANDARD_VECTOR_SIZE; }
+    bool is_full() const { return chunk_.size() == chunk_.GetCapacity(); }
     /// Why columns of the row that was added last are NULL though its record has something for
     /// them; empty if none is.
     const std::string& error() const { return error_; }

@@ -23,7 +23,7 @@
 #include "duck/plan_copies.h"
 #include "duck/plan_rules.h"
 #include "duck/scan_plan.h"
-#include "duck/table_view.h"
+#include "duck/table_views.h"
 #include "duck/transaction.h"
 #include "duck/upserts.h"
 
@@ -66,16 +66,9 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_changes(ClientContext& context,
                                                       duckdb::TableFunctionBindInput& /*input*/,
                                                       duckdb::vector<duckdb::LogicalType>& types,
                                                       duckdb::vector<std::string>& names) {
-    const auto session = SessionState::of(context);
-    if (!session || session->bound_table == nullptr)
-        raise({.sqlstate = "42883",
-               .message = std::string("function ") + kChangesFunction + "() does not exist"});
-    KeyedTable& table = *session->bound_table;
+    KeyedTable& table = bound_table(context, kChangesFunction);
     types = KeyedRows::types(table);
-    for (std::size_t i = 0; i < table.sources().size(); ++i)
-        names.push_back("c" + std::to_string(i));
-    for (const char* const name : {"key", "rest", "error", "moment", "pos", "gone"})
-        names.emplace_back(name);
+    names = KeyedRows::names(table);
     return duckdb::make_uniq<ChangesData>(table);
 }
 
@@ -107,14 +100,6 @@ std::shared_ptr<TableView> view_of(ClientContext& context, const KeyedTable& tab
     return session->read_views.emplace_back(session->views->of(context, table));
 }
 
-/// Calls `look` with a view that has the records before the range's end.
-void read_view(ClientContext& context, const KeyedTable& table, const engine::OffsetRange& range,
-               const std::function<void(const ViewState&)>& look) {
-    // A view that has other records than the log is broken, and so another one comes next.
-    while (!view_of(context, table)->read(context, table, range, look)) {
-    }
-}
-
 /// Calls `look` with the state that the transaction sees the table in.
 void see(ClientContext& context, KeyedTable& table,
          const std::function<void(const ViewState&)>& look) {
@@ -123,12 +108,19 @@ void see(ClientContext& context, KeyedTable& table,
         view_of(context, table);
         return look(*state);
     }
-    read_view(context, table, transaction.ranges(table.topic()).at(0), [&](const ViewState& state) {
-        for (const auto& name : state.databases())
-            duckdb::Transaction::Get(context, duckdb::Catalog::GetCatalog(context, name));
+    const engine::OffsetRange range = transaction.ranges(table.topic()).at(0);
+    const TableView::Reader reader{.context = context,
+                                   .log = transaction.log(),
+                                   .topic = table.topic(),
+                                   .is_unwanted = context.interrupted};
+    const auto remember = [&](const ViewState& state) {
+        duckdb::Transaction::Get(context, duckdb::Catalog::GetCatalog(context, state.database));
         transaction.remember(*table.topic(), state);
-        look(state);
-    });
+    };
+    // A view that has other records than the log is broken, and so another one comes next.
+    while (!view_of(context, table)->read(reader, range, remember)) {
+    }
+    look(*transaction.seen(*table.topic()));
 }
 
 void check_history(const KeyedTable& table, const ViewState& state, std::int64_t end) {
@@ -274,7 +266,7 @@ duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput&
                    places);
 }
 
-/// Lets `dlog_changes()` know the table.
+/// Lets `dlog_changes()` and `dlog_tail()` know the table.
 class BoundTable {
   public:
     BoundTable(SessionState& session, KeyedTable& table) : session_(session) {
@@ -418,7 +410,7 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
     const std::string text = key_text(table, key);
     if (const RowChange* const change = transaction.changes(table.topic()).find(text)) {
         if (!change->value) return {};
-        KeyedRows rows(context, table);
+        KeyedRows rows(context, table, 1);
         rows.add({.offset = change->expected, .key = change->key, .value = *change->value});
         return {.row = copy_row(rows.chunk(), 0, columns)};
     }
@@ -435,33 +427,12 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
 std::optional<std::string> find_row(ClientContext& context, KeyedTable& table,
                                     const std::vector<std::string>& keys) {
     if (keys.empty()) return {};
-    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
-    const engine::OffsetRange range = transaction.ranges(table.topic()).at(0);
     std::optional<std::string> found;
     const duckdb::idx_t key = table.sources().size() + static_cast<duckdb::idx_t>(RowPart::kKey);
     const auto take = [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
         if (!found) found.emplace(bytes_at(rows.data[0], row));
     };
-    if (open_lookup(context, table, {key})
-            .find_keys({keys.begin(), keys.end()}, Making::kAtOnce, take))
-        return found;
-    read_view(context, table, range, [&](const ViewState& state) {
-        check_history(table, state, range.end);
-        const std::string wanted = "key IN (SELECT unnest($1))";
-        duckdb::vector<duckdb::Value> values;
-        for (const std::string& one : keys) values.emplace_back(one);
-        duckdb::Connection connection(*context.db);
-        const auto prepared =
-            connection.Prepare("SELECT key FROM (" + rows_before(state, range.end, wanted) +
-                               ") WHERE " + wanted + " LIMIT 1");
-        if (prepared->HasError()) prepared->error.Throw();
-        duckdb::vector<duckdb::Value> parameters{
-            duckdb::Value::LIST(duckdb::LogicalType::VARCHAR, std::move(values))};
-        const auto result = prepared->Execute(parameters, false);
-        if (result->HasError()) result->GetErrorObject().Throw();
-        if (const auto row = result->Fetch(); row && row->size() > 0)
-            found = row->GetValue(0, 0).ToString();
-    });
+    open_lookup(context, table, {key}).search_keys({keys.begin(), keys.end()}, take);
     return found;
 }
 

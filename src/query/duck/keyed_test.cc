@@ -416,8 +416,8 @@ TEST_CASE("the index of a PRIMARY KEY is in the catalog, and no table") {
 }
 
 TEST_CASE("views of tables cannot be named") {
-    const auto log = std::make_shared<TestingLog>();
-    TestingSession sql(log);
+    const auto engine = *open_engine({.table_tail_records = 1});
+    TestingSession sql(std::make_shared<TestingLog>(), *engine);
     CHECK(sql("CREATE TABLE users (id BIGINT PRIMARY KEY, name VARCHAR)") == "");
     CHECK(sql("INSERT INTO users VALUES (1, 'ann')") == "");
     CHECK(sql("SELECT count(*) FROM users") == "1\n");
@@ -425,12 +425,13 @@ TEST_CASE("views of tables cannot be named") {
     CHECK(sql("SELECT count(*) FROM duckdb_databases() WHERE database_name LIKE 'dlog_view%'") ==
           "0\n");
     CHECK(sql("SELECT * FROM dlog_changes()").substr(0, 5) == "42883");
+    CHECK(sql("SELECT * FROM dlog_tail(1)").substr(0, 5) == "42883");
     const auto plan = sql("EXPLAIN (FORMAT JSON) SELECT * FROM users");
     const auto begin = plan.find("dlog_view_");
     REQUIRE(begin != std::string::npos);
     const auto name = plan.substr(begin, plan.find_first_of(".\\\"", begin) - begin);
-    CHECK(sql("SELECT * FROM \"" + name + "\".main.tail").substr(0, 5) == "3D000");
-    CHECK(sql("DROP TABLE \"" + name + "\".main.tail").substr(0, 5) == "3D000");
+    CHECK(sql("SELECT * FROM \"" + name + "\".main.base").substr(0, 5) == "3D000");
+    CHECK(sql("DROP TABLE \"" + name + "\".main.base").substr(0, 5) == "3D000");
     CHECK(sql("SELECT count(*) FROM users") == "1\n");
 }
 

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "duck/tail.h"
+#include "duck/tail_rows.h"
 
 namespace dlog::duck {
 namespace {
@@ -32,7 +34,7 @@ RowLookup::RowLookup(duckdb::ClientContext& context, const KeyedTable& table, co
     : context_(context),
       view_(view),
       end_(end),
-      has_tail_(view.tail_count > 0 && end > view.merged),
+      has_tail_(view.has_tail_before(end)),
       columns_(std::move(columns)),
       key_column_(table.key_columns().at(0)) {
     DLOG_ASSERT(view.indexes != nullptr && end >= view.first, end, view.first);
@@ -42,23 +44,37 @@ idx_t RowLookup::place_of(RowPart part) const {
     return view_.column_count + static_cast<idx_t>(part);
 }
 
-std::vector<RowLookup::Candidates> RowLookup::open_tables() {
+std::vector<RowLookup::Candidates> RowLookup::parts() const {
     std::vector<Candidates> all;
-    if (view_.base_count > 0) all.push_back({Part::kBase, {context_, view_.database, "base"}});
-    if (end_ < view_.merged) all.push_back({Part::kHistory, {context_, view_.database, "hist"}});
-    if (!has_tail_) return all;
-    all.push_back({Part::kTail, {context_, view_.databases()[1], "tail"}});
-    view_.indexes->read_keys(
-        all.back().table, view_.tail_count,
-        {place_of(RowPart::kKey), place_of(RowPart::kOffset), place_of(RowPart::kGone)});
+    if (view_.base_count > 0) all.push_back({Part::kBase});
+    if (end_ < view_.merged) all.push_back({Part::kHistory});
+    if (has_tail_) all.push_back({Part::kTail});
     return all;
+}
+
+ViewTable& RowLookup::table_of(Part part) {
+    DLOG_ASSERT(part != Part::kTail);
+    std::optional<ViewTable>& table = part == Part::kBase ? base_ : history_;
+    if (!table) table.emplace(context_, view_.database, part == Part::kBase ? "base" : "hist");
+    return *table;
+}
+
+std::vector<std::string_view> RowLookup::find_in_tail(
+    std::vector<Candidates>& all, std::span<const std::string_view> keys) const {
+    std::vector<std::string_view> merged;
+    for (const std::string_view key : keys) {
+        const auto version = has_tail_ ? view_.tail->newest(key, end_) : std::nullopt;
+        if (!version) merged.push_back(key);
+        if (version && !version->is_gone()) all.back().places.push_back(version->place);
+    }
+    return merged;
 }
 
 bool RowLookup::find_merged(Candidates& found, idx_t column,
                             std::span<const std::string_view> values, std::size_t most,
                             Making making) {
     if (values.empty()) return true;
-    const auto index = view_.indexes->of(context_, found.table, column, making);
+    const auto index = view_.indexes->of(context_, table_of(found.part), column, making);
     return index && std::ranges::all_of(values, [&](std::string_view value) {
                return index->find(hash_of(value), most, found.places);
            });
@@ -67,18 +83,31 @@ bool RowLookup::find_merged(Candidates& found, idx_t column,
 bool RowLookup::find_keys(std::vector<std::string_view> keys, Making making, const Use& use) {
     sort_without_repeats(keys);
     const idx_t column = place_of(RowPart::kKey);
-    std::vector<Candidates> all = open_tables();
-    std::vector<std::string_view> merged;
-    for (const std::string_view key : keys) {
-        const auto version = has_tail_ ? view_.indexes->newest(key, end_) : std::nullopt;
-        if (!version) merged.push_back(key);
-        if (version && !version->is_gone) all.back().places.push_back(version->place);
-    }
+    std::vector<Candidates> all = parts();
+    const std::vector<std::string_view> merged = find_in_tail(all, keys);
     for (Candidates& found : all)
         if (found.part != Part::kTail && !find_merged(found, column, merged, SIZE_MAX, making))
             return false;
-    for (Candidates& found : all) read(found, column, keys, use);
+    for (Candidates& found : all)
+        read(found, column, found.part == Part::kTail ? keys : merged, use);
     return true;
+}
+
+void RowLookup::search_keys(std::vector<std::string_view> keys, const Use& use) {
+    if (find_keys(keys, Making::kAtOnce, use)) return;
+    sort_without_repeats(keys);
+    const idx_t column = place_of(RowPart::kKey);
+    std::vector<Candidates> all = parts();
+    const std::vector<std::string_view> merged = find_in_tail(all, keys);
+    for (Candidates& found : all) {
+        const auto add = [&](duckdb::DataChunk& rows) {
+            for (idx_t row = 0; row < rows.size(); ++row)
+                if (std::ranges::binary_search(merged, bytes_at(rows.data[0], row)))
+                    found.places.push_back(FlatVector::GetData<std::int64_t>(rows.data[1])[row]);
+        };
+        if (found.part != Part::kTail) table_of(found.part).scan(column, add);
+        read(found, column, found.part == Part::kTail ? keys : merged, use);
+    }
 }
 
 bool RowLookup::find_values(idx_t column, std::vector<std::string_view> values, std::size_t most,
@@ -86,11 +115,11 @@ bool RowLookup::find_values(idx_t column, std::vector<std::string_view> values, 
     sort_without_repeats(values);
     std::vector<std::uint64_t> hashes;
     for (const std::string_view value : values) hashes.push_back(hash_of(value));
-    std::vector<Candidates> all = open_tables();
+    std::vector<Candidates> all = parts();
     for (Candidates& found : all) {
         const bool is_few = found.part == Part::kTail
-                                ? view_.indexes->find_in_tail(found.table, view_.tail_count, column,
-                                                              hashes, most, found.places)
+                                ? view_.tail_rows->find(context_, view_.tail_count, column, hashes,
+                                                        most, found.places)
                                 : find_merged(found, column, values, most, Making::kAtOnce);
         if (!is_few) return false;
     }
@@ -102,6 +131,13 @@ void RowLookup::read(Candidates& found, idx_t column, std::span<const std::strin
                      const Use& use) {
     if (found.places.empty()) return;
     sort_without_repeats(found.places);
+    const bool is_tail = found.part == Part::kTail;
+    if (is_tail) {
+        std::erase_if(found.places, [&](std::int64_t place) {
+            const Tail::Version version = view_.tail->at(place);
+            return version.is_gone() || !version.is_newest_before(end_);
+        });
+    }
     const bool is_by_key = column == place_of(RowPart::kKey);
     const bool is_old = end_ < view_.merged;
     std::vector<idx_t> columns = columns_;
@@ -111,9 +147,10 @@ void RowLookup::read(Candidates& found, idx_t column, std::span<const std::strin
     const std::size_t value = add_column(columns, column);
     // A key that is no UTF-8 is stored as a text that a row's key could be. Its columns are NULL.
     const std::size_t own_key = add_if(is_by_key, key_column_);
-    const std::size_t key = add_if(has_tail_, place_of(RowPart::kKey));
-    const std::size_t offset =
-        add_if(is_old || found.part == Part::kTail, place_of(RowPart::kOffset));
+    // Keys that have a record in `tail` were not looked for in `base`.
+    const bool may_be_replaced = has_tail_ && !is_tail && !is_by_key;
+    const std::size_t key = add_if(may_be_replaced, place_of(RowPart::kKey));
+    const std::size_t offset = add_if(is_old, place_of(RowPart::kOffset));
     // `hist` has the offset at which a row ended where `tail` has `gone`.
     const std::size_t ended = add_if(found.part == Part::kHistory, place_of(RowPart::kGone));
     const auto is_row = [&](duckdb::DataChunk& rows, idx_t row) {
@@ -122,19 +159,18 @@ void RowLookup::read(Candidates& found, idx_t column, std::span<const std::strin
         };
         if (is_old)
             return number(offset) < end_ && (found.part == Part::kBase || number(ended) >= end_);
-        if (!has_tail_) return true;
-        const auto newest = view_.indexes->newest(bytes_at(rows.data[key], row), end_);
-        if (found.part == Part::kBase) return !newest;
-        return newest && newest->offset == number(offset) && !newest->is_gone;
+        return !may_be_replaced || !view_.tail->newest(bytes_at(rows.data[key], row), end_);
     };
-    found.table.fetch(found.places, columns, [&](duckdb::DataChunk& rows) {
+    const auto use_rows = [&](duckdb::DataChunk& rows) {
         for (idx_t row = 0; row < rows.size(); ++row) {
             const std::string_view bytes = bytes_at(rows.data[value], row);
             if (bytes.data() == nullptr || !std::ranges::binary_search(values, bytes)) continue;
             if (is_by_key && FlatVector::IsNull(rows.data[own_key], row)) continue;
             if (is_row(rows, row)) use(rows, row);
         }
-    });
+    };
+    if (is_tail) return view_.tail_rows->fetch(context_, found.places, columns, use_rows);
+    table_of(found.part).fetch(found.places, columns, use_rows);
 }
 
 }  // namespace dlog::duck

@@ -12,8 +12,8 @@
 
 #include "duck/duckdb.h"
 #include "duck/keyed_rows.h"
-#include "duck/table_view.h"
 #include "duck/view_indexes.h"
+#include "duck/view_state.h"
 #include "duck/view_table.h"
 
 namespace dlog::duck {
@@ -35,6 +35,8 @@ class RowLookup {
 
     /// `keys` are as `RowKeys` writes them.
     [[nodiscard]] bool find_keys(std::vector<std::string_view> keys, Making making, const Use& use);
+    /// Like `find_keys`, but reads all keys of the table if there is no index.
+    void search_keys(std::vector<std::string_view> keys, const Use& use);
     /// `values` are as `bytes_at` reads them in the column. Also returns false if more than `most`
     /// rows of one of the view's tables would have to be read.
     [[nodiscard]] bool find_values(duckdb::idx_t column, std::vector<std::string_view> values,
@@ -45,13 +47,17 @@ class RowLookup {
     /// The rows of one table that may be wanted.
     struct Candidates {
         Part part;
-        ViewTable table;
         std::vector<std::int64_t> places = {};
     };
 
     [[nodiscard]] duckdb::idx_t place_of(RowPart part) const;
-    /// The tables that may have rows as of the offset. `tail` comes last, and its keys are read.
-    [[nodiscard]] std::vector<Candidates> open_tables();
+    /// The parts that may have rows as of the offset. `tail` comes last.
+    [[nodiscard]] std::vector<Candidates> parts() const;
+    /// `base` or `hist`, which is opened when it is first asked for.
+    [[nodiscard]] ViewTable& table_of(Part part);
+    /// Adds the rows of these keys to the candidates of `tail`. Returns the keys that it lacks.
+    [[nodiscard]] std::vector<std::string_view> find_in_tail(
+        std::vector<Candidates>& all, std::span<const std::string_view> keys) const;
     [[nodiscard]] bool find_merged(Candidates& found, duckdb::idx_t column,
                                    std::span<const std::string_view> values, std::size_t most,
                                    Making making);
@@ -65,6 +71,8 @@ class RowLookup {
     const bool has_tail_;
     const std::vector<duckdb::idx_t> columns_;
     const duckdb::idx_t key_column_;  ///< the first of the PRIMARY KEY
+    std::optional<ViewTable> base_;
+    std::optional<ViewTable> history_;
 };
 
 }  // namespace dlog::duck

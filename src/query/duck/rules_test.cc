@@ -52,11 +52,13 @@ std::string database_of(TestingSession& sql, const std::string& table) {
 
 TEST_CASE("no statement reaches the databases that the engine has for itself") {
     const auto log = log_with_secret();
-    TestingSession owner(log);
+    // The one record goes to `base` at once.
+    const auto engine = *open_engine({.table_tail_records = 1});
+    TestingSession owner(log, *engine);
     REQUIRE(owner("SELECT pin FROM secret WHERE pin <> ''") == "4711\n");
     const std::string name = database_of(owner, "secret");
-    const std::string table = '"' + name + "\".main.tail";
-    TestingSession other(log);
+    const std::string table = '"' + name + "\".main.base";
+    TestingSession other(log, *engine);
     const auto refused = [&](const std::string& text) {
         CHECK_MESSAGE(other.run(text).error.has_value(), text);
         CHECK_MESSAGE(other(text).find("4711") == std::string::npos, text);

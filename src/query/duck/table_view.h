@@ -2,56 +2,41 @@
 /// what is lost or damaged is folded anew.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
-#include <string_view>
+#include <vector>
 
+#include "duck/changes.h"
 #include "duck/duckdb.h"
 #include "duck/keyed_table.h"
 #include "duck/view_files.h"
+#include "duck/view_state.h"
 #include "engine/log.h"
 
 namespace dlog::duck {
 
-class ViewIndexes;
+/// The memory of the tails of all views. One of them may take half of `bytes_most`.
+struct TailMemory {
+    explicit TailMemory(std::size_t most) : bytes_most(most) {}
 
-/// The state of a view when a transaction first looked at it. DuckDB shows the transaction its
-/// tables as they were then.
-struct ViewState {
-    std::string database;
-    std::size_t column_count = 0;
-    /// The offsets before it have been read.
-    std::int64_t end = 0;
-    /// As in `engine::ReadMark`.
-    std::int32_t epoch = engine::kNoEpoch;
-    /// `base` holds the rows as of this offset; `tail` the records from there to `end`.
-    std::int64_t merged = 0;
-    std::int64_t base_count = 0;
-    std::int64_t tail_count = 0;
-    /// `hist` has forgotten what ended before this offset.
-    std::int64_t first = 0;
-    /// Each merge replaces these indexes, since it moves rows.
-    std::shared_ptr<ViewIndexes> indexes = nullptr;
-
-    /// The file's and that of `tail`.
-    std::array<std::string, 2> databases() const { return {database, database + "_tail"}; }
+    const std::size_t bytes_most;
+    std::atomic<std::size_t> bytes = 0;
 };
 
-/// The names of the columns of `rows_before`: those of the table are c0, c1 and so on.
-std::string column_list(std::size_t own_count);
-/// SQL for the rows that the records before `end` make: the columns of `KeyedRows` without `gone`.
-/// `keys` is a condition on `key` that the caller asks of these rows anyway.
-std::string rows_before(const ViewState& view, std::int64_t end, const std::string& keys = "true");
-/// Like `rows_before`, for a statement that wants one key's row and filters the other records out.
-std::string row_before(const ViewState& view, std::int64_t end);
+/// The records that one commit has written to a table.
+struct WrittenRun {
+    engine::Appended place;
+    std::vector<RowChange> records;
+};
 
 /// Where a view keeps its rows, and how.
 struct ViewOptions {
@@ -63,26 +48,45 @@ struct ViewOptions {
     std::string file;
     /// As `Options::table_tail_records`.
     std::int64_t tail_most = 0;
+    std::shared_ptr<TailMemory> tails;
     /// Whether it may begin with another node's copy of the file.
     bool takes_copies = true;
 };
 
-/// One keyed table, in two databases: a file with `base`, the state at the last merge, and `hist`,
-/// the versions that ended; and `tail`, the records since then, in memory, so that reading a new
-/// record never waits for the disk. Any thread may call it.
+/// One keyed table: a file with `base`, the state at the last merge, and `hist`, the versions that
+/// ended; and `tail`, the records since then, in memory, so that reading a new record never waits
+/// for the disk. Statements go on during a merge. Any thread may call it.
 class TableView {
   public:
+    /// A statement, or the thread that keeps views up to date.
+    struct Reader {
+        duckdb::ClientContext& context;
+        engine::Log& log;
+        engine::TopicPtr topic;
+        /// Long work throws soon after this is set.
+        const std::atomic<bool>& is_unwanted;
+    };
+    using Look = std::function<void(const ViewState&)>;
+
     TableView(duckdb::DatabaseInstance& database, const KeyedTable& table, ViewOptions options);
     TableView(const TableView&) = delete;
     TableView& operator=(const TableView&) = delete;
     ~TableView();
 
-    /// Reads the log up to the range's end, then calls `look`. No other thread folds meanwhile, so
-    /// that transactions which DuckDB begins there see what the state says. Returns false if the
-    /// view's rows are not the topic's any more: a new one has to read it. Throws.
-    bool read(duckdb::ClientContext& context, const KeyedTable& table, engine::OffsetRange range,
-              const std::function<void(const ViewState&)>& look);
+    /// Reads the log up to the range's end, then calls `look`. No other thread changes the view
+    /// meanwhile, so that transactions which DuckDB begins there see what the state says. Returns
+    /// false if the view's rows are not the topic's any more: a new one has to read it. Throws.
+    bool read(const Reader& reader, const engine::OffsetRange& range, const Look& look);
+    /// Like `read`, but returns false at once if it would have to wait or to ask the log.
+    bool read_at_once(const engine::OffsetRange& range, const Look& look);
+    /// Like `read`, for no statement: in pieces, between which statements get their turn. Returns
+    /// whether the log has grown since the last call.
+    bool follow(const Reader& reader, const engine::OffsetRange& range);
+    /// Takes the records of a commit, so that nobody reads them back. It waits for no fold.
+    void add_written(WrittenRun run);
 
+    /// A statement has read it to its end, and it is not broken.
+    bool is_ready() const { return is_ready_ && !is_broken_; }
     /// The file has the records before this offset; 0 if it has none.
     std::int64_t saved() const { return saved_; }
     /// A copy of the file as it is now, or somewhat later. Throws.
@@ -92,78 +96,83 @@ class TableView {
     bool is_broken() const { return is_broken_; }
     /// A statement that read the view failed to.
     void distrust();
-    /// Lets go of the databases and deletes the file. Transactions that read them may go on.
+    /// Lets go of the database and deletes the file. Transactions that read it may go on.
     void discard();
 
   private:
-    void open(duckdb::ClientContext& context, const KeyedTable& table,
-              const engine::OffsetRange& range);
-    /// Whether the log has lost records that the view has. A statement may be older than the view,
-    /// and so name an earlier end. The log is asked only if another leader has written since, or
-    /// if the view is too far for the statement.
-    bool has_lost(engine::Log& log, const KeyedTable& table,
-                  const engine::OffsetRange& range) const;
+    using Lock = std::unique_lock<std::timed_mutex>;
+
+    /// Like `read`, up to the offset `until`. It merges if `tail` has `patience` times the records
+    /// at which a merge is due.
+    bool advance(const Reader& reader, const engine::OffsetRange& range, std::int64_t until,
+                 std::int64_t patience, const Look& look);
+    /// Opens the view if need be. Returns false if its rows are not the topic's any more.
+    bool prepare(const Reader& reader, const engine::OffsetRange& range);
+    void open(const Reader& reader, const engine::OffsetRange& range);
+    /// Whether the log may have lost records that the view has: another leader has written since,
+    /// or the view is too far for the statement. A statement may be older than the view, and so
+    /// name an earlier end.
+    bool may_have_lost(const engine::OffsetRange& range) const;
     /// Whether compaction may have removed a deletion that the view has not read: then it has a row
     /// that no record has. The log is asked only if the view was not used for that long.
-    bool may_miss_deletions(engine::Log& log, const KeyedTable& table,
-                            const engine::OffsetRange& range) const;
+    bool may_miss_deletions(const Reader& reader, const engine::OffsetRange& range) const;
     /// Opens the file, or makes it if it is not there. Returns false if it was damaged, or has
     /// records that the log has lost: it is gone then.
-    bool attach(duckdb::Connection& connection, engine::Log& log, const KeyedTable& table);
+    bool attach(duckdb::Connection& connection, const Reader& reader);
     /// Makes a file, or does without one if the disk has no room for it.
-    void begin_anew(duckdb::Connection& connection, engine::Log& log, const KeyedTable& table);
-    void read_file(duckdb::Connection& connection, const KeyedTable& table);
+    void begin_anew(duckdb::Connection& connection, const Reader& reader);
+    void read_file(duckdb::Connection& connection);
     /// If there is much to read, puts another node's file in place of this one.
-    void take_copy(duckdb::ClientContext& context, duckdb::Connection& connection,
-                   const KeyedTable& table, const engine::OffsetRange& range);
-    void fold(duckdb::ClientContext& context, const KeyedTable& table,
-              const engine::OffsetRange& range);
-    /// Adds records to `tail`, but not too many. Returns false when there are no more.
-    bool extend_tail(duckdb::ClientContext& context, const KeyedTable& table, engine::Cursor& from);
-    void merge(engine::Log& log, const KeyedTable& table);
-    /// `base` is new, and `tail` empty.
-    void begin_tail();
-    /// After an error: whether the databases can still be read.
+    void take_copy(duckdb::Connection& connection, const Reader& reader,
+                   const engine::OffsetRange& range);
+
+    /// Adds the records before the offset `until` to `tail`, or as many as it has room for.
+    void extend_tail(const Reader& reader, const engine::OffsetRange& range, std::int64_t until);
+    void add_to_tail(std::span<const engine::Record> records);
+    /// Adds the runs that continue `tail`.
+    void take_written();
+    void count_tail_bytes(std::size_t bytes);
+    bool is_tail_full() const;
+    bool is_merge_due(std::int64_t patience) const;
+    /// Needs `merge_mutex_`, and not `mutex_`. If it fails and `tail` may still grow, as when the
+    /// disk is full, it throws nothing: no statement needs the file.
+    void merge(const Reader& reader);
+    void merge_up_to(const Reader& reader, const ViewState& view);
+    /// Gives `next`, whose `base` is new, its indexes and a tail with these records.
+    std::shared_ptr<Tail> begin_tail(ViewState& next,
+                                     std::span<const engine::Record> records) const;
+    void set_state(ViewState next, std::shared_ptr<Tail> tail);
+    /// After an error: whether the file can still be read.
     void check();
 
     duckdb::DatabaseInstance& database_;
     const ViewOptions options_;
     const std::string topic_id_;
-    bool has_file_;
+    const std::string database_name_;
+    /// Held from a merge's beginning to its end, and taken before `mutex_`.
+    std::timed_mutex merge_mutex_;
+
+    /// For the members from here to the next mutex.
     std::timed_mutex mutex_;
-    ViewState state_;
-    /// `tail` goes to the file when it has so many records.
-    std::int64_t merge_at_ = 0;
+    bool has_file_;
     bool is_open_ = false;
+    ViewState state_;
+    std::shared_ptr<Tail> tail_;
+    std::size_t counted_bytes_ = 0;  ///< its part of `TailMemory::bytes`
+    /// After a merge has failed, the next one waits until `tail` has so many bytes.
+    std::size_t merge_bytes_least_ = 0;
     /// When it last had all records of its topic; nothing if that was in an earlier process.
     std::optional<std::chrono::steady_clock::time_point> read_at_;
+
+    /// Commits end in any order: a run waits here for those before it.
+    std::mutex written_mutex_;
+    std::map<std::int64_t, WrittenRun> written_;  ///< by their first offsets
+
     std::atomic<std::int64_t> saved_ = 0;
+    /// The log's end at the last `follow`; negative before the first.
+    std::atomic<std::int64_t> followed_end_ = -1;
+    std::atomic<bool> is_ready_ = false;
     std::atomic<bool> is_broken_ = false;
-};
-
-/// All views of one DuckDB. Any thread may call it.
-class TableViews {
-  public:
-    /// In memory if there is no folder.
-    TableViews(std::string folder, std::int64_t tail_most);
-
-    std::shared_ptr<TableView> of(duckdb::ClientContext& context, const KeyedTable& table);
-    void forget(const engine::Topic& topic);
-    /// Null if nobody has asked for the table since the process began, or it has other columns.
-    std::shared_ptr<TableView> find(std::string_view topic_id, std::string_view version);
-
-  private:
-    struct Entry {
-        /// The version of the columns: a view serves no others.
-        std::string version;
-        std::shared_ptr<TableView> view;
-    };
-
-    const std::string folder_;
-    const std::int64_t tail_most_;
-    std::mutex mutex_;
-    std::map<std::string, Entry, std::less<>> views_;  ///< by the topic's id
-    std::uint64_t made_ = 0;
 };
 
 }  // namespace dlog::duck

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <new>
 
 #include "base/assert.h"
 #include "duck/errors.h"
@@ -21,6 +22,14 @@ void name_author(std::vector<engine::NewRecord>& records, duckdb::ClientContext&
 }
 
 }  // namespace
+
+KeyedTable& bound_table(duckdb::ClientContext& context, const char* function) {
+    const auto session = SessionState::of(context);
+    if (!session || session->bound_table == nullptr)
+        raise({.sqlstate = "42883",
+               .message = std::string("function ") + function + "() does not exist"});
+    return *session->bound_table;
+}
 
 LogTransaction::LogTransaction(duckdb::TransactionManager& manager, duckdb::ClientContext& context)
     : Transaction(manager, context) {
@@ -144,7 +153,25 @@ void LogTransaction::commit() {
             write(std::move(records));
         }
     }
-    if (writer_) value_or_raise(writer_->commit());
+    if (!writer_) return;
+    value_or_raise(writer_->commit());
+    try {
+        give_to_views();
+    } catch (const std::bad_alloc&) {
+        // The commit stands, and the views will read its records from the log.
+        return;
+    }
+}
+
+void LogTransaction::give_to_views() {
+    const auto& views = SessionState::of(*context.lock())->views;
+    for (const engine::Appended& place : writer_->appended()) {
+        const auto changed = changes_.find(place.topic_id);
+        if (changed == changes_.end() || place.partition != 0) continue;
+        auto& [topic, changes] = changed->second;
+        if (const auto view = views->find(*topic))
+            view->add_written({.place = place, .records = changes.take_written()});
+    }
 }
 
 void LogTransaction::drop_if_rolled_back(TopicPtr topic) {

@@ -12,7 +12,7 @@
 
 #include "duck/changes.h"
 #include "duck/duckdb.h"
-#include "duck/table_view.h"
+#include "duck/table_views.h"
 #include "engine/log.h"
 
 namespace dlog::duck {
@@ -45,6 +45,10 @@ struct SessionState : duckdb::ClientContextState {
         return context.registered_state->Get<SessionState>(kName);
     }
 };
+
+/// Returns `SessionState::bound_table`. Throws 42883 if there is none: then a statement has named
+/// the function, which is only for the engine's own SQL.
+KeyedTable& bound_table(duckdb::ClientContext& context, const char* function);
 
 class LogTable;
 
@@ -82,8 +86,8 @@ class LogTransaction : public duckdb::Transaction {
     duckdb::CatalogEntry* view(const engine::Topic& topic,
                                const std::function<std::unique_ptr<duckdb::CatalogEntry>()>& make);
 
-    /// As the transaction sees the table from its first look on: DuckDB's transactions on the
-    /// view's databases began then. Null before.
+    /// As the transaction sees the table from its first look on: DuckDB's transaction on the
+    /// view's database began then. Null before.
     const ViewState* seen(const engine::Topic& topic) const;
     void remember(const engine::Topic& topic, const ViewState& state);
     /// The transaction's own changes of a keyed table.
@@ -99,6 +103,8 @@ class LogTransaction : public duckdb::Transaction {
 
   private:
     std::vector<engine::TopicPtr> other_tables() const;
+    /// After a commit: its records go to the tails of their tables.
+    void give_to_views();
 
     std::shared_ptr<engine::Log> log_;
     std::mutex mutex_;

@@ -2,12 +2,10 @@
 
 #include <atomic>
 #include <new>
-#include <numeric>
+#include <vector>
 
 #include <duckdb/storage/buffer_manager.hpp>
 #include <duckdb/storage/object_cache.hpp>
-
-#include "base/assert.h"
 
 namespace dlog::duck {
 namespace {
@@ -50,28 +48,6 @@ std::shared_ptr<const RowIndex> make_index(ViewTable& table, idx_t column) {
 bool fits(duckdb::ClientContext& context, std::size_t row_count) {
     const idx_t memory_bytes = duckdb::BufferManager::GetBufferManager(context).GetMaxMemory();
     return row_count <= UINT32_MAX && row_count * RowIndex::kMakingBytes <= memory_bytes / 2;
-}
-
-/// Calls `add(rows, row)` for the records of `tail` from the place `first` to `end`.
-template <class Add>
-void read_tail(ViewTable& tail, std::int64_t first, std::int64_t end,
-               const std::vector<idx_t>& columns, const Add& add) {
-    if (first >= end) return;
-    std::vector<std::int64_t> places(static_cast<std::size_t>(end - first));
-    std::iota(places.begin(), places.end(), first);
-    std::size_t count = 0;
-    tail.fetch(places, columns, [&](duckdb::DataChunk& rows) {
-        for (idx_t row = 0; row < rows.size(); ++row) add(rows, row);
-        count += rows.size();
-    });
-    // `tail` only grows, so each of these places has a record.
-    DLOG_ASSERT(count == places.size(), count, places.size());
-}
-
-/// Makes sure that the next `push_back` throws nothing, so that no list is left half changed.
-template <class T>
-void make_room(std::vector<T>& all) {
-    if (all.size() == all.capacity()) all.reserve(2 * all.size() + 16);
 }
 
 std::uint64_t next_number() {
@@ -120,58 +96,6 @@ std::shared_ptr<const RowIndex> ViewIndexes::of(duckdb::ClientContext& context, 
     }
     end();
     return index;
-}
-
-void ViewIndexes::read_keys(ViewTable& tail, std::int64_t count,
-                            const std::vector<idx_t>& columns) {
-    const std::unique_lock lock(tail_mutex_);
-    read_tail(tail, std::ssize(versions_), count, columns, [&](duckdb::DataChunk& rows, idx_t row) {
-        make_room(keys_.former);
-        make_room(versions_);
-        const std::int64_t place = std::ssize(versions_);
-        const auto newest =
-            keys_.newest.try_emplace(std::string(bytes_at(rows.data[0], row)), kNone);
-        keys_.former.push_back(std::exchange(newest.first->second, place));
-        versions_.push_back({.place = place,
-                             .offset = FlatVector::GetData<std::int64_t>(rows.data[1])[row],
-                             .is_gone = FlatVector::GetData<bool>(rows.data[2])[row]});
-    });
-}
-
-std::optional<ViewIndexes::Version> ViewIndexes::newest(std::string_view key,
-                                                        std::int64_t end) const {
-    const std::shared_lock lock(tail_mutex_);
-    const auto found = keys_.newest.find(key);
-    std::int64_t place = found == keys_.newest.end() ? kNone : found->second;
-    for (; place != kNone; place = keys_.former[static_cast<std::size_t>(place)]) {
-        const Version& version = versions_[static_cast<std::size_t>(place)];
-        if (version.offset < end) return version;
-    }
-    return std::nullopt;
-}
-
-bool ViewIndexes::find_in_tail(ViewTable& tail, std::int64_t count, idx_t column,
-                               const std::vector<std::uint64_t>& hashes, std::size_t most,
-                               std::vector<std::int64_t>& places) {
-    const std::unique_lock lock(tail_mutex_);
-    auto& [newest, former] = hashes_[column];
-    read_tail(tail, std::ssize(former), count, {column}, [&](duckdb::DataChunk& rows, idx_t row) {
-        make_room(former);
-        const std::string_view value = bytes_at(rows.data[0], row);
-        if (value.data() == nullptr) return former.push_back(kNone);
-        std::int64_t& last = newest.try_emplace(hash_of(value), kNone).first->second;
-        former.push_back(std::exchange(last, std::ssize(former)));
-    });
-    for (const std::uint64_t hash : hashes) {
-        const auto found = newest.find(hash);
-        std::int64_t place = found == newest.end() ? kNone : found->second;
-        for (; place != kNone; place = former[static_cast<std::size_t>(place)]) {
-            if (place >= count) continue;
-            if (places.size() >= most) return false;
-            places.push_back(place);
-        }
-    }
-    return true;
 }
 
 }  // namespace dlog::duck

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include <duckdb/storage/data_table.hpp>
+#include <duckdb/storage/table/append_state.hpp>
+#include <duckdb/storage/table/delete_state.hpp>
 #include <duckdb/storage/table/scan_state.hpp>
 #include <duckdb/transaction/duck_transaction.hpp>
 
@@ -78,6 +80,35 @@ void ViewTable::scan(idx_t column, const Use& use) {
         rows.Flatten();
         use(rows);
     }
+}
+
+void ViewTable::remove(std::span<std::int64_t> places) {
+    if (places.empty()) return;
+    const duckdb::vector<duckdb::unique_ptr<duckdb::BoundConstraint>> no_constraints;
+    const auto state = table_.GetStorage().InitializeDelete(table_, context_, no_constraints);
+    while (!places.empty()) {
+        const std::size_t count = std::min<std::size_t>(places.size(), STANDARD_VECTOR_SIZE);
+        duckdb::Vector gone(LogicalType::ROW_TYPE, duckdb::data_ptr_cast(places.data()));
+        table_.GetStorage().Delete(*state, context_, gone, count);
+        places = places.subspan(count);
+    }
+}
+
+ViewTable::Appender::Appender(ViewTable& table)
+    : table_(table), state_(std::make_unique<duckdb::LocalAppendState>()) {
+    table.table_.GetStorage().InitializeLocalAppend(*state_, table.table_, table.context_,
+                                                    no_constraints_);
+}
+
+ViewTable::Appender::~Appender() = default;
+
+void ViewTable::Appender::append(duckdb::DataChunk& rows) {
+    // "Unsafe" means that no constraints are checked. A view's tables have none.
+    table_.table_.GetStorage().LocalAppend(*state_, table_.context_, rows, true);
+}
+
+void ViewTable::Appender::finish() {
+    table_.table_.GetStorage().FinalizeLocalAppend(*state_);
 }
 
 }  // namespace dlog::duck

@@ -1,15 +1,20 @@
-/// One of the tables in which a view keeps its rows, read without SQL and without a plan.
+/// One of the tables in which a view keeps its rows, used without SQL and without a plan.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "duck/duckdb.h"
+
+namespace duckdb {
+struct LocalAppendState;
+}
 
 namespace dlog::duck {
 
@@ -24,6 +29,23 @@ class ViewTable {
     /// The chunk's vectors are flat, and live until the call returns.
     using Use = std::function<void(duckdb::DataChunk& rows)>;
 
+    /// Adds rows to a table, within a transaction that has written to its database before.
+    class Appender {
+      public:
+        explicit Appender(ViewTable& table);
+        Appender(const Appender&) = delete;
+        Appender& operator=(const Appender&) = delete;
+        ~Appender();
+
+        void append(duckdb::DataChunk& rows);
+        void finish();
+
+      private:
+        ViewTable& table_;
+        const duckdb::vector<duckdb::unique_ptr<duckdb::BoundConstraint>> no_constraints_;
+        const std::unique_ptr<duckdb::LocalAppendState> state_;
+    };
+
     ViewTable(duckdb::ClientContext& context, const std::string& database, const char* name);
 
     [[nodiscard]] const std::string& name() const { return table_.name; }
@@ -34,6 +56,8 @@ class ViewTable {
                const Use& use);
     /// Reads all rows: the column, and their places. Throws if the statement is interrupted.
     void scan(duckdb::idx_t column, const Use& use);
+    /// Deletes the rows at these places, within a transaction like that of an `Appender`.
+    void remove(std::span<std::int64_t> places);
 
   private:
     duckdb::ClientContext& context_;

@@ -140,6 +140,16 @@ struct Options {
     std::uint32_t threads = 1;
 };
 
+/// The memory that tables with a PRIMARY KEY take beside their files.
+struct TableMemory {
+    /// Indexes and decoded records, which go when statements need the room.
+    std::size_t index_bytes = 0;
+    /// Records that are not in a file yet.
+    std::size_t tail_bytes = 0;
+
+    bool operator==(const TableMemory&) const = default;
+};
+
 /// May be called from any thread.
 class Engine {
   public:
@@ -161,6 +171,17 @@ class Engine {
         const std::atomic<bool>& /*is_unwanted*/) {
         return nullptr;
     }
+
+    /// The tables with a PRIMARY KEY that statements have read, and that `fold_table` can keep up.
+    [[nodiscard]] virtual std::vector<TopicPtr> open_tables() { return {}; }
+    /// Reads the new records of one of them, so that the next statement finds little left to do.
+    /// Statements go on meanwhile. Returns whether the topic has grown since the last call. Fails
+    /// soon if `is_unwanted` becomes true.
+    [[nodiscard]] virtual Result<bool> fold_table(Log& /*log*/, const TopicPtr& /*topic*/,
+                                                  const std::atomic<bool>& /*is_unwanted*/) {
+        return false;
+    }
+    [[nodiscard]] virtual TableMemory table_memory() { return {}; }
 };
 
 /// Defined by the room `duck`. Takes about 100 ms.

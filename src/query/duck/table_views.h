@@ -1,0 +1,58 @@
+/// The views of all keyed tables that statements have asked for.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "duck/duckdb.h"
+#include "duck/keyed_table.h"
+#include "duck/table_view.h"
+#include "engine/engine.h"
+
+namespace dlog::duck {
+
+/// All views of one DuckDB. Any thread may call it.
+class TableViews {
+  public:
+    explicit TableViews(const engine::Options& options);
+
+    std::shared_ptr<TableView> of(duckdb::ClientContext& context, const KeyedTable& table);
+    void forget(const engine::Topic& topic);
+    /// Null if nobody has asked for the table since the process began, or it has other columns.
+    std::shared_ptr<TableView> find(std::string_view topic_id, std::string_view version);
+    std::shared_ptr<TableView> find(const engine::Topic& topic);
+
+    /// As `Engine::open_tables`.
+    [[nodiscard]] std::vector<engine::TopicPtr> open_tables();
+    /// As `Engine::fold_table`, but it throws.
+    bool fold(const TableView::Reader& reader);
+    /// The memory of the records in all tails.
+    [[nodiscard]] std::size_t tail_bytes() const { return tails_->bytes; }
+
+  private:
+    struct Entry {
+        /// The version of the columns: a view serves no others.
+        std::string version;
+        std::shared_ptr<TableView> view;
+        /// As the last statement knew it. Null while the log refuses to have it read for no
+        /// statement.
+        engine::TopicPtr topic;
+    };
+
+    const std::string folder_;
+    const std::int64_t tail_most_;
+    const std::shared_ptr<TailMemory> tails_;
+    std::mutex mutex_;
+    std::map<std::string, Entry, std::less<>> views_;  ///< by the topic's id
+    std::uint64_t made_ = 0;
+};
+
+}  // namespace dlog::duck

@@ -1,0 +1,58 @@
+/// A keyed table's view as one transaction sees it, and the SQL of its rows.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "engine/read_mark.h"
+
+namespace dlog::duck {
+
+struct RowShape;
+class Tail;
+class TailRows;
+class ViewIndexes;
+
+/// The state of a view when a transaction first looked at it. DuckDB shows the transaction its
+/// tables as they were then.
+struct ViewState {
+    std::string database;
+    std::size_t column_count = 0;
+    std::shared_ptr<const RowShape> shape = nullptr;
+    /// The offsets before it have been read.
+    std::int64_t end = 0;
+    /// As in `engine::ReadMark`.
+    std::int32_t epoch = engine::kNoEpoch;
+    /// `base` holds the rows as of this offset; `tail` the records from there to `end`.
+    std::int64_t merged = 0;
+    std::int64_t base_count = 0;
+    std::int64_t tail_count = 0;
+    /// `hist` has forgotten what ended before this offset.
+    std::int64_t first = 0;
+
+    // Each merge replaces these, since it moves rows.
+    std::shared_ptr<ViewIndexes> indexes = nullptr;
+    /// It may have grown beyond `tail_count` since.
+    std::shared_ptr<const Tail> tail = nullptr;
+    std::shared_ptr<TailRows> tail_rows = nullptr;
+
+    /// Whether records of `tail` count for a statement that reads as of this offset.
+    [[nodiscard]] bool has_tail_before(std::int64_t offset) const {
+        return tail_count > 0 && offset > merged;
+    }
+    /// SQL's name for a table of the view's file.
+    [[nodiscard]] std::string path_of(const char* table) const;
+};
+
+/// The names of the columns of `rows_before`: those of the table are c0, c1 and so on.
+std::string column_list(std::size_t own_count);
+/// SQL for the rows that the records before `end` make: the columns of `KeyedRows` without `gone`.
+std::string rows_before(const ViewState& view, std::int64_t end);
+/// Like `rows_before`, for a statement that wants one key's row and filters the other records out.
+std::string row_before(const ViewState& view, std::int64_t end);
+/// Like `rows_before`, but only the rows whose records are in `tail`.
+std::string tail_rows_before(const ViewState& view, std::int64_t end);
+
+}  // namespace dlog::duck
