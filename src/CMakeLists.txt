@@ -79,7 +79,7 @@ dlog_room(web)
 dlog_room(postgres)
 
 # program
-dlog_room(runner)
+dlog_room(runner TEST_LIBRARIES dlog_engine_testing)
 add_executable(dlog-engine program/runner/engine_main.cc)
 target_link_libraries(dlog-engine PRIVATE dlog_runner)
 set_target_properties(dlog-engine PROPERTIES

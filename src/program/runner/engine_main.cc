@@ -25,9 +25,11 @@
 #include "page/layout.h"
 #include "remote/frame_stream.h"
 #include "remote/node_link.h"
+#include "remote/remote_log.h"
 #include "runner/query_threads.h"
 #include "runner/sessions.h"
 #include "runner/table_files.h"
+#include "runner/table_keeper.h"
 #include "sandbox/sandbox.h"
 
 using namespace dlog;
@@ -91,6 +93,25 @@ std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& op
     return *std::move(opened);
 }
 
+/// Starts the thread that keeps tables up to date. `logs` has a link to each core.
+std::unique_ptr<runner::TableKeeper> keep_tables(engine::Engine& engine, remote::NodePages pages,
+                                                 std::deque<remote::NodeLink>& logs,
+                                                 remote::FrameStream& first_core) {
+    const auto by_core = std::make_shared<std::deque<remote::RemoteLog>>();
+    for (remote::NodeLink& link : logs) by_core->emplace_back(link, channel::kKeeperSession, pages);
+    const auto find_log = [by_core, pages](std::size_t core) -> engine::Log& {
+        by_core->at(core).trust_topics(pages.topics_version(core));
+        return by_core->at(core);
+    };
+    const auto report = [&first_core](const engine::TableMemory& memory) {
+        channel::TableUsage usage;
+        usage.index_bytes = static_cast<std::int64_t>(memory.index_bytes);
+        usage.tail_bytes = static_cast<std::int64_t>(memory.tail_bytes);
+        (void)first_core.send({}, usage);
+    };
+    return std::make_unique<runner::TableKeeper>(engine, find_log, report);
+}
+
 /// Serves each core on a thread of its own, and returns when the node has gone.
 void serve(std::deque<runner::Sessions>& cores, runner::QueryThreads& queries,
            runner::TableFiles& files) {
@@ -139,20 +160,24 @@ int main(int count, char** arguments) {
 
     std::deque<remote::FrameStream> clients;
     std::deque<remote::NodeLink> logs;
-    runner::QueryThreads queries(options->statements_max);
-    runner::TableFiles files(*engine);
-    std::deque<runner::Sessions> cores;
     for (std::size_t core = 0; core < core_count; ++core) {
         const int stream = kFirstStream + 2 * static_cast<int>(core);
-        const runner::SessionHome home{
-            .core = core,
-            .clients = clients.emplace_back(stream),
-            .log = logs.emplace_back(stream + 1, page::slots_in(memory, core)),
-            .pages = remote::NodePages(memory),
-            .engine = *engine,
-            .threads = queries};
+        clients.emplace_back(stream);
+        logs.emplace_back(stream + 1, page::slots_in(memory, core));
+    }
+    runner::QueryThreads queries(options->statements_max);
+    runner::TableFiles files(*engine);
+    const auto keeper = keep_tables(*engine, remote::NodePages(memory), logs, clients.front());
+    std::deque<runner::Sessions> cores;
+    for (std::size_t core = 0; core < core_count; ++core) {
+        const runner::SessionHome home{.core = core,
+                                       .clients = clients[core],
+                                       .log = logs[core],
+                                       .pages = remote::NodePages(memory),
+                                       .engine = *engine,
+                                       .threads = queries};
         cores.emplace_back(home, first_lender + static_cast<int>(core), page::notes_in(notes, core),
-                           files);
+                           files, *keeper);
     }
     channel::Started started;
     started.has_landlock = !options->engine.tables_folder.empty();

@@ -25,8 +25,13 @@ constexpr int kEventsMost = 64;
 }  // namespace
 
 Sessions::Sessions(const SessionHome& home, int lender, std::span<page::Note> notes,
-                   TableFiles& files)
-    : home_(home), lender_(lender), notes_(notes), files_(files), epoll_(::epoll_create1(0)) {
+                   TableFiles& files, TableKeeper& keeper)
+    : home_(home),
+      lender_(lender),
+      notes_(notes),
+      files_(files),
+      keeper_(keeper),
+      epoll_(::epoll_create1(0)) {
     epoll_event event{.events = EPOLLIN, .data = {.u64 = kNode}};
     const int added = ::epoll_ctl(epoll_, EPOLL_CTL_ADD, home_.clients.socket(), &event);
     DLOG_ASSERT(added == 0, errno);
@@ -94,6 +99,7 @@ void Sessions::advance(std::int64_t number, const channel::Advance& message, Buf
 void Sessions::take(remote::FromNode frame) {
     const std::int64_t number = frame.address.session;
     const auto open = [&](std::string user, wire::SessionKind kind) {
+        keeper_.use_core(home_.core);
         sessions_.emplace(number, std::make_shared<ServedSession>(home_, number, std::move(user),
                                                                   std::move(kind)));
     };

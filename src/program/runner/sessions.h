@@ -12,6 +12,7 @@
 #include "remote/frame_stream.h"
 #include "runner/served_session.h"
 #include "runner/table_files.h"
+#include "runner/table_keeper.h"
 
 namespace dlog::runner {
 
@@ -19,7 +20,8 @@ namespace dlog::runner {
 class Sessions {
   public:
     /// The core's connections come over the socket `lender`. `notes` and `files` outlive this.
-    Sessions(const SessionHome& home, int lender, std::span<page::Note> notes, TableFiles& files);
+    Sessions(const SessionHome& home, int lender, std::span<page::Note> notes, TableFiles& files,
+             TableKeeper& keeper);
     Sessions(const Sessions&) = delete;
     Sessions& operator=(const Sessions&) = delete;
     ~Sessions();
@@ -41,6 +43,7 @@ class Sessions {
     const int lender_;
     const std::span<page::Note> notes_;
     TableFiles& files_;
+    TableKeeper& keeper_;
     const int epoll_;
     std::map<std::int64_t, std::shared_ptr<ServedSession>> sessions_;
     /// The sessions that may be working for a lent connection.

@@ -26,12 +26,15 @@ using ToEngine =
 using ToNode = std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic,
                             MayKnow, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead,
                             CheckWrite, WriteRecords, EndWrite, CreateTopic, DropTopic, SetSchema,
-                            FindCopy, ReadCopy, EndCopy, FreeSlot, Returned>;
+                            FindCopy, ReadCopy, EndCopy, FreeSlot, Returned, TableUsage>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.
 constexpr std::size_t kMessageBytesMost = std::size_t{128} << 20;
 constexpr std::size_t kPayloadBytesMost = std::size_t{1} << 30;
+
+/// In place of a session's number: the engine reads records to keep its tables up to date.
+constexpr std::int64_t kKeeperSession = -1;
 
 /// The frame's addressee. Answers have the numbers of their questions.
 struct Address {

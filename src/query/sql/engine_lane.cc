@@ -57,6 +57,7 @@ port::Task<void> EngineLane::run() {
         co_await link_.run([this](FromEngine frame) { return receive(std::move(frame)); });
     if (!is_honest) kill("it has sent what makes no sense");
     questions_.close();
+    keeper_.close();
     if (secret_watch_.is_armed()) core_.ports.clock.disarm(secret_watch_);
     // A session that hears of it may end, and leave the list.
     const auto sessions = sessions_;
@@ -108,6 +109,10 @@ bool EngineLane::receive(FromEngine frame) {
     if (const auto* const started = std::get_if<channel::Started>(&frame.message)) {
         return number == 0 && receive_start(*started);
     }
+    if (const auto* const usage = std::get_if<channel::TableUsage>(&frame.message)) {
+        table_usage_ = *usage;
+        return number == 0 && usage->index_bytes >= 0 && usage->tail_bytes >= 0;
+    }
     if (number <= 0 || number > last_number_) return false;
     if (const auto* const copies = std::get_if<channel::Copies>(&frame.message)) {
         const auto asked = copy_calls_.find(number);
@@ -125,13 +130,15 @@ bool EngineLane::receive(FromEngine frame) {
 
 bool EngineLane::receive_question(FromEngine frame) {
     const std::int64_t number = frame.address.session;
-    if (number <= 0 || number > last_number_) return false;
+    const bool is_keeper = number == channel::kKeeperSession;
+    if (!is_keeper && (number <= 0 || number > last_number_)) return false;
     if (const auto* const free = std::get_if<channel::FreeSlot>(&frame.message)) {
         return records_.give_back(free->slot);
     }
     if (const auto* const read = std::get_if<channel::ReadOn>(&frame.message)) {
         note_secret(read->topic);
     }
+    if (is_keeper) return keeper_.ask(std::move(frame));
     if (const auto found = sessions_.find(number); found != sessions_.end()) {
         const std::shared_ptr<EngineSession> session = found->second;
         return session->ask(std::move(frame));

@@ -22,6 +22,7 @@
 #include "sql/engine_link.h"
 #include "sql/engine_process.h"
 #include "sql/inner_client.h"
+#include "sql/keeper_calls.h"
 #include "sql/loans.h"
 #include "sql/page_writer.h"
 #include "sql/record_memory.h"
@@ -89,6 +90,8 @@ class EngineLane {
     /// The rights of all callers whose sessions go over it (`Rights::name`).
     [[nodiscard]] const std::string& rights() const { return rights_; }
     [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
+    /// As the engine has told it last. It tells the first core only.
+    [[nodiscard]] const channel::TableUsage& table_usage() const { return table_usage_; }
     /// When it was opened, or its last session ended.
     [[nodiscard]] Instant used_at() const { return used_at_; }
     /// The process has gone, or will at once.
@@ -102,6 +105,7 @@ class EngineLane {
     [[nodiscard]] EngineLink& link() { return link_; }
     [[nodiscard]] EngineLink& questions() { return questions_; }
     [[nodiscard]] RecordMemory& records() { return records_; }
+    [[nodiscard]] KeeperCalls& keeper() { return keeper_; }
     [[nodiscard]] Loans& loans() { return loans_; }
     /// Lets the engine find the topic's range on the page from now on, if this node leads it.
     void show_range(const std::string& topic);
@@ -152,6 +156,8 @@ class EngineLane {
     std::int64_t last_number_ = 0;            ///< of a session or of a call for copies
     std::map<TopicId, std::string> secrets_;  ///< the versions of topics whose values it has read
     SecretWatch secret_watch_{*this};
+    KeeperCalls keeper_{*this};
+    channel::TableUsage table_usage_;
     port::Notifier changed_;
     port::Gate work_;
 };

@@ -142,12 +142,16 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
     std::uint64_t losses = 0;
     std::uint64_t sessions = 0;
     std::uint64_t lent = 0;
+    std::uint64_t index_bytes = 0;
+    std::uint64_t tail_bytes = 0;
     for (const auto& host : hosts_) {
         if (is_first && host->has_process()) ++engines;
         if (is_first) losses += host->loss_count();
         if (const LanePtr& lane = host->lane(core); lane != nullptr) {
             sessions += lane->session_count();
             lent += lane->loans().count();
+            index_bytes += static_cast<std::uint64_t>(lane->table_usage().index_bytes);
+            tail_bytes += static_cast<std::uint64_t>(lane->table_usage().tail_bytes);
         }
     }
     sums.gauge("dlog_sql_engines", "Processes that run SQL statements.", engines);
@@ -156,6 +160,10 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
     sums.gauge("dlog_sql_sessions", "Sessions of SQL that are open.", sessions);
     sums.gauge("dlog_sql_connections_lent", "Connections on which an engine answers directly.",
                lent);
+    sums.gauge("dlog_sql_index_bytes", "Memory of indexes, which statements take if they need it.",
+               index_bytes);
+    sums.gauge("dlog_sql_tail_bytes", "Memory of records that are not in their table's file yet.",
+               tail_bytes);
 }
 
 port::Task<void> EngineService::clean_folders() {

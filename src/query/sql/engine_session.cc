@@ -231,6 +231,7 @@ std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& l
     }
     const auto session = std::make_shared<EngineSession>(lane, number, rights, client != nullptr);
     lane->add(number, session);
+    lane->keeper().offer(rights);
     // The rules may have changed while the engine started.
     session->check_rights(Rights(lane->core(), rights.caller()));
     return session;
