@@ -1,8 +1,9 @@
 """Graphs in dlog, Kùzu and Neo4j, and facts in dlog, Oxigraph and Apache Jena. The stores take turns.
 
-Each round of imports begins with new stores. The first answer is measured by itself: dlog folds the topic for it. Then
-the same questions go to all, for some seconds each, and their answers must agree. Neo4j and Kùzu have an index of the
-names by which the questions begin. CPU is that of the store, and at an import that of its tool too.
+Each round of imports begins with new stores. The first answer is measured by itself: dlog, which was asked once while
+it was empty, folds for it what it has not folded during the import. Then the same questions go to all, for some
+seconds each, and their answers must agree. Neo4j and Kùzu have an index of the names by which the questions begin.
+CPU is that of the store, and at an import that of its tool too.
 
 The peers cannot be asked for the past, so dlog is alone with `entity_at`: some facts are deleted, and it must still
 find them at the time before.

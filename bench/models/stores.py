@@ -42,6 +42,7 @@ class DlogGraph(Dlog):
         address = f"host=127.0.0.1 port={self.node.postgres_port} user=ann dbname=dlog"
         self.connection = psycopg.connect(address, autocommit=True)
         self.connection.execute("CREATE GRAPH social")
+        self.ask("MATCH (n) RETURN count(n)")
 
     def load(self, nodes: pathlib.Path, edges: pathlib.Path) -> None:
         files = ["--nodes", nodes, "--edges", edges]
@@ -57,6 +58,10 @@ class DlogGraph(Dlog):
 
 
 class DlogFacts(Dlog):
+    def __init__(self, folder: pathlib.Path):
+        super().__init__(folder)
+        self.run("sql", "-c", "CREATE FACTS kb; SELECT count(*) FROM kb")
+
     def load(self, file: pathlib.Path) -> None:
         self.run("facts", "import", "kb", file)
 

@@ -8,7 +8,7 @@ import confluent_kafka
 import drivers
 import psycopg
 import pytest
-from node import Node, NodeCluster
+from node import BINARY, Node, NodeCluster, wait_until
 from sql_clients import connect
 
 
@@ -149,6 +149,24 @@ def test_topics_from_an_older_backup_have_the_rows_of_their_records(tmp_path):
             producer.produce("stock", b'{"n":2}', str(i % 500))
         assert producer.flush(30) == 0
         assert psql(node, "SELECT count(*), sum(n) FROM stock") == "1000|1500\n"
+
+
+def test_a_table_that_was_queried_is_kept_up_without_a_session(tmp_path):
+    with Node(tmp_path) as node:
+        psql(node, "CREATE TABLE stock (id BIGINT PRIMARY KEY, n BIGINT)")
+        assert psql(node, "SELECT count(*) FROM stock") == "0\n"
+        wait_until(lambda: node.metric("dlog_sql_sessions") == 0, "the session is gone")
+        producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
+        for i in range(1000):
+            producer.produce("stock", b'{"n":2}', str(i))
+        assert producer.flush(30) == 0
+        wait_until(lambda: node.metric("dlog_sql_tail_bytes") > 10_000, "the engine has the records")
+        assert psql(node, "SELECT sum(n) FROM stock") == "2000\n"
+        wait_until(lambda: node.metric("dlog_sql_index_bytes") > 0, "the decoded rows are counted")
+        drivers.run([BINARY, "topic", "delete", "stock", "--bootstrap", node.bootstrap])
+        held = ("dlog_sql_tail_bytes", "dlog_sql_index_bytes")
+        wait_until(lambda: sum(map(node.metric, held)) == 0, "the memory is free")
+        assert list((node.data / "sql-tables").iterdir()) == []
 
 
 def test_a_new_node_begins_with_a_copy_of_anothers_rows(tmp_path):

@@ -317,6 +317,14 @@ TEST_CASE("an engine that sends nonsense is ended") {
         });
         CHECK(has(node.ask(), "57P02"));
     }
+    SUBCASE("a change in the name of no session") {
+        Node node([](Engine* engine) -> Task<void> {
+            (void)co_await engine->await<channel::Advance>();
+            engine->session = channel::kKeeperSession;
+            co_await engine->ask(channel::DropTopic());
+        });
+        CHECK(has(node.ask(), "57P02"));
+    }
     SUBCASE("a connection that was not lent") {
         Node node([](Engine* engine) -> Task<void> {
             (void)co_await engine->await<channel::Advance>();

@@ -46,7 +46,10 @@ std::string column_definitions(const RowShape& shape) {
     std::string definitions;
     for (std::size_t i = 0; i < shape.fields.size(); ++i)
         definitions += "c" + std::to_string(i) + " " + shape.types[i].ToString() + ", ";
-    return definitions + "key VARCHAR, rest JSON, error VARCHAR, moment TIMESTAMPTZ, pos BIGINT";
+    // No two keys are equal. Finding that out would cost an eighth of a merge.
+    return definitions +
+           "key VARCHAR USING COMPRESSION uncompressed, rest JSON, error VARCHAR, "
+           "moment TIMESTAMPTZ, pos BIGINT";
 }
 
 /// The first offset that AT may still ask for, and somewhat before it.
