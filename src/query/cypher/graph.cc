@@ -11,7 +11,7 @@ namespace dlog::cypher {
 
 namespace {
 
-/// How often the source is asked for ways, if it finds some whose relationships are gone.
+/// How often ways are searched for, if some are found whose nodes are gone.
 constexpr int kTriesMost = 10;
 
 /// How much memory an element takes without its properties, and a property without its texts.
@@ -35,18 +35,50 @@ std::string value_name(std::string_view label, std::string_view key, const Value
 
 }  // namespace
 
-NodePtr Graph::add(Node node) {
-    const auto [place, is_new] = nodes_.try_emplace(node.id);
-    if (!is_new) return place->second;
-    place->second = std::make_shared<Node>(std::move(node));
-    bytes_ += bytes_of(place->second->properties);
-    in_order_.push_back(place->second);
-    for (Index& index : indexes_) put(index, place->second);
-    return place->second;
+Parts Graph::parts_of(std::int64_t id) const {
+    const auto found = partial_.find(id);
+    return found == partial_.end() ? kAllParts : found->second;
 }
 
-RelationshipPtr Graph::add(Relationship relationship) {
+Parts Graph::add_parts(std::int64_t id, Parts parts, bool is_new) {
+    const Parts before = is_new ? Parts() : parts_of(id);
+    if (before.with(parts) == kAllParts)
+        partial_.erase(id);
+    else
+        partial_[id] = before.with(parts);
+    return before;
+}
+
+NodePtr Graph::find_node(std::int64_t id, Parts parts) const {
+    const auto found = nodes_.find(id);
+    return found != nodes_.end() && parts_of(id).has(parts) ? found->second : nullptr;
+}
+
+NodePtr Graph::add(Node node, Parts parts) {
+    const auto [place, is_new] = nodes_.try_emplace(node.id);
+    NodePtr& known = place->second;
+    const Parts before = add_parts(node.id, parts, is_new);
+    if (!is_new && before.has(parts)) return known;
+    bytes_ += bytes_of(node.properties);
+    if (is_new) {
+        known = in_order_.emplace_back(std::make_shared<Node>(std::move(node)));
+    } else {
+        if (!before.labels) known->labels = std::move(node.labels);
+        if (!before.properties) known->properties = std::move(node.properties);
+    }
+    if (before.with(parts) == kAllParts)
+        for (Index& index : indexes_) put(index, known);
+    return known;
+}
+
+RelationshipPtr Graph::add(Relationship relationship, bool has_properties) {
     const auto [place, is_new] = relationships_.try_emplace(relationship.id);
+    const Parts before =
+        add_parts(relationship.id, {.labels = true, .properties = has_properties}, is_new);
+    if (!is_new && has_properties && !before.properties) {
+        bytes_ += bytes_of(relationship.properties);
+        place->second->properties = std::move(relationship.properties);
+    }
     if (!is_new) return place->second;
     const auto known = [&](NodePtr& end) {
         const auto found = nodes_.find(end->id);
@@ -91,7 +123,8 @@ Graph::Index& Graph::index(std::string_view label, std::string_view key) {
     if (known != indexes_.end()) return *known;
     Index& added = indexes_.emplace_back(
         Index{.label = std::string(label), .key = std::string(key), .nodes = {}});
-    for (const NodePtr& node : in_order_) put(added, node);
+    for (const NodePtr& node : in_order_)
+        if (!partial_.contains(node->id)) put(added, node);
     return added;
 }
 
@@ -167,12 +200,22 @@ void Graph::fill_ends() {
 
 Result<std::optional<Ways>> Graph::find_ways(WayQuery query) {
     DLOG_ASSERT(knows_ways());
+    const auto read = [&](std::span<const std::int64_t> nodes, Direction direction) {
+        return source_->read_links(
+            nodes,
+            {.direction = direction, .types = query.types, .has_properties = false, .ends = {}});
+    };
+    const auto is_here = [&](std::int64_t id) {
+        const auto found = relationships_.find(id);
+        return found != relationships_.end() && !partial_.contains(id) &&
+               !partial_.contains(found->second->from->id) &&
+               !partial_.contains(found->second->to->id);
+    };
     std::size_t steps = 0;
     for (int tries = 0; tries < kTriesMost; ++tries) {
-        DLOG_TRY_ASSIGN(Ways ways, source_->find_ways(query));
+        Ways ways = shortest_ways(query, read);
         ways.steps += std::exchange(steps, 0);
         if (ways.steps > query.steps_most) return ways;
-        const auto is_here = [&](std::int64_t id) { return relationships_.contains(id); };
         std::vector<std::int64_t> missing = ways.relationships;
         std::erase_if(missing, is_here);
         if (!missing.empty()) {

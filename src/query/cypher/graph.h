@@ -15,8 +15,9 @@
 #include <vector>
 
 #include "cypher/error.h"
-#include "cypher/links.h"
+#include "cypher/needs.h"
 #include "cypher/value.h"
+#include "cypher/ways.h"
 
 namespace dlog::cypher {
 
@@ -27,6 +28,10 @@ struct Hop {
     Direction direction = Direction::kEither;
     /// An empty list stands for any type.
     std::vector<std::string> types = {};
+    /// Whether the relationships' properties are wanted.
+    bool has_properties = true;
+    /// What is wanted of the nodes to which they lead.
+    Parts ends = kAllParts;
 
     bool operator==(const Hop&) const = default;
     [[nodiscard]] bool has_type(std::string_view type) const {
@@ -34,8 +39,8 @@ struct Hop {
     }
 };
 
-/// Where a graph is stored. Each call puts elements into `graph`, where those that it has stay as
-/// they are.
+/// Where a graph is stored. Each call puts elements into `graph`, where those that it has only get
+/// the parts that they lack. Elements are whole, unless a hop wants less.
 class Source {
   public:
     virtual ~Source() = default;
@@ -50,8 +55,9 @@ class Source {
     /// The relationships with these ids that are still there, and the nodes at their ends.
     [[nodiscard]] virtual Result<void> load_ways(std::span<const std::int64_t> relationships,
                                                  Graph& graph) = 0;
-    /// Finds the shortest ways. They may use relationships that are gone.
-    [[nodiscard]] virtual Result<Ways> find_ways(const WayQuery& query) = 0;
+    /// As `ReadLinks`; it loads nothing. The nodes at the other ends may be gone.
+    [[nodiscard]] virtual std::vector<Link> read_links(std::span<const std::int64_t> nodes,
+                                                       const Hop& hop) = 0;
 };
 
 /// An element that a query has created, changed or deleted.
@@ -73,10 +79,17 @@ class Graph {
     explicit Graph(Source* source = nullptr, std::size_t bytes_most = kBytesMost)
         : source_(source), bytes_most_(bytes_most) {}
 
-    /// An element as it is stored. If the graph has it already, that one is returned.
-    NodePtr add(Node node);
+    /// What hops have to load. It is everything unless this is set.
+    void set_needs(Needs needs) { needs_ = std::move(needs); }
+    [[nodiscard]] const Needs& needs() const { return needs_; }
+
+    /// An element as it is stored, with these of its parts. If the graph has it already, that one
+    /// gets the parts that it lacks and is returned.
+    NodePtr add(Node node, Parts parts = kAllParts);
     /// The ends may be nodes of which only the id is known.
-    RelationshipPtr add(Relationship relationship);
+    RelationshipPtr add(Relationship relationship, bool has_properties = true);
+    /// Null if the graph does not have the node with these parts.
+    [[nodiscard]] NodePtr find_node(std::int64_t id, Parts parts = {}) const;
     /// Fails if the elements take too much memory. To be called while many are added.
     [[nodiscard]] Result<void> check_size() const;
 
@@ -95,7 +108,7 @@ class Graph {
     /// Whether `find_ways` can be called. The source does not know what the query has changed.
     [[nodiscard]] bool knows_ways() const { return source_ != nullptr && touched_.empty(); }
     /// Finds the shortest ways between two nodes, and loads their relationships. Returns nothing if
-    /// the source finds ways again and again whose relationships are gone.
+    /// it finds ways again and again whose nodes are gone.
     [[nodiscard]] Result<std::optional<Ways>> find_ways(WayQuery query);
     [[nodiscard]] const RelationshipPtr& relationship(std::int64_t id) const {
         return relationships_.at(id);
@@ -124,6 +137,9 @@ class Graph {
         std::unordered_map<std::string, std::vector<NodePtr>> nodes;
     };
     Index& index(std::string_view label, std::string_view key);
+    [[nodiscard]] Parts parts_of(std::int64_t id) const;
+    /// Returns the parts that the element had before.
+    Parts add_parts(std::int64_t id, Parts parts, bool is_new);
     static void put(Index& index, const NodePtr& node);
     /// Asks the source for the hop's relationships, unless it has given those of this node.
     [[nodiscard]] Result<void> expand(const Node& node, const Hop& hop);
@@ -134,6 +150,9 @@ class Graph {
     Source* source_;
     std::size_t bytes_most_;
     std::size_t bytes_ = 0;
+    Needs needs_;
+    /// The parts of the elements that are not whole. Such nodes are in none of the `indexes_`.
+    std::unordered_map<std::int64_t, Parts> partial_;
     std::unordered_map<std::int64_t, NodePtr> nodes_;
     std::vector<NodePtr> in_order_;
     std::unordered_map<std::int64_t, RelationshipPtr> relationships_;

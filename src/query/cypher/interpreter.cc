@@ -53,6 +53,7 @@ Result<void> Interpreter::check_rows(const Table& table, std::uint32_t at) {
 }
 
 Result<Table> Interpreter::run(const Query& query) {
+    graph_.set_needs(Needs(query));
     return unite(query, [&](const Part& part) { return run(part, 0, Table{.rows = {{}}}); });
 }
 

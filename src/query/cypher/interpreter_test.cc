@@ -11,7 +11,6 @@
 #include "base/random.h"
 #include "base/result.h"
 #include "cypher/binder.h"
-#include "cypher/links.h"
 #include "cypher/parser.h"
 #include "cypher/testing_tck.h"
 
@@ -73,15 +72,7 @@ class MemorySubject : public TckSubject {
 /// Gives another graph the elements of this one, as a database does.
 class MemorySource : public Source {
   public:
-    /// The links keep relationships that are deleted later.
-    explicit MemorySource(Graph& all) : all_(all) {
-        (void)all_.find_nodes("", "", Value(), [&](const NodePtr& node) -> Result<bool> {
-            const auto found = all_.relationships_of(*node).value();
-            for (const RelationshipPtr& each : found)
-                links_.add(each->id, each->type, each->from->id, each->to->id);
-            return true;
-        });
-    }
+    explicit MemorySource(Graph& all) : all_(all) {}
 
     Result<void> load_nodes(std::string_view label, std::string_view key,
                             std::span<const Value> values, Graph& graph) override {
@@ -102,15 +93,24 @@ class MemorySource : public Source {
         ++expansions;
         for (const std::int64_t id : nodes) {
             const auto found = all_.relationships_of(Node{.id = id}, hop).value();
-            for (const RelationshipPtr& each : found) add(each, graph);
+            for (const RelationshipPtr& each : found) add(each, hop, graph);
         }
         return {};
     }
     Result<void> load_ways(std::span<const std::int64_t> relationships, Graph& graph) override {
-        for (const std::int64_t id : relationships) add(all_.relationship(id), graph);
+        for (const std::int64_t id : relationships) add(all_.relationship(id), {}, graph);
         return {};
     }
-    Result<Ways> find_ways(const WayQuery& query) override { return links_.shortest(query); }
+    /// Deleted relationships are among them, as those are whose nodes are gone in a database.
+    std::vector<Link> read_links(std::span<const std::int64_t> nodes, const Hop& hop) override {
+        std::vector<Link> links;
+        for (const std::int64_t id : nodes) {
+            const auto found = all_.relationships_of(Node{.id = id}, hop).value();
+            for (const RelationshipPtr& each : found)
+                links.push_back({.id = each->id, .from = each->from->id, .to = each->to->id});
+        }
+        return links;
+    }
 
     /// How often all relationships of nodes were asked for.
     int expansions = 0;
@@ -120,15 +120,20 @@ class MemorySource : public Source {
     std::vector<std::string> wanted = {};
 
   private:
-    static void add(const RelationshipPtr& each, Graph& graph) {
+    /// Gives no more than the hop wants.
+    static void add(const RelationshipPtr& each, const Hop& hop, Graph& graph) {
         if (each->is_deleted) return;
-        graph.add(Node(*each->from));
-        graph.add(Node(*each->to));
-        graph.add(Relationship(*each));
+        for (Node end : {*each->from, *each->to}) {
+            if (!hop.ends.labels) end.labels.clear();
+            if (!hop.ends.properties) end.properties.clear();
+            graph.add(std::move(end), hop.ends);
+        }
+        Relationship copy = *each;
+        if (!hop.has_properties) copy.properties.clear();
+        graph.add(std::move(copy), hop.has_properties);
     }
 
     Graph& all_;
-    Links links_;
 };
 
 std::string ask(Graph& graph, const std::string& text) {
@@ -182,6 +187,11 @@ TEST_CASE("a graph that is loaded as a query needs it gives the answers of one i
         check(
             "MATCH p = (a)-[*1..2]->(:N {i: 1}) RETURN [n IN nodes(p) | n.i] AS way ORDER BY way");
         check("UNWIND [0, 1] AS i MATCH (a:N {i: i})-->(b) RETURN b.i ORDER BY b.i");
+        // Elements that were loaded in part are met again.
+        const std::string near = "MATCH (a:N {i: 0})--()--() WITH DISTINCT a ";
+        check(near + "MATCH (a)-[r]-(b:N)--(c) RETURN r.i AS x, c.i AS y ORDER BY x, y");
+        check(near + "MATCH (b:N {i: 1}) RETURN b");
+        check(near + "MATCH allShortestPaths((a)-[* {i: 9}]-(b:N {i: 1})) RETURN b.i");
         CHECK(!source.has_read_all);
     }
 }

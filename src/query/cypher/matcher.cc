@@ -203,9 +203,13 @@ Result<bool> Matcher::go_on(Walk& walk, std::size_t step, const NodePtr& node) {
     const RelationshipPattern& pattern = walk.path->relationships[walk.relationship_index(step)];
     DLOG_TRY_ASSIGN(std::optional<Map> properties, wanted_properties(pattern.properties));
     if (!properties) return true;
+    const std::string& next = walk.path->nodes[walk.node_index(step + 1)].variable;
     const Wanted wanted{
         .pattern = pattern,
-        .direction = walk.is_reversed ? flipped(pattern.direction) : pattern.direction,
+        .hop = {.direction = walk.is_reversed ? flipped(pattern.direction) : pattern.direction,
+                .types = pattern.types,
+                .has_properties = graph_.needs().of(pattern.variable).properties,
+                .ends = graph_.needs().of(next)},
         .properties = *std::move(properties)};
     if (walk.path->shortest != PathPattern::Shortest::kNo)
         return follow_shortest(walk, step, node, wanted);
@@ -221,8 +225,8 @@ bool Matcher::fits(const Wanted& wanted, const NodePtr& from,
                    const RelationshipPtr& relationship) const {
     const bool is_out = relationship->from->id == from->id;
     const bool is_in = relationship->to->id == from->id;
-    if (wanted.direction == Direction::kRight && !is_out) return false;
-    if (wanted.direction == Direction::kLeft && !is_in) return false;
+    if (wanted.hop.direction == Direction::kRight && !is_out) return false;
+    if (wanted.hop.direction == Direction::kLeft && !is_in) return false;
     const auto& types = wanted.pattern.types;
     if (!types.empty() && std::ranges::find(types, relationship->type) == types.end()) return false;
     return !relationship->is_deleted && has_properties(relationship->properties, wanted.properties);
@@ -230,7 +234,7 @@ bool Matcher::fits(const Wanted& wanted, const NodePtr& from,
 
 Result<bool> Matcher::follow_one(Walk& walk, std::size_t step, const NodePtr& node,
                                  const Wanted& wanted) {
-    DLOG_TRY_ASSIGN(const auto relationships, graph_.relationships_of(*node, wanted.hop()));
+    DLOG_TRY_ASSIGN(const auto relationships, graph_.relationships_of(*node, wanted.hop));
     for (const RelationshipPtr& each : relationships) {
         DLOG_TRY(spend());
         if (!fits(wanted, node, each) || is_used(each)) continue;
@@ -278,7 +282,7 @@ Result<bool> Matcher::follow_many(Walk& walk, std::size_t step, const NodePtr& n
         Place place{.node = next};
         // If the way can go no further, nothing behind the node needs to be loaded.
         if (!hops.most || static_cast<std::int64_t>(way.size()) < *hops.most) {
-            DLOG_TRY_ASSIGN(place.relationships, graph_.relationships_of(*next, wanted.hop()));
+            DLOG_TRY_ASSIGN(place.relationships, graph_.relationships_of(*next, wanted.hop));
         }
         places.push_back(std::move(place));
         return {};
@@ -324,7 +328,7 @@ Result<bool> Matcher::follow_shortest(Walk& walk, std::size_t step, const NodePt
     return true;
 }
 
-/// If few nodes can be at the end, the graph's source finds the ways to them, and little else is
+/// If few nodes can be at the end, the graph finds the ways to them by ids, and little else is
 /// loaded. The nearest ends come first.
 Result<std::optional<std::vector<Matcher::Area>>> Matcher::find_areas(const NodePattern& end,
                                                                       const NodePtr& node,
@@ -334,7 +338,7 @@ Result<std::optional<std::vector<Matcher::Area>>> Matcher::find_areas(const Node
     DLOG_TRY_ASSIGN(const auto ends, find_ends(end));
     if (!ends) return std::nullopt;
     WayQuery query{.from = node->id,
-                   .direction = wanted.direction,
+                   .direction = wanted.hop.direction,
                    .types = wanted.pattern.types,
                    .most = wanted.hops().most.value_or(INT64_MAX),
                    .finds_all = finds_all};
@@ -403,7 +407,7 @@ Result<bool> Matcher::search(Walk& walk, std::size_t step, const NodePtr& node,
             if (area != nullptr) {
                 relationships = area->relationships.at(id);
             } else {
-                DLOG_TRY_ASSIGN(relationships, graph_.relationships_of(*from, wanted.hop()));
+                DLOG_TRY_ASSIGN(relationships, graph_.relationships_of(*from, wanted.hop));
             }
             for (const RelationshipPtr& each : relationships) {
                 DLOG_TRY(spend());

@@ -48,13 +48,12 @@ class Matcher {
             return is_reversed ? path->relationships.size() - 1 - step : step;
         }
     };
-    /// A relationship pattern, its direction as it is walked, and the properties that must match.
+    /// A relationship pattern, its hop as it is walked, and the properties that must match.
     struct Wanted {
         const RelationshipPattern& pattern;
-        Direction direction;
+        Hop hop;
         Map properties;
 
-        [[nodiscard]] Hop hop() const { return {.direction = direction, .types = pattern.types}; }
         /// The number of relationships of a shortest path.
         [[nodiscard]] Hops hops() const {
             return pattern.hops.value_or(Hops{.least = 1, .most = 1});

@@ -8,6 +8,7 @@
 
 #include <duckdb/main/database_manager.hpp>
 
+#include "base/joined.h"
 #include "base/result.h"
 #include "cypher/json.h"
 #include "cypher/translator.h"
@@ -37,6 +38,8 @@ std::string in_ids(std::span<const std::int64_t> ids) {
 constexpr std::int64_t kFewMost = 20'000;
 /// One lookup takes as long as it takes to load so many elements.
 constexpr std::int64_t kStepElements = 20;
+/// A scan reads so many links in the time in which an index finds one.
+constexpr std::int64_t kScanLinks = 30;
 constexpr std::int64_t kAllElements = std::numeric_limits<std::int32_t>::max();
 
 std::string text_at(const duckdb::Value& value) {
@@ -134,8 +137,9 @@ GraphElements* StoredGraph::elements() {
     return elements_->get();
 }
 
-std::vector<NodeRow> StoredGraph::select_nodes(const std::string& condition) {
-    const auto rows = ask("SELECT id, labels, props FROM (" + graph_.sql.nodes +
+std::vector<NodeRow> StoredGraph::select_nodes(const std::string& condition, cypher::Parts parts) {
+    const auto rows = ask(std::string("SELECT id, ") + (parts.labels ? "labels, " : "NULL, ") +
+                          (parts.properties ? "props" : "NULL") + " FROM (" + graph_.sql.nodes +
                           ") WHERE id IS NOT NULL" + condition);
     std::vector<NodeRow> all;
     for (const auto& row : rows->Collection().Rows()) {
@@ -148,19 +152,19 @@ std::vector<NodeRow> StoredGraph::select_nodes(const std::string& condition) {
     return all;
 }
 
-std::vector<NodeRow> StoredGraph::read_nodes(std::span<const std::int64_t> ids) {
+std::vector<NodeRow> StoredGraph::read_nodes(std::span<const std::int64_t> ids, cypher::Parts parts) {
     if (ids.empty()) return {};
     if (std::ssize(ids) <= kFewMost && elements() != nullptr)
-        if (auto found = elements()->nodes(ids)) return *std::move(found);
-    return select_nodes(" AND id" + in_ids(ids));
+        if (auto found = elements()->nodes(ids, parts)) return *std::move(found);
+    return select_nodes(" AND id" + in_ids(ids), parts);
 }
 
-cypher::Result<void> StoredGraph::add_nodes(std::vector<NodeRow> rows, cypher::Graph& graph) {
+cypher::Result<void> StoredGraph::add_nodes(std::vector<NodeRow> rows, cypher::Parts parts, cypher::Graph& graph) {
     for (NodeRow& row : rows) {
         DLOG_TRY_ASSIGN(cypher::Map properties, properties_of(std::exchange(row.properties, {})));
         std::ranges::sort(row.labels);
         graph.add(cypher::Node{
-            .id = row.id, .labels = std::move(row.labels), .properties = std::move(properties)});
+            .id = row.id, .labels = std::move(row.labels), .properties = std::move(properties)}, parts);
         DLOG_TRY(check(context_, graph));
     }
     return {};
@@ -175,11 +179,11 @@ cypher::Result<void> StoredGraph::load_nodes(std::string_view label, std::string
     const auto ids = find_nodes(key, values);
     if (auto room = take_room(ids ? std::ssize(*ids) : kAllElements); !room) return room;
     if (ids) {
-        std::vector<NodeRow> rows = read_nodes(*ids);
+        std::vector<NodeRow> rows = read_nodes(*ids, cypher::kAllParts);
         std::erase_if(rows, [&](const NodeRow& row) {
             return !label.empty() && std::ranges::find(row.labels, label) == row.labels.end();
         });
-        return add_nodes(std::move(rows), graph);
+        return add_nodes(std::move(rows), cypher::kAllParts, graph);
     }
     if (!key.empty()) {
         const std::string wanted(cypher::kKeyFunction);
@@ -189,7 +193,7 @@ cypher::Result<void> StoredGraph::load_nodes(std::string_view label, std::string
                      ") IN (SELECT " + wanted + "(unnest(" + cypher::kElementsFunction + '(' +
                      sql_text(all) + "))))";
     }
-    return add_nodes(select_nodes(condition), graph);
+    return add_nodes(select_nodes(condition, cypher::kAllParts), cypher::kAllParts, graph);
 }
 
 std::optional<std::vector<std::int64_t>> StoredGraph::find_nodes(
@@ -233,16 +237,14 @@ cypher::Result<void> StoredGraph::load_relationships(std::span<const std::int64_
     if (std::ssize(nodes) <= kFewMost && elements() != nullptr) {
         if (auto found = elements()->follow(nodes, hop, most)) {
             DLOG_TRY(take_room(std::ssize(*found)));
-            return add_relationships(*std::move(found), graph);
+            return add_relationships(*std::move(found), hop, graph);
         }
     }
     DLOG_TRY(take_room(kAllElements));
     const std::string ids = in_ids(nodes);
     std::string condition = hop.direction == cypher::Direction::kLeft ? "b" + ids : "a" + ids;
     if (hop.direction == cypher::Direction::kEither) condition += " OR b" + ids;
-    std::vector<RelationshipRow> rows = select_relationships(condition);
-    std::erase_if(rows, [&](const RelationshipRow& row) { return !hop.has_type(row.type); });
-    return add_relationships(std::move(rows), graph);
+    return add_relationships(select_relationships(condition, hop), hop, graph);
 }
 
 cypher::Result<void> StoredGraph::load_ways(std::span<const std::int64_t> relationships,
@@ -251,14 +253,18 @@ cypher::Result<void> StoredGraph::load_ways(std::span<const std::int64_t> relati
     DLOG_TRY(take_room(std::ssize(relationships)));
     if (std::ssize(relationships) <= kFewMost && elements() != nullptr)
         if (auto found = elements()->relationships(relationships))
-            return add_relationships(*std::move(found), graph);
-    return add_relationships(select_relationships("id" + in_ids(relationships)), graph);
+            return add_relationships(*std::move(found), {}, graph);
+    return add_relationships(select_relationships("id" + in_ids(relationships), {}), {}, graph);
 }
 
-std::vector<RelationshipRow> StoredGraph::select_relationships(const std::string& condition) {
-    const auto rows =
-        ask("SELECT id, type, a, b, props FROM (" + graph_.sql.edges +
-            ") WHERE id IS NOT NULL AND a IS NOT NULL AND b IS NOT NULL AND (" + condition + ')');
+std::vector<RelationshipRow> StoredGraph::select_relationships(const std::string& condition,
+                                                               const cypher::Hop& hop) {
+    std::string sql = std::string("SELECT id, type, a, b, ") +
+                      (hop.has_properties ? "props" : "NULL") + " FROM (" + graph_.sql.edges +
+                      ") WHERE id IS NOT NULL AND a IS NOT NULL AND b IS NOT NULL AND (" +
+                      condition + ')';
+    if (!hop.types.empty()) sql += " AND type IN (" + joined(hop.types, ", ", cypher::sql_text) + ')';
+    const auto rows = ask(sql);
     std::vector<RelationshipRow> all;
     for (const auto& row : rows->Collection().Rows()) {
         if (context_.IsInterrupted()) throw duckdb::InterruptException();
@@ -272,65 +278,51 @@ std::vector<RelationshipRow> StoredGraph::select_relationships(const std::string
 }
 
 cypher::Result<void> StoredGraph::add_relationships(std::vector<RelationshipRow> rows,
-                                                    cypher::Graph& graph) {
+                                                    const cypher::Hop& hop, cypher::Graph& graph) {
     std::vector<std::int64_t> unknown;
-    for (const RelationshipRow& row : rows)
-        for (const std::int64_t end : {row.from, row.to})
-            if (!graph.has(end)) unknown.push_back(end);
-    DLOG_TRY(add_nodes(read_nodes(unknown), graph));
+    for (const RelationshipRow& row : rows) {
+        if (hop.direction != cypher::Direction::kRight && !graph.find_node(row.from, hop.ends))
+            unknown.push_back(row.from);
+        if (hop.direction != cypher::Direction::kLeft && !graph.find_node(row.to, hop.ends))
+            unknown.push_back(row.to);
+    }
+    DLOG_TRY(add_nodes(read_nodes(unknown, hop.ends), hop.ends, graph));
     for (RelationshipRow& row : rows) {
+        cypher::NodePtr from = graph.find_node(row.from);
+        cypher::NodePtr to = graph.find_node(row.to);
         // A relationship whose node has been deleted meanwhile is left out.
-        if (graph.has(row.id) || !graph.has(row.from) || !graph.has(row.to)) continue;
+        if (!from || !to || graph.find_node(row.id)) continue;
         DLOG_TRY_ASSIGN(cypher::Map properties, properties_of(std::exchange(row.properties, {})));
-        graph.add(cypher::Relationship{
-            .id = row.id,
-            .type = std::move(row.type),
-            .from = std::make_shared<cypher::Node>(cypher::Node{.id = row.from}),
-            .to = std::make_shared<cypher::Node>(cypher::Node{.id = row.to}),
-            .properties = std::move(properties)});
+        graph.add(cypher::Relationship{.id = row.id,
+                                       .type = std::move(row.type),
+                                       .from = std::move(from),
+                                       .to = std::move(to),
+                                       .properties = std::move(properties)},
+                  hop.has_properties);
         DLOG_TRY(check(context_, graph));
     }
     return {};
 }
 
-cypher::Result<cypher::Ways> StoredGraph::find_ways(const cypher::WayQuery& query) {
-    // A query may search for many ways, and each takes a while.
+std::vector<cypher::Link> StoredGraph::read_links(std::span<const std::int64_t> nodes,
+                                                  const cypher::Hop& hop) {
     if (context_.IsInterrupted()) throw duckdb::InterruptException();
-    cypher::Ways ways;
-    look_at_links([&](const cypher::Links& links) { ways = links.shortest(query); });
-    return ways;
-}
-
-void StoredGraph::look_at_links(const std::function<void(const cypher::Links&)>& use) {
-    const auto read = [&](std::int64_t first, cypher::Links& links) {
-        return read_links(first, links);
-    };
-    if (!links_ && end_ && look<cypher::Links>("links", read, use)) return;
-    if (!links_) read_links(0, links_.emplace());
-    use(*links_);
-}
-
-bool StoredGraph::read_links(std::int64_t first, cypher::Links& links) {
-    const std::string edges = graph_.topic ? "SELECT id, type, \"from\" AS a, \"to\" AS b FROM " +
-                                                 graph_.table + " WHERE true" + from_offset(first)
-                                           : graph_.sql.edges;
-    const auto rows = ask("SELECT id, coalesce(type, ''), a, b FROM (" + edges +
-                          ") WHERE id IS NOT NULL AND a IS NOT NULL AND b IS NOT NULL");
-    bool fits = true;
-    while (const auto chunk = rows->Fetch()) {
-        const auto numbers = [&](std::size_t column) {
-            return duckdb::FlatVector::GetData<std::int64_t>(chunk->data[column]);
-        };
-        const auto* const ids = numbers(0);
-        const auto* const types = duckdb::FlatVector::GetData<duckdb::string_t>(chunk->data[1]);
-        const auto* const from = numbers(2);
-        const auto* const to = numbers(3);
-        for (std::size_t row = 0; row < chunk->size(); ++row) {
-            const std::string_view type(types[row].GetData(), types[row].GetSize());
-            fits = links.add(ids[row], type, from[row], to[row]) && fits;
+    if (!links_ && elements() != nullptr) {
+        // The indexes serve until they have taken as long as it takes to read all links.
+        const std::int64_t most = std::max(kFewMost, end_->end / kScanLinks) - link_count_;
+        if (const auto rows = elements()->follow(
+                nodes, hop, static_cast<std::size_t>(std::max<std::int64_t>(most, 0)))) {
+            link_count_ += std::ssize(*rows);
+            std::vector<cypher::Link> links;
+            for (const RelationshipRow& row : *rows)
+                links.push_back({.id = row.id, .from = row.from, .to = row.to});
+            return links;
         }
     }
-    return fits;
+    if (!links_)
+        links_.emplace(*ask("SELECT id, coalesce(type, ''), a, b FROM (" + graph_.sql.edges +
+                            ") WHERE id IS NOT NULL AND a IS NOT NULL AND b IS NOT NULL"));
+    return links_->follow(nodes, hop);
 }
 
 bool StoredGraph::write(std::vector<cypher::ElementChange> changes,

@@ -12,9 +12,10 @@
 
 #include "cypher/graph.h"
 #include "cypher/interpreter.h"
-#include "cypher/links.h"
+#include "cypher/node_values.h"
 #include "duck/duckdb.h"
 #include "duck/graph_elements.h"
+#include "duck/graph_links.h"
 #include "duck/graph_tables.h"
 
 namespace dlog::duck {
@@ -40,7 +41,7 @@ class StoredGraph : public cypher::Source {
                                             const cypher::Hop& hop, cypher::Graph& graph) override;
     cypher::Result<void> load_ways(std::span<const std::int64_t> relationships,
                                    cypher::Graph& graph) override;
-    cypher::Result<cypher::Ways> find_ways(const cypher::WayQuery& query) override;
+    std::vector<cypher::Link> read_links(std::span<const std::int64_t> nodes, const cypher::Hop& hop) override;
 
     /// Makes the changes part of the transaction. If new elements have ids that stored ones have
     /// already, it adds these ids to `taken` and returns false.
@@ -60,17 +61,16 @@ class StoredGraph : public cypher::Source {
 
     // These find rows by SQL, or by an index if there is one.
 
-    std::vector<NodeRow> select_nodes(const std::string& condition);
-    std::vector<NodeRow> read_nodes(std::span<const std::int64_t> ids);
-    std::vector<RelationshipRow> select_relationships(const std::string& condition);
+    std::vector<NodeRow> select_nodes(const std::string& condition, cypher::Parts parts);
+    std::vector<NodeRow> read_nodes(std::span<const std::int64_t> ids, cypher::Parts parts);
+    std::vector<RelationshipRow> select_relationships(const std::string& condition,
+                                                      const cypher::Hop& hop);
 
-    cypher::Result<void> add_nodes(std::vector<NodeRow> rows, cypher::Graph& graph);
-    /// Adds the nodes at their ends too.
-    cypher::Result<void> add_relationships(std::vector<RelationshipRow> rows, cypher::Graph& graph);
-    /// Calls `use` with links that have all relationships which the transaction sees.
-    void look_at_links(const std::function<void(const cypher::Links&)>& use);
-    /// Adds the relationships whose records have this offset or a later one.
-    bool read_links(std::int64_t first, cypher::Links& links);
+    cypher::Result<void> add_nodes(std::vector<NodeRow> rows, cypher::Parts parts,
+                                   cypher::Graph& graph);
+    /// Adds the nodes to which the hop leads too.
+    cypher::Result<void> add_relationships(std::vector<RelationshipRow> rows,
+                                           const cypher::Hop& hop, cypher::Graph& graph);
     /// Calls `use` with what statements have read of the graph, if that fits this one.
     template <class Content>
     bool look(const std::string& what, const std::function<bool(std::int64_t, Content&)>& read,
@@ -83,8 +83,10 @@ class StoredGraph : public cypher::Source {
     std::optional<engine::ReadMark> end_;
     /// Set at the first use.
     std::optional<std::unique_ptr<GraphElements>> elements_;
-    /// The transaction's own, if those that statements share do not fit.
-    std::optional<cypher::Links> links_;
+    /// How many links were read through the indexes.
+    std::int64_t link_count_ = 0;
+    /// Set once the indexes do not serve for links.
+    std::optional<GraphLinks> links_;
     /// Elements that may still be loaded, if there is a limit.
     std::optional<std::int64_t> room_;
 };

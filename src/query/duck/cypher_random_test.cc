@@ -200,6 +200,33 @@ class Queries {
         }
         return text + result();
     }
+    /// Begins at a node that a property finds, and looks at little of what it passes.
+    std::string hops() {
+        forget();
+        std::string text = "MATCH (a {k: " + std::to_string(pick(5)) + "})";
+        nodes_ = {"a"};
+        for (int count = 1 + pick(3); count > 0; --count) {
+            text += relationship();
+            text += node(letter());
+        }
+        if (pick(3) == 0) text += ' ' + match("MATCH ", 1);
+        const std::string one = any(nodes_);
+        const std::string other = relationships_.empty() ? one : any(relationships_);
+        const std::vector<std::string> results = {"count(*) AS n, count(DISTINCT " + one + ") AS m",
+                                                  one + ".v AS v, id(" + other + ") AS i",
+                                                  "labels(" + one + ") AS l, " + other + ".k AS k",
+                                                  one + " AS x"};
+        return text + " RETURN " + any(results);
+    }
+    std::string shortest() {
+        std::string text = "MATCH (a {k: " + std::to_string(pick(5)) + "}), ";
+        text += "(b {k: " + std::to_string(pick(5)) + "}) MATCH p = ";
+        const bool finds_all = pick(2) == 0;
+        text += finds_all ? "allShortestPaths" : "shortestPath";
+        text +=
+            choose({"((a)-[*]-(b))", "((a)-[*]->(b))", "((a)<-[:R*]-(b))", "((a)-[:S*..2]-(b))"});
+        return text + (finds_all && pick(2) == 0 ? " RETURN p" : " RETURN length(p) AS n");
+    }
 
   private:
     std::string choose(std::initializer_list<const char*> all) {
@@ -446,6 +473,7 @@ class Comparison {
             change();
             count += compare_pattern(queries_.pattern());
             count += compare(queries_.query(), now_, "");
+            count += compare_loaded();
             const auto& [time, then] =
                 past_[static_cast<std::size_t>(queries_.pick(static_cast<int>(past_.size())))];
             count += compare(queries_.query(), then, ", at => " + time);
@@ -470,11 +498,29 @@ class Comparison {
         interpret(query, now_);
     }
 
-    std::size_t compare(const std::string& query, Elements elements, const std::string& time) {
+    /// SQL cannot run CALL {}, so the engine's interpreter loads what the queries need: by the
+    /// indexes, or by SQL if the transaction has changed the graph.
+    std::size_t compare_loaded() {
+        const bool has_changes = queries_.pick(4) == 0;
+        if (has_changes) {
+            REQUIRE(sql_("BEGIN") == "");
+            REQUIRE(sql_("UPDATE g SET props = props") == "");
+        }
+        std::size_t count = 0;
+        for (const std::string& query :
+             {queries_.hops(), queries_.hops(), queries_.hops(), queries_.shortest(),
+              queries_.shortest(), queries_.query()})
+            count += compare("CALL { RETURN 1 AS one } " + query, now_, "", "CALL");
+        if (has_changes) REQUIRE(sql_("ROLLBACK") == "");
+        return count;
+    }
+
+    std::size_t compare(const std::string& query, Elements elements, const std::string& time,
+                        const std::string& start = "SELECT * FROM") {
         const std::vector<Row> rows = interpret(query, elements);
         if (rows.size() > kRowsMost) return 0;
         const Answer answer =
-            sql_.run("SELECT * FROM cypher('g', " + cypher::sql_text(query) + time + ')');
+            sql_.run(start + " cypher('g', " + cypher::sql_text(query) + time + ')');
         const bool sorts_lists = query.contains("collect(");
         const std::string problem = answer.error ? answer.text()
                                                  : difference(bag_of(rows_of(answer), sorts_lists),

@@ -171,28 +171,38 @@ std::unique_ptr<CypherStatement> CypherStatement::prepare(DuckSession& session,
 }
 
 void CypherStatement::describe(const cypher::Query& query) {
+    is_writing_ = query.is_writing();
     for (const cypher::Column& column : query.columns) {
         column_types_.push_back(sql_type(column.type));
         columns_.push_back(column_of(column.name, column_types_.back()));
     }
 }
 
-cypher::Map CypherStatement::read_parameters(std::span<const std::optional<std::string>> values) {
-    session_.expect_no_failure();
-    check_value_count(parameters_.size(), values.size());
-    if (given_.empty()) return {};
+duckdb::Value CypherStatement::compute_given(std::span<const std::optional<std::string>> values) {
+    // Programs send this, and it needs no plan.
+    if (given_ == "$1" && values.size() == 1)
+        return values[0] ? duckdb::Value(*values[0]) : duckdb::Value();
     duckdb::case_insensitive_map_t<duckdb::BoundParameterData> known;
     for (std::size_t i = 0; i < values.size(); ++i)
         known.emplace(
             std::to_string(i + 1),
             duckdb::BoundParameterData(values[i] ? duckdb::Value(*values[i]) : duckdb::Value()));
-    auto& context = session_.context();
     const auto pending =
-        context.PendingQuery("SELECT " + given_, known, duckdb::QueryParameters(false));
+        session_.context().PendingQuery("SELECT " + given_, known, duckdb::QueryParameters(false));
     if (pending->HasError()) pending->GetErrorObject().Throw();
     const auto result = pending->Execute();
     if (result->HasError()) result->GetErrorObject().Throw();
-    const duckdb::Value given = result->Fetch()->GetValue(0, 0);
+    return result->Fetch()->GetValue(0, 0);
+}
+
+cypher::Map CypherStatement::read_parameters(std::span<const std::optional<std::string>> values) {
+    session_.expect_no_failure();
+    check_value_count(parameters_.size(), values.size());
+    if (given_.empty()) return {};
+    auto& context = session_.context();
+    // Ends what the session may have left open, as each query of DuckDB's does.
+    context.CancelTransaction();
+    const duckdb::Value given = compute_given(values);
     cypher::Map parameters;
     if (!given.IsNull())
         context.RunFunctionInTransaction([&] { parameters = cypher_parameters(context, given); });
@@ -207,7 +217,8 @@ engine::Result<std::unique_ptr<engine::Rows>> CypherStatement::run(
         session_.context().ClearInterrupt();
         const cypher::Map parameters = read_parameters(values);
         std::optional<cypher::Table> table;
-        run_in_transaction(session_, [&] { table = run_once(parameters); });
+        const auto in_transaction = is_writing_ ? run_in_transaction : read_in_transaction;
+        in_transaction(session_, [&] { table = run_once(parameters); });
         if (table)
             return std::make_unique<TableRows>(session_.context(), *std::move(table), column_types_,
                                                changed_count_);

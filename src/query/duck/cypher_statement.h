@@ -46,6 +46,7 @@ class CypherStatement : public engine::Statement {
                             cypher::Graph& graph, class StoredGraph& stored, cypher::Ids& ids);
     /// The CALL as a statement that DuckDB runs. Only if there is an `sql_`.
     engine::Statement& in_duckdb();
+    duckdb::Value compute_given(std::span<const std::optional<std::string>> values);
     cypher::Map read_parameters(std::span<const std::optional<std::string>> values);
 
     DuckSession& session_;
@@ -56,6 +57,7 @@ class CypherStatement : public engine::Statement {
     std::vector<engine::Type> parameters_;
     std::vector<engine::Column> columns_;
     duckdb::vector<duckdb::LogicalType> column_types_;
+    bool is_writing_ = false;
     std::uint64_t changed_count_ = 0;
     /// The whole CALL if DuckDB can run it too, else empty.
     std::string sql_;

@@ -325,7 +325,7 @@ void make_large_graph(TestingSession& sql) {
             "FROM range(1, 5000) t(i)") == "");
 }
 
-TEST_CASE("statements that see a large graph at different times share its links") {
+TEST_CASE("statements that see a large graph at different times share its indexes") {
     const auto log = std::make_shared<TestingLog>();
     TestingSession writer(log);
     make_large_graph(writer);
@@ -363,6 +363,15 @@ TEST_CASE("statements that see a large graph at different times share its links"
     CHECK(writer(reached("'seven'")) == "8\n");
     CHECK(early(reached("7.0")) == "8\n");
     CHECK(early(reached("'seven'")) == "");
+}
+
+TEST_CASE("a search for a path that passes much of a large graph goes on without the indexes") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    make_large_graph(sql);
+    CHECK(sql(call("large",
+                   "UNWIND [9997, 9998, 9999] AS i MATCH p = "
+                   "shortestPath((:N {i: 0})-[:NEXT*]->(:N {i: i})) RETURN length(p)")) ==
+          "9997\n9998\n9999\n");
 }
 
 TEST_CASE("what was read of a large graph is forgotten when its log loses its end") {

@@ -37,24 +37,12 @@ std::vector<std::string> labels_at(duckdb::Vector& lists, idx_t row) {
     return labels;
 }
 
-/// The columns are id, type, from, to and props.
-void add_relationship(DataChunk& rows, idx_t row, const cypher::Hop& hop,
-                      std::vector<RelationshipRow>& all) {
-    for (const idx_t column : {0, 2, 3})
-        if (FlatVector::IsNull(rows.data[column], row)) return;
-    const std::string_view type = bytes_at(rows.data[1], row);
-    if (!hop.has_type(type)) return;
-    all.push_back({.id = number_at(rows.data[0], row),
-                   .type = std::string(type),
-                   .from = number_at(rows.data[2], row),
-                   .to = number_at(rows.data[3], row),
-                   .properties = text_at(rows.data[4], row)});
-}
-
-bool find_ids(RowLookup& lookup, std::span<const std::int64_t> ids, const RowLookup::Use& use) {
-    std::vector<std::string> keys;
-    for (const std::int64_t id : ids) keys.push_back(std::to_string(id));
-    return lookup.find_keys({keys.begin(), keys.end()}, Making::kAtOnce, use);
+/// The ids as `bytes_at` reads them.
+std::vector<std::string_view> bytes_of(std::span<const std::int64_t> ids) {
+    std::vector<std::string_view> values;
+    for (const std::int64_t& id : ids)
+        values.emplace_back(reinterpret_cast<const char*>(&id), sizeof(id));
+    return values;
 }
 
 }  // namespace
@@ -69,45 +57,65 @@ std::unique_ptr<GraphElements> GraphElements::open(duckdb::ClientContext& contex
     const auto properties = find_column(table, "props", LogicalType::JSON());
     if (!id || !labels || !type || !from || !to || !properties) return nullptr;
     if (table.key_columns() != std::vector<std::size_t>{*id}) return nullptr;
-    return std::make_unique<GraphElements>(
-        open_lookup(context, table, {*id, *labels, *from, *properties}),
-        open_lookup(context, table, {*id, *type, *from, *to, *properties}), *from, *to);
+    return std::unique_ptr<GraphElements>(
+        new GraphElements(context, table, {*id, *labels, *type, *from, *to, *properties}));
 }
 
-std::optional<std::vector<NodeRow>> GraphElements::nodes(std::span<const std::int64_t> ids) {
+RowLookup& GraphElements::lookup_of(std::vector<idx_t> columns) {
+    if (const auto known = lookups_.find(columns); known != lookups_.end()) return known->second;
+    RowLookup lookup = open_lookup(context_, table_, columns);
+    return lookups_.emplace(std::move(columns), std::move(lookup)).first->second;
+}
+
+std::optional<std::vector<NodeRow>> GraphElements::nodes(std::span<const std::int64_t> ids,
+                                                         cypher::Parts parts) {
+    std::vector<idx_t> columns = {columns_.id, columns_.from};
+    if (parts.labels) columns.push_back(columns_.labels);
+    if (parts.properties) columns.push_back(columns_.properties);
     std::vector<NodeRow> all;
-    const bool is_done = find_ids(nodes_, ids, [&](DataChunk& rows, idx_t row) {
+    const auto add = [&](DataChunk& rows, idx_t row) {
         // An element with two ends is a relationship.
-        if (!FlatVector::IsNull(rows.data[2], row)) return;
-        all.push_back({.id = number_at(rows.data[0], row),
-                       .labels = labels_at(rows.data[1], row),
-                       .properties = text_at(rows.data[3], row)});
-    });
+        if (!FlatVector::IsNull(rows.data[1], row)) return;
+        NodeRow& node = all.emplace_back(NodeRow{.id = number_at(rows.data[0], row)});
+        if (parts.labels) node.labels = labels_at(rows.data[2], row);
+        if (parts.properties) node.properties = text_at(rows.data[columns.size() - 1], row);
+    };
+    const bool is_done = lookup_of(columns).find_values(columns_.id, bytes_of(ids), SIZE_MAX, add);
     return is_done ? std::optional(std::move(all)) : std::nullopt;
+}
+
+bool GraphElements::add_relationships(idx_t column, std::span<const std::int64_t> ids,
+                                      const cypher::Hop& hop, std::size_t most,
+                                      std::vector<RelationshipRow>& all) {
+    std::vector<idx_t> columns = {columns_.id, columns_.from, columns_.to, columns_.type};
+    if (hop.has_properties) columns.push_back(columns_.properties);
+    const auto add = [&](DataChunk& rows, idx_t row) {
+        for (const idx_t number : {0, 1, 2})
+            if (FlatVector::IsNull(rows.data[number], row)) return;
+        const std::string_view type = bytes_at(rows.data[3], row);
+        if (!hop.has_type(type)) return;
+        all.push_back({.id = number_at(rows.data[0], row),
+                       .type = std::string(type),
+                       .from = number_at(rows.data[1], row),
+                       .to = number_at(rows.data[2], row)});
+        if (hop.has_properties) all.back().properties = text_at(rows.data[4], row);
+    };
+    return lookup_of(std::move(columns)).find_values(column, bytes_of(ids), most, add);
 }
 
 std::optional<std::vector<RelationshipRow>> GraphElements::relationships(
     std::span<const std::int64_t> ids) {
     std::vector<RelationshipRow> all;
-    const bool is_done = find_ids(relationships_, ids, [&](DataChunk& rows, idx_t row) {
-        add_relationship(rows, row, {}, all);
-    });
+    const bool is_done = add_relationships(columns_.id, ids, {}, SIZE_MAX, all);
     return is_done ? std::optional(std::move(all)) : std::nullopt;
 }
 
 std::optional<std::vector<RelationshipRow>> GraphElements::follow(
     std::span<const std::int64_t> nodes, const cypher::Hop& hop, std::size_t most) {
-    std::vector<std::string_view> values;
-    for (const std::int64_t& id : nodes)
-        values.emplace_back(reinterpret_cast<const char*>(&id), sizeof(id));
     std::vector<RelationshipRow> all;
-    const auto read = [&](idx_t end) {
-        return relationships_.find_values(end, values, most, [&](DataChunk& rows, idx_t row) {
-            add_relationship(rows, row, hop, all);
-        });
-    };
-    const bool is_done = (hop.direction == cypher::Direction::kLeft || read(from_)) &&
-                         (hop.direction == cypher::Direction::kRight || read(to_));
+    const auto read = [&](idx_t end) { return add_relationships(end, nodes, hop, most, all); };
+    const bool is_done = (hop.direction == cypher::Direction::kLeft || read(columns_.from)) &&
+                         (hop.direction == cypher::Direction::kRight || read(columns_.to));
     return is_done ? std::optional(std::move(all)) : std::nullopt;
 }
 

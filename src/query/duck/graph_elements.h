@@ -3,11 +3,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "cypher/graph.h"
@@ -17,7 +17,7 @@
 
 namespace dlog::duck {
 
-/// The properties of an element are the JSON that is stored.
+/// The properties of an element are the JSON that is stored. Parts that were not asked for are empty.
 struct NodeRow {
     std::int64_t id = 0;
     std::vector<std::string> labels = {};
@@ -37,13 +37,9 @@ class GraphElements {
   public:
     /// Null if the table does not have the columns that CREATE GRAPH gives it.
     static std::unique_ptr<GraphElements> open(duckdb::ClientContext& context, KeyedTable& table);
-    GraphElements(RowLookup nodes, RowLookup relationships, duckdb::idx_t from, duckdb::idx_t to)
-        : nodes_(std::move(nodes)),
-          relationships_(std::move(relationships)),
-          from_(from),
-          to_(to) {}
 
-    std::optional<std::vector<NodeRow>> nodes(std::span<const std::int64_t> ids);
+    std::optional<std::vector<NodeRow>> nodes(std::span<const std::int64_t> ids,
+                                              cypher::Parts parts);
     std::optional<std::vector<RelationshipRow>> relationships(std::span<const std::int64_t> ids);
     /// The relationships that the hop follows from these nodes; one between two of them may be
     /// there twice. Also returns nothing if more than about `most` would have to be read.
@@ -51,10 +47,24 @@ class GraphElements {
                                                        const cypher::Hop& hop, std::size_t most);
 
   private:
-    RowLookup nodes_;
-    RowLookup relationships_;
-    const duckdb::idx_t from_;
-    const duckdb::idx_t to_;
+    struct Columns {
+        duckdb::idx_t id, labels, type, from, to, properties;
+    };
+
+    GraphElements(duckdb::ClientContext& context, KeyedTable& table, Columns columns)
+        : context_(context), table_(table), columns_(columns) {}
+
+    /// Each column of a row costs about as much as finding the row, so none is read in vain.
+    RowLookup& lookup_of(std::vector<duckdb::idx_t> columns);
+    /// Adds the relationships of the hop's types that have one of the ids in the column.
+    [[nodiscard]] bool add_relationships(duckdb::idx_t column, std::span<const std::int64_t> ids,
+                                         const cypher::Hop& hop, std::size_t most,
+                                         std::vector<RelationshipRow>& all);
+
+    duckdb::ClientContext& context_;
+    KeyedTable& table_;
+    const Columns columns_;
+    std::map<std::vector<duckdb::idx_t>, RowLookup> lookups_;  ///< by the columns that they read
 };
 
 }  // namespace dlog::duck

@@ -78,4 +78,23 @@ void run_in_transaction(DuckSession& session, const std::function<void()>& body)
     });
 }
 
+void read_in_transaction(DuckSession& session, const std::function<void()>& body) {
+    if (is_in_transaction(session)) return run_in_transaction(session, body);
+    auto& context = session.context();
+    run_until_done(session, [&] {
+        std::optional<duckdb::ErrorData> error;
+        try {
+            // Ends what the session may have left open, as each query of DuckDB's does.
+            context.CancelTransaction();
+            context.transaction.SetAutoCommit(false);
+            body();
+        } catch (const std::exception& thrown) {
+            error.emplace(thrown);
+        }
+        if (context.transaction.HasActiveTransaction()) context.transaction.Rollback(nullptr);
+        context.transaction.SetAutoCommit(true);
+        return error;
+    });
+}
+
 }  // namespace dlog::duck

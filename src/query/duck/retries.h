@@ -20,4 +20,8 @@ void run_until_done(DuckSession& session,
 /// again as `run_until_done` says.
 void run_in_transaction(DuckSession& session, const std::function<void()>& body);
 
+/// Like `run_in_transaction`, for a body that changes nothing. It spares BEGIN and COMMIT, each of
+/// which DuckDB plans as a statement.
+void read_in_transaction(DuckSession& session, const std::function<void()>& body);
+
 }  // namespace dlog::duck
