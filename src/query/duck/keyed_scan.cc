@@ -391,11 +391,25 @@ std::string key_text(const KeyedTable& table, const std::vector<duckdb::Value>& 
 
 }  // namespace
 
-RowLookup open_lookup(ClientContext& context, KeyedTable& table,
-                      std::vector<duckdb::idx_t> columns) {
+KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
+                             const std::string& name) {
+    if (!schema.empty() && !duckdb::StringUtil::CIEquals(schema, DEFAULT_SCHEMA) &&
+        !duckdb::StringUtil::CIEquals(schema, "public"))
+        return nullptr;
+    const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
+    auto entry = duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup,
+                                           duckdb::OnEntryNotFound::RETURN_NULL);
+    if (!entry || entry->type != duckdb::CatalogType::TABLE_ENTRY) return nullptr;
+    auto& table = entry->Cast<duckdb::TableCatalogEntry>();
+    return is_keyed(table) ? &table.Cast<KeyedTable>() : nullptr;
+}
+
+RowLookup open_lookup(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
+                      std::optional<PointInTime> at) {
     const ViewState& view = seen_view(context, table);
-    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
-    const std::int64_t end = transaction.ranges(table.topic()).at(0).end;
+    KeyedScanData scan(table);
+    scan.at = at;
+    const std::int64_t end = end_of(context, scan);
     check_history(table, view, end);
     return {context, table, view, end, std::move(columns)};
 }

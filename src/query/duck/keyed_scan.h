@@ -18,6 +18,10 @@ void register_keyed_tables(duckdb::DBConfig& config);
 /// After the functions that statements may not call are gone.
 void add_changes_function(duckdb::DatabaseInstance& database);
 
+/// Null if the name stands for a view, a temporary table or anything else.
+KeyedTable* find_keyed_table(duckdb::ClientContext& context, const std::string& schema,
+                             const std::string& name);
+
 struct FoundRow {
     /// False if a plan has to find it, since there is no index yet.
     bool is_known = true;
@@ -31,9 +35,9 @@ FoundRow look_up_row(duckdb::ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::Value>& key,
                      const std::vector<duckdb::idx_t>& columns);
 
-/// Finds rows as the transaction sees the table, but for its own changes.
+/// Finds rows as the transaction sees the table, but for its own changes; or as they were `at`.
 RowLookup open_lookup(duckdb::ClientContext& context, KeyedTable& table,
-                      std::vector<duckdb::idx_t> columns);
+                      std::vector<duckdb::idx_t> columns, std::optional<PointInTime> at = {});
 
 /// Returns one of the keys that has a row, as the transaction sees the table without its own
 /// changes. Returns nothing if none has.

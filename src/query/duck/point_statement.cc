@@ -52,19 +52,6 @@ bool is_exact(const LogicalType& type) {
     return is_known && !type.HasAlias() && duckdb::StringType::GetCollation(type).empty();
 }
 
-/// Null if the name stands for a view, a temporary table or anything else.
-KeyedTable* find_table(ClientContext& context, const std::string& schema, const std::string& name) {
-    if (!schema.empty() && !StringUtil::CIEquals(schema, DEFAULT_SCHEMA) &&
-        !StringUtil::CIEquals(schema, "public"))
-        return nullptr;
-    const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
-    auto entry = duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup,
-                                           duckdb::OnEntryNotFound::RETURN_NULL);
-    if (!entry || entry->type != duckdb::CatalogType::TABLE_ENTRY) return nullptr;
-    auto& table = entry->Cast<duckdb::TableCatalogEntry>();
-    return is_keyed(table) ? &table.Cast<KeyedTable>() : nullptr;
-}
-
 /// Reads DuckDB's tree of a statement. Its functions return false if that is something else.
 class Reader {
   public:
@@ -160,7 +147,7 @@ class Reader {
     }
 
     bool find(const std::string& schema, const std::string& name) {
-        table_ = find_table(context_, schema, name);
+        table_ = find_keyed_table(context_, schema, name);
         if (table_ == nullptr) return false;
         types_ = table_->GetTypes();
         to_.schema = schema;
@@ -340,7 +327,7 @@ std::unique_ptr<PointStatement> PointStatement::recognize(ClientContext& context
 
 std::optional<PointStatement::Answer> PointStatement::run(
     ClientContext& context, const std::vector<Value>& parameters) const {
-    KeyedTable* const from = find_table(context, schema, table);
+    KeyedTable* const from = find_keyed_table(context, schema, table);
     if (from == nullptr || from->topic()->fields != fields) return std::nullopt;
     const auto row_types = from->GetTypes();
     FoundRow found;

@@ -169,6 +169,13 @@ class Patterns {
         const std::string object = pick(4) == 0 ? term() : variable();
         return variable() + " <p" + std::to_string(pick(2)) + "> " + object + " . ";
     }
+    /// A query of one triple whose subject or object is given.
+    std::string about_one() {
+        const std::string middle = pick(2) == 0 ? " ?b " : " <p" + std::to_string(pick(2)) + "> ";
+        const std::string known = term();
+        return "SELECT ?a" + std::string(middle == " ?b " ? middle : " ") + "{ " +
+               (pick(2) == 0 ? known + middle + "?a" : "?a" + middle + known) + " }";
+    }
     std::string filter(int depth) {
         switch (pick(depth > 0 ? 7 : 5)) {
             case 0:
@@ -262,6 +269,56 @@ TEST_CASE("random patterns give what the algebra of SPARQL defines") {
                                           << " and not " << wanted.size() << " solutions "
                                           << (answer.error ? answer.text() : ""));
         }
+    }
+}
+
+void compare_one(TestingSession& sql, const std::string& query, const std::string& at,
+                 const std::set<sparql::Fact>& facts) {
+    const auto read = sparql::parse(query).value();
+    const auto& group = *std::get<sparql::Query>(read).select.where;
+    Answer answer = sql.run("FROM sparql('f', '" + query + "', terms => true" + at + ")");
+    REQUIRE_MESSAGE(!answer.error, query << at << ": " << answer.text());
+    std::multiset<std::string> found;
+    for (auto& row : answer.rows) {
+        row.resize(4, "NULL");
+        found.insert(row[0] + '|' + row[1] + '|' + row[2] + '|' + row[3] + '|');
+    }
+    const bool is_right = found == texts_of(Algebra({facts.begin(), facts.end()}).group(group, {}));
+    CHECK_MESSAGE(is_right, query << at << " gives " << answer.text());
+}
+
+TEST_CASE("random patterns about one entity hold now, in the past, and in an old transaction") {
+    const auto log = std::make_shared<TestingLog>();
+    // There are so few that facts go from memory to the file and to the history all the time.
+    const auto engine = *open_engine({.table_tail_records = 7, .threads = 1});
+    TestingSession sql(log, *engine);
+    TestingSession old(log, *engine);
+    REQUIRE(sql("CREATE FACTS f") == "");
+    Patterns patterns(11);
+    std::set<sparql::Fact> facts;
+    std::vector<std::set<sparql::Fact>> past;  // after each record
+    std::set<sparql::Fact> at_begin;
+    for (int step = 0; step < 100; ++step) {
+        const sparql::Fact fact{patterns.term(), "<p" + std::to_string(patterns.pick(2)) + ">",
+                                patterns.term(), ""};
+        const bool is_new = facts.insert(fact).second;
+        if (!is_new) facts.erase(fact);
+        REQUIRE(sql(std::string("CALL sparql('f', '") + (is_new ? "INSERT" : "DELETE") +
+                    " DATA { " + fact.subject + fact.predicate + fact.object + " }')") == "");
+        past.push_back(facts);
+        if (step % 20 == 0) {
+            REQUIRE(old("COMMIT") == "");
+            REQUIRE(old("BEGIN") == "");
+            at_begin = facts;
+        }
+        compare_one(sql, patterns.about_one(), "", facts);
+        compare_one(old, patterns.about_one(), "", at_begin);
+        // The records of the testing log are a second apart.
+        const int then = patterns.pick(step + 1);
+        compare_one(sql, patterns.about_one(),
+                    ", at => TIMESTAMPTZ '2020-01-01 00:00:00.5Z' + INTERVAL " +
+                        std::to_string(then) + " SECOND",
+                    past[static_cast<std::size_t>(then)]);
     }
 }
 

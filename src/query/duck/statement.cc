@@ -50,12 +50,13 @@ class DuckRows : public engine::Rows {
     ChunkView view_;
 };
 
-/// The row that a SELECT has found without a plan.
-class OneRow : public engine::Rows {
+/// The rows that a SELECT has found without a plan.
+class OneChunk : public engine::Rows {
   public:
-    OneRow(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::DataChunk> row,
-           duckdb::vector<duckdb::LogicalType> types)
-        : view_(std::move(types)), chunk_(&view_.show(context, std::move(row))) {}
+    OneChunk(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::DataChunk> rows,
+             duckdb::vector<duckdb::LogicalType> types)
+        : view_(std::move(types)),
+          chunk_(rows->size() == 0 ? nullptr : &view_.show(context, std::move(rows))) {}
     Result<const engine::Chunk*> next() override { return std::exchange(chunk_, nullptr); }
     std::uint64_t affected() const override { return 0; }
 
@@ -201,15 +202,27 @@ bool DuckStatement::describe_point() {
     auto& context = session_.context();
     session_.state().has_plain_names = false;
     session_.state().is_describing = true;
-    context.RunFunctionInTransaction(
-        [&] { point_ = PointStatement::recognize(context, *parsed_); });
-    if (!point_) return false;
+    context.RunFunctionInTransaction([&] {
+        point_ = PointStatement::recognize(context, *parsed_);
+        if (!point_) entity_ = EntityStatement::recognize(context, *parsed_);
+    });
+    if (!point_) return describe_entity();
     is_writing_ = point_->action.has_value();
     parameter_types_ = point_->parameter_types;
     for (const auto& type : parameter_types_) parameters_.push_back(column_of("", type).type);
     column_types_ = point_->types;
     for (std::size_t i = 0; i < column_types_.size(); ++i)
         columns_.push_back(column_of(point_->names[i], column_types_[i]));
+    return true;
+}
+
+bool DuckStatement::describe_entity() {
+    if (!entity_) return false;
+    parameter_types_.assign(parsed_->named_param_map.size(), duckdb::LogicalType::VARCHAR);
+    parameters_.assign(parameter_types_.size(), engine::Type::kText);
+    column_types_ = entity_->types;
+    for (std::size_t i = 0; i < column_types_.size(); ++i)
+        columns_.push_back(column_of(entity_->names[i], column_types_[i]));
     return true;
 }
 
@@ -371,7 +384,7 @@ std::unique_ptr<engine::Rows> DuckStatement::start(
         return std::make_unique<NoRows>(0);
     }
     const auto parameters = read(values);
-    if (point_)
+    if (point_ || entity_)
         if (auto rows = run_point(parameters)) return rows;
     auto result = query(parameters);
     if (result->properties.return_type == duckdb::StatementReturnType::QUERY_RESULT) {
@@ -395,10 +408,16 @@ std::unique_ptr<engine::Rows> DuckStatement::run_point(
             // Ends what the session may have left open, as each query of DuckDB's does.
             context.CancelTransaction();
             context.RunFunctionInTransaction([&] {
+                if (entity_) {
+                    if (auto found = entity_->run(context, parameters))
+                        rows = std::make_unique<OneChunk>(context, std::move(found), column_types_);
+                    return;
+                }
                 auto answer = point_->run(context, parameters);
                 if (!answer) return;
                 if (answer->row)
-                    rows = std::make_unique<OneRow>(context, std::move(answer->row), column_types_);
+                    rows =
+                        std::make_unique<OneChunk>(context, std::move(answer->row), column_types_);
                 else
                     rows = std::make_unique<NoRows>(answer->changed_count);
             });

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "duck/duckdb.h"
+#include "duck/entity_statement.h"
 #include "duck/point_statement.h"
 #include "engine/engine.h"
 
@@ -44,8 +45,9 @@ class DuckStatement : public engine::Statement {
   private:
     explicit DuckStatement(DuckSession& session) : session_(session) {}
 
-    /// Returns false if the statement needs a plan.
+    /// These two return false if the statement needs a plan.
     bool describe_point();
+    bool describe_entity();
     void plan();
     /// Finds the types of the parameters and of the columns.
     void describe();
@@ -82,7 +84,8 @@ class DuckStatement : public engine::Statement {
     DuckSession& session_;
     std::string text_;
     duckdb::unique_ptr<duckdb::SQLStatement> parsed_;
-    std::unique_ptr<PointStatement> point_;  ///< null for most statements
+    std::unique_ptr<PointStatement> point_;    ///< null for most statements
+    std::unique_ptr<EntityStatement> entity_;  ///< likewise
     std::string tag_;
     bool is_writing_ = false;
     /// As `SessionState::has_plain_names`.
