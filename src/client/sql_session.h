@@ -46,6 +46,9 @@ class SqlSession {
     [[nodiscard]] port::Task<Result<SqlMessage>> next();
     /// Asks the broker to end the running statement, which then fails with 57014.
     [[nodiscard]] port::Task<Result<void>> cancel(Instant deadline);
+    /// From now on the session ends with kTimedOut if the broker is silent for so long while an
+    /// answer is awaited. Zero is for as long as it likes.
+    void set_patience(Duration patience) { patience_ = patience; }
     void close() { connection_->close(); }
     [[nodiscard]] const port::Endpoint& broker() const { return broker_; }
 

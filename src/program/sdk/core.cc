@@ -103,6 +103,7 @@ port::Task<void> Core::close(Core* core) {
     constexpr int kTriesMax = 2000;
     if (core->cluster_ == nullptr) co_return;  // It was not to be opened.
     core->cluster_->close();
+    core->idle_sessions_.clear();
     for (const Ref<Part>& part : core->parts_) part->end();
     port::Clock& clock = core->ports().clock;
     for (int tries = 0; tries < kTriesMax; ++tries) {

@@ -17,7 +17,9 @@
 #include "client/cluster.h"
 #include "client/error.h"
 #include "client/security.h"
+#include "client/sql_session.h"
 #include "dlog/client.h"
+#include "dlog/sql.h"
 #include "port/ports.h"
 #include "port/task.h"
 #include "reactor/reactor.h"
@@ -39,6 +41,13 @@ class Part : public Shared {
     virtual void abandon() = 0;
 };
 
+/// A session of SQL, and the statement that it ran last, which the broker still has prepared.
+struct IdleSession {
+    std::unique_ptr<client::SqlSession> session;
+    std::string statement;
+    std::vector<QueryColumn> columns;
+};
+
 /// Owned by the Client and by every object that it made. The client's thread runs from `open` to
 /// `shut_down`, which only the Client calls; afterwards every call returns kClosed.
 class Core final : public Shared {
@@ -51,6 +60,8 @@ class Core final : public Shared {
     [[nodiscard]] const port::Ports& ports() const { return reactor_->ports(CoreId(0)); }
     /// The client's thread only.
     [[nodiscard]] client::Cluster& cluster() { return *cluster_; }
+    /// The client's thread only. The sessions that `look_up` uses again.
+    [[nodiscard]] std::vector<IdleSession>& idle_sessions() { return idle_sessions_; }
     [[nodiscard]] bool is_own_thread() const { return std::this_thread::get_id() == thread_; }
     [[nodiscard]] Duration request_timeout() const { return request_timeout_; }
 
@@ -84,6 +95,11 @@ class Core final : public Shared {
         } else {
             return **std::move(waiting->result);
         }
+    }
+
+    [[nodiscard]] bool is_closed() {
+        const std::lock_guard lock(mutex_);
+        return is_closed_;
     }
 
     // Any thread may call these. They remember what need not be asked again.
@@ -136,6 +152,7 @@ class Core final : public Shared {
     std::unique_ptr<reactor::Reactor> reactor_;
     std::unique_ptr<client::SecurePorts> secured_;
     std::unique_ptr<client::Cluster> cluster_;
+    std::vector<IdleSession> idle_sessions_;
     std::thread::id thread_;
     std::mutex mutex_;
     bool is_closed_ = false;

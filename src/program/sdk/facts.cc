@@ -41,7 +41,8 @@ std::string iri_of(std::string_view name) {
     return iri;
 }
 
-/// The columns that `read_facts` takes.
+/// The columns that `read_facts` takes behind the attribute and the value. One more may follow,
+/// which says whether the fact was removed.
 constexpr const char* kColumns =
     "epoch_ms(valid_from), epoch_ms(valid_to), source, author, epoch_ms(_timestamp), _offset";
 
@@ -54,13 +55,13 @@ Result<KnownFacts> read_facts(Result<QueryRows> rows) {
     while (rows->next()) {
         facts.push_back({.attribute = Term::written(rows->get<std::string>(0)),
                          .value = Term::written(rows->get<std::string>(1)),
-                         .is_removed = rows->get<bool>(2),
-                         .notes = {.valid_from = time_at(3),
-                                   .valid_to = time_at(4),
-                                   .source = rows->get<std::string>(5)},
-                         .author = rows->get<std::string>(6),
-                         .written = time_at(7),
-                         .offset = rows->get<std::int64_t>(8)});
+                         .is_removed = rows->get<bool>(8),
+                         .notes = {.valid_from = time_at(2),
+                                   .valid_to = time_at(3),
+                                   .source = rows->get<std::string>(4)},
+                         .author = rows->get<std::string>(5),
+                         .written = time_at(6),
+                         .offset = rows->get<std::int64_t>(7)});
     }
     if (!rows->is_complete()) return std::unexpected(rows->error());
     return facts;
@@ -210,14 +211,15 @@ Result<void> Facts::transact(std::span<const FactChange> changes) const {
 }
 
 Result<KnownFacts> Facts::entity(const Term& entity) const {
-    std::string sql = std::string("SELECT predicate, object, false, ") + kColumns + " FROM " +
-                      source() + " WHERE subject = $1";
+    std::string sql = std::string("SELECT predicate, object, ") + kColumns + " FROM " + source() +
+                      " WHERE subject = $1";
     if (valid_at_.is_set()) {
         const std::string time = time_sql(valid_at_);
         sql += " AND coalesce(valid_from <= " + time + ", true) AND coalesce(valid_to > " + time +
                ", true)";
     }
-    return read_facts(sdk::ask(core_, sql + " ORDER BY predicate, object, graph", {entity.text()}));
+    return read_facts(
+        sdk::look_up(core_, sql + " ORDER BY predicate, object, graph", {entity.text()}));
 }
 
 Result<KnownFacts> Facts::history(const Term& entity, const Term& attribute) const {
@@ -231,11 +233,11 @@ Result<KnownFacts> Facts::history(const Term& entity, const Term& attribute) con
     // All records are read, since the log has no index of keys. Only the values of those that are
     // wanted are parsed: `kColumns` would parse all.
     std::string sql =
-        "SELECT $2::VARCHAR, json_extract_string(_key, '$[2]'), _value IS NULL, "
+        "SELECT $2::VARCHAR, json_extract_string(_key, '$[2]'), "
         "epoch_ms(TRY_CAST(row->>'valid_from' AS TIMESTAMPTZ)), "
         "epoch_ms(TRY_CAST(row->>'valid_to' AS TIMESTAMPTZ)), "
         "row->>'source', coalesce(row->>'author', _headers['author']), epoch_ms(_timestamp), "
-        "_offset "
+        "_offset, _value IS NULL "
         "FROM (SELECT *, TRY_CAST(_value AS JSON) AS row FROM dlog_records." +
         in_quotes(table_, '"') + " WHERE starts_with(_key, $1)";
     if (as_of_.is_set()) sql += " AND _timestamp <= " + time_sql(as_of_);

@@ -20,6 +20,11 @@ namespace {
 /// The bytes of an answer that are taken over from the client's thread at a time.
 constexpr std::size_t kPageBytes = 256 << 10;
 
+/// A session that was idle may lead to a broker that is gone. If it is silent for so long, a new
+/// one is asked.
+constexpr Duration kIdlePatience = seconds(2);
+constexpr std::size_t kIdleSessionsMost = 4;
+
 constexpr std::int32_t kBytesType = 17;
 
 /// Rows one after another, as copies of their texts.
@@ -65,14 +70,55 @@ port::Task<client::Result<Page>> read_page(client::SqlSession* session,
     co_return page;
 }
 
-port::Task<client::Result<Begun>> begin(client::Cluster* cluster, std::string statement,
-                                        std::vector<std::optional<std::string>> values,
-                                        Instant deadline) {
+using Values = std::vector<std::optional<std::string>>;
+
+port::Task<client::Result<Begun>> begin_in(Session session, std::string statement, Values values) {
     Begun begun;
-    DLOG_CO_TRY_ASSIGN(begun.session, co_await client::SqlSession::open(cluster, deadline));
+    begun.session = std::move(session);
     DLOG_CO_TRY(co_await begun.session->ask(std::move(statement), std::move(values)));
     DLOG_CO_TRY_ASSIGN(begun.page, co_await read_page(begun.session.get(), &begun.columns));
     co_return begun;
+}
+
+port::Task<client::Result<Begun>> begin(client::Cluster* cluster, std::string statement,
+                                        Values values, Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(Session session, co_await client::SqlSession::open(cluster, deadline));
+    co_return co_await begin_in(std::move(session), std::move(statement), std::move(values));
+}
+
+port::Task<client::Result<Begun>> begin_again(IdleSession idle, Values values) {
+    Begun begun;
+    begun.session = std::move(idle.session);
+    begun.columns = std::move(idle.columns);
+    DLOG_CO_TRY(co_await begun.session->ask_prepared("", std::move(values)));
+    DLOG_CO_TRY_ASSIGN(begun.page, co_await read_page(begun.session.get(), &begun.columns));
+    co_return begun;
+}
+
+/// Whatever goes wrong in an idle session, a new one decides: the broker may have ended the old.
+port::Task<client::Result<Begun>> begin_look_up(Core* core, std::string statement, Values values) {
+    std::vector<IdleSession>& idle = core->idle_sessions();
+    std::optional<Begun> begun;
+    if (!idle.empty()) {
+        IdleSession last = std::move(idle.back());
+        idle.pop_back();
+        last.session->set_patience(kIdlePatience);
+        auto asking = last.statement == statement
+                          ? begin_again(std::move(last), values)
+                          : begin_in(std::move(last.session), statement, values);
+        auto tried = co_await std::move(asking);
+        if (tried && !tried->page.failure) begun = *std::move(tried);
+    }
+    if (!begun) {
+        const Instant deadline = core->ports().clock.now() + core->request_timeout();
+        DLOG_CO_TRY_ASSIGN(
+            begun, co_await begin(&core->cluster(), statement, std::move(values), deadline));
+    }
+    begun->session->set_patience({});
+    if (begun->page.is_last && !begun->page.failure && idle.size() < kIdleSessionsMost &&
+        !core->is_closed())
+        idle.push_back({std::move(begun->session), std::move(statement), begun->columns});
+    co_return *std::move(begun);
 }
 
 port::Task<client::Result<void>> end(Session session) {
@@ -118,14 +164,15 @@ struct RowsCore {
     }
 };
 
-Result<QueryRows> ask(Core* owner, std::string statement,
-                      std::initializer_list<SqlValue> parameters) {
-    std::vector<std::optional<std::string>> values;
+namespace {
+
+Values values_of(std::initializer_list<SqlValue> parameters) {
+    Values values;
     for (const SqlValue& value : parameters) values.push_back(value.text());
-    auto begun =
-        owner->call<Begun>([&statement, &values](client::Cluster& cluster, Instant deadline) {
-            return begin(&cluster, std::move(statement), std::move(values), deadline);
-        });
+    return values;
+}
+
+Result<QueryRows> rows_of(Core* owner, Result<Begun> begun) {
     if (!begun) return std::unexpected(std::move(begun).error());
     auto core = std::make_unique<RowsCore>();
     core->core = Ref<Core>(owner);
@@ -138,6 +185,22 @@ Result<QueryRows> ask(Core* owner, std::string statement,
     QueryRows rows(core.release());
     if (failure) return std::unexpected(failure_of(*failure));
     return rows;
+}
+
+}  // namespace
+
+Result<QueryRows> ask(Core* owner, std::string statement,
+                      std::initializer_list<SqlValue> parameters) {
+    return rows_of(owner, owner->call<Begun>([&](client::Cluster& cluster, Instant deadline) {
+        return begin(&cluster, std::move(statement), values_of(parameters), deadline);
+    }));
+}
+
+Result<QueryRows> look_up(Core* owner, std::string statement,
+                          std::initializer_list<SqlValue> parameters) {
+    return rows_of(owner, owner->call<Begun>([&](client::Cluster&, Instant) {
+        return begin_look_up(owner, std::move(statement), values_of(parameters));
+    }));
 }
 
 }  // namespace sdk

@@ -1,4 +1,5 @@
-// changes BOOTSTRAP: prints the values that an attribute has after each list of changes.
+// changes BOOTSTRAP: prints the values that an attribute has after each list of changes. At the
+// end it prints them once more for each line of its input.
 
 #include <dlog/facts.h>
 
@@ -41,4 +42,5 @@ int main(int argc, char** argv) {
     show(facts, {fact::set(kWho, kName, "d"), fact::add(kWho, kName, "e")});
     show(facts, {fact::set(kWho, kName, Term::written("\"f\"@EN"))});
     show(facts.as_of(std::chrono::system_clock::now()), {fact::add(kWho, kName, "g")});
+    while (std::fflush(stdout) == 0 && std::getchar() == '\n') show(facts, {});
 }
