@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <new>
+#include <utility>
 #include <vector>
 
 #include <duckdb/storage/buffer_manager.hpp>
@@ -15,14 +16,19 @@ using duckdb::idx_t;
 
 /// An index of so many rows is made in the time that a plan takes to find one.
 constexpr std::size_t kRowsOfPlan = 20'000;
+/// If an index did not fit, so many statements do without it before one tries again.
+constexpr std::size_t kMissesAfterFailure = 100;
 
 class CachedIndex : public duckdb::ObjectCacheEntry {
   public:
-    explicit CachedIndex(std::shared_ptr<const RowIndex> made) : index(std::move(made)) {}
+    CachedIndex(std::shared_ptr<const void> made, std::size_t size, std::int64_t made_for)
+        : index(std::move(made)), bytes(size), version(made_for) {}
     std::string GetObjectType() override { return "dlog_row_index"; }
-    duckdb::optional_idx GetEstimatedCacheMemory() const override { return index->bytes(); }
+    duckdb::optional_idx GetEstimatedCacheMemory() const override { return bytes; }
 
-    const std::shared_ptr<const RowIndex> index;
+    const std::shared_ptr<const void> index;
+    const std::size_t bytes;
+    const std::int64_t version;
 };
 
 /// Null if the process has no memory for it now.
@@ -63,22 +69,31 @@ ViewIndexes::ViewIndexes(duckdb::DatabaseInstance& database)
 ViewIndexes::~ViewIndexes() {
     const auto database = database_.lock();
     if (!database) return;
-    for (const auto& [column, wanted] : wanted_) database->GetObjectCache().Delete(wanted.name);
+    for (const auto& [name, wanted] : wanted_) database->GetObjectCache().Delete(wanted.name);
 }
 
 std::shared_ptr<const RowIndex> ViewIndexes::of(duckdb::ClientContext& context, ViewTable& table,
                                                 idx_t column, Making making) {
+    const std::size_t row_count = table.place_count();
+    const Wish wish{.name = table.name() + std::to_string(column),
+                    .misses = making == Making::kAtOnce ? 0 : row_count / kRowsOfPlan};
+    return find_or_make<RowIndex>(context, wish, [&] {
+        return fits(context, row_count) ? make_index(table, column) : nullptr;
+    });
+}
+
+std::shared_ptr<const void> ViewIndexes::find(duckdb::ClientContext& context, const Wish& wish,
+                                              const std::function<Made()>& make) {
     auto& cache = duckdb::ObjectCache::GetObjectCache(context);
     std::unique_lock lock(wanted_mutex_);
-    Wanted& wanted = wanted_[{table.name(), column}];
-    if (wanted.name.empty())
-        wanted.name =
-            "index " + std::to_string(number_) + ' ' + table.name() + std::to_string(column);
-    if (const auto known = cache.GetObject(wanted.name))
-        return static_cast<const CachedIndex&>(*known).index;
-    const std::size_t row_count = table.place_count();
-    const bool pays = making == Making::kAtOnce || ++wanted.missed * kRowsOfPlan >= row_count;
-    if (wanted.is_being_made || !pays || !fits(context, row_count)) return nullptr;
+    Wanted& wanted = wanted_[wish.name];
+    if (wanted.name.empty()) wanted.name = "index " + std::to_string(number_) + ' ' + wish.name;
+    if (const auto entry = cache.GetObject(wanted.name)) {
+        const auto& known = static_cast<const CachedIndex&>(*entry);
+        if (known.version >= wish.version) return known.index;
+    }
+    const bool pays = ++wanted.missed > (wanted.was_too_large ? kMissesAfterFailure : wish.misses);
+    if (wanted.is_being_made || !pays) return nullptr;
     wanted.is_being_made = true;
     lock.unlock();
     const auto end = [&] {
@@ -86,16 +101,19 @@ std::shared_ptr<const RowIndex> ViewIndexes::of(duckdb::ClientContext& context, 
         wanted.is_being_made = false;
         wanted.missed = 0;
     };
-    std::shared_ptr<const RowIndex> index;
+    Made made;
     try {
-        index = make_index(table, column);
-        if (index) cache.Put(wanted.name, duckdb::make_shared_ptr<CachedIndex>(index));
+        made = make();
+        if (made.index)
+            cache.Put(wanted.name,
+                      duckdb::make_shared_ptr<CachedIndex>(made.index, made.bytes, wish.version));
     } catch (...) {
         end();
         throw;
     }
     end();
-    return index;
+    wanted.was_too_large = !made.index;
+    return made.index;
 }
 
 }  // namespace dlog::duck

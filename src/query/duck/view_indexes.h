@@ -3,11 +3,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <string>
-#include <utility>
 
 #include "duck/duckdb.h"
 #include "duck/row_index.h"
@@ -40,18 +40,46 @@ class ViewIndexes {
                                                      ViewTable& table, duckdb::idx_t column,
                                                      Making making);
 
+    struct Wish {
+        /// Differs from those of the view's other indexes.
+        std::string name;
+        /// So many statements do without the index before one makes it.
+        std::size_t misses = 0;
+        /// An index that was made for a lower version is made anew.
+        std::int64_t version = 0;
+    };
+    /// Like `of`, for any class of index that has `bytes()`. `make` returns null if it does not
+    /// fit.
+    template <class Index>
+    [[nodiscard]] std::shared_ptr<const Index> find_or_make(
+        duckdb::ClientContext& context, const Wish& wish,
+        const std::function<std::shared_ptr<const Index>()>& make) {
+        return std::static_pointer_cast<const Index>(find(context, wish, [&] {
+            const auto index = make();
+            return Made{.index = index, .bytes = index ? index->bytes() : 0};
+        }));
+    }
+
   private:
+    struct Made {
+        std::shared_ptr<const void> index;
+        std::size_t bytes = 0;
+    };
     struct Wanted {
         std::string name;  ///< in DuckDB's cache
         std::size_t missed = 0;
         bool is_being_made = false;
+        bool was_too_large = false;
     };
+
+    std::shared_ptr<const void> find(duckdb::ClientContext& context, const Wish& wish,
+                                     const std::function<Made()>& make);
 
     const duckdb::weak_ptr<duckdb::DatabaseInstance> database_;
     const std::uint64_t number_;
 
     std::mutex wanted_mutex_;
-    std::map<std::pair<std::string, duckdb::idx_t>, Wanted> wanted_;  ///< by table and column
+    std::map<std::string, Wanted> wanted_;  ///< by `Wish::name`
 };
 
 }  // namespace dlog::duck

@@ -14,6 +14,24 @@ using duckdb::FlatVector;
 using duckdb::idx_t;
 using duckdb::LogicalType;
 
+namespace {
+
+struct StoredColumns {
+    duckdb::vector<LogicalType> types;
+    duckdb::vector<duckdb::StorageIndex> ids;
+};
+
+StoredColumns describe(const duckdb::TableCatalogEntry& table, const std::vector<idx_t>& columns) {
+    StoredColumns all;
+    for (const idx_t column : columns) {
+        all.types.push_back(table.GetColumn(duckdb::LogicalIndex(column)).Type());
+        all.ids.emplace_back(column);
+    }
+    return all;
+}
+
+}  // namespace
+
 bool has_plain_bytes(const LogicalType& type) {
     if (type.HasAlias()) return false;
     if (type.id() == duckdb::LogicalTypeId::BIGINT) return true;
@@ -42,12 +60,7 @@ std::size_t ViewTable::place_count() const {
 
 void ViewTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& columns,
                       const Use& use) {
-    duckdb::vector<LogicalType> types;
-    duckdb::vector<duckdb::StorageIndex> ids;
-    for (const idx_t column : columns) {
-        types.push_back(table_.GetColumn(duckdb::LogicalIndex(column)).Type());
-        ids.emplace_back(column);
-    }
+    const auto [types, ids] = describe(table_, columns);
     auto& transaction = duckdb::DuckTransaction::Get(context_, table_.ParentCatalog());
     while (!places.empty()) {
         if (context_.IsInterrupted()) throw duckdb::InterruptException();
@@ -63,15 +76,15 @@ void ViewTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& 
     }
 }
 
-void ViewTable::scan(idx_t column, const Use& use) {
+void ViewTable::scan(const std::vector<idx_t>& columns, const Use& use) {
     auto& transaction = duckdb::DuckTransaction::Get(context_, table_.ParentCatalog());
+    auto [types, ids] = describe(table_, columns);
+    types.push_back(LogicalType::ROW_TYPE);
+    ids.emplace_back(duckdb::COLUMN_IDENTIFIER_ROW_ID);
     duckdb::DataChunk rows;
-    rows.Initialize(duckdb::Allocator::DefaultAllocator(),
-                    {table_.GetColumn(duckdb::LogicalIndex(column)).Type(), LogicalType::ROW_TYPE});
+    rows.Initialize(duckdb::Allocator::DefaultAllocator(), types);
     duckdb::TableScanState state;
-    table_.GetStorage().InitializeScan(
-        context_, transaction, state,
-        {duckdb::StorageIndex(column), duckdb::StorageIndex(duckdb::COLUMN_IDENTIFIER_ROW_ID)});
+    table_.GetStorage().InitializeScan(context_, transaction, state, ids);
     for (;;) {
         if (context_.IsInterrupted()) throw duckdb::InterruptException();
         rows.Reset();

@@ -54,8 +54,9 @@ class ViewTable {
     /// Reads the columns of the rows at these places, in their order. Deleted rows are left out.
     void fetch(std::span<std::int64_t> places, const std::vector<duckdb::idx_t>& columns,
                const Use& use);
-    /// Reads all rows: the column, and their places. Throws if the statement is interrupted.
-    void scan(duckdb::idx_t column, const Use& use);
+    /// Reads all rows: the columns, and their places. Throws if the statement is interrupted.
+    void scan(const std::vector<duckdb::idx_t>& columns, const Use& use);
+    void scan(duckdb::idx_t column, const Use& use) { scan(std::vector{column}, use); }
     /// Deletes the rows at these places, within a transaction like that of an `Appender`.
     void remove(std::span<std::int64_t> places);
 
