@@ -19,6 +19,7 @@
 #include "cypher/translator.h"
 #include "duck/cypher_world.h"
 #include "duck/errors.h"
+#include "duck/graph_elements.h"
 #include "duck/graph_tables.h"
 #include "duck/json_document.h"
 #include "duck/vectors.h"
@@ -142,13 +143,8 @@ void find_property(DataChunk& input, ExpressionState& /*state*/, Vector& result)
         if (!object || !name) return false;
         duckdb_yyjson::yyjson_read_err error{};
         const JsonDocument document = reader.read(*object, error);
-        if (!document) return false;
-        auto* const root = duckdb_yyjson::yyjson_doc_get_root(document.get());
-        auto* found = duckdb_yyjson::yyjson_obj_getn(root, name->data(), name->size());
-        // Other programs do not double the sign, as `stored_name` does.
-        if (found == nullptr && name->starts_with("~~"))
-            found = duckdb_yyjson::yyjson_obj_getn(root, name->data() + 1, name->size() - 1);
-        if (found == nullptr || duckdb_yyjson::yyjson_is_null(found)) return false;
+        const auto* const found = stored_property(document, *name);
+        if (found == nullptr) return false;
         const JsonText text(found);
         if (!text.view().contains("\"~")) {
             set_text(result, row, text.view());

@@ -14,7 +14,6 @@
 #include "cypher/translator.h"
 #include "cypher/translator_state.h"
 #include "duck/errors.h"
-#include "duck/graph_index.h"
 #include "duck/row_records.h"
 #include "duck/transaction.h"
 
@@ -62,11 +61,6 @@ cypher::Result<cypher::Map> properties_of(const std::optional<std::string>& json
     return properties;
 }
 
-/// SQL for the records from this offset on. New elements of the transaction have no offset yet.
-std::string from_offset(std::int64_t first) {
-    return first == 0 ? "" : " AND _offset >= " + std::to_string(first);
-}
-
 /// Ends a query that was cancelled, or that loads too much. To be called for each loaded element.
 cypher::Result<void> check(const duckdb::ClientContext& context, const cypher::Graph& graph) {
     if (context.IsInterrupted()) throw duckdb::InterruptException();
@@ -86,24 +80,18 @@ StoredGraph::StoredGraph(duckdb::ClientContext& context, const std::string& name
         [&] {
             auto& transaction = log_transaction(context_);
             if (transaction.changes(graph_.topic).all().empty())
-                end_ = transaction.ranges(graph_.topic).at(0).mark();
+                end_ = transaction.ranges(graph_.topic).at(0).end;
         },
         false);
 }
 
 bool StoredGraph::is_large() const {
-    return end_ && end_->end > kFewMost;
+    return end_ && *end_ > kFewMost;
 }
 
-template <class Content>
-bool StoredGraph::look(const std::string& what,
-                       const std::function<bool(std::int64_t, Content&)>& read,
-                       const std::function<void(const Content&)>& use) {
-    const auto still_has = [&](const engine::ReadMark& mark) {
-        return value_or_raise(SessionState::of(context_)->log->still_has(graph_.topic, 0, mark));
-    };
-    return GraphIndex<Content>::look(context_, what + " of " + graph_.topic->id, *end_, still_has,
-                                     read, use);
+std::size_t StoredGraph::lookup_most() const {
+    return static_cast<std::size_t>(
+        std::clamp<std::int64_t>(room_.value_or(kFewMost), 0, kFewMost));
 }
 
 cypher::Result<void> StoredGraph::take_room(std::int64_t elements) {
@@ -152,19 +140,23 @@ std::vector<NodeRow> StoredGraph::select_nodes(const std::string& condition, cyp
     return all;
 }
 
-std::vector<NodeRow> StoredGraph::read_nodes(std::span<const std::int64_t> ids, cypher::Parts parts) {
+std::vector<NodeRow> StoredGraph::read_nodes(std::span<const std::int64_t> ids,
+                                             cypher::Parts parts) {
     if (ids.empty()) return {};
     if (std::ssize(ids) <= kFewMost && elements() != nullptr)
         if (auto found = elements()->nodes(ids, parts)) return *std::move(found);
     return select_nodes(" AND id" + in_ids(ids), parts);
 }
 
-cypher::Result<void> StoredGraph::add_nodes(std::vector<NodeRow> rows, cypher::Parts parts, cypher::Graph& graph) {
+cypher::Result<void> StoredGraph::add_nodes(std::vector<NodeRow> rows, cypher::Parts parts,
+                                            cypher::Graph& graph) {
     for (NodeRow& row : rows) {
         DLOG_TRY_ASSIGN(cypher::Map properties, properties_of(std::exchange(row.properties, {})));
         std::ranges::sort(row.labels);
-        graph.add(cypher::Node{
-            .id = row.id, .labels = std::move(row.labels), .properties = std::move(properties)}, parts);
+        graph.add(
+            cypher::Node{
+                .id = row.id, .labels = std::move(row.labels), .properties = std::move(properties)},
+            parts);
         DLOG_TRY(check(context_, graph));
     }
     return {};
@@ -173,18 +165,19 @@ cypher::Result<void> StoredGraph::add_nodes(std::vector<NodeRow> rows, cypher::P
 cypher::Result<void> StoredGraph::load_nodes(std::string_view label, std::string_view key,
                                              std::span<const cypher::Value> values,
                                              cypher::Graph& graph) {
+    if (!key.empty() && elements() != nullptr) {
+        if (auto rows = elements()->nodes_with(key, values, lookup_most())) {
+            DLOG_TRY(take_room(std::ssize(*rows)));
+            std::erase_if(*rows, [&](const NodeRow& row) {
+                return !label.empty() && std::ranges::find(row.labels, label) == row.labels.end();
+            });
+            return add_nodes(*std::move(rows), cypher::kAllParts, graph);
+        }
+    }
+    DLOG_TRY(take_room(kAllElements));
     using cypher::sql_text;
     std::string condition;
     if (!label.empty()) condition += " AND list_contains(labels, " + sql_text(label) + ')';
-    const auto ids = find_nodes(key, values);
-    if (auto room = take_room(ids ? std::ssize(*ids) : kAllElements); !room) return room;
-    if (ids) {
-        std::vector<NodeRow> rows = read_nodes(*ids, cypher::kAllParts);
-        std::erase_if(rows, [&](const NodeRow& row) {
-            return !label.empty() && std::ranges::find(row.labels, label) == row.labels.end();
-        });
-        return add_nodes(std::move(rows), cypher::kAllParts, graph);
-    }
     if (!key.empty()) {
         const std::string wanted(cypher::kKeyFunction);
         const std::string all =
@@ -196,46 +189,11 @@ cypher::Result<void> StoredGraph::load_nodes(std::string_view label, std::string
     return add_nodes(select_nodes(condition, cypher::kAllParts), cypher::kAllParts, graph);
 }
 
-std::optional<std::vector<std::int64_t>> StoredGraph::find_nodes(
-    std::string_view key, std::span<const cypher::Value> values) {
-    if (key.empty() || !is_large()) return std::nullopt;
-    const auto read = [&](std::int64_t first, cypher::NodeValues& known) {
-        read_values(key, first, known);
-        return true;
-    };
-    std::vector<std::int64_t> ids;
-    bool is_few = true;
-    const bool is_done = look<cypher::NodeValues>(
-        "values '" + std::string(key) + '\'', read, [&](const cypher::NodeValues& known) {
-            for (const cypher::Value& value : values)
-                is_few =
-                    is_few && known.find(cypher::hash_of(cypher::sort_key(value)), kFewMost, ids);
-        });
-    if (!is_done || !is_few) return std::nullopt;
-    return ids;
-}
-
-void StoredGraph::read_values(std::string_view key, std::int64_t first,
-                              cypher::NodeValues& values) {
-    const auto rows =
-        ask("SELECT id, " + std::string(cypher::kKeyFunction) + "(value) FROM (SELECT id, " +
-            cypher::property_text("props::VARCHAR", key) + " AS value FROM " + graph_.table +
-            " WHERE \"from\" IS NULL" + from_offset(first) +
-            ") WHERE id IS NOT NULL AND value IS NOT NULL");
-    while (const auto chunk = rows->Fetch()) {
-        const auto* const ids = duckdb::FlatVector::GetData<std::int64_t>(chunk->data[0]);
-        const auto* const keys = duckdb::FlatVector::GetData<duckdb::string_t>(chunk->data[1]);
-        for (std::size_t row = 0; row < chunk->size(); ++row)
-            values.add(cypher::hash_of({keys[row].GetData(), keys[row].GetSize()}), ids[row]);
-    }
-}
-
 cypher::Result<void> StoredGraph::load_relationships(std::span<const std::int64_t> nodes,
                                                      const cypher::Hop& hop, cypher::Graph& graph) {
     if (nodes.empty()) return {};
-    const auto most = static_cast<std::size_t>(std::min(room_.value_or(kFewMost), kFewMost));
     if (std::ssize(nodes) <= kFewMost && elements() != nullptr) {
-        if (auto found = elements()->follow(nodes, hop, most)) {
+        if (auto found = elements()->follow(nodes, hop, lookup_most())) {
             DLOG_TRY(take_room(std::ssize(*found)));
             return add_relationships(*std::move(found), hop, graph);
         }
@@ -263,7 +221,8 @@ std::vector<RelationshipRow> StoredGraph::select_relationships(const std::string
                       (hop.has_properties ? "props" : "NULL") + " FROM (" + graph_.sql.edges +
                       ") WHERE id IS NOT NULL AND a IS NOT NULL AND b IS NOT NULL AND (" +
                       condition + ')';
-    if (!hop.types.empty()) sql += " AND type IN (" + joined(hop.types, ", ", cypher::sql_text) + ')';
+    if (!hop.types.empty())
+        sql += " AND type IN (" + joined(hop.types, ", ", cypher::sql_text) + ')';
     const auto rows = ask(sql);
     std::vector<RelationshipRow> all;
     for (const auto& row : rows->Collection().Rows()) {
@@ -309,7 +268,7 @@ std::vector<cypher::Link> StoredGraph::read_links(std::span<const std::int64_t> 
     if (context_.IsInterrupted()) throw duckdb::InterruptException();
     if (!links_ && elements() != nullptr) {
         // The indexes serve until they have taken as long as it takes to read all links.
-        const std::int64_t most = std::max(kFewMost, end_->end / kScanLinks) - link_count_;
+        const std::int64_t most = std::max(kFewMost, *end_ / kScanLinks) - link_count_;
         if (const auto rows = elements()->follow(
                 nodes, hop, static_cast<std::size_t>(std::max<std::int64_t>(most, 0)))) {
             link_count_ += std::ssize(*rows);

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -12,7 +11,6 @@
 
 #include "cypher/graph.h"
 #include "cypher/interpreter.h"
-#include "cypher/node_values.h"
 #include "duck/duckdb.h"
 #include "duck/graph_elements.h"
 #include "duck/graph_links.h"
@@ -26,7 +24,7 @@ class StoredGraph : public cypher::Source {
     StoredGraph(duckdb::ClientContext& context, const std::string& name);
 
     const cypher::GraphSql& sql() const { return graph_.sql; }
-    /// Whether it is worthwhile to look elements up in what statements have read before.
+    /// Whether it is worthwhile to look elements up, where SQL could run the query too.
     bool is_large() const;
     /// Sets how many elements may be loaded from now on, and refuses to load all. Without a number,
     /// there is no limit.
@@ -41,7 +39,8 @@ class StoredGraph : public cypher::Source {
                                             const cypher::Hop& hop, cypher::Graph& graph) override;
     cypher::Result<void> load_ways(std::span<const std::int64_t> relationships,
                                    cypher::Graph& graph) override;
-    std::vector<cypher::Link> read_links(std::span<const std::int64_t> nodes, const cypher::Hop& hop) override;
+    std::vector<cypher::Link> read_links(std::span<const std::int64_t> nodes,
+                                         const cypher::Hop& hop) override;
 
     /// Makes the changes part of the transaction. If new elements have ids that stored ones have
     /// already, it adds these ids to `taken` and returns false.
@@ -50,12 +49,8 @@ class StoredGraph : public cypher::Source {
   private:
     /// Counts elements that are going to be loaded. Fails if the limit does not allow them.
     cypher::Result<void> take_room(std::int64_t elements);
-    /// The ids of the nodes whose property may have one of the values. Nothing if there are many,
-    /// or no index for the statement.
-    std::optional<std::vector<std::int64_t>> find_nodes(std::string_view key,
-                                                        std::span<const cypher::Value> values);
-    /// Adds the nodes whose records have this offset or a later one.
-    void read_values(std::string_view key, std::int64_t first, cypher::NodeValues& values);
+    /// How many elements one lookup in an index may find.
+    std::size_t lookup_most() const;
     /// Null if the indexes of the graph's view cannot be used.
     GraphElements* elements();
 
@@ -71,16 +66,12 @@ class StoredGraph : public cypher::Source {
     /// Adds the nodes to which the hop leads too.
     cypher::Result<void> add_relationships(std::vector<RelationshipRow> rows,
                                            const cypher::Hop& hop, cypher::Graph& graph);
-    /// Calls `use` with what statements have read of the graph, if that fits this one.
-    template <class Content>
-    bool look(const std::string& what, const std::function<bool(std::int64_t, Content&)>& read,
-              const std::function<void(const Content&)>& use);
 
     duckdb::ClientContext& context_;
     const GraphTables graph_;
     /// The transaction sees the records before it, and nothing else; not set if it has changed the
     /// graph itself, or if the graph is made of tables.
-    std::optional<engine::ReadMark> end_;
+    std::optional<std::int64_t> end_;
     /// Set at the first use.
     std::optional<std::unique_ptr<GraphElements>> elements_;
     /// How many links were read through the indexes.

@@ -374,6 +374,21 @@ TEST_CASE("a search for a path that passes much of a large graph goes on without
           "9997\n9998\n9999\n");
 }
 
+TEST_CASE("hops and shortest paths in a large graph begin no query of DuckDB's") {
+    const auto engine = *open_engine({.table_tail_records = 6000, .threads = 1});
+    TestingSession sql(std::make_shared<TestingLog>(), *engine);
+    make_large_graph(sql);
+    REQUIRE(sql(call("large", "MATCH (a:N {i: 5}) SET a.name = 'five'")) == "");
+    REQUIRE(sql("SELECT count(*) FROM large") == "24998\n");
+    const auto query_number = [&] { return std::stoll(sql("SELECT current_query_id()")); };
+    const auto number = query_number();
+    CHECK(sql("CALL cypher('large', 'MATCH (:N {i: $i})-[*2]->(b) RETURN sum(b.i)', $1)",
+              {R"({"i":3})"}) == "32\n");
+    CHECK(sql("CALL cypher('large', $$MATCH p = shortestPath(({name: 'five'})-[*]->(:N {i: 21})) "
+              "RETURN length(p)$$)") == "3\n");
+    CHECK(query_number() - number == 1);
+}
+
 TEST_CASE("what was read of a large graph is forgotten when its log loses its end") {
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);

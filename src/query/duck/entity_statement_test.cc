@@ -84,6 +84,22 @@ TEST_CASE("a single pattern of SPARQL has the columns and rows of its plan") {
         facts.sparql("SELECT ?o { <a> ?p ?o }", options);
 }
 
+TEST_CASE("a statement about one entity begins no query of DuckDB's") {
+    const auto engine = *open_engine({.threads = 1});
+    const Facts facts;
+    TestingSession sql(facts.log, *engine);
+    REQUIRE(sql("SELECT count(*) FROM f") == "5\n");
+    const auto query_number = [&] { return std::stoll(sql("SELECT current_query_id()")); };
+    const auto number = query_number();
+    CHECK(sql("FROM sparql('f', 'SELECT ?o { <b> ?p ?o }', terms => true, at => now())") ==
+          "_:c\n");
+    CHECK(sql("CALL sparql('f', 'SELECT ?s { ?s <knows> <b> }')") == "a\n");
+    CHECK(sql("SELECT object, epoch_ms(valid_from), _offset FROM f AT (TIMESTAMP => "
+              "make_timestamptz(1600000000000000)) WHERE subject = $1 ORDER BY predicate, graph",
+              {"<b>"}) == "_:c|NULL|4\n");
+    CHECK(query_number() - number == 1);
+}
+
 TEST_CASE("one entity has the transaction's own facts, and any number of them") {
     Facts facts;
     const std::string query = "SELECT ?o { <b> ?p ?o }";

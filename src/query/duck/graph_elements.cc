@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "cypher/json.h"
 #include "duck/keyed_scan.h"
 #include "duck/view_table.h"
 
@@ -45,7 +46,37 @@ std::vector<std::string_view> bytes_of(std::span<const std::int64_t> ids) {
     return values;
 }
 
+void add_node(DataChunk& rows, idx_t row, cypher::Parts parts, std::vector<NodeRow>& all) {
+    // An element with two ends is a relationship.
+    if (FlatVector::IsNull(rows.data[0], row) || !FlatVector::IsNull(rows.data[1], row)) return;
+    NodeRow& node = all.emplace_back(NodeRow{.id = number_at(rows.data[0], row)});
+    if (parts.labels) node.labels = labels_at(rows.data[2], row);
+    if (parts.properties) node.properties = text_at(rows.data[parts.labels ? 3 : 2], row);
+}
+
+/// The sort key of a property's value, which equal values share. Empty if there is no value.
+std::string key_of(JsonReader& reader, std::string_view properties, std::string_view name) {
+    if (properties.empty()) return {};
+    duckdb_yyjson::yyjson_read_err error{};
+    const JsonDocument document = reader.read(properties, error);
+    const auto* const found = stored_property(document, name);
+    if (found == nullptr) return {};
+    const auto value = cypher::decode_property(JsonText(found).view());
+    return value ? cypher::sort_key(*value) : std::string();
+}
+
 }  // namespace
+
+const duckdb_yyjson::yyjson_val* stored_property(const JsonDocument& properties,
+                                                 std::string_view name) {
+    if (!properties) return nullptr;
+    auto* const root = duckdb_yyjson::yyjson_doc_get_root(properties.get());
+    auto* found = duckdb_yyjson::yyjson_obj_getn(root, name.data(), name.size());
+    // Other programs do not double the sign, as `stored_name` does.
+    if (found == nullptr && name.starts_with("~~"))
+        found = duckdb_yyjson::yyjson_obj_getn(root, name.data() + 1, name.size() - 1);
+    return duckdb_yyjson::yyjson_is_null(found) ? nullptr : found;
+}
 
 std::unique_ptr<GraphElements> GraphElements::open(duckdb::ClientContext& context,
                                                    KeyedTable& table) {
@@ -67,20 +98,43 @@ RowLookup& GraphElements::lookup_of(std::vector<idx_t> columns) {
     return lookups_.emplace(std::move(columns), std::move(lookup)).first->second;
 }
 
-std::optional<std::vector<NodeRow>> GraphElements::nodes(std::span<const std::int64_t> ids,
-                                                         cypher::Parts parts) {
+RowLookup& GraphElements::lookup_of_nodes(cypher::Parts parts) {
     std::vector<idx_t> columns = {columns_.id, columns_.from};
     if (parts.labels) columns.push_back(columns_.labels);
     if (parts.properties) columns.push_back(columns_.properties);
+    return lookup_of(std::move(columns));
+}
+
+std::optional<std::vector<NodeRow>> GraphElements::nodes(std::span<const std::int64_t> ids,
+                                                         cypher::Parts parts) {
     std::vector<NodeRow> all;
-    const auto add = [&](DataChunk& rows, idx_t row) {
-        // An element with two ends is a relationship.
-        if (!FlatVector::IsNull(rows.data[1], row)) return;
-        NodeRow& node = all.emplace_back(NodeRow{.id = number_at(rows.data[0], row)});
-        if (parts.labels) node.labels = labels_at(rows.data[2], row);
-        if (parts.properties) node.properties = text_at(rows.data[columns.size() - 1], row);
+    const bool is_done = lookup_of_nodes(parts).find_values(
+        columns_.id, bytes_of(ids), SIZE_MAX,
+        [&](DataChunk& rows, idx_t row) { add_node(rows, row, parts, all); });
+    return is_done ? std::optional(std::move(all)) : std::nullopt;
+}
+
+std::optional<std::vector<NodeRow>> GraphElements::nodes_with(std::string_view key,
+                                                              std::span<const cypher::Value> values,
+                                                              std::size_t most) {
+    const std::string name = cypher::stored_name(key);
+    JsonReader reader;
+    std::string last;
+    const auto at = [&](std::span<const duckdb::Vector* const> cells, idx_t row) {
+        if (!FlatVector::IsNull(*cells[0], row)) return std::string_view();
+        last = key_of(reader, bytes_at(*cells[1], row), name);
+        return last.empty() ? std::string_view() : std::string_view(last);
     };
-    const bool is_done = lookup_of(columns).find_values(columns_.id, bytes_of(ids), SIZE_MAX, add);
+    std::vector<std::string> keys;
+    for (const cypher::Value& value : values) keys.push_back(cypher::sort_key(value));
+    std::vector<NodeRow> all;
+    const bool is_done = lookup_of_nodes(cypher::kAllParts)
+                             .find_computed({.name = "property " + name,
+                                             .columns = {columns_.from, columns_.properties},
+                                             .at = at},
+                                            keys, most, [&](DataChunk& rows, idx_t row) {
+                                                add_node(rows, row, cypher::kAllParts, all);
+                                            });
     return is_done ? std::optional(std::move(all)) : std::nullopt;
 }
 

@@ -8,16 +8,19 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cypher/graph.h"
 #include "duck/duckdb.h"
+#include "duck/json_document.h"
 #include "duck/keyed_table.h"
 #include "duck/row_lookup.h"
 
 namespace dlog::duck {
 
-/// The properties of an element are the JSON that is stored. Parts that were not asked for are empty.
+/// The properties of an element are the JSON that is stored. Parts that were not asked for are
+/// empty.
 struct NodeRow {
     std::int64_t id = 0;
     std::vector<std::string> labels = {};
@@ -31,6 +34,11 @@ struct RelationshipRow {
     std::optional<std::string> properties = {};
 };
 
+/// The value of a property in the JSON of all. `name` is as `cypher::stored_name` writes it. Null
+/// if there is none, or no document.
+const duckdb_yyjson::yyjson_val* stored_property(const JsonDocument& properties,
+                                                 std::string_view name);
+
 /// Reads within the session's transaction, which has not changed the graph. Its functions return
 /// nothing if there is no index for them, and throw.
 class GraphElements {
@@ -40,6 +48,11 @@ class GraphElements {
 
     std::optional<std::vector<NodeRow>> nodes(std::span<const std::int64_t> ids,
                                               cypher::Parts parts);
+    /// The whole nodes whose property may have one of the values. Also returns nothing if more than
+    /// about `most` would have to be read.
+    std::optional<std::vector<NodeRow>> nodes_with(std::string_view key,
+                                                   std::span<const cypher::Value> values,
+                                                   std::size_t most);
     std::optional<std::vector<RelationshipRow>> relationships(std::span<const std::int64_t> ids);
     /// The relationships that the hop follows from these nodes; one between two of them may be
     /// there twice. Also returns nothing if more than about `most` would have to be read.
@@ -56,6 +69,8 @@ class GraphElements {
 
     /// Each column of a row costs about as much as finding the row, so none is read in vain.
     RowLookup& lookup_of(std::vector<duckdb::idx_t> columns);
+    /// The columns that `add_node` takes.
+    RowLookup& lookup_of_nodes(cypher::Parts parts);
     /// Adds the relationships of the hop's types that have one of the ids in the column.
     [[nodiscard]] bool add_relationships(duckdb::idx_t column, std::span<const std::int64_t> ids,
                                          const cypher::Hop& hop, std::size_t most,

@@ -89,7 +89,8 @@ std::optional<std::string> escaped(std::string_view bytes) {
 RowShape::RowShape(const KeyedTable& table)
     : types(KeyedRows::types(table)),
       is_document(table.topic()->is_document()),
-      is_facts(table.topic()->model == "facts") {
+      is_facts(table.topic()->model == "facts"),
+      is_graph(table.topic()->model == "graph") {
     for (const Source source : table.sources())
         fields.push_back(table.topic()->fields[field_index(source)]);
     depends_on_zone = std::ranges::any_of(types, [](const LogicalType& type) {

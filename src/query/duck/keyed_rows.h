@@ -30,6 +30,7 @@ struct RowShape {
     duckdb::vector<duckdb::LogicalType> types;
     bool is_document = false;
     bool is_facts = false;
+    bool is_graph = false;
     /// DuckDB reads the times within lists and structs, and takes the session's zone for them.
     bool depends_on_zone = false;
 };

@@ -27,6 +27,11 @@ std::size_t add_column(std::vector<idx_t>& columns, idx_t column) {
     return place;
 }
 
+/// `values` are in order.
+bool is_among(std::span<const std::string_view> values, std::string_view bytes) {
+    return bytes.data() != nullptr && std::ranges::binary_search(values, bytes);
+}
+
 }  // namespace
 
 RowLookup::RowLookup(duckdb::ClientContext& context, const KeyedTable& table, const ViewState& view,
@@ -127,8 +132,27 @@ bool RowLookup::find_values(idx_t column, std::vector<std::string_view> values, 
     return true;
 }
 
-void RowLookup::read(Candidates& found, idx_t column, std::span<const std::string_view> values,
-                     const Use& use) {
+bool RowLookup::find_computed(const ComputedValue& value, std::span<const std::string> values,
+                              std::size_t most, const Use& use) {
+    std::vector<std::uint64_t> hashes;
+    for (const std::string& each : values) hashes.push_back(hash_of(each));
+    const auto find_places = [&](Candidates& found) {
+        if (found.part == Part::kTail)
+            return view_.tail_rows->find(context_, view_.tail_count, value, hashes, most,
+                                         found.places);
+        const auto index = view_.indexes->of_computed(context_, table_of(found.part), value);
+        return index && std::ranges::all_of(hashes, [&](std::uint64_t hash) {
+                   return index->find(hash, most, found.places);
+               });
+    };
+    std::vector<Candidates> all = parts();
+    if (!std::ranges::all_of(all, find_places)) return false;
+    for (Candidates& found : all) read(found, std::nullopt, {}, use);
+    return true;
+}
+
+void RowLookup::read(Candidates& found, std::optional<idx_t> column,
+                     std::span<const std::string_view> values, const Use& use) {
     if (found.places.empty()) return;
     sort_without_repeats(found.places);
     const bool is_tail = found.part == Part::kTail;
@@ -144,7 +168,7 @@ void RowLookup::read(Candidates& found, idx_t column, std::span<const std::strin
     const auto add_if = [&](bool is_needed, idx_t place) {
         return is_needed ? add_column(columns, place) : 0;
     };
-    const std::size_t value = add_column(columns, column);
+    const std::size_t value = column ? add_column(columns, *column) : 0;
     // A key that is no UTF-8 is stored as a text that a row's key could be. Its columns are NULL.
     const std::size_t own_key = add_if(is_by_key, key_column_);
     // Keys that have a record in `tail` were not looked for in `base`.
@@ -163,8 +187,7 @@ void RowLookup::read(Candidates& found, idx_t column, std::span<const std::strin
     };
     const auto use_rows = [&](duckdb::DataChunk& rows) {
         for (idx_t row = 0; row < rows.size(); ++row) {
-            const std::string_view bytes = bytes_at(rows.data[value], row);
-            if (bytes.data() == nullptr || !std::ranges::binary_search(values, bytes)) continue;
+            if (column && !is_among(values, bytes_at(rows.data[value], row))) continue;
             if (is_by_key && FlatVector::IsNull(rows.data[own_key], row)) continue;
             if (is_row(rows, row)) use(rows, row);
         }

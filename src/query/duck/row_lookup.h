@@ -41,6 +41,10 @@ class RowLookup {
     /// rows of one of the view's tables would have to be read.
     [[nodiscard]] bool find_values(duckdb::idx_t column, std::vector<std::string_view> values,
                                    std::size_t most, const Use& use);
+    /// Like `find_values`, but may find some rows with other values too.
+    [[nodiscard]] bool find_computed(const ComputedValue& value,
+                                     std::span<const std::string> values, std::size_t most,
+                                     const Use& use);
 
   private:
     enum class Part : std::uint8_t { kBase, kHistory, kTail };
@@ -62,8 +66,9 @@ class RowLookup {
                                    std::span<const std::string_view> values, std::size_t most,
                                    Making making);
     /// Calls `use` for those that have one of the `values`, which are in order, and are rows then.
-    void read(Candidates& found, duckdb::idx_t column, std::span<const std::string_view> values,
-              const Use& use);
+    /// Without a column, the values do not count.
+    void read(Candidates& found, std::optional<duckdb::idx_t> column,
+              std::span<const std::string_view> values, const Use& use);
 
     duckdb::ClientContext& context_;
     const ViewState& view_;

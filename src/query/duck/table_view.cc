@@ -44,8 +44,13 @@ std::string in_quotes(const std::string& name) {
 
 std::string column_definitions(const RowShape& shape) {
     std::string definitions;
-    for (std::size_t i = 0; i < shape.fields.size(); ++i)
-        definitions += "c" + std::to_string(i) + " " + shape.types[i].ToString() + ", ";
+    for (std::size_t i = 0; i < shape.fields.size(); ++i) {
+        definitions += "c" + std::to_string(i) + " " + shape.types[i].ToString();
+        // The ids of elements are random, so packing saves little. To read one that is packed,
+        // DuckDB unpacks up to 2,048.
+        const bool is_id = shape.is_graph && shape.types[i] == duckdb::LogicalType::BIGINT;
+        definitions += is_id ? " USING COMPRESSION uncompressed, " : ", ";
+    }
     // No two keys are equal. Finding that out would cost an eighth of a merge.
     return definitions +
            "key VARCHAR USING COMPRESSION uncompressed, rest JSON, error VARCHAR, "

@@ -16,6 +16,9 @@ namespace {
 using duckdb::DataChunk;
 using duckdb::idx_t;
 
+/// Statements choose the computed values, and DuckDB cannot drop their chains.
+constexpr std::size_t kComputedMost = 16;
+
 class CachedPiece : public duckdb::ObjectCacheEntry {
   public:
     explicit CachedPiece(std::shared_ptr<const DataChunk> made) : rows(std::move(made)) {}
@@ -32,11 +35,22 @@ std::uint64_t next_number() {
     return ++last;
 }
 
-void add_values(const duckdb::Vector& values, idx_t count, HashChains& chains) {
-    for (idx_t row = 0; row < count; ++row) {
-        const std::string_view value = bytes_at(values, row);
-        value.data() == nullptr ? chains.skip() : chains.add(hash_of(value));
+void add_value(std::string_view value, HashChains& chains) {
+    value.data() == nullptr ? chains.skip() : chains.add(hash_of(value));
+}
+
+bool find_hashes(const HashChains& chains, std::int64_t count,
+                 std::span<const std::uint64_t> hashes, std::size_t most,
+                 std::vector<std::int64_t>& places) {
+    for (const std::uint64_t hash : hashes) {
+        for (auto place = chains.newest(hash); place != HashChains::kNone;
+             place = chains.former(place)) {
+            if (place >= count) continue;
+            if (places.size() >= most) return false;
+            places.push_back(place);
+        }
     }
+    return true;
 }
 
 }  // namespace
@@ -106,31 +120,43 @@ std::shared_ptr<const DataChunk> TailRows::piece(duckdb::ClientContext& context,
     return all;
 }
 
+void TailRows::read_from(duckdb::ClientContext& context, std::int64_t first, std::int64_t count,
+                         const std::function<void(const DataChunk&)>& add) {
+    while (first < count) {
+        const std::int64_t end = std::min(count, first - first % kPieceRecords + kPieceRecords);
+        // After a single change, one record is decoded and no piece is copied.
+        if (end - first == kPieceRecords)
+            add(*piece(context, first, count));
+        else
+            decode(context, tail_->between(first, end), add);
+        first = end;
+    }
+}
+
 bool TailRows::find(duckdb::ClientContext& context, std::int64_t count, idx_t column,
                     std::span<const std::uint64_t> hashes, std::size_t most,
                     std::vector<std::int64_t>& places) {
     const std::lock_guard lock(values_mutex_);
     HashChains& chains = values_[column];
-    while (chains.size() < count) {
-        const std::int64_t next = chains.size();
-        if (next % kPieceRecords == 0 && count - next >= kPieceRecords) {
-            add_values(piece(context, next, count)->data[column], kPieceRecords, chains);
-            continue;
-        }
-        // After a single change, one record is decoded and no piece is copied.
-        const std::int64_t end = std::min(count, next - next % kPieceRecords + kPieceRecords);
-        decode(context, tail_->between(next, end),
-               [&](DataChunk& rows) { add_values(rows.data[column], rows.size(), chains); });
-    }
-    for (const std::uint64_t hash : hashes) {
-        for (auto place = chains.newest(hash); place != HashChains::kNone;
-             place = chains.former(place)) {
-            if (place >= count) continue;
-            if (places.size() >= most) return false;
-            places.push_back(place);
-        }
-    }
-    return true;
+    read_from(context, chains.size(), count, [&](const DataChunk& rows) {
+        for (idx_t row = 0; row < rows.size(); ++row)
+            add_value(bytes_at(rows.data[column], row), chains);
+    });
+    return find_hashes(chains, count, hashes, most, places);
+}
+
+bool TailRows::find(duckdb::ClientContext& context, std::int64_t count, const ComputedValue& value,
+                    std::span<const std::uint64_t> hashes, std::size_t most,
+                    std::vector<std::int64_t>& places) {
+    const std::lock_guard lock(values_mutex_);
+    if (computed_.size() == kComputedMost && !computed_.contains(value.name)) computed_.clear();
+    HashChains& chains = computed_[value.name];
+    read_from(context, chains.size(), count, [&](const DataChunk& rows) {
+        std::vector<const duckdb::Vector*> cells;
+        for (const idx_t column : value.columns) cells.push_back(&rows.data[column]);
+        for (idx_t row = 0; row < rows.size(); ++row) add_value(value.at(cells, row), chains);
+    });
+    return find_hashes(chains, count, hashes, most, places);
 }
 
 }  // namespace dlog::duck

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -10,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "duck/computed_value.h"
 #include "duck/duckdb.h"
 #include "duck/hash_chains.h"
 #include "duck/keyed_rows.h"
@@ -45,8 +47,14 @@ class TailRows {
     [[nodiscard]] bool find(duckdb::ClientContext& context, std::int64_t count,
                             duckdb::idx_t column, std::span<const std::uint64_t> hashes,
                             std::size_t most, std::vector<std::int64_t>& places);
+    [[nodiscard]] bool find(duckdb::ClientContext& context, std::int64_t count,
+                            const ComputedValue& value, std::span<const std::uint64_t> hashes,
+                            std::size_t most, std::vector<std::int64_t>& places);
 
   private:
+    /// Calls `add` with the rows from the place `first` on, in their order.
+    void read_from(duckdb::ClientContext& context, std::int64_t first, std::int64_t count,
+                   const std::function<void(const duckdb::DataChunk& rows)>& add);
     [[nodiscard]] std::string name_of(std::int64_t first) const;
     /// Calls `use` once, with all columns. `versions` are no more than a piece.
     void decode(duckdb::ClientContext& context, std::span<const Tail::Version> versions,
@@ -59,6 +67,7 @@ class TailRows {
 
     std::mutex values_mutex_;
     std::map<duckdb::idx_t, HashChains> values_;  ///< by column
+    std::map<std::string, HashChains> computed_;  ///< by name
 };
 
 }  // namespace dlog::duck

@@ -32,14 +32,18 @@ class CachedIndex : public duckdb::ObjectCacheEntry {
 };
 
 /// Null if the process has no memory for it now.
-std::shared_ptr<const RowIndex> make_index(ViewTable& table, idx_t column) {
+template <class ValueAt>
+std::shared_ptr<const RowIndex> make_index(ViewTable& table, const std::vector<idx_t>& columns,
+                                           const ValueAt& value_at) {
     try {
         std::vector<RowIndex::Entry> entries;
         entries.reserve(table.place_count());
-        table.scan(column, [&](duckdb::DataChunk& rows) {
-            const auto* const places = FlatVector::GetData<std::int64_t>(rows.data[1]);
+        table.scan(columns, [&](duckdb::DataChunk& rows) {
+            std::vector<const duckdb::Vector*> cells;
+            for (const duckdb::Vector& each : rows.data) cells.push_back(&each);
+            const auto* const places = FlatVector::GetData<std::int64_t>(rows.data.back());
             for (idx_t row = 0; row < rows.size(); ++row) {
-                const std::string_view value = bytes_at(rows.data[0], row);
+                const std::string_view value = value_at(cells, row);
                 if (value.data() == nullptr) continue;
                 entries.push_back({.hash = static_cast<std::uint32_t>(hash_of(value)),
                                    .row = static_cast<std::uint32_t>(places[row])});
@@ -49,6 +53,11 @@ std::shared_ptr<const RowIndex> make_index(ViewTable& table, idx_t column) {
     } catch (const std::bad_alloc&) {
         return nullptr;
     }
+}
+
+std::shared_ptr<const RowIndex> make_index(ViewTable& table, idx_t column) {
+    return make_index(table, {column},
+                      [](const auto& cells, idx_t row) { return bytes_at(*cells[0], row); });
 }
 
 bool fits(duckdb::ClientContext& context, std::size_t row_count) {
@@ -114,6 +123,15 @@ std::shared_ptr<const void> ViewIndexes::find(duckdb::ClientContext& context, co
     end();
     wanted.was_too_large = !made.index;
     return made.index;
+}
+
+std::shared_ptr<const RowIndex> ViewIndexes::of_computed(duckdb::ClientContext& context,
+                                                         ViewTable& table,
+                                                         const ComputedValue& value) {
+    return find_or_make<RowIndex>(context, {.name = table.name() + " computed " + value.name}, [&] {
+        return fits(context, table.place_count()) ? make_index(table, value.columns, value.at)
+                                                  : nullptr;
+    });
 }
 
 }  // namespace dlog::duck

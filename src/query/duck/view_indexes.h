@@ -9,6 +9,7 @@
 #include <mutex>
 #include <string>
 
+#include "duck/computed_value.h"
 #include "duck/duckdb.h"
 #include "duck/row_index.h"
 #include "duck/view_table.h"
@@ -33,6 +34,10 @@ class ViewIndexes {
     ViewIndexes& operator=(const ViewIndexes&) = delete;
     ~ViewIndexes();
 
+    /// Like `of` below, for a computed value. It is made at once.
+    [[nodiscard]] std::shared_ptr<const RowIndex> of_computed(duckdb::ClientContext& context,
+                                                              ViewTable& table,
+                                                              const ComputedValue& value);
     /// The index of a column of `base` or `hist`. It counts against DuckDB's memory, which drops it
     /// when others need the room. Null if the statement has to do without: another one is making
     /// it, or it does not pay, or it would not fit.
