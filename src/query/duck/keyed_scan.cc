@@ -140,7 +140,10 @@ std::int64_t end_of(ClientContext& context, const KeyedScanData& scan) {
     if (!scan.at->is_offset) end = transaction.first_at(topic, milliseconds_before(end) + 1).at(0);
     // Compaction may have taken records that were older than this when newer ones came.
     const std::int64_t earliest = now_ms() - topic->history_ms;
-    if (end < std::min(newest, value_or_raise(transaction.log().first_at(topic, earliest)).at(0)))
+    // A later time has no earlier offset, so the log need not be asked again.
+    const bool is_kept = !scan.at->is_offset && milliseconds_before(scan.at->value) >= earliest;
+    if (!is_kept &&
+        end < std::min(newest, value_or_raise(transaction.log().first_at(topic, earliest)).at(0)))
         raise({.sqlstate = "22023",
                .message = "the rows of \"" + scan.table.name + "\" are known since " +
                           duckdb::Value::TIMESTAMPTZ(
