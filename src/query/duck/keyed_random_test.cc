@@ -1,6 +1,8 @@
 /// Random statements on a keyed table, compared with what its records say.
 #include <doctest/doctest.h>
 
+#include <algorithm>
+#include <atomic>
 #include <map>
 #include <random>
 
@@ -75,6 +77,17 @@ class Statements {
     std::mt19937 random_;
 };
 
+/// Between two statements: the log may lose its end, and the engine may fold by itself.
+void disturb(Engine& engine, TestingLog& log, Statements& statements) {
+    const auto count = std::ssize(log.records("t"));
+    if (statements.number(10) == 0)
+        log.lose_end("t", 0, std::max<std::int64_t>(count - statements.number(12), 0));
+    if (statements.number(2) == 0) return;
+    const std::atomic<bool> is_unwanted = false;
+    for (const TopicPtr& topic : engine.open_tables())
+        REQUIRE(engine.fold_table(log, topic, is_unwanted).has_value());
+}
+
 void compare(unsigned seed) {
     CAPTURE(seed);
     const auto log = std::make_shared<TestingLog>();
@@ -86,6 +99,8 @@ void compare(unsigned seed) {
     Statements statements(seed);
     Rows rows;
     for (int step = 0; step < 40; ++step) {
+        disturb(*engine, *log, statements);
+        rows = rows_before(*log, SIZE_MAX);
         const bool is_transaction = statements.number(3) == 0;
         const bool is_kept = statements.number(4) > 0;
         Rows changed = rows;
@@ -123,7 +138,7 @@ void compare(unsigned seed) {
 }
 
 TEST_CASE("random statements leave the rows that their records say, now and at any offset") {
-    for (unsigned seed = 1; seed <= 3; ++seed) compare(seed);
+    for (unsigned seed = 1; seed <= 4; ++seed) compare(seed);
 }
 
 }  // namespace

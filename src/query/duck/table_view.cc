@@ -31,7 +31,7 @@ constexpr std::int64_t kFollowedOffsets = 1 << 16;
 constexpr std::size_t kMergedBytesLeast = std::size_t{64} << 10;
 /// Runs that wait for a thread which is reading the log, or for an earlier run.
 constexpr std::size_t kWaitingRunsMost = 256;
-constexpr std::size_t kWaitingRecordsMost = 16;
+constexpr std::size_t kWaitingBytesMost = std::size_t{16} << 10;  ///< of one run
 /// A copy is worth asking for if it saves so many times the records that a view's file may lack
 /// anyway.
 constexpr std::int64_t kCopyFactor = 3;
@@ -95,6 +95,7 @@ TableView::~TableView() {
 }
 
 bool TableView::read(const Reader& reader, const engine::OffsetRange& range, const Look& look) {
+    ++read_count_;
     return advance(reader, range, range.end, followed_end_ < 0 ? 1 : kStatementPatience, look);
 }
 
@@ -111,15 +112,17 @@ bool TableView::read_at_once(const engine::OffsetRange& range, const Look& look)
 
 bool TableView::follow(const Reader& reader, const engine::OffsetRange& range) {
     const bool has_grown = followed_end_.exchange(range.end) != range.end;
-    // The first step learns where the view is.
-    for (std::int64_t until = 0;;) {
-        const bool is_last = until == range.end;
-        const auto go_on = [&](const ViewState& view) {
-            until = std::min(range.end, std::max(view.end, range.first) + kFollowedOffsets);
-        };
-        if (!advance(reader, range, until, is_last ? 1 : kEndlessPatience, go_on) || is_last)
-            return has_grown;
+    std::int64_t end = 0;
+    const auto note_end = [&](const ViewState& view) { end = std::max(view.end, range.first); };
+    // The first step reads nothing: it learns where the view is. A statement that comes meanwhile
+    // reads the rest itself, within its own user's quota.
+    const std::uint64_t read_count = read_count_;
+    for (std::int64_t until = 0; end < range.end && read_count_ == read_count;
+         until = std::min(range.end, end + kFollowedOffsets)) {
+        if (!advance(reader, range, until, kEndlessPatience, note_end)) return has_grown;
     }
+    advance(reader, range, 0, 1, note_end);
+    return has_grown;
 }
 
 bool TableView::advance(const Reader& reader, const engine::OffsetRange& range, std::int64_t until,
@@ -291,11 +294,16 @@ void TableView::add_to_tail(std::span<const engine::Record> records) {
 
 void TableView::add_written(WrittenRun run) {
     if (run.records.empty() || run.records.size() != run.place.timestamps_ms.size()) return;
+    std::size_t bytes = 0;
+    for (const RowChange& change : run.records)
+        bytes += sizeof(change) + change.key.size() + (change.value ? change.value->size() : 0);
+    // A run that would fill `tail` is read from the log in pieces, with merges in between.
+    if (bytes > options_.tails->bytes_most / 2) return;
     const Lock lock(mutex_, std::try_to_lock);
     if (!is_ready()) return;
     if (lock) take_written();
     const bool is_next = lock && run.place.first == state_.end && !is_tail_full();
-    if (!is_next && run.records.size() > kWaitingRecordsMost) return;
+    if (!is_next && bytes > kWaitingBytesMost) return;
     {
         const std::lock_guard written_lock(written_mutex_);
         if (!is_next && written_.size() >= kWaitingRunsMost) return;

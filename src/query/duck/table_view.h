@@ -171,6 +171,7 @@ class TableView {
     std::atomic<std::int64_t> saved_ = 0;
     /// The log's end at the last `follow`; negative before the first.
     std::atomic<std::int64_t> followed_end_ = -1;
+    std::atomic<std::uint64_t> read_count_ = 0;  ///< calls of `read`
     std::atomic<bool> is_ready_ = false;
     std::atomic<bool> is_broken_ = false;
 };
