@@ -8,6 +8,7 @@
 #include "base/trim.h"
 #include "metadata/value_rules.h"
 #include "schema/columns.h"
+#include "schema/indexes.h"
 
 namespace dlog::metadata {
 
@@ -126,6 +127,10 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Topic
             "Configuration model=" + std::string(model) +
             (has_key ? " allows no PRIMARY KEY in schema." : " needs a PRIMARY KEY in schema."));
     }
+    const auto indexes = topic.find(schema::kIndexesSetting);
+    if (!has_key && indexes != topic.end() && !trim(indexes->second).empty()) {
+        return std::unexpected("Configuration indexes needs a PRIMARY KEY in schema.");
+    }
     if (has_key && (!config.cleanup_compact || config.cleanup_delete)) {
         return std::unexpected(
             "Configuration schema has a PRIMARY KEY: it needs cleanup.policy=compact.");
@@ -171,6 +176,12 @@ std::expected<void, std::string> check_topic_config(std::string_view name, std::
         const auto columns = schema::parse_columns(value);
         if (!columns) {
             return std::unexpected("Invalid value for configuration schema: " + columns.error() +
+                                   ".");
+        }
+    }
+    if (name == schema::kIndexesSetting) {
+        if (const auto checked = schema::check_indexes(value); !checked) {
+            return std::unexpected("Invalid value for configuration indexes: " + checked.error() +
                                    ".");
         }
     }

@@ -22,7 +22,7 @@ constexpr std::string_view kNotTiered =
 constexpr std::string_view kNoEffect = "Without effect: there is no remote storage.";
 
 // Names, types, defaults and limits are those of Apache Kafka 4 (its "Topic Configs" reference), in
-// order of name. `encryption`, `flush.bytes`, `model`, `schema`, `schema.validation`,
+// order of name. `encryption`, `flush.bytes`, `indexes`, `model`, `schema`, `schema.validation`,
 // `verification`, `view`, `write.caching` and `write.quorum` are DLog's.
 constexpr TopicConfigDefinition kTable[] = {
     {.definition =
@@ -93,6 +93,10 @@ constexpr TopicConfigDefinition kTable[] = {
                     "finds positions with less scanning and makes larger indexes.",
                     0},
      .synonyms = {{"log.index.interval.bytes"}}},
+    {.definition = {"indexes", kString, "",
+                    "The indexes of a table with a PRIMARY KEY, one a line, such as sales_city_idx "
+                    "btree (city, day DESC). CREATE INDEX and DROP INDEX change it."},
+     .synonyms = {}},
     {.definition = {"internal.segment.bytes", kInt, "1073741824",
                     "segment.bytes without its lower limit, for tests.", 1},
      .synonyms = {},

@@ -9,8 +9,8 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
-#include "base/quotes.h"
 #include "base/trim.h"
+#include "schema/names.h"
 #include "schema/text_cast.h"
 
 namespace dlog::schema {
@@ -68,13 +68,6 @@ std::string take_name(std::string_view& text) {
     }
     text.remove_prefix(std::min(at + 1, text.size()));
     return name;
-}
-
-bool is_plain(std::string_view name) {
-    const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || c == '_'; };
-    return !name.empty() && is_letter(name.front()) && std::ranges::all_of(name, [&](char c) {
-        return is_letter(c) || (c >= '0' && c <= '9');
-    });
 }
 
 /// Takes the words off the end of `text` if they stand there by themselves, in any spelling.
@@ -152,10 +145,6 @@ std::expected<void, std::string> set_key(std::vector<Column>& columns, std::stri
         names.remove_prefix(std::min(end + 1, names.size()));
     }
     return {};
-}
-
-std::string quoted_if_needed(const std::string& name) {
-    return is_plain(name) ? name : in_quotes(name, '"');
 }
 
 }  // namespace

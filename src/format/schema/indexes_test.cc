@@ -1,0 +1,45 @@
+#include "schema/indexes.h"
+
+#include <doctest/doctest.h>
+
+namespace dlog::schema {
+namespace {
+
+std::string rewritten(std::string_view text) {
+    const auto indexes = parse_indexes(text);
+    if (!indexes) return indexes.error();
+    CHECK(parse_indexes(indexes_text(*indexes)) == indexes);
+    return indexes_text(*indexes);
+}
+
+std::string refusal(std::string_view text) {
+    const auto checked = check_indexes(text);
+    return checked ? "" : checked.error();
+}
+
+TEST_CASE("each index is a line with its name, kind and columns") {
+    CHECK(rewritten(" ") == "");
+    CHECK(rewritten("a BTREE(x asc,y desc); b hash (z)") == "a btree (x, y DESC)\nb hash (z)");
+    CHECK(rewritten("a btree (x nulls first, y desc nulls last, z desc nulls first)") ==
+          "a btree (x NULLS FIRST, y DESC NULLS LAST, z DESC)");
+    CHECK(rewritten(R"("a; ""b""" btree ("x, y", desc desc))") ==
+          R"("a; ""b""" btree ("x, y", desc DESC))");
+    CHECK(rewritten("names property User (name)") == "names property \"User\" (name)");
+}
+
+TEST_CASE("a line that is no index is refused") {
+    for (const char* const text : {"a", "a (x)", "a btree ()", "a btree (x", "a btree (x,)",
+                                   "a btree (lower(x))", "\"\" btree (x)", "a btree (1)"})
+        CHECK_MESSAGE(refusal(text).starts_with("index 1 is not"), text);
+    CHECK(refusal("a btree (x)\nA hash (y)") == "the index A is declared twice");
+    CHECK(refusal("a property (x)").contains("needs a label"));
+    CHECK(refusal("a btree User (x)").contains("has a label"));
+}
+
+TEST_CASE("a kind of a later version is read and kept, but cannot be set") {
+    CHECK(rewritten("a hnsw (x)") == "a hnsw (x)");
+    CHECK(refusal("a hnsw (x)").contains("is of the kind hnsw"));
+}
+
+}  // namespace
+}  // namespace dlog::schema
