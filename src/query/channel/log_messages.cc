@@ -80,6 +80,7 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->deletions_ms = message.deletions_ms;
     topic->secrecy = message.secrecy;
     topic->view = text_in(message.view);
+    topic->indexes = text_in(message.indexes);
     if (message.schema.empty()) return topic;
     if (const auto columns = schema::parse_columns(as_text(message.schema))) {
         for (const auto& [name, type, is_key, is_required, default_value] : *columns) {

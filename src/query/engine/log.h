@@ -54,6 +54,8 @@ struct Topic {
     /// How long compaction leaves a record that deletes its key, beyond `history_ms`.
     /// If it is not set, such records stay for ever.
     std::optional<std::int64_t> deletions_ms = {};
+    /// The setting `indexes` as it is (schema/indexes.h).
+    std::string indexes = {};
 
     /// The newest record of each key is a row of the table; else each record is one.
     [[nodiscard]] bool is_keyed() const { return std::ranges::any_of(fields, &Field::is_key); }
@@ -206,6 +208,8 @@ class Log {
     /// The topic declares these columns from now on.
     [[nodiscard]] virtual Result<void> set_fields(const TopicPtr& topic,
                                                   std::vector<Field> fields) = 0;
+    /// Replaces `Topic::indexes`.
+    [[nodiscard]] virtual Result<void> set_indexes(const TopicPtr& topic, std::string indexes) = 0;
 
     /// Whether the user may know if there is a topic of this name, whether there is one or not.
     [[nodiscard]] virtual Result<bool> may_know(std::string_view /*name*/) { return true; }

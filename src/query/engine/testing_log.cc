@@ -343,4 +343,14 @@ Result<void> TestingLog::set_fields(const TopicPtr& topic, std::vector<Field> fi
     return {};
 }
 
+Result<void> TestingLog::set_indexes(const TopicPtr& topic, std::string indexes) {
+    std::lock_guard lock(mutex_);
+    const auto state = state_locked(topic->name);
+    if (!state) return std::unexpected(state.error());
+    Topic changed = *(*state)->topic;
+    changed.indexes = std::move(indexes);
+    (*state)->topic = std::make_shared<const Topic>(std::move(changed));
+    return {};
+}
+
 }  // namespace dlog::engine

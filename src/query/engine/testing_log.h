@@ -57,6 +57,7 @@ class TestingLog : public Log {
     Result<void> create(NewTopic topic) override;
     Result<void> drop(const TopicPtr& topic) override;
     Result<void> set_fields(const TopicPtr& topic, std::vector<Field> fields) override;
+    Result<void> set_indexes(const TopicPtr& topic, std::string indexes) override;
 
   private:
     friend class TestingWriter;

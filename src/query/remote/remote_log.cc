@@ -206,7 +206,17 @@ engine::Result<void> RemoteLog::set_fields(const engine::TopicPtr& topic,
     forget_topics();
     channel::SetSchema question;
     question.topic = topic->name;
-    question.schema = as_bytes(schema);
+    question.text = as_bytes(schema);
+    DLOG_TRY(ask<channel::Done>(link_, session_, question));
+    return {};
+}
+
+engine::Result<void> RemoteLog::set_indexes(const engine::TopicPtr& topic, std::string indexes) {
+    forget_topics();
+    channel::SetSchema question;
+    question.topic = topic->name;
+    question.text = as_bytes(indexes);
+    question.is_indexes = true;
     DLOG_TRY(ask<channel::Done>(link_, session_, question));
     return {};
 }

@@ -47,6 +47,7 @@ class RemoteLog final : public engine::Log {
     engine::Result<void> drop(const engine::TopicPtr& topic) override;
     engine::Result<void> set_fields(const engine::TopicPtr& topic,
                                     std::vector<engine::Field> fields) override;
+    engine::Result<void> set_indexes(const engine::TopicPtr& topic, std::string indexes) override;
 
   private:
     NodeLink& link_;

@@ -240,8 +240,8 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::DropTopic& q
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::SetSchema& question) {
-    tell_done(call,
-              co_await log_.set_schema(question.topic, std::string(as_text(question.schema))));
+    tell_done(call, co_await log_.set_schema(question.topic, std::string(as_text(question.text)),
+                                             question.is_indexes));
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindCopy& question) {

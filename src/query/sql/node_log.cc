@@ -18,6 +18,7 @@
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "schema/columns.h"
+#include "schema/indexes.h"
 #include "sql/errors.h"
 #include "sql/topic_identity.h"
 
@@ -96,6 +97,7 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.history_ms = view.config.min_compaction_lag_ms;
     topic.deletions_ms = view.config.delete_retention_ms;
     topic.view = setting_of(view, kViewSetting);
+    topic.indexes = setting_of(view, schema::kIndexesSetting);
     if (view.config.encrypts_values) {
         topic.secrecy = core_.part<keyrings::Keyrings>().version_of(view.topic->id);
     }
@@ -275,10 +277,13 @@ port::Task<engine::Result<void>> NodeLog::drop(std::string topic) {
                             "delete", topic);
 }
 
-port::Task<engine::Result<void>> NodeLog::set_schema(std::string topic, std::string schema) {
+port::Task<engine::Result<void>> NodeLog::set_schema(std::string topic, std::string text,
+                                                     bool is_indexes) {
     DLOG_CO_TRY(check_not_new(Operation::kAlterConfigs, "change", topic));
     std::vector<client::SettingChange> changes;
-    changes.push_back({.name = std::string(schema::kSetting), .value = std::move(schema)});
+    changes.push_back({.name = std::string(is_indexes ? schema::kIndexesSetting : schema::kSetting),
+                       .value = std::nullopt});
+    if (!is_indexes || !text.empty()) changes.back().value = std::move(text);
     InnerClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     co_return engine_result(

@@ -60,8 +60,8 @@ class NodeLog {
                                                              engine::ReadMark read);
     [[nodiscard]] port::Task<engine::Result<void>> create(channel::CreateTopic wanted);
     [[nodiscard]] port::Task<engine::Result<void>> drop(std::string topic);
-    [[nodiscard]] port::Task<engine::Result<void>> set_schema(std::string topic,
-                                                              std::string schema);
+    [[nodiscard]] port::Task<engine::Result<void>> set_schema(std::string topic, std::string text,
+                                                              bool is_indexes);
 
     /// The client for the user's questions. Another one replaces it after an interrupt.
     [[nodiscard]] InnerClient& client();
