@@ -29,7 +29,8 @@ constexpr std::array kClauses = {
 };
 
 constexpr std::string_view kIndexes =
-    "a graph has no indexes, and all queries run without them; leave this statement out";
+    "CALL cypher() takes CREATE INDEX name FOR (n:Label) ON (n.property) and DROP INDEX name, and "
+    "pg_indexes lists them; queries run without other indexes, so leave this statement out";
 constexpr std::string_view kConstraints =
     "a graph has no constraints; MERGE makes a node once, even if many run it at the same time";
 constexpr std::string_view kDatabases =

@@ -26,9 +26,8 @@ using duckdb::optional_ptr;
 constexpr const char* kNeverChange = "rows of a table without a PRIMARY KEY never change";
 
 [[noreturn]] void refuse_index() {
-    refuse("a topic has no indexes",
-           "A PRIMARY KEY finds rows by their keys. Filters on _partition, _offset and _timestamp "
-           "need none.");
+    refuse("CREATE INDEX is possible only as a statement by itself",
+           "Leave out EXPLAIN or PREPARE.");
 }
 
 class LogSchema : public duckdb::SchemaCatalogEntry {

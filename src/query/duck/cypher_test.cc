@@ -284,8 +284,7 @@ TEST_CASE("FOREACH and CALL change and ask a stored graph") {
     CHECK(graph("MATCH (t:Tag) CALL (t) { SET t.used = true } RETURN count(t.used)") == "2\n");
     CHECK(graph.sql("SELECT * FROM cypher('social', 'CALL { RETURN 1 AS a } RETURN a')")
               .starts_with("0A000 "));
-    CHECK(graph("CREATE INDEX FOR (u:User) ON (u.name)")
-              .starts_with("0A000 Cypher: a graph has no indexes"));
+    CHECK(graph("CREATE TEXT INDEX FOR (u:User) ON (u.name)").contains("leave this statement out"));
 }
 
 TEST_CASE("shortest paths are searched in what the transaction sees") {

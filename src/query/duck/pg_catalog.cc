@@ -98,10 +98,11 @@ constexpr std::string_view kFunctions[] = {
     "pg_opclass_is_visible(class) AS true",
     "pg_relation_is_publishable(relation) AS false",
     "pg_get_expr(node, relation) AS node::VARCHAR, (node, relation, pretty) AS node::VARCHAR",
-    R"(dlog_index(number) AS (SELECT max('CREATE UNIQUE INDEX ' || quote_ident(k.name) ||
-        ' ON public.' || quote_ident(k.table_name) || ' USING btree (' || k.columns || ')')
-        FROM dlog_keys k WHERE k.oid = number))",
-    "pg_get_indexdef(index) AS dlog_index(index), (index, number, pretty) AS dlog_index(index)",
+    R"(dlog_index(wanted, part) AS (SELECT max(CASE WHEN part = 0 THEN dlog_i.statement
+        ELSE coalesce(quote_ident(dlog_i.names[part]), '') END)
+        FROM dlog_indexes dlog_i WHERE dlog_i.oid = wanted))",
+    "pg_get_indexdef(index) AS dlog_index(index, 0), "
+    "(index, number, pretty) AS dlog_index(index, number)",
     R"(dlog_constraint(number) AS (SELECT max('PRIMARY KEY (' || k.columns || ')')
         FROM dlog_keys k WHERE k.oid = number))",
     "pg_get_constraintdef(con) AS dlog_constraint(con), (con, pretty) AS dlog_constraint(con)",
@@ -189,13 +190,26 @@ constexpr View kViews[] = {
     {"dlog_keys", R"(SELECT dlog_oid(table_name) AS relation, table_name,
             dlog_oid(table_name || '_pkey') AS oid, table_name || '_pkey' AS name,
             [i + 1 FOR i IN constraint_column_indexes]::INTEGER[] AS numbers,
+            constraint_column_names AS names,
             array_to_string([quote_ident(c) FOR c IN constraint_column_names], ', ') AS columns
         FROM duckdb_constraints() WHERE constraint_type = 'PRIMARY KEY')"},
+    {"dlog_indexes", R"(SELECT *, dlog_oid(table_name) AS relation,
+            'CREATE ' || CASE WHEN is_key THEN 'UNIQUE ' ELSE '' END || 'INDEX ' ||
+            quote_ident(name) || ' ON public.' || quote_ident(table_name) || ' USING ' ||
+            definition AS statement
+        FROM (SELECT oid, true AS is_key, table_name, name, 'btree' AS kind,
+                'btree (' || columns || ')' AS definition, numbers, names,
+                [0 FOR n IN numbers] AS options FROM dlog_keys
+            UNION ALL SELECT dlog_oid(table_name || ' ' || name), false, *
+            FROM dlog_topic_indexes()))"},
+    {"pg_am", R"(SELECT oid, amname, amname || 'handler' AS amhandler, amtype
+        FROM (VALUES (2, 'heap', 't'), (403, 'btree', 'i'), (405, 'hash', 'i'),
+            (16000, 'property', 'i')) AS a(oid, amname, amtype))"},
     {"pg_namespace", R"(SELECT * FROM (VALUES (11, 'pg_catalog', 10, NULL::VARCHAR[]),
         (2200, 'public', 10, NULL), (13000, 'information_schema', 10, NULL))
         AS n(oid, nspname, nspowner, nspacl))"},
     {"pg_class", R"(SELECT oid, name AS relname, 2200 AS relnamespace, 0 AS reltype, 0 AS reloftype,
-            10 AS relowner, 2 AS relam, oid AS relfilenode, 0 AS reltablespace, 0 AS relpages,
+            10 AS relowner, method AS relam, oid AS relfilenode, 0 AS reltablespace, 0 AS relpages,
             -1::FLOAT AS reltuples, 0 AS relallvisible, 0 AS reltoastrelid,
             oid IN (SELECT relation FROM dlog_keys) AS relhasindex,
             false AS relisshared, CASE WHEN is_temporary THEN 't' ELSE 'p' END AS relpersistence,
@@ -204,16 +218,17 @@ constexpr View kViews[] = {
             false AS relforcerowsecurity, true AS relispopulated, 'n' AS relreplident,
             false AS relispartition, 0 AS relrewrite, NULL::VARCHAR[] AS relacl,
             NULL::VARCHAR[] AS reloptions, NULL::VARCHAR AS relpartbound, false AS relhasoids
-        FROM (FROM dlog_relations UNION ALL
-            SELECT oid, name, 'i', len(numbers), false FROM dlog_keys))"},
+        FROM (SELECT *, 2 AS method FROM dlog_relations UNION ALL
+            SELECT i.oid, name, 'i', len(numbers), false, coalesce(a.oid, 0)
+            FROM dlog_indexes i LEFT JOIN pg_am a ON a.amname = i.kind))"},
     {"pg_index", R"(SELECT oid AS indexrelid, relation AS indrelid, len(numbers) AS indnatts,
-            len(numbers) AS indnkeyatts, true AS indisunique, false AS indnullsnotdistinct,
-            true AS indisprimary, false AS indisexclusion, true AS indimmediate,
+            len(numbers) AS indnkeyatts, is_key AS indisunique, false AS indnullsnotdistinct,
+            is_key AS indisprimary, false AS indisexclusion, true AS indimmediate,
             false AS indisclustered, true AS indisvalid, false AS indcheckxmin, true AS indisready,
             true AS indislive, false AS indisreplident, numbers AS indkey,
             [0 FOR n IN numbers] AS indcollation, [0 FOR n IN numbers] AS indclass,
-            [0 FOR n IN numbers] AS indoption, NULL::VARCHAR AS indexprs, NULL::VARCHAR AS indpred
-        FROM dlog_keys)"},
+            options AS indoption, NULL::VARCHAR AS indexprs, NULL::VARCHAR AS indpred
+        FROM dlog_indexes)"},
     {"pg_constraint", R"(SELECT oid, name AS conname, 2200 AS connamespace, 'p' AS contype,
             false AS condeferrable, false AS condeferred, true AS convalidated,
             relation AS conrelid, 0 AS contypid, oid AS conindid, 0 AS conparentid, 0 AS confrelid,
@@ -282,9 +297,8 @@ constexpr View kViews[] = {
     {"pg_user",
      "SELECT rolname AS usename, oid AS usesysid, rolcreatedb AS usecreatedb, "
      "rolsuper AS usesuper FROM pg_roles"},
-    {"pg_am",
-     "SELECT 2 AS oid, 'heap' AS amname, 'heap_tableam_handler' AS amhandler, "
-     "'t' AS amtype"},
+    {"pg_indexes", R"(SELECT 'public' AS schemaname, table_name AS tablename, name AS indexname,
+            NULL::VARCHAR AS tablespace, statement AS indexdef FROM dlog_indexes)"},
     {"pg_tablespace",
      "SELECT 1663 AS oid, 'pg_default' AS spcname, 10 AS spcowner, "
      "NULL::VARCHAR[] AS spcacl, NULL::VARCHAR[] AS spcoptions"},

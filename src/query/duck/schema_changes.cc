@@ -10,6 +10,7 @@
 
 #include "duck/column_defaults.h"
 #include "duck/errors.h"
+#include "duck/index_statement.h"
 #include "duck/transaction.h"
 
 namespace dlog::duck {
@@ -170,6 +171,9 @@ void change_topic(duckdb::ClientContext& context, duckdb::Catalog& catalog,
     }
     value_or_raise(transaction.log().set_fields(topic, std::move(fields)));
     transaction.forget(topic->name);
+    if (change.alter_table_type == duckdb::AlterTableType::REMOVE_COLUMN)
+        drop_indexes_of(transaction.log(), topic->name,
+                        change.Cast<duckdb::RemoveColumnInfo>().removed_column);
 }
 
 }  // namespace dlog::duck

@@ -41,7 +41,8 @@ const std::vector<Fixed>& fixed_columns() {
 constexpr duckdb::column_t kFirstHidden = (duckdb::column_t{1} << 63) + 1000;
 constexpr duckdb::column_t kFirstPlain = kFirstHidden + 100;
 
-/// A topic's settings may be written by hand: a type that is none reads as text.
+}  // namespace
+
 LogicalType type_of(duckdb::ClientContext& context, const engine::Field& field) {
     const auto known = duckdb::DefaultTypeGenerator::GetDefaultType(field.type);
     if (known != duckdb::LogicalTypeId::INVALID && known != duckdb::LogicalTypeId::DECIMAL)
@@ -52,8 +53,6 @@ LogicalType type_of(duckdb::ClientContext& context, const engine::Field& field) 
         return LogicalType::VARCHAR;
     }
 }
-
-}  // namespace
 
 std::unique_ptr<LogTable> LogTable::make(duckdb::ClientContext& context, duckdb::Catalog& catalog,
                                          duckdb::SchemaCatalogEntry& schema, engine::TopicPtr topic,

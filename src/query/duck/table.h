@@ -73,6 +73,9 @@ class LogTable : public duckdb::TableCatalogEntry {
     bool has_plain_names_ = false;
 };
 
+/// A topic's settings may be written by hand: a type that is none reads as text.
+duckdb::LogicalType type_of(duckdb::ClientContext& context, const engine::Field& field);
+
 /// The number by which DuckDB knows a column that is not a table's own; `source` turns it back.
 duckdb::column_t hidden_column(Source source);
 
