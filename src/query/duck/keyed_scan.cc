@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <span>
 #include <utility>
 
 #include <duckdb/planner/binder.hpp>
@@ -17,9 +18,11 @@
 #include "duck/decimals.h"
 #include "duck/errors.h"
 #include "duck/fixed_values.h"
+#include "duck/index_scan.h"
 #include "duck/key_conditions.h"
 #include "duck/keyed_rows.h"
 #include "duck/literals.h"
+#include "duck/ordered_lookup.h"
 #include "duck/plan_copies.h"
 #include "duck/plan_rules.h"
 #include "duck/scan_plan.h"
@@ -188,6 +191,13 @@ std::optional<duckdb::idx_t> place_of(const KeyedTable& table, duckdb::column_t 
     }
 }
 
+std::vector<duckdb::idx_t> places_of(const KeyedTable& table, const duckdb::LogicalGet& get) {
+    std::vector<duckdb::idx_t> places;
+    for (const auto& id : get.GetColumnIds())
+        if (const auto place = place_of(table, id.GetPrimaryIndex())) places.push_back(*place);
+    return places;
+}
+
 /// A projection that gives what the table's scan would. `rows` has the columns at these `places`.
 duckdb::unique_ptr<LogicalOperator> project(const duckdb::LogicalGet& get, const KeyedTable& table,
                                             duckdb::unique_ptr<LogicalOperator> rows,
@@ -236,14 +246,9 @@ duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput&
     const std::int64_t end = end_of(input.context, scan);
     check_history(scan.table, view, end);
     const auto all_types = KeyedRows::types(scan.table);
-    std::vector<duckdb::idx_t> places;
+    const std::vector<duckdb::idx_t> places = places_of(scan.table, get);
     duckdb::vector<duckdb::LogicalType> types;
-    for (const auto& id : get.GetColumnIds()) {
-        const auto place = place_of(scan.table, id.GetPrimaryIndex());
-        if (!place) continue;
-        places.push_back(*place);
-        types.push_back(all_types[*place]);
-    }
+    for (const duckdb::idx_t place : places) types.push_back(all_types[place]);
     auto found = duckdb::make_uniq<duckdb::ColumnDataCollection>(input.context, types);
     duckdb::DataChunk chunk;
     chunk.Initialize(duckdb::Allocator::DefaultAllocator(), types);
@@ -269,6 +274,33 @@ duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput&
                    places);
 }
 
+/// The rows that the operators `above` the scan need, found by the PRIMARY KEY or by an index that
+/// a user has made. Null if none of these pays.
+duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput& input,
+                                                  duckdb::LogicalGet& get,
+                                                  std::span<LogicalOperator* const> above) {
+    auto& scan = get.bind_data->Cast<KeyedScanData>();
+    const std::vector<duckdb::idx_t> places = places_of(scan.table, get);
+    const ScanConditions conditions = find_conditions(input.context, get, above, places);
+    const std::vector<IndexPlan> plans = plan_indexes(scan.table, conditions);
+    if (plans.empty()) return nullptr;
+    auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
+    const SeenRows seen{.table = scan.table,
+                        .view = seen_view(input.context, scan.table),
+                        .end = end_of(input.context, scan),
+                        .changes = scan.at ? nullptr : &transaction.changes(scan.table.topic())};
+    check_history(scan.table, seen.view, seen.end);
+    for (const IndexPlan& plan : plans) {
+        auto rows = find_ordered_rows(input.context, seen, places, conditions, plan);
+        if (!rows) continue;
+        return project(get, scan.table,
+                       make_index_scan(input.binder.GenerateTableIndex(), scan.table.name,
+                                       plan.index.name, std::move(rows)),
+                       places);
+    }
+    return nullptr;
+}
+
 /// Lets `dlog_changes()` and `dlog_tail()` know the table.
 class BoundTable {
   public:
@@ -284,14 +316,18 @@ class BoundTable {
     SessionState& session_;
 };
 
-/// A projection of the rows' SQL that gives what the table's scan would. `filter` stands above the
-/// scan, if any does.
+/// A projection of the rows' SQL that gives what the table's scan would. `above` has the
+/// operators from the plan's root to the scan's parent.
 duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInput& input,
                                                      duckdb::LogicalGet& get,
-                                                     duckdb::LogicalFilter* filter) {
+                                                     std::span<LogicalOperator* const> above) {
     auto& scan = get.bind_data->Cast<KeyedScanData>();
+    const bool has_filter =
+        !above.empty() && above.back()->type == duckdb::LogicalOperatorType::LOGICAL_FILTER;
+    auto* const filter = has_filter ? &above.back()->Cast<duckdb::LogicalFilter>() : nullptr;
     const KeyConditions conditions(filter, get, scan.table);
     auto result = filter == nullptr ? nullptr : find_few_rows(input, get, *filter);
+    if (!result) result = find_by_order(input, get, above);
     if (result) return result;
     see(input.context, scan.table, [&](const ViewState& state) {
         const auto session = SessionState::of(input.context);
@@ -331,7 +367,7 @@ void return_deleted(duckdb::LogicalDelete& remove) {
 }
 
 void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOperator>& plan,
-              duckdb::LogicalFilter* filter = nullptr) {
+              std::vector<LogicalOperator*>& above) {
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_DELETE) {
         auto& remove = plan->Cast<duckdb::LogicalDelete>();
         if (remove.return_chunk && is_keyed(remove.table)) return_deleted(remove);
@@ -342,12 +378,12 @@ void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOp
         keep_all_rows(plan);
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_GET &&
         plan->Cast<duckdb::LogicalGet>().function.name == kKeyedScanName) {
-        plan = rows_in_place_of(input, plan->Cast<duckdb::LogicalGet>(), filter);
+        plan = rows_in_place_of(input, plan->Cast<duckdb::LogicalGet>(), above);
         return;
     }
-    const bool is_filter = plan->type == duckdb::LogicalOperatorType::LOGICAL_FILTER;
-    filter = is_filter ? &plan->Cast<duckdb::LogicalFilter>() : nullptr;
-    for (auto& child : plan->children) put_rows(input, child, filter);
+    above.push_back(plan.get());
+    for (auto& child : plan->children) put_rows(input, child, above);
+    above.pop_back();
 }
 
 void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& statement) {
@@ -359,7 +395,8 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     input.binder.SetAlwaysRequireRebind();
     read_literals(*statement.plan);
     correct_decimal_casts(*statement.plan);
-    put_rows(input, statement.plan);
+    std::vector<LogicalOperator*> above;
+    put_rows(input, statement.plan, above);
 }
 
 // ---- One row without a plan

@@ -1,0 +1,33 @@
+/// Finds rows of a keyed table by the ordered indexes of its view, without a scan.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "duck/changes.h"
+#include "duck/duckdb.h"
+#include "duck/index_plan.h"
+#include "duck/keyed_table.h"
+#include "duck/scan_conditions.h"
+#include "duck/view_state.h"
+
+namespace dlog::duck {
+
+/// The rows that a statement sees: those that the records before `end` make, with its `changes`.
+struct SeenRows {
+    const KeyedTable& table;
+    /// It still has the history of `end`.
+    const ViewState& view;
+    std::int64_t end = 0;
+    /// Null for a statement that reads the past.
+    const Changes* changes = nullptr;
+};
+
+/// Returns all rows that the statement needs by its `conditions`, and maybe some more, in any
+/// order. They have the `columns`, which are places in `KeyedRows::types`. Returns null if a scan
+/// would be faster, or the statement has to do without the index. Throws.
+[[nodiscard]] duckdb::unique_ptr<duckdb::ColumnDataCollection> find_ordered_rows(
+    duckdb::ClientContext& context, const SeenRows& seen, const std::vector<duckdb::idx_t>& columns,
+    const ScanConditions& conditions, const IndexPlan& plan);
+
+}  // namespace dlog::duck
