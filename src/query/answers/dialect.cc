@@ -97,6 +97,7 @@ class Translator {
             return view != nullptr && replace(3, view->second);
         }
         if (token.is("select")) return read_search_path();
+        if (token.is("pg_index") || token.is("i_indoption")) return read_index_options();
         if (token.is("operator")) return say_operator();
         if (token.is("collate")) return leave_out_collation();
         if (token.is("cast") && at(1).is_sign('(') && at(2).kind == Kind::kString &&
@@ -222,6 +223,15 @@ class Translator {
         std::string literal = "'";
         for (const char c : text) literal.append(c == '\'' ? 2 : 1, c);
         return literal + "'";
+    }
+
+    /// `pg_index.indoption` is a list here. In PostgreSQL it is a vector, which JDBC counts from 0
+    /// and SQLAlchemy reads as numbers with blanks between them.
+    bool read_index_options() {
+        if (at(0).is("i_indoption") && at(1).is_sign('['))
+            return replace(2, std::string(at(0).text) + "[1 + ");
+        return at(2).is("indoption") && at(3).is_sign(',') && at(8).is("reloptions") &&
+               replace(3, "array_to_string(pg_index.indoption, ' ') AS indoption");
     }
 
     /// Grafana finds out which schemas the search path has, with an array as a table.

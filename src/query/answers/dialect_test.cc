@@ -32,6 +32,12 @@ TEST_CASE("names of PostgreSQL's catalog are found where the engine has them") {
                           "AND y") == "x IN (SELECT 'public') AND y");
 }
 
+TEST_CASE("drivers read the options of an index as a vector") {
+    CHECK(in_engine_words("tmp.I_INDOPTION[n - 1] & 1") == "tmp.I_INDOPTION[1 + n - 1] & 1");
+    CHECK(in_engine_words("pg_catalog.pg_index.indoption, pg_catalog.pg_class.reloptions") ==
+          "array_to_string(pg_index.indoption, ' ') AS indoption, pg_class.reloptions");
+}
+
 TEST_CASE("a pattern is found anywhere in a text") {
     CHECK(in_engine_words("a !~ '^b'") == "a  !~ ('(?s).*(?:' || '^b' || ').*')");
     CHECK(in_engine_words("a ~* $1") == "a  ~ ('(?is).*(?:' || $1 || ').*')");
