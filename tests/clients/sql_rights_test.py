@@ -83,6 +83,14 @@ def test_what_may_not_be_read_is_denied_whether_it_is_there_or_not(guarded):
     assert "HINT" not in guarded.ask("bob", "SELECT * FROM ORDsecret")
 
 
+def test_an_index_needs_the_right_to_alter_the_topic(guarded):
+    guarded.dlog("acl", "add", "--allow", "bob", "--consume", "--topic", "shown", "--group", "*")
+    guarded.ask("root", "CREATE TABLE shown (id BIGINT PRIMARY KEY, n BIGINT)", "CREATE INDEX numbers ON shown (n)")
+    for statement in ["CREATE INDEX ON shown (n, id)", "DROP INDEX numbers"]:
+        assert "ERROR:  42501: permission denied for table shown\n" in guarded.ask("bob", statement), statement
+    assert guarded.ask("bob", "SELECT indexname FROM pg_indexes ORDER BY 1") == "numbers\nshown_pkey\n"
+
+
 def test_a_view_of_another_user_hides_no_table(guarded):
     guarded.ask("root", "CREATE TABLE orders (what VARCHAR)", "INSERT INTO orders VALUES ('real')")
     view = "CREATE TABLE \"ORDERS\" (i INT) WITH (view = 'SELECT ''forged'' AS what')"

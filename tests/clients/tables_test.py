@@ -8,6 +8,7 @@ import confluent_kafka
 import drivers
 import psycopg
 import pytest
+import sqlalchemy
 from node import BINARY, Node, NodeCluster, wait_until
 from sql_clients import connect
 
@@ -41,6 +42,28 @@ def test_rows_change_and_each_change_is_a_record(node):
     assert [key for key, _ in records] == ["1", "2", "1", "2"]
     assert json.loads(records[2][1]) == {"id": 1, "name": "Ann"}
     assert records[3][1] == "NULL"
+
+
+def test_tools_make_and_see_indexes(node):
+    engine = sqlalchemy.create_engine(f"postgresql+psycopg://ann@127.0.0.1:{node.postgres_port}/dlog")
+    sales = sqlalchemy.Table(
+        "sales", sqlalchemy.MetaData(), sqlalchemy.Column("id", sqlalchemy.BigInteger, primary_key=True,
+                                                          autoincrement=False),
+        sqlalchemy.Column("city", sqlalchemy.Text, index=True), sqlalchemy.Column("day", sqlalchemy.Date))
+    sqlalchemy.Index("recent", sales.c.city, sales.c.day.desc())
+    sales.create(engine)
+    indexes = sqlalchemy.inspect(engine).get_indexes("sales")
+    assert [(index["name"], index["column_names"], index.get("column_sorting")) for index in indexes] == [
+        ("ix_sales_city", ["city"], None), ("recent", ["city", "day"], {"day": ("desc",)})]
+    assert '"recent" btree (city, day DESC)' in psql(node, r"\d sales", "--quiet")
+    assert "public|recent|index|dlog|sales\n" in psql(node, r"\di")
+    psql(node, "INSERT INTO sales SELECT range, 'city ' || range % 100, NULL FROM range(1000)")
+    with connect(node) as connection:
+        for condition, value in (("city = %s", "city 7"), ("city = ANY(%s::text[])", ["city 7", "city 8"])):
+            assert "INDEX_SCAN" in connection.execute(f"EXPLAIN FROM sales WHERE {condition}", [value]).fetchone()[1]
+    assert psql(node, "DROP INDEX ix_sales_city") == "DROP INDEX\n"
+    psql(node, "ALTER TABLE sales DROP COLUMN day")
+    assert psql(node, "SELECT indexname FROM pg_indexes WHERE tablename = 'sales'") == "sales_pkey\n"
 
 
 def test_a_key_is_there_once(node):
