@@ -2,6 +2,7 @@
 before it acknowledges it. What counts is the server's CPU: the clients are threads of Python, which spend more.
 
 An update adds one to a column in dlog and in PostgreSQL. In etcd it replaces the value unseen, which is less.
+A page is the 20 rows after a key, and "by index" one row by its name, which has an index. etcd is asked for neither.
 """
 
 import argparse
@@ -30,6 +31,8 @@ FILL = {
 STATEMENTS = {
     "get": "SELECT name, visits FROM users WHERE id = %s",
     "update": "UPDATE users SET visits = visits + 1 WHERE id = %s",
+    "page": "SELECT id, name, visits FROM users WHERE id > %s ORDER BY id LIMIT 20",
+    "by index": "SELECT id, visits FROM users WHERE name = %s",
 }
 ROWS_AT_ONCE = 100_000
 
@@ -53,6 +56,14 @@ class Session:
     def update(self, key: int) -> None:
         self.connection.execute(STATEMENTS["update"], (key,), prepare=True)
 
+    def page(self, key: int) -> None:
+        rows = self.connection.execute(STATEMENTS["page"], (key - 1,), prepare=True).fetchall()
+        assert rows[0][0] == key, rows
+
+    def by_index(self, key: int) -> None:
+        row = self.connection.execute(STATEMENTS["by index"], (f"user {key}",), prepare=True).fetchone()
+        assert row[0] == key, row
+
 
 class SqlStore:
     def session(self) -> Session:
@@ -63,6 +74,10 @@ class SqlStore:
             connection.execute(CREATE)
             for first in range(0, rows, ROWS_AT_ONCE):
                 connection.execute(FILL[self.name].format(first, min(first + ROWS_AT_ONCE, rows)))
+
+    def make_index(self) -> None:
+        with self.connect() as connection:
+            connection.execute("CREATE INDEX ON users (name)")
 
 
 class Dlog(SqlStore):
@@ -109,7 +124,7 @@ def drive(store, kind: str, rows: int, clients: int, seconds: float) -> tuple[fl
     def ask(seed: int) -> None:
         rng = random.Random(seed)
         with store.session() as session:
-            ask_once = getattr(session, kind)
+            ask_once = getattr(session, kind.replace(" ", "_"))
             while (asked := time.monotonic()) < end:
                 ask_once(rng.randrange(rows))
                 times.append(time.monotonic() - asked)
@@ -133,6 +148,8 @@ def compare(stores: list, options: argparse.Namespace) -> None:
         for kind in STATEMENTS:
             for clients in (1, 16):
                 for store in stores:
+                    if kind not in ("get", "update") and not isinstance(store, SqlStore):
+                        continue
                     measured = drive(store, kind, options.rows, clients, options.seconds)
                     figures[kind, clients, store.name].append(measured)
     print("\n| statement | clients | store | a second | a CPU-second | median ms |")
@@ -172,6 +189,8 @@ def main() -> None:
             for kind in kinds:
                 stores.append(kind(pathlib.Path(folder)))
                 fill(stores[-1], options.rows)
+                if isinstance(stores[-1], SqlStore):
+                    stores[-1].make_index()
             compare(stores, options)
             measure_start(stores[0])
         finally:
