@@ -40,7 +40,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         if (type != CatalogType::TABLE_ENTRY || !SessionState::of(context)) return;
         auto& transaction = LogTransaction::of(context, catalog);
         for (const auto& topic : value_or_raise(transaction.log().topics()))
-            if (!topic->is_internal) each(table(context, topic));
+            if (!topic->is_internal) each(transaction.keep(make_table(context, topic)));
     }
     void Scan(CatalogType /*type*/, const std::function<void(CatalogEntry&)>& /*each*/) override {}
 
@@ -54,7 +54,10 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         if (!topic) return nullptr;
         if (!topic->view.empty() && columns_ == Columns::kDeclared)
             if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;
-        return &table(context, topic);
+        // A connection without a session has found no topic.
+        const auto session = SessionState::of(context);
+        return &log.keep(session->tables.find(topic, columns_, session->has_plain_names,
+                                              [&] { return make_table(context, topic); }));
     }
 
     /// DuckDB asks for names that are similar to one that it has found nowhere.
@@ -130,9 +133,8 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         return std::make_unique<duckdb::ViewCatalogEntry>(catalog, *this, info);
     }
 
-    LogTable& table(ClientContext& context, const engine::TopicPtr& topic) {
-        return LogTransaction::of(context, catalog)
-            .keep(LogTable::make(context, catalog, *this, topic, columns_));
+    std::unique_ptr<LogTable> make_table(ClientContext& context, const engine::TopicPtr& topic) {
+        return LogTable::make(context, catalog, *this, topic, columns_);
     }
 
     Columns columns_;

@@ -110,9 +110,9 @@ std::vector<std::int64_t> LogTransaction::first_at(const TopicPtr& topic,
     return found;
 }
 
-LogTable& LogTransaction::keep(std::unique_ptr<LogTable> table) {
+LogTable& LogTransaction::keep(std::shared_ptr<LogTable> table) {
     std::lock_guard lock(mutex_);
-    return *tables_.emplace_back(std::move(table));
+    return **tables_.insert(std::move(table)).first;
 }
 
 duckdb::CatalogEntry* LogTransaction::view(

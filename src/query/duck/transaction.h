@@ -6,12 +6,14 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "duck/changes.h"
 #include "duck/duckdb.h"
+#include "duck/kept_tables.h"
 #include "duck/table_views.h"
 #include "engine/log.h"
 
@@ -38,6 +40,9 @@ struct SessionState : duckdb::ClientContextState {
     std::optional<duckdb::ErrorData> commit_error;
     /// The table whose rows are being put into a plan.
     KeyedTable* bound_table = nullptr;
+    /// The tables that its statements have named. They are the session's, as the names of types
+    /// are.
+    KeptTables tables;
 
     static constexpr const char* kName = "dlog_session";
     /// Null for connections that DuckDB opens for itself.
@@ -49,8 +54,6 @@ struct SessionState : duckdb::ClientContextState {
 /// Returns `SessionState::bound_table`. Throws 42883 if there is none: then a statement has named
 /// the function, which is only for the engine's own SQL.
 KeyedTable& bound_table(duckdb::ClientContext& context, const char* function);
-
-class LogTable;
 
 /// Lives from BEGIN to COMMIT, or for one statement. The ranges of a topic are asked for at the
 /// first statement that reads it, for all topics of that statement at once, and are the same from
@@ -80,7 +83,7 @@ class LogTransaction : public duckdb::Transaction {
     std::vector<std::int64_t> first_at(const engine::TopicPtr& topic, std::int64_t timestamp_ms);
 
     /// Keeps a table for as long as the transaction lives, since plans point at it.
-    LogTable& keep(std::unique_ptr<LogTable> table);
+    LogTable& keep(std::shared_ptr<LogTable> table);
     /// The view that a topic is. `make` gives it when it is first asked for: DuckDB knows a view
     /// that reads itself by the object.
     duckdb::CatalogEntry* view(const engine::Topic& topic,
@@ -116,7 +119,7 @@ class LogTransaction : public duckdb::Transaction {
     /// Topics that are to be read, by name.
     std::map<std::string, Read> read_;
     std::map<std::pair<engine::TopicPtr, std::int64_t>, std::vector<std::int64_t>> first_at_;
-    std::vector<std::unique_ptr<LogTable>> tables_;
+    std::set<std::shared_ptr<LogTable>> tables_;
     std::mutex writer_mutex_;
     std::unique_ptr<engine::Writer> writer_;
     std::vector<engine::TopicPtr> created_;
