@@ -30,6 +30,7 @@
 #include "runner/sessions.h"
 #include "runner/table_files.h"
 #include "runner/table_keeper.h"
+#include "runner/ticker.h"
 #include "sandbox/sandbox.h"
 
 using namespace dlog;
@@ -166,6 +167,7 @@ int main(int count, char** arguments) {
         logs.emplace_back(stream + 1, page::slots_in(memory, core));
     }
     runner::QueryThreads queries(options->statements_max);
+    runner::Ticker ticker(runner::kShortMost);
     runner::TableFiles files(*engine);
     const auto keeper = keep_tables(*engine, remote::NodePages(memory), logs, clients.front());
     std::deque<runner::Sessions> cores;
@@ -175,7 +177,8 @@ int main(int count, char** arguments) {
                                        .log = logs[core],
                                        .pages = remote::NodePages(memory),
                                        .engine = *engine,
-                                       .threads = queries};
+                                       .threads = queries,
+                                       .ticker = ticker};
         cores.emplace_back(home, first_lender + static_cast<int>(core), page::notes_in(notes, core),
                            files, *keeper);
     }
@@ -185,6 +188,8 @@ int main(int count, char** arguments) {
     serve(cores, queries, files);
     // A statement that still runs has no client any more.
     if (!queries.finish(std::chrono::milliseconds(100))) ::_exit(EXIT_SUCCESS);
+    queries.stop();
+    ticker.stop();
     files.stop();
     return EXIT_SUCCESS;
 }

@@ -1,15 +1,16 @@
 #include "runner/lent_connection.h"
 
-#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <cstring>
+#include <utility>
 
 namespace dlog::runner {
 
-std::unique_ptr<LentConnection> LentConnection::receive(int lender, int epoll, std::int64_t number,
+std::unique_ptr<LentConnection> LentConnection::receive(int lender, ReadySockets& sockets,
                                                         page::Note& note) {
     char byte = 0;
     iovec part{&byte, 1};
@@ -24,23 +25,16 @@ std::unique_ptr<LentConnection> LentConnection::receive(int lender, int epoll, s
     if (rights == nullptr || rights->cmsg_len != CMSG_LEN(sizeof(int))) return nullptr;
     int socket = -1;
     std::memcpy(&socket, CMSG_DATA(rights), sizeof(socket));
-    return std::make_unique<LentConnection>(socket, epoll, number, note);
+    return std::make_unique<LentConnection>(socket, sockets, note);
 }
 
 LentConnection::~LentConnection() {
-    // epoll forgets a socket by itself only when all of its descriptors are closed.
-    if (is_known_) ::epoll_ctl(epoll_, EPOLL_CTL_DEL, socket_, nullptr);
+    sockets_.forget(socket_);
     ::close(socket_);
 }
 
-bool LentConnection::watch() {
-    epoll_event event{.events = EPOLLIN | EPOLLONESHOT,
-                      .data = {.u64 = static_cast<std::uint64_t>(number_)}};
-    if (::epoll_ctl(epoll_, is_known_ ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, socket_, &event) != 0) {
-        return false;
-    }
-    is_known_ = true;
-    return true;
+bool LentConnection::watch(ReadySockets::Handler handler) {
+    return sockets_.watch(socket_, std::move(handler));
 }
 
 Buffer LentConnection::read() const {

@@ -2,12 +2,12 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "page/note.h"
+#include "runner/ready_sockets.h"
 
 namespace dlog::runner {
 
@@ -15,20 +15,18 @@ namespace dlog::runner {
 class LentConnection {
   public:
     /// Takes the next connection that the node has sent over `lender`. Returns null if it has not
-    /// come, since this process has no descriptor left. `epoll` will name it by `number`.
-    [[nodiscard]] static std::unique_ptr<LentConnection> receive(int lender, int epoll,
-                                                                 std::int64_t number,
+    /// come, since this process has no descriptor left.
+    [[nodiscard]] static std::unique_ptr<LentConnection> receive(int lender, ReadySockets& sockets,
                                                                  page::Note& note);
-    LentConnection(int socket, int epoll, std::int64_t number, page::Note& note)
-        : socket_(socket), epoll_(epoll), number_(number), note_(note) {}
+    LentConnection(int socket, ReadySockets& sockets, page::Note& note)
+        : socket_(socket), sockets_(sockets), note_(note) {}
     LentConnection(const LentConnection&) = delete;
     LentConnection& operator=(const LentConnection&) = delete;
     /// The connection stays open, since the node has it too.
     ~LentConnection();
 
-    /// Lets `epoll` report once that the client has sent something, or has gone. Returns false if
-    /// the kernel refuses.
-    [[nodiscard]] bool watch();
+    /// As `ReadySockets::watch`.
+    [[nodiscard]] bool watch(ReadySockets::Handler handler);
     /// Returns what the client has sent, up to 16 KiB. It is empty if the client has gone.
     [[nodiscard]] Buffer read() const;
     /// Returns how many of the bytes the socket took. With `is_last`, they end an answer.
@@ -36,10 +34,8 @@ class LentConnection {
 
   private:
     const int socket_;
-    const int epoll_;
-    const std::int64_t number_;
+    ReadySockets& sockets_;
     page::Note& note_;
-    bool is_known_ = false;  ///< to `epoll_`
 };
 
 }  // namespace dlog::runner

@@ -9,26 +9,32 @@
 
 namespace dlog::runner {
 
-QueryThreads::~QueryThreads() {
+namespace {
+
+/// Set while this thread runs a socket's handler. It looks for a job right afterwards.
+thread_local bool is_in_handler = false;
+
+}  // namespace
+
+void QueryThreads::stop() {
     {
         const std::lock_guard lock(mutex_);
         DLOG_ASSERT(unfinished_ == 0, unfinished_);
         is_ending_ = true;
-        changed_.notify_all();
     }
+    sockets_.wake();
     for (std::thread& thread : threads_) thread.join();
+    threads_.clear();
 }
 
 void QueryThreads::add(const std::string& user, Job job) {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
+    DLOG_ASSERT(!is_ending_);
     ++unfinished_;
     users_[user].waiting.push_back(std::move(job));
-    // Each job has a thread of its own while there are enough of them.
-    if (unfinished_ <= threads_.size() || threads_.size() == most_) {
-        changed_.notify_one();
-    } else {
-        threads_.emplace_back([this] { work(); });
-    }
+    if (threads_.empty()) threads_.emplace_back([this] { work(); });
+    lock.unlock();
+    if (!is_in_handler) sockets_.wake();
 }
 
 bool QueryThreads::finish(std::chrono::milliseconds most) {
@@ -40,7 +46,8 @@ bool QueryThreads::may_start(const Users::value_type& user) const {
     const auto& [name, jobs] = user;
     DLOG_ASSERT(jobs.running <= running_ && running_ <= most_, jobs.running, running_, most_);
     const std::size_t left_by_others = most_ - (running_ - jobs.running);
-    return !jobs.waiting.empty() && (name.empty() || jobs.running < (left_by_others + 1) / 2);
+    if (jobs.waiting.empty() || running_ == most_) return false;
+    return name.empty() || jobs.running < (left_by_others + 1) / 2;
 }
 
 QueryThreads::Users::iterator QueryThreads::next_user() {
@@ -52,34 +59,45 @@ QueryThreads::Users::iterator QueryThreads::next_user() {
     return before == after ? users_.end() : before;
 }
 
-void QueryThreads::end_job(Users::iterator user) {
+void QueryThreads::run_job(Users::iterator user, std::unique_lock<std::mutex>& lock) {
+    Job job = std::move(user->second.waiting.front());
+    user->second.waiting.pop_front();
+    last_user_ = user->first;
+    ++user->second.running;
+    ++running_;
+    // One thread stays free for the sockets.
+    if (running_ == threads_.size()) threads_.emplace_back([this] { work(); });
+    // Several jobs may have come with one wake, or have waited because users had their shares.
+    const bool has_more = next_user() != users_.end();
+    lock.unlock();
+    if (has_more) sockets_.wake();
+    job();
+    job = nullptr;
+    lock.lock();
     DLOG_ASSERT(user->second.running > 0 && unfinished_ > 0, unfinished_);
     --running_;
-    --unfinished_;
+    if (--unfinished_ == 0) finished_.notify_all();
     if (--user->second.running == 0 && user->second.waiting.empty()) users_.erase(user);
-    // Another thread may wait because the users had their shares.
-    changed_.notify_one();
 }
 
 void QueryThreads::work() {
     ::pthread_setname_np(::pthread_self(), "dlog-query");
     std::unique_lock lock(mutex_);
-    for (;;) {
-        Users::iterator user;
-        changed_.wait(lock, [&] { return (user = next_user()) != users_.end() || is_ending_; });
-        if (user == users_.end()) return;
-        Job job = std::move(user->second.waiting.front());
-        user->second.waiting.pop_front();
-        last_user_ = user->first;
-        ++user->second.running;
-        ++running_;
+    while (!is_ending_) {
+        if (const auto user = next_user(); user != users_.end()) {
+            run_job(user, lock);
+            continue;
+        }
         lock.unlock();
-        job();
-        job = nullptr;
+        if (const ReadySockets::Handler handler = sockets_.wait()) {
+            is_in_handler = true;
+            handler();
+            is_in_handler = false;
+        }
         lock.lock();
-        end_job(user);
-        if (unfinished_ == 0) finished_.notify_all();
     }
+    // The next thread ends too.
+    sockets_.wake();
 }
 
 }  // namespace dlog::runner

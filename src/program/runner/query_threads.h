@@ -13,10 +13,16 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "runner/ready_sockets.h"
 
 namespace dlog::runner {
 
-/// Any thread may add jobs. Threads are made when jobs wait for one, up to a number, and stay.
+/// Any thread may add jobs. Up to a number of them run at a time. Threads are made as needed, and
+/// stay.
+///
+/// A thread without a job waits for `sockets`, and there is always such a thread once a job has
+/// begun. If a socket's handler adds a job, the same thread goes on with it: a client's statement
+/// wakes one thread. Handlers must be short.
 ///
 /// Users take turns. One may have at most half of the threads that the others leave, so that nobody
 /// who comes later finds all of them taken. Jobs of no user, "", may have all.
@@ -27,12 +33,14 @@ class QueryThreads {
     explicit QueryThreads(std::size_t most) : most_(most) { DLOG_ASSERT(most > 0); }
     QueryThreads(const QueryThreads&) = delete;
     QueryThreads& operator=(const QueryThreads&) = delete;
-    /// No job is waiting or under way any more.
-    ~QueryThreads();
+    ~QueryThreads() { stop(); }
 
     void add(const std::string& user, Job job);
     /// Waits until nothing is waiting or under way. Returns false if that takes longer than `most`.
     [[nodiscard]] bool finish(std::chrono::milliseconds most);
+    /// Ends the threads. No job is waiting or under way any more, and no handler will add one.
+    void stop();
+    [[nodiscard]] ReadySockets& sockets() { return sockets_; }
 
   private:
     struct User {
@@ -45,11 +53,12 @@ class QueryThreads {
     /// The user whose job is next, or the end if no job may start. Needs the lock, as those below.
     [[nodiscard]] Users::iterator next_user();
     [[nodiscard]] bool may_start(const Users::value_type& user) const;
-    void end_job(Users::iterator user);
+    /// Gives the lock back while the job runs.
+    void run_job(Users::iterator user, std::unique_lock<std::mutex>& lock);
 
     const std::size_t most_;
+    ReadySockets sockets_;
     std::mutex mutex_;
-    std::condition_variable changed_;
     Users users_;            ///< with jobs that wait or run
     std::string last_user_;  ///< whose job began last
     std::size_t running_ = 0;

@@ -2,10 +2,15 @@
 
 #include <doctest/doctest.h>
 
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
 #include <chrono>
 #include <latch>
 #include <semaphore>
 #include <string>
+#include <thread>
 
 namespace dlog::runner {
 namespace {
@@ -34,6 +39,66 @@ class HeldJobs {
   private:
     std::counting_semaphore<> released_{0};
 };
+
+/// A connection whose client has sent something.
+struct ReadableSocket {
+    explicit ReadableSocket(QueryThreads& threads) : sockets(threads.sockets()) {
+        REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0);
+        REQUIRE(::write(ends[1], "?", 1) == 1);
+    }
+    ~ReadableSocket() {
+        sockets.forget(ends[0]);
+        for (const int end : ends) ::close(end);
+    }
+    ReadableSocket(const ReadableSocket&) = delete;
+    ReadableSocket& operator=(const ReadableSocket&) = delete;
+
+    ReadySockets& sockets;
+    int ends[2] = {};
+};
+
+TEST_CASE("the thread that reads a socket runs the job that comes of it") {
+    HeldJobs jobs(4);
+    // The first job's thread stays busy, so only one thread is free.
+    jobs.add("bob", 1);
+    jobs.begun.acquire();
+    ReadableSocket client(jobs.threads);
+    std::binary_semaphore is_done(0);
+    std::atomic<bool> is_same_thread = false;
+    REQUIRE(client.sockets.watch(client.ends[0], [&] {
+        jobs.threads.add("ann", [&, reader = std::this_thread::get_id()] {
+            is_same_thread = reader == std::this_thread::get_id();
+            is_done.release();
+        });
+    }));
+    is_done.acquire();
+    CHECK(is_same_thread);
+    jobs.release(1);
+}
+
+TEST_CASE("sockets are read while the most jobs run, and their jobs wait") {
+    HeldJobs jobs(2);
+    jobs.add("", 2);
+    for (int i = 0; i < 2; ++i) jobs.begun.acquire();
+    ReadableSocket client(jobs.threads);
+    std::counting_semaphore<> read(0);
+    for (int i = 0; i < 2; ++i) {
+        REQUIRE(client.sockets.watch(client.ends[0], [&] {
+            jobs.add("ann", 1);
+            read.release();
+        }));
+        read.acquire();
+    }
+    CHECK(!jobs.begun.try_acquire());
+    jobs.release(4);
+    CHECK(jobs.threads.finish(std::chrono::minutes(1)));
+    jobs.threads.stop();
+}
+
+TEST_CASE("a socket that is closed cannot be watched") {
+    ReadySockets sockets;
+    CHECK(!sockets.watch(-1, [] {}));
+}
 
 TEST_CASE("a user's jobs leave half of the free threads to those who come later") {
     HeldJobs jobs(4);

@@ -9,13 +9,6 @@
 
 namespace dlog::runner {
 
-namespace {
-
-/// Beside a statement that takes so long, the way through the node costs nothing.
-constexpr std::chrono::milliseconds kShortMost(10);
-
-}  // namespace
-
 ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::string user,
                              wire::SessionKind kind)
     : home_(home),
@@ -49,10 +42,9 @@ void ServedSession::read_client() {
 
 bool ServedSession::check_time() {
     const std::lock_guard lock(mutex_);
-    if (client_ == nullptr || !is_answering_) return false;
-    if (Clock::now() - began_at_ < kShortMost) return true;
-    give_back();
-    return false;
+    if (client_ != nullptr && is_answering_ && Clock::now() - began_at_ >= kShortMost) give_back();
+    is_timed_ = client_ != nullptr && is_answering_;
+    return is_timed_;
 }
 
 void ServedSession::recall() {
@@ -80,6 +72,12 @@ void ServedSession::close() {
 void ServedSession::start(std::int64_t topics_version, Buffer input) {
     is_answering_ = true;
     began_at_ = Clock::now();
+    if (client_ != nullptr && !std::exchange(is_timed_, true)) {
+        home_.ticker.add([weak = weak_from_this()] {
+            const auto self = weak.lock();
+            return self != nullptr && self->check_time();
+        });
+    }
     home_.threads.add(
         user_, [self = shared_from_this(), topics_version, input = std::move(input)]() mutable {
             self->run(topics_version, std::move(input));
@@ -98,7 +96,10 @@ void ServedSession::run(std::int64_t topics_version, Buffer input) {
     lock.lock();
     is_running_ = false;
     statement_timeout_ = answer.statement_timeout;
-    if (client_ != nullptr && answer_client(answer)) return;
+    if (client_ != nullptr && answer_client(answer)) {
+        if (!is_answering_) await_client(lock);
+        return;
+    }
     is_answering_ = false;
     lock.unlock();
     const channel::Address address{.session = number_};
@@ -123,11 +124,20 @@ bool ServedSession::answer_client(wire::Answer& answer) {
     }
     if (needs_input) {
         is_answering_ = false;
-        if (!client_->watch()) give_back();
     } else {
         start(home_.pages.topics_version(home_.core), {});
     }
     return true;
+}
+
+void ServedSession::await_client(std::unique_lock<std::mutex>& lock) {
+    const std::shared_ptr<LentConnection> client = client_;
+    // The next statement may be there already, and its thread would wait for the lock.
+    lock.unlock();
+    const bool is_watched = client->watch([weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->read_client();
+    });
+    if (!is_watched) recall();
 }
 
 void ServedSession::give_back(Buffer unread) {

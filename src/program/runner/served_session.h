@@ -17,9 +17,13 @@
 #include "remote/remote_log.h"
 #include "runner/lent_connection.h"
 #include "runner/query_threads.h"
+#include "runner/ticker.h"
 #include "wire/frames.h"
 
 namespace dlog::runner {
+
+/// Beside a statement that takes so long, the way through the node costs nothing.
+inline constexpr std::chrono::milliseconds kShortMost(10);
 
 /// The sessions of one core share these objects, which outlive the sessions and their jobs.
 struct SessionHome {
@@ -29,9 +33,11 @@ struct SessionHome {
     remote::NodePages pages;
     engine::Engine& engine;
     QueryThreads& threads;
+    Ticker& ticker;
 };
 
-/// The thread that serves its core calls it. Statements run on `threads`, one at a time.
+/// The thread that serves its core calls it. Statements run on `threads`, one at a time. These
+/// also wait for a lent connection, so the thread that reads a statement runs it.
 ///
 /// With the client's connection it takes only the short way: whole messages in, answers that the
 /// socket takes at once. For all else it gives the connection back. The node then keeps the time,
@@ -46,10 +52,6 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
     /// Like `advance`, but the answer goes to the client. Without a connection it goes to the node.
     void advance_with(std::unique_ptr<LentConnection> client, std::int64_t topics_version,
                       Buffer input);
-    /// The lent connection is readable.
-    void read_client();
-    /// Gives the connection back if one piece takes long. Returns true while that may still happen.
-    [[nodiscard]] bool check_time();
     /// Gives the connection back, if it is lent.
     void recall();
     void interrupt(wire::Interrupt reason);
@@ -58,10 +60,17 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
   private:
     using Clock = std::chrono::steady_clock;
 
+    /// The lent connection is readable.
+    void read_client();
+    /// Gives the connection back if one piece takes long. Returns true while that may still happen.
+    [[nodiscard]] bool check_time();
+
     // These need the lock.
     void start(std::int64_t topics_version, Buffer input);
     /// Returns true if the client has got all of the answer. Else `answer` is what is left.
     [[nodiscard]] bool answer_client(wire::Answer& answer);
+    /// Has `read_client` called when the client sends more. Releases the lock.
+    void await_client(std::unique_lock<std::mutex>& lock);
     void give_back(Buffer unread = {});
 
     /// On a thread for statements.
@@ -75,9 +84,10 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
     std::mutex mutex_;
     std::unique_ptr<engine::Session> session_;  ///< opened with the first statement
     const std::unique_ptr<answers::Conversation> conversation_;
-    std::unique_ptr<LentConnection> client_;
-    bool is_answering_ = false;  ///< A piece is owed.
-    bool is_running_ = false;    ///< That piece has a thread.
+    std::shared_ptr<LentConnection> client_;  ///< `await_client` holds it for a moment too
+    bool is_answering_ = false;               ///< A piece is owed.
+    bool is_running_ = false;                 ///< That piece has a thread.
+    bool is_timed_ = false;                   ///< The ticker calls `check_time`.
     Clock::time_point began_at_;
     Duration statement_timeout_;
 };

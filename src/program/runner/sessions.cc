@@ -1,9 +1,5 @@
 #include "runner/sessions.h"
 
-#include <sys/epoll.h>
-#include <unistd.h>
-
-#include <cerrno>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,69 +11,14 @@
 
 namespace dlog::runner {
 
-namespace {
-
-/// The node's stream in epoll. The numbers of sessions begin with 1.
-constexpr std::int64_t kNode = 0;
-constexpr int kCheckIntervalMs = 10;
-constexpr int kEventsMost = 64;
-
-}  // namespace
-
 Sessions::Sessions(const SessionHome& home, int lender, std::span<page::Note> notes,
                    TableFiles& files, TableKeeper& keeper)
-    : home_(home),
-      lender_(lender),
-      notes_(notes),
-      files_(files),
-      keeper_(keeper),
-      epoll_(::epoll_create1(0)) {
-    epoll_event event{.events = EPOLLIN, .data = {.u64 = kNode}};
-    const int added = ::epoll_ctl(epoll_, EPOLL_CTL_ADD, home_.clients.socket(), &event);
-    DLOG_ASSERT(added == 0, errno);
-}
-
-Sessions::~Sessions() {
-    sessions_.clear();
-    ::close(epoll_);
-}
+    : home_(home), lender_(lender), notes_(notes), files_(files), keeper_(keeper) {}
 
 void Sessions::serve() {
-    epoll_event events[kEventsMost];
-    for (;;) {
-        const int count =
-            ::epoll_wait(epoll_, events, kEventsMost, timed_.empty() ? -1 : kCheckIntervalMs);
-        DLOG_ASSERT(count >= 0 || errno == EINTR, errno);
-        for (int i = 0; i < count; ++i) {
-            const auto number = static_cast<std::int64_t>(events[i].data.u64);
-            if (number == kNode) {
-                if (!read_node()) return;
-            } else if (ServedSession* const session = find(number)) {
-                session->read_client();
-                timed_.insert(number);
-            }
-        }
-        check_times();
-    }
-}
-
-bool Sessions::read_node() {
-    do {
-        std::optional<remote::FromNode> frame = home_.clients.read();
-        if (!frame) return false;
-        take(*std::move(frame));
-    } while (home_.clients.has_read_ahead());
-    return true;
-}
-
-void Sessions::check_times() {
-    const auto now = std::chrono::steady_clock::now();
-    if (now - checked_at_ < std::chrono::milliseconds(kCheckIntervalMs)) return;
-    checked_at_ = now;
-    std::erase_if(timed_, [this](std::int64_t number) {
-        ServedSession* const session = find(number);
-        return session == nullptr || !session->check_time();
-    });
+    while (std::optional<remote::FromNode> frame = home_.clients.read()) take(*std::move(frame));
+    // No client begins another statement.
+    for (const auto& [number, session] : sessions_) session->recall();
 }
 
 ServedSession* Sessions::find(std::int64_t number) const {
@@ -91,9 +32,8 @@ void Sessions::advance(std::int64_t number, const channel::Advance& message, Buf
     if (message.note < 0) return session->advance(message.topics_version, std::move(input));
     const auto note = static_cast<std::size_t>(message.note);
     DLOG_ASSERT(note < notes_.size(), note);
-    session->advance_with(LentConnection::receive(lender_, epoll_, number, notes_[note]),
+    session->advance_with(LentConnection::receive(lender_, home_.threads.sockets(), notes_[note]),
                           message.topics_version, std::move(input));
-    timed_.insert(number);
 }
 
 void Sessions::take(remote::FromNode frame) {

@@ -1,11 +1,9 @@
 /// The sessions of one core's clients.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <span>
 
 #include "page/note.h"
@@ -24,18 +22,13 @@ class Sessions {
              TableKeeper& keeper);
     Sessions(const Sessions&) = delete;
     Sessions& operator=(const Sessions&) = delete;
-    ~Sessions();
 
-    /// Waits for frames of the node, and for the clients whose connections it has lent. Returns
-    /// when the node has gone.
+    /// Takes the frames of the node. Returns when the node has gone.
     void serve();
 
   private:
-    /// Returns false when the node has gone.
-    [[nodiscard]] bool read_node();
     void take(remote::FromNode frame);
     void advance(std::int64_t number, const channel::Advance& message, Buffer input);
-    void check_times();
     /// Null if the session has ended.
     [[nodiscard]] ServedSession* find(std::int64_t number) const;
 
@@ -44,11 +37,7 @@ class Sessions {
     const std::span<page::Note> notes_;
     TableFiles& files_;
     TableKeeper& keeper_;
-    const int epoll_;
     std::map<std::int64_t, std::shared_ptr<ServedSession>> sessions_;
-    /// The sessions that may be working for a lent connection.
-    std::set<std::int64_t> timed_;
-    std::chrono::steady_clock::time_point checked_at_;
 };
 
 }  // namespace dlog::runner

@@ -24,10 +24,6 @@ class FrameStream {
 
     /// Returns nothing when the node has gone.
     [[nodiscard]] std::optional<FromNode> read();
-    /// For whoever waits for several sockets: `read` has work if this one is readable, or if bytes
-    /// were read ahead.
-    [[nodiscard]] int socket() const { return socket_; }
-    [[nodiscard]] bool has_read_ahead() const { return !unread_.empty(); }
 
     /// Waits while the node is slow to read. If the node has gone, the frame is dropped, and
     /// `read` says so. The error: a field of the message is too long.

@@ -41,7 +41,7 @@ constexpr int kCalls[] = {
     SYS_close, SYS_read, SYS_write, SYS_pread64, SYS_pwrite64, SYS_readv, SYS_writev, SYS_lseek,
     SYS_fstat, SYS_fsync, SYS_fdatasync, SYS_ftruncate, SYS_fallocate, SYS_fadvise64,
     SYS_getdents64, SYS_fstatfs, SYS_recvmsg, SYS_recvfrom, SYS_poll, SYS_epoll_create1,
-    SYS_epoll_ctl, SYS_epoll_wait};
+    SYS_epoll_ctl, SYS_epoll_wait, SYS_eventfd2};
 
 /// Calls that name files, which Landlock bounds.
 constexpr int kFileCalls[] = {SYS_openat,   SYS_newfstatat, SYS_statx,      SYS_getcwd,
