@@ -137,6 +137,10 @@ class Producer::Impl final : public TransactionalSender {
                                                            config.transaction_timeout, *this);
         }
         DLOG_ASSERT(!config.is_idempotent || config.acks == Acks::kAll);
+        if (config.resumed) {
+            DLOG_ASSERT(config.is_idempotent && transactions_ == nullptr);
+            identity_ = *config.resumed;
+        }
         DLOG_ASSERT(config.in_flight_max >= 1 && config.in_flight_max <= 5);
     }
 
@@ -301,6 +305,7 @@ void Producer::Impl::add(BatchQueue& queue, const ProducerRecord& record,
             .compression = config_.compression, .is_transactional = transactions_ != nullptr});
         batch->created_at = ports_.clock.now();
         batch->number = queue.next_number++;
+        batch->is_unknown = config_.resumed && batch->number == 0;
         queue.waiting.push_back(std::move(batch));
     }
     PendingBatch& batch = *queue.waiting.back();

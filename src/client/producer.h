@@ -48,6 +48,9 @@ struct ProducerConfig {
     std::string transactional_id = {};
     /// The coordinator aborts a transaction that is open for longer.
     Duration transaction_timeout = seconds(60);
+    /// If set, the first batch may have been written already, under this identity and with the
+    /// sequence 0. The producer goes on under it, so that the batch is not written twice.
+    std::optional<ProducerIdentity> resumed = {};
 };
 
 class Transactions;

@@ -209,3 +209,17 @@ def test_a_new_node_begins_with_a_copy_of_anothers_rows(tmp_path):
         for node in (first, fresh):
             files = [file.name for file in (node.data / "sql-tables").iterdir()]
             assert files and not any("~" in name for name in files)
+
+
+def test_a_quota_slows_changes_down(tmp_path):
+    with Node(tmp_path) as node, connect(node) as connection:
+        connection.execute("CREATE TABLE notes (id BIGINT PRIMARY KEY, note VARCHAR)")
+        connection.execute("INSERT INTO notes VALUES (1, '')")
+        quota = ["quota", "set", "--client-id", "dlog-sql", "producer_byte_rate=100000"]
+        drivers.run([str(BINARY), *quota, "--bootstrap", node.bootstrap])
+
+        def is_throttled() -> bool:
+            connection.execute("UPDATE notes SET note = %s WHERE id = 1", ["x" * 40_000])
+            return node.metric('dlog_throttled_requests_total{quota="producer_byte_rate"}') > 0
+
+        wait_until(is_throttled, "a change that is over the quota")

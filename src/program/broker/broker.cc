@@ -22,6 +22,7 @@
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
 #include "kafka/inner_net.h"
+#include "kafka/inner_produce.h"
 #include "metadata/leader_return.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
@@ -355,6 +356,10 @@ port::Task<std::optional<Buffer>> Broker::ask_sql(CoreId core, NodeId node, Buff
 std::unique_ptr<port::Net> Broker::inner_net(CoreId core, access::Caller caller) {
     return std::make_unique<kafka::InnerNet>(impl_->cores.at(core.value)->part<kafka::Gateway>(),
                                              std::move(caller));
+}
+
+port::Task<node::InnerAppended> Broker::append(CoreId core, node::InnerAppend* wanted) {
+    return kafka::produce_inner(impl_->cores.at(core.value).get(), wanted);
 }
 
 port::Endpoint Broker::inner_address() const {

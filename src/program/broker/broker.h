@@ -20,7 +20,9 @@
 
 namespace dlog::node {
 struct Core;
-}
+struct InnerAppend;
+struct InnerAppended;
+}  // namespace dlog::node
 
 namespace dlog::sql {
 class Service;
@@ -65,6 +67,8 @@ class Broker {
     /// long as the node.
     [[nodiscard]] const std::vector<node::Core*>& cores() const;
     [[nodiscard]] std::unique_ptr<port::Net> inner_net(CoreId core, access::Caller caller);
+    /// As `kafka::produce_inner`. The caller is on that core.
+    [[nodiscard]] port::Task<node::InnerAppended> append(CoreId core, node::InnerAppend* wanted);
     /// The address by which clients of `inner_net` know this node.
     [[nodiscard]] port::Endpoint inner_address() const;
     /// Asks the SQL service of another node from the core, on which the caller is. Returns nothing

@@ -146,7 +146,8 @@ sql::InnerAccess inner_access(broker::Broker& node) {
             .ask =
                 [&node](CoreId core, NodeId other, Buffer question, Instant deadline) {
                     return node.ask_sql(core, other, std::move(question), deadline);
-                }};
+                },
+            .append = std::bind_front(&broker::Broker::append, &node)};
 }
 
 /// Runs on core 0 beside the node, and answers the HTTP port.

@@ -178,7 +178,8 @@ struct Node {
                     [&node](CoreId core, access::Caller caller) {
                         return node.inner_net(core, std::move(caller));
                     },
-                .own_address = node.inner_address()};
+                .own_address = node.inner_address(),
+                .append = std::bind_front(&broker::Broker::append, &node)};
     }
     port::Ports& ports() { return cluster.host.ports(); }
     port::StartResult start() {
@@ -454,6 +455,32 @@ TEST_CASE("after an engine's death during COMMIT nobody says that it failed") {
     CHECK(has(node.ask(), "08007"));
     node.script = count_records;
     CHECK(node.ask() == "1");
+}
+
+TEST_CASE("a commit that a call leaves undecided is sent again, and written once") {
+    Node node([](Engine* engine) -> Task<void> {
+        co_await begin_with_topic(engine);
+        do {
+            const auto told = co_await engine->call(write_to(engine, true));
+            std::string word = "failed";
+            if (std::holds_alternative<channel::Appended>(told.value().message)) word = "appended";
+            if (std::holds_alternative<channel::Done>(told.value().message)) word = "sent";
+            co_await engine->answer(word);
+        } while (co_await engine->await<channel::Advance>());
+    });
+    const std::unique_ptr<Session> session = node.open();
+    const auto commit = [&] {
+        node.run(node.advance(session.get()));
+        return node.answer;
+    };
+    CHECK(commit() == "appended");
+    node.cluster.host.disk().stall(node.ports().clock.now() + seconds(5));
+    CHECK(commit() == "sent");
+    CHECK(commit() == "appended");
+    node::Core& core = *node.cluster.program().node->cores()[0];
+    const TopicId topic = core.view->find(std::string_view("t"))->topic->id;
+    CHECK(core.shard.find(topic, PartitionId(0))->high_watermark() == Offset(3));
+    node.run(session->close());
 }
 
 TEST_CASE("a client whose connection was lent hears what its engine's note allows") {

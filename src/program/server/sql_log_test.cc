@@ -33,7 +33,8 @@ struct RunningNode {
                       [this](CoreId core, access::Caller caller) {
                           return node->inner_net(core, std::move(caller));
                       },
-                  .own_address = node->inner_address()};
+                  .own_address = node->inner_address(),
+                  .append = std::bind_front(&broker::Broker::append, node.get())};
     }
     ~RunningNode() {
         reactor.run_and_wait(CoreId(0), [this](port::Ports&) { return stop(this); });
@@ -218,6 +219,60 @@ TEST_CASE("an interrupt ends what a statement waits for, and no later statement"
     CHECK(ended.error().sqlstate == "57014");
     log.set_interrupted(false);
     CHECK(log->ranges(std::vector{topic}).has_value());
+}
+
+TEST_CASE("a commit to one partition tells where its records are, on any core") {
+    RunningNode node;
+    FarLog first(node, 0);
+    FarLog second(node, 1);
+    const auto settings = {std::pair("own", "CreateTime"), std::pair("given", "LogAppendTime")};
+    for (const auto& [name, time] : settings) {
+        REQUIRE(first->create(
+            {.name = name, .settings = {{"partitions", "1"}, {"message.timestamp.type", time}}}));
+        const engine::TopicPtr topic = *first->find(name);
+        for (FarLog* const log : {&first, &second, &first}) {
+            const auto writer = (*log)->write();
+            REQUIRE(writer->add({{.topic = topic, .timestamp_ms = 1000, .value = "a"},
+                                 {.topic = topic, .value = "b"}}));
+            REQUIRE(writer->commit());
+            REQUIRE(writer->appended().size() == 1);
+            const engine::Appended& told = writer->appended().front();
+            const engine::OffsetRange all = first->ranges(std::vector{topic})->at(0).at(0);
+            CHECK(told.topic_id == topic->id);
+            CHECK(told.first == all.end - 2);
+            CHECK(told.epoch == all.epoch);
+            const auto cursor =
+                first->read({.topic = topic, .range = all.part(told.first, all.end)});
+            const engine::RecordsPtr records = cursor->next().value();
+            std::vector<std::int64_t> times;
+            for (const auto& record : records->all()) times.push_back(record.timestamp_ms);
+            CHECK(told.timestamps_ms == times);
+        }
+    }
+}
+
+TEST_CASE("a refused commit writes nothing, and the session's next one gets through") {
+    RunningNode node;
+    FarLog log(node);
+    REQUIRE(log->create(
+        {.name = "rows",
+         .settings = {
+             {"partitions", "1"}, {"cleanup.policy", "compact"}, {"max.message.bytes", "1000"}}}));
+    const engine::TopicPtr topic = *log->find("rows");
+    const auto change = [&](std::string value, std::int64_t expected) -> std::string {
+        const auto writer = log->write();
+        REQUIRE(writer->add({{.topic = topic, .key = "k", .value = value, .expected = expected}}));
+        const auto done = writer->commit();
+        if (!done) return done.error().sqlstate;
+        return writer->appended().empty() ? "sent" : "appended";
+    };
+    // The partition has to read its keys first.
+    CHECK(change("a", engine::kNoRecord) == "sent");
+    CHECK(change("b", 0) == "appended");
+    CHECK(change("stale", 0) == "40001");
+    CHECK(change(std::string(2000, 'x'), 1) == "54000");
+    CHECK(change("c", 1) == "appended");
+    CHECK(values_in(*log, topic) == std::vector<std::string>{"a", "b", "c"});
 }
 
 TEST_CASE("a large write is seen as a whole or not at all") {

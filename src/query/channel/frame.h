@@ -19,9 +19,9 @@
 namespace dlog::channel {
 
 /// The messages from the node to the engine.
-using ToEngine =
-    std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession, AskCopies, Failed,
-                 Done, Truth, TopicList, RangeList, OffsetList, Batches, CopyPiece, Recall>;
+using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession,
+                              AskCopies, Failed, Done, Truth, TopicList, RangeList, OffsetList,
+                              Batches, CopyPiece, Recall, Appended>;
 /// The messages from the engine to the node.
 using ToNode = std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic,
                             MayKnow, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead,

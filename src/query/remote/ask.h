@@ -20,14 +20,16 @@ struct Told {
     Buffer payload;
 };
 
+[[nodiscard]] inline engine::Error other_answer() {
+    return {.message = "the node has answered another question"};
+}
+
 /// Waits for the answer. The error: what the node says.
 template <class Message>
 [[nodiscard]] engine::Result<Told<Message>> take(NodeLink::Answer& answer) {
     DLOG_TRY_ASSIGN(FromNode frame, answer.take());
     auto* const message = std::get_if<Message>(&frame.message);
-    if (message == nullptr) {
-        return std::unexpected(engine::Error{.message = "the node has answered another question"});
-    }
+    if (message == nullptr) return std::unexpected(other_answer());
     return Told<Message>{.message = std::move(*message),
                          .bytes = std::move(frame.bytes),
                          .payload = std::move(frame.payload)};

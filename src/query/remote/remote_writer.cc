@@ -2,8 +2,10 @@
 
 #include <cstddef>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/result.h"
@@ -57,6 +59,8 @@ class RemoteWriter final : public engine::Writer {
         return send_held(true);
     }
 
+    std::span<const engine::Appended> appended() const override { return appended_; }
+
   private:
     /// A statement that may not write fails before the transaction is committed.
     engine::Result<void> check(const engine::Topic& topic) {
@@ -77,13 +81,28 @@ class RemoteWriter final : public engine::Writer {
         message.writer = number_;
         message.is_commit = is_commit;
         is_open_ = true;
-        auto done = ask<channel::Done>(link_, session_, std::move(message));
+        auto done = send(std::move(message));
         held_.clear();
         held_bytes_ = 0;
         // The node ends a writer that has committed.
         if (is_commit) is_open_ = false;
         if (!done) hooks_.has_failed();
-        DLOG_TRY(std::move(done));
+        return done;
+    }
+
+    engine::Result<void> send(channel::WriteRecords message) {
+        DLOG_TRY_ASSIGN(NodeLink::Answer answer, link_.ask(session_, std::move(message)));
+        DLOG_TRY_ASSIGN(FromNode frame, answer.take());
+        if (std::holds_alternative<channel::Done>(frame.message)) return {};
+        auto* const told = std::get_if<channel::Appended>(&frame.message);
+        if (told == nullptr || held_.empty() || told->timestamps_ms.size() != held_.size()) {
+            return std::unexpected(other_answer());
+        }
+        appended_.push_back({.topic_id = held_.front().topic->id,
+                             .partition = told->partition,
+                             .first = told->first,
+                             .epoch = told->epoch,
+                             .timestamps_ms = std::move(told->timestamps_ms)});
         return {};
     }
 
@@ -94,6 +113,7 @@ class RemoteWriter final : public engine::Writer {
     std::set<std::string> checked_;
     std::vector<engine::NewRecord> held_;
     std::size_t held_bytes_ = 0;
+    std::vector<engine::Appended> appended_;
     bool is_open_ = false;  ///< The node has a writer of this number.
 };
 

@@ -28,7 +28,7 @@ InnerClient::InnerClient(node::Core& core, const InnerAccess& access, access::Ca
              .entropy = core.ports.entropy,
              .log = core.ports.log},
       cluster_(ports_, {.bootstrap = {access.own_address},
-                        .connection = {.client_id = "dlog-sql"},
+                        .connection = {.client_id = std::string(kClientId)},
                         .backoff_max = kBackoffMost}) {}
 
 void InnerClient::end() {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "access/principal.h"
 #include "base/assert.h"
@@ -15,6 +16,7 @@
 #include "client/cluster.h"
 #include "engine/error.h"
 #include "node/core.h"
+#include "node/inner_append.h"
 #include "port/clock.h"
 #include "port/net.h"
 #include "port/ports.h"
@@ -33,7 +35,12 @@ struct InnerAccess {
     std::function<port::Task<std::optional<Buffer>>(CoreId, NodeId, Buffer question,
                                                     Instant deadline)>
         ask = {};
+    /// Appends a batch without a client, from the core that is named.
+    std::function<port::Task<node::InnerAppended>(CoreId, node::InnerAppend*)> append;
 };
+
+/// Quotas and the audit know the node's SQL by this client id.
+inline constexpr std::string_view kClientId = "dlog-sql";
 
 /// Made, used and destroyed on its core. Each user of it holds `users`.
 class InnerClient {

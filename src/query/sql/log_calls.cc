@@ -201,9 +201,8 @@ engine::Result<void> LogCalls::check_write(const channel::WriteRecords& question
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::WriteRecords& question) {
     if (!writers_.contains(question.writer)) {
         if (writers_.size() >= kWritersMost) co_return fail(call, nonsense());
-        writers_.emplace(question.writer,
-                         std::make_shared<Used<TopicWriter>>(
-                             std::make_unique<TopicWriter>(log_.make_writing_client(), names_)));
+        writers_.emplace(question.writer, std::make_shared<Used<TopicWriter>>(
+                                              std::make_unique<TopicWriter>(log_, names_)));
     }
     const std::shared_ptr<Used<TopicWriter>> used = writers_.at(question.writer);
     if (used->is_busy) co_return fail(call, nonsense());
@@ -212,7 +211,11 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::WriteRecords
     engine::Result<void> done = check_write(question);
     if (done) done = co_await used->object->write(&question);
     if (question.is_commit) --commits_;
-    tell_done(call, done);
+    if (done && used->object->appended()) {
+        tell(call, *used->object->appended());
+    } else {
+        tell_done(call, done);
+    }
     // The engine asks no more of a writer that has committed.
     if (question.is_commit) {
         co_await used->object->close();

@@ -164,11 +164,31 @@ InnerClient& NodeLog::client() {
     return *client_;
 }
 
-std::unique_ptr<InnerClient> NodeLog::make_writing_client() {
+access::Caller NodeLog::writing_caller() const {
     // Rights on topics were the user's to have; those on transactional ids are the node's.
     access::Caller writer = rights_.caller();
     writer.is_owner = true;
-    return std::make_unique<InnerClient>(core_, access_, std::move(writer), is_interrupted_);
+    return writer;
+}
+
+std::unique_ptr<InnerClient> NodeLog::make_writing_client() {
+    return std::make_unique<InnerClient>(core_, access_, writing_caller(), is_interrupted_);
+}
+
+port::Task<std::pair<node::InnerAppended, node::InnerProducer>> NodeLog::append(
+    TopicId topic, std::int32_t partition, record::BatchBuilder records) {
+    const access::Caller caller = writing_caller();
+    node::InnerAppend wanted{.caller = caller,
+                             .client_id = kClientId,
+                             .topic = topic,
+                             .partition = partition,
+                             .records = std::move(records),
+                             .producer = std::exchange(producer_, {})};
+    node::InnerAppended appended;
+    if (!*is_interrupted_) appended = co_await access_.append(core_.id(), &wanted);
+    // A later epoch would fence the client that sends the batch again.
+    if (appended.outcome != node::InnerAppended::Outcome::kUndecided) producer_ = wanted.producer;
+    co_return std::pair(std::move(appended), wanted.producer);
 }
 
 port::Task<engine::Result<channel::TopicRanges>> NodeLog::find_ranges(

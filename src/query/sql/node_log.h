@@ -67,6 +67,11 @@ class NodeLog {
     [[nodiscard]] InnerClient& client();
     /// A client that may write to all topics, and use the node's transactional ids.
     [[nodiscard]] std::unique_ptr<InnerClient> make_writing_client();
+    /// Appends the records by a call, with the rights of such a client. After `kUndecided`, only
+    /// the caller has the producer that is returned with it.
+    [[nodiscard]] port::Task<std::pair<node::InnerAppended, node::InnerProducer>> append(
+        TopicId topic, std::int32_t partition, record::BatchBuilder records);
+    [[nodiscard]] node::Core& core() const { return core_; }
 
     /// While this is set, a statement that waits for the log fails soon.
     void set_interrupted(bool is_interrupted) { *is_interrupted_ = is_interrupted; }
@@ -76,6 +81,7 @@ class NodeLog {
     [[nodiscard]] port::Task<void> close();
 
   private:
+    [[nodiscard]] access::Caller writing_caller() const;
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
     /// Refuses what only a rule allows that is newer than the session. `action` as in "read".
     [[nodiscard]] engine::Result<void> check_not_new(access::Operation operation,
@@ -88,6 +94,7 @@ class NodeLog {
     const Rights rights_;
     const std::shared_ptr<std::atomic<bool>> is_interrupted_ =
         std::make_shared<std::atomic<bool>>(false);
+    node::InnerProducer producer_;         ///< for the next call of `append`
     std::unique_ptr<InnerClient> client_;  ///< made when first needed
     /// The clients that an interrupt has ended. Cursors may still hold them.
     std::vector<std::unique_ptr<InnerClient>> ended_clients_;

@@ -22,6 +22,7 @@
 #include "client/transactions.h"
 #include "port/clock.h"
 #include "port/entropy.h"
+#include "record/builder.h"
 #include "record/expectation.h"
 #include "sql/errors.h"
 #include "sql/visibility.h"
@@ -84,16 +85,90 @@ bool is_one_batch(const channel::WriteRecords& message,
     return true;
 }
 
+/// Turns the records of a message into those of a producer.
+class RecordReader {
+  public:
+    explicit RecordReader(const channel::WriteRecords& message) : message_(message) {}
+
+    /// The record lives until the next call.
+    client::ProducerRecord read(std::size_t index, std::int32_t partition) {
+        const auto& record = message_.records[index];
+        const auto& topic = message_.topics[static_cast<std::size_t>(record.topic)];
+        headers_.clear();
+        for (const auto& [name, value] : record.headers) {
+            headers_.push_back({.key = name, .value = view_of(value)});
+        }
+        if (record.expected != channel::kNoExpectation) {
+            expected_ = std::to_string(record.expected);
+            headers_.push_back(
+                {.key = as_bytes(record::kExpectHeader), .value = as_bytes(expected_)});
+        }
+        return {.topic = topic.name,
+                .partition = partition,
+                .timestamp = Timestamp{record.timestamp_ms},
+                .key = view_of(record.key),
+                .value = view_of(record.value),
+                .headers = headers_};
+    }
+
+  private:
+    const channel::WriteRecords& message_;
+    std::vector<record::RecordHeader> headers_;
+    std::string expected_;
+};
+
+/// Notes the topics whose rows the records change.
+void note_tables(const channel::WriteRecords& message, WrittenTopics& written) {
+    for (const auto& record : message.records) {
+        if (record.expected == channel::kNoExpectation) continue;
+        const auto& topic = message.topics[static_cast<std::size_t>(record.topic)];
+        WrittenTopic& table = written[topic.name];
+        table.is_keyed = true;
+        table.id = topic.id;
+    }
+}
+
+/// Returns nothing if a producer would make several batches of the records: it could not send
+/// this one again. Adds each record's timestamp to `timestamps_ms`.
+std::optional<record::BatchBuilder> gather(const channel::WriteRecords& message, Timestamp now,
+                                           std::vector<std::int64_t>& timestamps_ms) {
+    record::BatchBuilder batch{record::BatchSpec()};
+    RecordReader reader(message);
+    for (std::size_t i = 0; i < message.records.size(); ++i) {
+        const client::ProducerRecord record = reader.read(i, 0);
+        if (batch.size_bytes() + record.estimated_bytes() > kBatchBytesMost) return std::nullopt;
+        const Timestamp timestamp = record.timestamp == kNoTimestamp ? now : record.timestamp;
+        batch.append(timestamp, record.key, record.value, record.headers);
+        timestamps_ms.push_back(timestamp.ms);
+    }
+    return batch;
+}
+
+client::ProducerConfig config_of(std::string transactional_id, Duration transaction_most,
+                                 std::optional<client::ProducerIdentity> resumed) {
+    return {.linger = transactional_id.empty() ? kLinger : milliseconds(5),
+            .batch_bytes_max = kBatchBytesMost,
+            .may_create_topics = false,
+            .transactional_id = std::move(transactional_id),
+            .transaction_timeout = transaction_most,
+            .resumed = resumed};
+}
+
+engine::Error not_visible() {
+    return {.sqlstate = "08007",
+            .message = "the transaction is committed, but nobody can read it yet",
+            .hint = "Its end has not reached all of its partitions: see dlog txn list."};
+}
+
 }  // namespace
 
 /// A producer and what became of its records.
 class TopicWriter::Sender final : public client::DeliveryListener {
   public:
-    Sender(InnerClient& client, std::string transactional_id, Duration transaction_most)
+    Sender(InnerClient& client, const client::ProducerConfig& config)
         : client_(client),
-          is_transactional_(!transactional_id.empty()),
-          producer_(client.cluster(), config_of(std::move(transactional_id), transaction_most),
-                    *this) {
+          is_transactional_(!config.transactional_id.empty()),
+          producer_(client.cluster(), config, *this) {
         producer_.start();
     }
 
@@ -122,28 +197,10 @@ class TopicWriter::Sender final : public client::DeliveryListener {
     port::Task<engine::Result<void>> send(const channel::WriteRecords* message,
                                           const std::vector<std::int32_t>* partitions) {
         const EndAtInterrupt watch(client_);
-        std::vector<record::RecordHeader> headers;
+        note_tables(*message, written_);
+        RecordReader reader(*message);
         for (std::size_t i = 0; i < message->records.size(); ++i) {
-            const auto& record = message->records[i];
-            const auto& topic = message->topics[static_cast<std::size_t>(record.topic)];
-            headers.clear();
-            for (const auto& [name, value] : record.headers) {
-                headers.push_back({.key = name, .value = view_of(value)});
-            }
-            const std::string expected = std::to_string(record.expected);
-            if (record.expected != channel::kNoExpectation) {
-                WrittenTopic& written = written_[topic.name];
-                written.is_keyed = true;
-                written.id = topic.id;
-                headers.push_back(
-                    {.key = as_bytes(record::kExpectHeader), .value = as_bytes(expected)});
-            }
-            const client::ProducerRecord wanted{.topic = topic.name,
-                                                .partition = partitions->at(i),
-                                                .timestamp = Timestamp{record.timestamp_ms},
-                                                .key = view_of(record.key),
-                                                .value = view_of(record.value),
-                                                .headers = headers};
+            const client::ProducerRecord wanted = reader.read(i, partitions->at(i));
             const auto taken = producer_.try_send(wanted);
             if (!taken) co_return std::unexpected(engine_error(taken.error()));
             if (!*taken) {
@@ -179,12 +236,6 @@ class TopicWriter::Sender final : public client::DeliveryListener {
         co_return {};
     }
 
-    static engine::Error not_visible() {
-        return {.sqlstate = "08007",
-                .message = "the transaction is committed, but nobody can read it yet",
-                .hint = "Its end has not reached all of its partitions: see dlog txn list."};
-    }
-
     port::Task<void> close() {
         if (is_transactional_ && is_open_) {
             // If this fails, the next one of this name aborts it, or the coordinator after a while.
@@ -194,15 +245,6 @@ class TopicWriter::Sender final : public client::DeliveryListener {
     }
 
   private:
-    static client::ProducerConfig config_of(std::string transactional_id,
-                                            Duration transaction_most) {
-        return {.linger = transactional_id.empty() ? kLinger : milliseconds(5),
-                .batch_bytes_max = kBatchBytesMost,
-                .may_create_topics = false,
-                .transactional_id = std::move(transactional_id),
-                .transaction_timeout = transaction_most};
-    }
-
     InnerClient& client_;
     const bool is_transactional_;
     client::Producer producer_;
@@ -211,33 +253,91 @@ class TopicWriter::Sender final : public client::DeliveryListener {
     bool is_open_ = true;
 };
 
-TopicWriter::TopicWriter(std::unique_ptr<InnerClient> client, TransactionNames& names)
-    : client_(std::move(client)), names_(names) {}
+TopicWriter::TopicWriter(NodeLog& log, TransactionNames& names) : log_(log), names_(names) {}
 
 TopicWriter::~TopicWriter() {
     DLOG_ASSERT(client_ == nullptr);
 }
 
+InnerClient& TopicWriter::client() {
+    if (client_ == nullptr) {
+        client_ = log_.make_writing_client();
+        if (is_ended_) client_->end();
+    }
+    return *client_;
+}
+
+port::Task<engine::Result<bool>> TopicWriter::append(const channel::WriteRecords* message,
+                                                     std::int32_t partition) {
+    using Outcome = node::InnerAppended::Outcome;
+    const node::Core& core = log_.core();
+    if (core.view == nullptr) co_return false;
+    const std::string& name = topic_of(*message, 0);
+    const node::TopicView* const topic = core.view->find(std::string_view(name));
+    channel::Appended place;
+    auto batch = gather(*message, core.ports.clock.wall_now(), place.timestamps_ms);
+    if (topic == nullptr || !batch) co_return false;
+    const auto answer = co_await log_.append(topic->topic->id, partition, *std::move(batch));
+    const auto& [appended, producer] = answer;
+    if (appended.outcome == Outcome::kRefused) {
+        co_return std::unexpected(
+            engine_error(client::broker_error(appended.error, appended.message)));
+    }
+    if (appended.outcome == Outcome::kUndecided) undecided_ = {producer.id, producer.epoch};
+    if (appended.outcome != Outcome::kCommitted) co_return false;
+    if (!appended.is_visible) {
+        WrittenTopics written;
+        note_tables(*message, written);
+        const auto count = static_cast<std::int64_t>(message->records.size());
+        if (written.empty()) co_return true;
+        written[name].ends[partition] = appended.first.value + count;
+        if (!co_await await_visible(&client(), &written, {})) {
+            co_return std::unexpected(not_visible());
+        }
+        co_return true;
+    }
+    place.partition = partition;
+    place.first = appended.first.value;
+    place.epoch = appended.epoch.value;
+    if (appended.log_append_time != kNoTimestamp) {
+        std::ranges::fill(place.timestamps_ms, appended.log_append_time.ms);
+    }
+    appended_ = std::move(place);
+    co_return true;
+}
+
 port::Task<engine::Result<void>> TopicWriter::write(const channel::WriteRecords* message) {
-    const std::vector<std::int32_t> partitions = choose_partitions(client_->core(), *message);
+    const std::vector<std::int32_t> partitions = choose_partitions(log_.core(), *message);
     if (sender_ == nullptr) {
         const bool is_transaction = !message->is_commit || !is_one_batch(*message, partitions);
+        if (!is_transaction && !partitions.empty()) {
+            DLOG_CO_TRY_ASSIGN(const bool is_done, co_await append(message, partitions.front()));
+            if (is_done) co_return engine::Result<void>();
+        }
         const bool is_short = !message->records.empty() &&
                               message->records.front().expected != channel::kNoExpectation;
         if (is_transaction) name_ = names_.take();
-        sender_ = std::make_unique<Sender>(*client_, name_,
-                                           is_short ? kShortTransactionMost : kTransactionMost);
+        sender_ = std::make_unique<Sender>(
+            client(),
+            config_of(name_, is_short ? kShortTransactionMost : kTransactionMost, undecided_));
         if (is_transaction) DLOG_CO_TRY(co_await sender_->begin());
     }
-    DLOG_CO_TRY(co_await sender_->send(message, &partitions));
-    if (!message->is_commit) co_return engine::Result<void>();
+    engine::Result<void> sent = co_await sender_->send(message, &partitions);
+    // The call may have written what the producer has not even taken.
+    if (!sent && undecided_) sent.error().sqlstate = "08007";
+    if (!sent || !message->is_commit) co_return sent;
     co_return co_await sender_->finish();
+}
+
+void TopicWriter::end() {
+    is_ended_ = true;
+    if (client_ != nullptr) client_->end();
 }
 
 port::Task<void> TopicWriter::close() {
     if (sender_ != nullptr) co_await sender_->close();
     sender_.reset();
-    co_await client_->close();
+    if (client_ != nullptr) co_await client_->close();
     client_.reset();
     if (!name_.empty()) names_.give_back(std::move(name_));
 }

@@ -3,15 +3,18 @@
 
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 
 #include "base/ids.h"
 #include "channel/messages/log.h"
+#include "client/batch_queue.h"
 #include "engine/error.h"
 #include "port/task.h"
 #include "sql/inner_client.h"
+#include "sql/node_log.h"
 
 namespace dlog::sql {
 
@@ -41,13 +44,13 @@ class TransactionNames {
 /// their topics wait for that.
 [[nodiscard]] port::Task<void> end_left_transactions(InnerClient* client, TransactionNames* names);
 
-/// Writes one SQL transaction. Records that come with the commit and go to one partition are sent
-/// as one batch; anything else is a Kafka transaction. Belongs to its core. `co_await close()`
-/// before it is destroyed.
+/// Writes one SQL transaction. Records that come with the commit and go to one partition are one
+/// batch, which a call appends if it can, and else a producer sends. Anything else is a Kafka
+/// transaction. Belongs to its core. `co_await close()` before it is destroyed.
 class TopicWriter {
   public:
-    /// `client` may write to all topics.
-    TopicWriter(std::unique_ptr<InnerClient> client, TransactionNames& names);
+    /// Both outlive it. The caller checks that the user may write.
+    TopicWriter(NodeLog& log, TransactionNames& names);
     TopicWriter(const TopicWriter&) = delete;
     TopicWriter& operator=(const TopicWriter&) = delete;
     ~TopicWriter();
@@ -55,20 +58,31 @@ class TopicWriter {
     /// After a commit every reader sees all records; after an error, none. One call at a time. The
     /// topic of each record is one of the message.
     [[nodiscard]] port::Task<engine::Result<void>> write(const channel::WriteRecords* message);
+    /// Where the records are, after a commit that a call has appended.
+    [[nodiscard]] const std::optional<channel::Appended>& appended() const { return appended_; }
     /// What is under way fails soon; a commit then has an unknown end.
-    void end() {
-        if (client_ != nullptr) client_->end();
-    }
+    void end();
     /// Aborts what was not committed.
     [[nodiscard]] port::Task<void> close();
 
   private:
     class Sender;
 
-    std::unique_ptr<InnerClient> client_;
+    /// Returns false if a producer has to send the records.
+    [[nodiscard]] port::Task<engine::Result<bool>> append(const channel::WriteRecords* message,
+                                                          std::int32_t partition);
+    /// Made when it is first needed.
+    [[nodiscard]] InnerClient& client();
+
+    NodeLog& log_;
     TransactionNames& names_;
+    std::unique_ptr<InnerClient> client_;
     std::unique_ptr<Sender> sender_;
     std::string name_;  ///< of the Kafka transaction, if there is one
+    /// The producer of a batch that a call may have appended.
+    std::optional<client::ProducerIdentity> undecided_;
+    std::optional<channel::Appended> appended_;
+    bool is_ended_ = false;
 };
 
 }  // namespace dlog::sql

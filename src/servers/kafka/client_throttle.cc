@@ -7,6 +7,7 @@
 #include "kafka/gateway.h"
 #include "kafka/request.h"
 #include "node/core.h"
+#include "node/peer_address.h"
 
 namespace dlog::kafka {
 
@@ -109,6 +110,17 @@ bool ClientThrottle::have_changed() {
     }
     quotas_ = quotas;
     return std::exchange(limits_, limits) != limits;
+}
+
+bool has_produce_quota(const node::Core& core, const access::Caller& caller,
+                       std::string_view client_id) {
+    const metadata::ClientQuotasPtr& quotas = core.view->state().client_quotas();
+    if (quotas == nullptr) return false;
+    const std::string client(client_id);
+    const std::string peer = caller.host.empty() ? "inner" : caller.host;
+    return quotas->find(metadata::kProducerByteRate, caller.principal.name, client) ||
+           quotas->find(metadata::kRequestPercentage, caller.principal.name, client) ||
+           quotas->find_of_address(metadata::kRequestRate, node::address_of_peer(peer));
 }
 
 void charge_produce(const Request& request, std::size_t bytes) {

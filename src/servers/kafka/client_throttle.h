@@ -13,6 +13,12 @@
 #include "guard/quota_meters.h"
 #include "metadata/client_quotas.h"
 
+namespace dlog::access {
+struct Caller;
+}
+namespace dlog::node {
+struct Core;
+}
 namespace dlog::guard {
 struct CoreGuard;
 }
@@ -81,6 +87,9 @@ class ClientThrottle {
     ClientLimits limits_;
 };
 
+/// Whether a quota limits the Produce requests of this client. Books nothing.
+[[nodiscard]] bool has_produce_quota(const node::Core& core, const access::Caller& caller,
+                                     std::string_view client_id);
 /// Books the bytes of a Produce request.
 void charge_produce(const Request& request, std::size_t bytes);
 

@@ -8,10 +8,13 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "control/producer_ids.h"
 #include "coordinators/transactions.h"
 #include "kafka/affinity.h"
+#include "kafka/client_throttle.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
+#include "kafka/inner_produce.h"
 #include "kafka/internal_topics.h"
 #include "kafka/partition_leaders.h"
 #include "kafka/permission.h"
@@ -48,6 +51,9 @@ constexpr std::int16_t kFirstVersionThatAdds = 12;
 /// on, and the client asks again.
 constexpr Duration kKeysPatience = seconds(10);
 
+/// A call waits so long for its commit. Then a client takes over, which a stop of the node can end.
+constexpr Duration kInnerPatience = seconds(1);
+
 /// A batch that waits for what has to be known before it is appended.
 struct Waiting {
     bool is_done = false;
@@ -82,6 +88,8 @@ struct Work {
     std::int16_t version = 0;
     std::int16_t acks = 0;
     bool may_write_internal = false;
+    /// If not, a batch that would wait before its append gets a retriable error.
+    bool may_wait = true;
     std::string transactional_id;
     bool may_use_transactional_id = false;
     Instant deadline = kNever;  // of the answer
@@ -398,6 +406,7 @@ void append(node::Core& owner, Part& part, const Work& work, Timestamp now) {
         return;
     }
     if (!has_to_wait(owner, part, *partition)) return write(owner, part, std::move(partition), now);
+    if (!work.may_wait) return refuse(answer, ErrorCode::kRequestTimedOut);
     part.waiting = std::make_unique<Waiting>();
     owner.ports.spawn.spawn(wait_and_write(&owner, &part, &work, std::move(partition)));
 }
@@ -524,7 +533,82 @@ Response answer_without_acks(const ProduceResponse& response) {
     return {};
 }
 
+/// Null if the batch has to come in a request, which is then refused or slowed down.
+const node::TopicView* find_inner_topic(const node::Core& home, const node::InnerAppend& wanted) {
+    if (home.view == nullptr || home.stopping.is_raised()) return nullptr;
+    const node::TopicView* const topic = home.view->find(wanted.topic);
+    if (topic == nullptr || topic->is_internal || !topic->has(wanted.partition)) return nullptr;
+    const Authority authority{home.view->state().rules(), home.config.access, wanted.caller};
+    const bool is_free = may(authority, access::Operation::kWrite, access::ResourceType::kTopic,
+                             topic->topic->name) &&
+                         !has_produce_quota(home, wanted.caller, wanted.client_id);
+    return is_free ? topic : nullptr;
+}
+
+/// Returns false if there is no id for a new producer now.
+port::Task<bool> begin_next_epoch(node::Core* home, node::InnerProducer* producer) {
+    if (producer->id != kNoProducer && producer->epoch.value < INT16_MAX - 1) {
+        ++producer->epoch.value;
+        co_return true;
+    }
+    const auto id = co_await control::next_producer_id(*home);
+    if (id) *producer = {.id = *id};
+    co_return id.has_value();
+}
+
+/// On the owner's core.
+port::Task<node::InnerAppended> append_inner(node::Core* owner, Part* part, const Work* work) {
+    using Outcome = node::InnerAppended::Outcome;
+    const PartitionAnswer& answer = *part->answer;
+    append(*owner, *part, *work, owner->ports.clock.wall_now());
+    const partition::PartitionPtr written = part->is_unmet ? nullptr : part->appended_to;
+    co_await await_safe(std::span(part, 1), work->acks, work->deadline);
+    if (answer.error_code != ErrorCode::kNone) {
+        if (written != nullptr) co_return node::InnerAppended{.outcome = Outcome::kUndecided};
+        if (protocol::is_retriable(answer.error_code)) co_return node::InnerAppended();
+        co_return node::InnerAppended{.outcome = Outcome::kRefused,
+                                      .error = answer.error_code,
+                                      .message = answer.error_message.value_or("")};
+    }
+    const partition::Admitted& admitted = part->admitted;
+    DLOG_ASSERT(written != nullptr && admitted.base_offset != kNoOffset);
+    co_return node::InnerAppended{
+        .outcome = Outcome::kCommitted,
+        .first = admitted.base_offset,
+        .epoch = admitted.leader_epoch,
+        .log_append_time = admitted.log_append_time,
+        .is_visible = written->last_stable_offset() >= admitted.next_offset};
+}
+
 }  // namespace
+
+port::Task<node::InnerAppended> produce_inner(node::Core* home, node::InnerAppend* wanted) {
+    const port::Gate::Hold hold = home->work.enter();
+    if (!co_await begin_next_epoch(home, &wanted->producer)) co_return node::InnerAppended();
+    PartitionAnswer answer;
+    Part part;
+    part.topic = find_inner_topic(*home, *wanted);
+    if (part.topic == nullptr) co_return node::InnerAppended();
+    wanted->records.set_producer(wanted->producer.id, wanted->producer.epoch, 0);
+    auto batch = wanted->records.build();
+    if (!batch) co_return node::InnerAppended();
+    part.topic_id = wanted->topic;
+    part.partition = wanted->partition;
+    part.batch = *std::move(batch);
+    part.answer = &answer;
+    Work work;
+    work.view = home->view;
+    work.acks = kAcksAll;
+    work.may_wait = false;
+    work.deadline = home->ports.clock.now() + kInnerPatience;
+    node::Core& owner = home->other(part.topic->owner(part.partition));
+    co_await port::hop(home->ports.spawn, owner.id());
+    node::InnerAppended appended = co_await append_inner(&owner, &part, &work);
+    // Even on the same core: the partition has resumed this, and the caller may go on for long.
+    if (&owner == home) co_await port::yield(home->ports.spawn);
+    co_await port::hop(owner.ports.spawn, home->id());
+    co_return appended;
+}
 
 port::Task<void> handle_produce(Request request, ReplyTo reply) {
     node::Core& core = *request.core;
