@@ -260,17 +260,19 @@ engine::Result<void> Settings::start(const StartupParameters& parameters) {
 }
 
 void Settings::report(Output& output) {
+    // It is called twice for each statement, and few of them change a setting.
+    if (reported_ == values_) return;
     for (const Parameter& parameter : kParameters) {
         if (parameter.reported.empty()) continue;
         const std::string& value = values_.find(parameter.name)->second;
-        const auto [last, is_new] = reported_.emplace(parameter.name, value);
-        if (!is_new && last->second == value) continue;
-        last->second = value;
+        const auto last = reported_.find(parameter.name);
+        if (last != reported_.end() && last->second == value) continue;
         output.begin('S');
         output.c_string(parameter.reported);
         output.c_string(value);
         output.end();
     }
+    reported_ = values_;
 }
 
 }  // namespace dlog::wire
