@@ -1,6 +1,7 @@
 #include "duck/keyed_scan.h"
 
 #include <algorithm>
+#include <map>
 #include <numeric>
 #include <span>
 #include <utility>
@@ -401,6 +402,17 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
 
 // ---- One row without a plan
 
+/// The schemas in which a session has found tables. The search through all schemas is dear, and
+/// only a query of DuckDB's can change its result, as CREATE TEMP TABLE or SET search_path do.
+struct FoundSchemas : duckdb::ClientContextState {
+    void QueryBegin(ClientContext& /*context*/) override { by_name.clear(); }
+    void QueryEnd() override { by_name.clear(); }
+
+    /// By the schema and the table that a statement names. The log's schemas live for ever.
+    std::map<std::pair<std::string, std::string>, duckdb::SchemaCatalogEntry*> by_name;
+};
+constexpr std::size_t kFoundSchemasMost = 256;
+
 /// The copy outlives what the chunk refers to.
 duckdb::unique_ptr<duckdb::DataChunk> copy_row(duckdb::DataChunk& rows, duckdb::idx_t row,
                                                const std::vector<duckdb::idx_t>& columns) {
@@ -437,11 +449,20 @@ KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
         !duckdb::StringUtil::CIEquals(schema, "public"))
         return nullptr;
     const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
-    auto entry = duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup,
-                                           duckdb::OnEntryNotFound::RETURN_NULL);
+    const auto found = context.registered_state->GetOrCreate<FoundSchemas>("dlog_found_schemas");
+    const auto known = found->by_name.find({schema, name});
+    duckdb::SchemaCatalogEntry* const home =
+        known == found->by_name.end() ? nullptr : known->second;
+    auto entry = home != nullptr
+                     ? home->LookupEntry(home->GetCatalogTransaction(context), lookup)
+                     : duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup,
+                                                 duckdb::OnEntryNotFound::RETURN_NULL);
     if (!entry || entry->type != duckdb::CatalogType::TABLE_ENTRY) return nullptr;
     auto& table = entry->Cast<duckdb::TableCatalogEntry>();
-    return is_keyed(table) ? &table.Cast<KeyedTable>() : nullptr;
+    if (!is_keyed(table)) return nullptr;
+    if (home == nullptr && found->by_name.size() < kFoundSchemasMost)
+        found->by_name.emplace(std::pair(schema, name), &table.schema);
+    return &table.Cast<KeyedTable>();
 }
 
 RowLookup open_lookup(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,

@@ -287,6 +287,9 @@ class Reader {
 std::optional<Value> cast(ClientContext& context, const Value& value, const LogicalType& type) {
     Value result(type);
     if (value.IsNull()) return result;
+    // Most keys are BIGINT, which every other integer fits.
+    if (type == LogicalType::BIGINT && is_one_of(kIntegers, value.type()))
+        return Value::BIGINT(value.GetValue<std::int64_t>());
     if (is_inexact_cast(value.type(), type)) return std::nullopt;
     std::string reason;
     const bool fits = literal_of(value, type).TryCastAs(context, type, result, &reason);

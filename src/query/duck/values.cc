@@ -1,5 +1,8 @@
 #include "duck/values.h"
 
+#include <charconv>
+#include <system_error>
+
 #include "duck/decimals.h"
 #include "duck/errors.h"
 #include "duck/json_values.h"
@@ -115,6 +118,23 @@ bool is_number(const std::string& text, const LogicalType& type) {
     return type.IsNumeric() && duckdb::Value(text).DefaultTryCastAs(widest, number, &reason, true);
 }
 
+/// Returns nothing unless the text is plain digits, perhaps after a minus, and fits.
+template <class T>
+std::optional<duckdb::Value> integer_in(const std::string& text) {
+    T number = 0;
+    const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
+    if (failed != std::errc() || end != text.data() + text.size()) return std::nullopt;
+    return duckdb::Value::CreateValue(number);
+}
+
+/// Reads the most common parameters without a cast, which takes a tenth of a short statement.
+std::optional<duckdb::Value> plain_integer(const std::string& text, const LogicalType& type) {
+    if (type == LogicalType::BIGINT) return integer_in<std::int64_t>(text);
+    if (type == LogicalType::INTEGER) return integer_in<std::int32_t>(text);
+    if (type == LogicalType::SMALLINT) return integer_in<std::int16_t>(text);
+    return std::nullopt;
+}
+
 /// Returns the text of a decimal number or of JSON as clients have to get it. It may lie in `room`.
 std::string_view corrected(std::string_view text, const LogicalType& type, std::string& room) {
     if (is_numeric(type)) text = without_zeros(text);
@@ -135,6 +155,7 @@ engine::Column column_of(const std::string& name, const LogicalType& type) {
 duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<std::string>& text,
                            const LogicalType& type) {
     if (!text) return duckdb::Value(type);
+    if (auto number = plain_integer(*text, type)) return *std::move(number);
     if (type.id() == LogicalTypeId::BLOB) return duckdb::Value::BLOB_RAW(bytes_from_text(*text));
     if (type.id() == LogicalTypeId::DECIMAL)
         if (auto number = decimal_of(*text)) return *std::move(number);
