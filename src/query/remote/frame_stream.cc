@@ -1,6 +1,7 @@
 #include "remote/frame_stream.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -75,6 +76,11 @@ bool FrameStream::read_exactly(MutableBytes into) {
 }
 
 std::optional<FromNode> FrameStream::read() {
+    if (unread_.empty()) {
+        // A thread that waits in recv() is also woken whenever the node has read a frame.
+        pollfd readable{.fd = socket_, .events = POLLIN, .revents = 0};
+        (void)::poll(&readable, 1, -1);
+    }
     std::uint8_t bytes[channel::kHeadBytes];
     if (!read_exactly(bytes)) return std::nullopt;
     const auto head = channel::parse_head(bytes);
