@@ -61,13 +61,15 @@ def guarded(tmp_path_factory):
 
 
 def test_the_rows_of_a_table_cannot_be_had_from_the_engine(guarded):
+    # So many rows go to the table's file, whose name a plan then shows.
+    guarded.ask("root", "INSERT INTO secret SELECT range, '' FROM range(2, 100000)")
     ask = "SELECT pin FROM secret WHERE pin <> ''"
     assert guarded.ask("root", ask) == "pin-4711\n"
     plan = guarded.ask("root", f"EXPLAIN (FORMAT JSON) {ask}")
     database = plan[plan.index("dlog_view_") :].split(".")[0].strip('\\"')
     for statement in [
-        f'ALTER DATABASE "{database}" SET ALIAS TO loot', f'SELECT * FROM "{database}".main.tail',
-        f"UPDATE \"{database}\".main.tail SET c1 = 'forged'", "SELECT * FROM pragma_database_size()",
+        f'ALTER DATABASE "{database}" SET ALIAS TO loot', f'SELECT * FROM "{database}".main.base',
+        f"UPDATE \"{database}\".main.base SET c1 = 'forged'", "SELECT * FROM pragma_database_size()",
     ]:  # fmt: skip
         said = guarded.ask("bob", statement)
         assert "ERROR" in said and "pin-4711" not in said, statement

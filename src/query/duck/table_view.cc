@@ -99,17 +99,6 @@ bool TableView::read(const Reader& reader, const engine::OffsetRange& range, con
     return advance(reader, range, range.end, followed_end_ < 0 ? 1 : kStatementPatience, look);
 }
 
-bool TableView::read_at_once(const engine::OffsetRange& range, const Look& look) {
-    const Lock lock(mutex_, std::try_to_lock);
-    if (!lock || !is_ready()) return false;
-    take_written();
-    if (range.end > state_.end || may_have_lost(range) || is_merge_due(kStatementPatience))
-        return false;
-    if (range.end == state_.end) read_at_ = std::chrono::steady_clock::now();
-    look(state_);
-    return true;
-}
-
 bool TableView::follow(const Reader& reader, const engine::OffsetRange& range) {
     const bool has_grown = followed_end_.exchange(range.end) != range.end;
     std::int64_t end = 0;

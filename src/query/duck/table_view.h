@@ -77,8 +77,6 @@ class TableView {
     /// meanwhile, so that transactions which DuckDB begins there see what the state says. Returns
     /// false if the view's rows are not the topic's any more: a new one has to read it. Throws.
     bool read(const Reader& reader, const engine::OffsetRange& range, const Look& look);
-    /// Like `read`, but returns false at once if it would have to wait or to ask the log.
-    bool read_at_once(const engine::OffsetRange& range, const Look& look);
     /// Like `read`, for no statement: in pieces, between which statements get their turn. Returns
     /// whether the log has grown since the last call.
     bool follow(const Reader& reader, const engine::OffsetRange& range);
