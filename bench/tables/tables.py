@@ -115,6 +115,10 @@ def fill(store, rows: int) -> None:
     took = time.monotonic() - began
     used = store.cpu_s() - cpu
     print(f"{store.name}: {rows} rows inserted in {took:.1f} s, {used:.1f} s of CPU", flush=True)
+    began = time.monotonic()
+    with store.session() as session:
+        session.get(rows - 1)
+    print(f"{store.name}: the first answer took {time.monotonic() - began:.2f} s", flush=True)
 
 
 def drive(store, kind: str, rows: int, clients: int, seconds: float) -> tuple[float, float, float]:

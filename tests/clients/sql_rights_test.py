@@ -62,8 +62,9 @@ def guarded(tmp_path_factory):
 
 def test_the_rows_of_a_table_cannot_be_had_from_the_engine(guarded):
     # So many rows go to the table's file, whose name a plan then shows.
-    guarded.ask("root", "INSERT INTO secret SELECT range, '' FROM range(2, 100000)")
-    ask = "SELECT pin FROM secret WHERE pin <> ''"
+    fill = "INSERT INTO vault SELECT range, if(range = 1, 'pin-4711', '') FROM range(100000)"
+    guarded.ask("root", "CREATE TABLE vault (id BIGINT PRIMARY KEY, pin VARCHAR)", fill)
+    ask = "SELECT pin FROM vault WHERE pin <> ''"
     assert guarded.ask("root", ask) == "pin-4711\n"
     plan = guarded.ask("root", f"EXPLAIN (FORMAT JSON) {ask}")
     database = plan[plan.index("dlog_view_") :].split(".")[0].strip('\\"')
