@@ -9,6 +9,7 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/text.h"
 #include "base/trim.h"
 #include "schema/names.h"
 #include "schema/text_cast.h"
@@ -154,6 +155,7 @@ bool has_key(const std::vector<Column>& columns) {
 }
 
 std::expected<std::vector<Column>, std::string> parse_columns(std::string_view text) {
+    if (!is_utf8(text)) return std::unexpected("the columns are no UTF-8");
     std::vector<Column> columns;
     text = trim(text);
     for (bool has_more = !text.empty(); has_more;) {

@@ -24,6 +24,7 @@ TEST_CASE("what is no list of columns is refused with the part that is wrong") {
     CHECK(parse_columns("a INT,, b INT").error().starts_with("\"\" is not a column"));
     CHECK(parse_columns("A INT, a TEXT").error() == "the column a is declared twice");
     CHECK_FALSE(parse_columns("\"open BIGINT").has_value());
+    CHECK(parse_columns("\"\x82\" INT").error() == "the columns are no UTF-8");
     CHECK_FALSE(parse_columns("a INT,").has_value());
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/text.h"
 #include "schema/names.h"
 
 namespace dlog::schema {
@@ -60,6 +61,7 @@ void read_index_order(SqlReader& reader, IndexColumn& column) {
 }
 
 std::expected<std::vector<Index>, std::string> parse_indexes(std::string_view text) {
+    if (!is_utf8(text)) return std::unexpected("the indexes are no UTF-8");
     std::vector<Index> indexes;
     std::set<std::string> names;
     for (SqlReader reader(text); !reader.is_at_end();) {

@@ -32,6 +32,7 @@ TEST_CASE("a line that is no index is refused") {
                                    "a btree (lower(x))", "\"\" btree (x)", "a btree (1)"})
         CHECK_MESSAGE(refusal(text).starts_with("index 1 is not"), text);
     CHECK(refusal("a btree (x)\nA hash (y)") == "the index A is declared twice");
+    CHECK(refusal("a\xFF btree (x)") == "the indexes are no UTF-8");
     CHECK(refusal("a property (x)").contains("needs a label"));
     CHECK(refusal("a btree User (x)").contains("has a label"));
 }
