@@ -135,6 +135,7 @@ TEST_CASE("answers and records are JSON whatever numbers are in them") {
     CHECK(sql("SELECT dlog_row(h, _rest) FROM heat AS h") ==
           R"({"id":1,"d":null,"l":null,"n":null,"s":null,"by":1.10})"
           "\n");
+    CHECK(sql("SELECT reverse(dlog_row(h, '€€')) FROM heat AS h").substr(0, 5) == "22023");
     CHECK(sql("SELECT dlog_row(1, '')").substr(0, 5) == "42804");
 }
 

@@ -42,7 +42,10 @@ void write_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector
             object += object.empty() ? '{' : ',';
             column.write(row, object);
         }
-        set_text(result, row, join_objects(object + '}', rests.at(row).value_or("")));
+        const std::string_view rest = rests.at(row).value_or("");
+        if (!rest.empty() && !rest.starts_with('{'))
+            raise({.sqlstate = "22023", .message = "dlog_row takes the column _rest of its table"});
+        set_text(result, row, join_objects(object + '}', rest));
     }
 }
 
