@@ -4,9 +4,11 @@
 #include <charconv>
 
 #include <duckdb/common/type_visitor.hpp>
+#include <duckdb/common/types/hash.hpp>
 
 #include "base/row_key.h"
 #include "duck/errors.h"
+#include "duck/memory_limit.h"
 #include "duck/row_records.h"
 #include "duck/vectors.h"
 
@@ -21,14 +23,19 @@ using duckdb::Value;
 using duckdb::Vector;
 using namespace duckdb_yyjson;  // NOLINT(google-build-using-namespace): a C library, wrapped
 
+/// A longer key is no row's. Its text in the column `key` is its beginning and a hash.
+constexpr std::size_t kKeyBytesMost = std::size_t{2} << 20;
+
 void set_text_or_null(Vector& vector, std::size_t row, std::string_view text) {
     if (text.empty()) return FlatVector::SetNull(vector, row, true);
     set_text(vector, row, text);
 }
 
-void set_bytes(Vector& vector, std::size_t row, std::string_view bytes) {
-    const auto text = escaped(bytes);
-    set_text(vector, row, text ? *text : bytes);
+/// Returns the bytes as SQL writes a BLOB, `\xFF`, if they are no UTF-8. DuckDB holds no others.
+std::optional<std::string> escaped(std::string_view bytes) {
+    if (Value::StringIsValid(bytes.data(), bytes.size())) return std::nullopt;
+    return duckdb::Blob::ToString(
+        duckdb::string_t(bytes.data(), static_cast<std::uint32_t>(bytes.size())));
 }
 
 template <class T>
@@ -80,10 +87,11 @@ std::string cell_text(const Vector& vector, std::size_t row) {
 
 }  // namespace
 
-std::optional<std::string> escaped(std::string_view bytes) {
-    if (Value::StringIsValid(bytes.data(), bytes.size())) return std::nullopt;
-    return duckdb::Blob::ToString(
-        duckdb::string_t(bytes.data(), static_cast<std::uint32_t>(bytes.size())));
+std::optional<std::string> stand_in_for(std::string_view key) {
+    if (key.size() <= kKeyBytesMost) return escaped(key);
+    const std::string_view start = key.substr(0, 100);
+    return escaped(start).value_or(std::string(start)) + "..." +
+           std::to_string(duckdb::Hash(key.data(), key.size()));
 }
 
 RowShape::RowShape(const KeyedTable& table)
@@ -133,12 +141,19 @@ void KeyedRows::add(const engine::Record& record) {
     };
     const bool is_gone = record.value.data() == nullptr;
     error_.clear();
+    // One record must not make its table unreadable. Escaping makes up to four bytes of one.
+    const bool is_too_long = !has_room_for_value(4 * record.value.size());
+    const std::string_view value = is_too_long ? std::string_view() : record.value;
     if (is_document_)
-        read_document(record, row);
+        read_document(value, row);
     else
-        json_.read(record.value, fields_, row, &error_, &rest_);
+        json_.read(value, fields_, row, &error_, &rest_);
+    if (is_too_long)
+        error_ = "the value has " + std::to_string(record.value.size()) +
+                 " bytes, which is too long for sql.memory.bytes";
     read_key(record.key, row);
-    set_bytes(part(RowPart::kKey), row, record.key);
+    const auto key = stand_in_for(record.key);
+    set_text(part(RowPart::kKey), row, key ? *key : record.key);
     set_text_or_null(part(RowPart::kRest), row, rest_);
     set_text_or_null(part(RowPart::kError), row, error_);
     FlatVector::GetData<std::int64_t>(part(RowPart::kTimestamp))[row] =
@@ -148,18 +163,19 @@ void KeyedRows::add(const engine::Record& record) {
     chunk_.SetCardinality(row + 1);
 }
 
-void KeyedRows::read_document(const engine::Record& record, std::size_t row) {
+void KeyedRows::read_document(std::string_view value, std::size_t row) {
     const auto& column = *std::ranges::find_if(fields_, [&](const JsonFields::Target& field) {
         return std::ranges::find(key_, field.name, &JsonFields::Target::name) == key_.end();
     });
-    if (column.type.IsJSONType() && record.value.data() != nullptr) {
+    if (column.type.IsJSONType() && value.data() != nullptr) {
         yyjson_read_err reason{};
-        if (!reader_.read(record.value, reason))
+        if (!reader_.read(value, reason))
             error_ = column.name + ": the value is no JSON: " + reason.msg;
     }
-    if (record.value.data() == nullptr || !error_.empty())
+    if (value.data() == nullptr || !error_.empty())
         return FlatVector::SetNull(*column.vector, row, true);
-    set_bytes(*column.vector, row, record.value);
+    const auto text = escaped(value);
+    set_text(*column.vector, row, text ? *text : value);
 }
 
 void KeyedRows::read_key(std::string_view key, std::size_t row) {
@@ -171,6 +187,7 @@ void KeyedRows::read_key(std::string_view key, std::size_t row) {
 }
 
 std::string KeyedRows::fill_key(std::string_view key, std::size_t row) {
+    if (key.size() > kKeyBytesMost) return "the key is longer than 2 MiB";
     if (!Value::StringIsValid(key.data(), key.size())) return "the key is no UTF-8";
     if (key_.size() > 1) return fill_list(key, row);
     const auto& part = key_.front();

@@ -35,8 +35,8 @@ struct RowShape {
     bool depends_on_zone = false;
 };
 
-/// Returns the bytes as SQL writes a BLOB, `\xFF`, if they are no UTF-8. DuckDB holds no others.
-[[nodiscard]] std::optional<std::string> escaped(std::string_view bytes);
+/// Returns the text that the column `key` has for a key that is no UTF-8, or far too long.
+[[nodiscard]] std::optional<std::string> stand_in_for(std::string_view key);
 
 /// Collects a chunk of rows: the table's own columns, then those of `RowPart`. The key's columns
 /// come from the record's key, the others from its value. A key that is not the text which
@@ -64,7 +64,7 @@ class KeyedRows {
 
   private:
     /// The column beside the key is the whole value.
-    void read_document(const engine::Record& record, std::size_t row);
+    void read_document(std::string_view value, std::size_t row);
     void read_key(std::string_view key, std::size_t row);
     /// Why the key does not fit its columns, which it fills; empty if it does.
     std::string fill_key(std::string_view key, std::size_t row);

@@ -92,6 +92,10 @@ duckdb::unique_ptr<duckdb::Allocator> limit_value_memory(std::size_t memory_byte
                                                 nullptr);
 }
 
+bool has_room_for_value(std::size_t bytes) {
+    return bytes <= value_bytes_limit;
+}
+
 void expect_room_for_value(std::size_t bytes) {
     const std::size_t most = value_bytes_limit;
     if (bytes > most) raise_too_large("a list or text is longer", most);

@@ -17,6 +17,7 @@ std::size_t value_bytes_most(std::size_t memory_bytes);
 /// counted too. The limit is the process's: the last call decides.
 duckdb::unique_ptr<duckdb::Allocator> limit_value_memory(std::size_t memory_bytes);
 
+[[nodiscard]] bool has_room_for_value(std::size_t bytes);
 /// Throws 53200 if a function is about to make a value of so many bytes that is too long.
 void expect_room_for_value(std::size_t bytes);
 

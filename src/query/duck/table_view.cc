@@ -25,8 +25,8 @@ constexpr std::int64_t kBasePart = 20;
 constexpr std::int64_t kStatementPatience = 3;
 /// While a long stretch is read, only a full `tail` is merged.
 constexpr std::int64_t kEndlessPatience = 1 << 20;
-/// `follow` reads so many offsets at a time, which takes some 20 ms.
-constexpr std::int64_t kFollowedOffsets = 1 << 16;
+/// `tail` takes so many bytes of records at a time: one compressed batch can hold gigabytes.
+constexpr std::size_t kAddedBytes = std::size_t{256} << 10;
 /// If all tails together are too large, shorter ones than this are left alone all the same.
 constexpr std::size_t kMergedBytesLeast = std::size_t{64} << 10;
 /// Runs that wait for a thread which is reading the log, or for an earlier run.
@@ -95,22 +95,17 @@ TableView::~TableView() {
 }
 
 bool TableView::read(const Reader& reader, const engine::OffsetRange& range, const Look& look) {
-    ++read_count_;
     return advance(reader, range, range.end, followed_end_ < 0 ? 1 : kStatementPatience, look);
 }
 
 bool TableView::follow(const Reader& reader, const engine::OffsetRange& range) {
     const bool has_grown = followed_end_.exchange(range.end) != range.end;
-    std::int64_t end = 0;
-    const auto note_end = [&](const ViewState& view) { end = std::max(view.end, range.first); };
-    // The first step reads nothing: it learns where the view is. A statement that comes meanwhile
-    // reads the rest itself, within its own user's quota.
-    const std::uint64_t read_count = read_count_;
-    for (std::int64_t until = 0; end < range.end && read_count_ == read_count;
-         until = std::min(range.end, end + kFollowedOffsets)) {
-        if (!advance(reader, range, until, kEndlessPatience, note_end)) return has_grown;
+    engine::ReadMark mark;
+    const auto note = [&](const ViewState& view) { mark = {.end = view.end, .epoch = view.epoch}; };
+    while (advance(reader, range, 0, kEndlessPatience, note) && mark.end < range.end &&
+           extend_unlocked(reader, range, mark)) {
     }
-    advance(reader, range, 0, 1, note_end);
+    advance(reader, range, 0, 1, note);
     return has_grown;
 }
 
@@ -273,12 +268,42 @@ void TableView::extend_tail(const Reader& reader, const engine::OffsetRange& ran
     take_written();
 }
 
+bool TableView::extend_unlocked(const Reader& reader, const engine::OffsetRange& range,
+                                engine::ReadMark mark) {
+    const std::int64_t first = std::clamp(range.first, mark.end, range.end);
+    const auto cursor =
+        reader.log.read({.topic = reader.topic, .range = {.first = first, .end = range.end}});
+    for (;;) {
+        const engine::RecordsPtr records = value_or_raise(cursor->next());
+        stop_if_unwanted(reader);
+        Lock lock(mutex_, std::defer_lock);
+        wait_for(lock, reader);
+        // A statement has gone on meanwhile, perhaps with another leader's records.
+        if (is_broken_ || state_.end != mark.end || state_.epoch != mark.epoch || is_tail_full())
+            return false;
+        state_.epoch = range.epoch;
+        if (!records) {
+            state_.end = range.end;
+            return false;
+        }
+        add_to_tail(records->all());
+        if (is_tail_full()) return true;
+        mark = {.end = state_.end, .epoch = state_.epoch};
+    }
+}
+
 void TableView::add_to_tail(std::span<const engine::Record> records) {
-    // If this throws, the next call leaves out the records that `tail` has got.
-    tail_->add(records);
-    state_.tail_count = tail_->size();
-    state_.end = std::max(state_.end, records.back().offset + 1);
-    count_tail_bytes(tail_->bytes());
+    while (!records.empty() && !is_tail_full()) {
+        std::size_t count = 0;
+        for (std::size_t bytes = 0; count < records.size() && bytes < kAddedBytes; ++count)
+            bytes += records[count].key.size() + records[count].value.size() + sizeof(records[0]);
+        // If this throws, the next call leaves out the records that `tail` has got.
+        tail_->add(records.first(count));
+        state_.tail_count = tail_->size();
+        state_.end = std::max(state_.end, records[count - 1].offset + 1);
+        count_tail_bytes(tail_->bytes());
+        records = records.subspan(count);
+    }
 }
 
 void TableView::add_written(WrittenRun run) {
@@ -325,14 +350,20 @@ void TableView::count_tail_bytes(std::size_t bytes) {
     options_.tails->bytes += bytes - std::exchange(counted_bytes_, bytes);
 }
 
+bool TableView::is_memory_spent() const {
+    return options_.tails->bytes >= 2 * options_.tails->bytes_most;
+}
+
 bool TableView::is_tail_full() const {
+    if (counted_bytes_ >= kMergedBytesLeast && is_memory_spent()) return true;
     return counted_bytes_ >= std::max(options_.tails->bytes_most / 2, merge_bytes_least_);
 }
 
 bool TableView::is_merge_due(std::int64_t patience) const {
+    if (is_tail_full()) return true;
     if (counted_bytes_ < merge_bytes_least_) return false;
     const bool lacks_memory = options_.tails->bytes > options_.tails->bytes_most;
-    if (is_tail_full() || (lacks_memory && counted_bytes_ >= kMergedBytesLeast)) return true;
+    if (lacks_memory && counted_bytes_ >= kMergedBytesLeast) return true;
     return state_.tail_count / patience >=
            std::max(options_.tail_most, state_.base_count / kBasePart);
 }
@@ -347,8 +378,7 @@ void TableView::merge(const Reader& reader) {
     } catch (const std::exception&) {
         lock.lock();
         check();
-        if (is_broken_ || reader.is_unwanted || counted_bytes_ >= 2 * options_.tails->bytes_most)
-            throw;
+        if (is_broken_ || reader.is_unwanted || (is_tail_full() && is_memory_spent())) throw;
         merge_bytes_least_ = 2 * counted_bytes_;
     }
 }

@@ -77,8 +77,8 @@ class TableView {
     /// meanwhile, so that transactions which DuckDB begins there see what the state says. Returns
     /// false if the view's rows are not the topic's any more: a new one has to read it. Throws.
     bool read(const Reader& reader, const engine::OffsetRange& range, const Look& look);
-    /// Like `read`, for no statement: in pieces, between which statements get their turn. Returns
-    /// whether the log has grown since the last call.
+    /// Like `read`, for no statement. No statement waits while it waits for the log: one that needs
+    /// the records reads them itself. Returns whether the log has grown since the last call.
     bool follow(const Reader& reader, const engine::OffsetRange& range);
     /// Takes the records of a commit, so that nobody reads them back. It waits for no fold.
     void add_written(WrittenRun run);
@@ -126,10 +126,17 @@ class TableView {
 
     /// Adds the records before the offset `until` to `tail`, or as many as it has room for.
     void extend_tail(const Reader& reader, const engine::OffsetRange& range, std::int64_t until);
+    /// Like `extend_tail`, but holds `mutex_` only while it adds. `mark` is where the view was when
+    /// it was compared with the range. Returns true if it has filled `tail`.
+    bool extend_unlocked(const Reader& reader, const engine::OffsetRange& range,
+                         engine::ReadMark mark);
+    /// Adds records until `tail` is full.
     void add_to_tail(std::span<const engine::Record> records);
     /// Adds the runs that continue `tail`.
     void take_written();
     void count_tail_bytes(std::size_t bytes);
+    /// All tails together have twice their memory, since merges fail.
+    bool is_memory_spent() const;
     bool is_tail_full() const;
     bool is_merge_due(std::int64_t patience) const;
     /// Needs `merge_mutex_`, and not `mutex_`. If it fails and `tail` may still grow, as when the
@@ -169,7 +176,6 @@ class TableView {
     std::atomic<std::int64_t> saved_ = 0;
     /// The log's end at the last `follow`; negative before the first.
     std::atomic<std::int64_t> followed_end_ = -1;
-    std::atomic<std::uint64_t> read_count_ = 0;  ///< calls of `read`
     std::atomic<bool> is_ready_ = false;
     std::atomic<bool> is_broken_ = false;
 };

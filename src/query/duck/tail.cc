@@ -42,7 +42,7 @@ char* Tail::allocate(std::size_t size) {
 }
 
 void Tail::add_one(const engine::Record& record) {
-    const std::string text = escaped(record.key).value_or("");
+    const std::string text = stand_in_for(record.key).value_or("");
     const std::size_t size = record.value.size() + record.key.size() + text.size();
     DLOG_ASSERT(size <= UINT32_MAX, size);
     char* const bytes = allocate(size);

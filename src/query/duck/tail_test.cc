@@ -3,9 +3,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "duck/hash_chains.h"
@@ -156,6 +158,57 @@ TEST_CASE("large records are merged before they are many, in one table and in se
         CHECK(sql("SELECT count(*) FROM " + name) == std::to_string(count) + "\n");
         CHECK(engine->table_memory().tail_bytes <= kMemory / 8);
     }
+}
+
+TEST_CASE("a key or value that is too long spoils its own row only") {
+    const auto log = std::make_shared<TestingLog>();
+    const auto engine = *open_engine({.memory_bytes = std::size_t{128} << 20});
+    TestingSession sql(log, *engine);
+    REQUIRE(sql("CREATE TABLE t (id VARCHAR PRIMARY KEY, n BIGINT, s VARCHAR)") == "");
+    const std::string text(std::size_t{17} << 20, 'x');
+    log->append("t", 0, {{.key = "a", .value = R"({"n":1})"}});
+    log->append("t", 0, {{.key = "b", .value = R"({"n":2,"s":")" + text + "\"}"}});
+    log->append("t", 0, {{.key = text, .value = R"({"n":3})"}});
+    CHECK(sql("SELECT id, n, _error LIKE '%long%' FROM t ORDER BY _offset") ==
+          "a|1|NULL\nb|NULL|true\nNULL|3|true\n");
+    CHECK(sql("DELETE FROM t WHERE id = 'b'") == "");
+    log->append("t", 0, {{.key = text}});
+    CHECK(sql(kSum) == "1|1\n");
+}
+
+TEST_CASE("no statement waits while the log holds up the thread that folds") {
+    /// Its next cursor calls `while_waiting` before it answers.
+    struct SlowLog : TestingLog {
+        struct SlowCursor : Cursor {
+            Result<RecordsPtr> next() override {
+                while_waiting();
+                return cursor->next();
+            }
+            std::unique_ptr<Cursor> cursor;
+            std::function<void()> while_waiting;
+        };
+        std::unique_ptr<Cursor> read(Scan scan) override {
+            auto slow = std::make_unique<SlowCursor>();
+            slow->cursor = TestingLog::read(std::move(scan));
+            slow->while_waiting = std::exchange(while_waiting, [] {});
+            return slow;
+        }
+        std::function<void()> while_waiting = [] {};
+    };
+    const auto log = std::make_shared<SlowLog>();
+    const auto engine = *open_engine({});
+    TestingSession sql(log, *engine);
+    REQUIRE(sql(kCreate) == "");
+    REQUIRE(sql(kSum) == "0|NULL\n");
+    produce(*log, 0, 10, 1);
+    std::string seen;
+    log->while_waiting = [&] {
+        produce(*log, 10, 11, 1);
+        seen = sql(kSum);
+    };
+    CHECK(fold_all(*engine, *log));
+    CHECK(seen == "11|11\n");
+    CHECK(sql(kSum) == seen);
 }
 
 TEST_CASE("keys that are empty or no UTF-8 have one row each, before a merge and after it") {

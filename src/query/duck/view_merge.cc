@@ -20,6 +20,9 @@ using duckdb::DataChunk;
 using duckdb::FlatVector;
 using duckdb::idx_t;
 
+/// Large records are decoded a few at a time.
+constexpr std::size_t kChunkBytesMost = std::size_t{1} << 20;
+
 /// The second part of a fact's key. It only orders rows, so a wrong guess does no harm.
 std::string_view predicate_in(std::string_view key) {
     constexpr std::string_view kBetween = "\",\"";
@@ -144,9 +147,13 @@ class Merge {
 
     void decode(std::span<const std::int64_t> places, const ViewTable::Use& use) {
         KeyedRows rows(context_, *view_.shape);
+        std::size_t bytes = 0;
         for (const std::int64_t& place : places) {
-            rows.add(view_.tail->at(place).record);
-            if (!rows.is_full() && &place != &places.back()) continue;
+            const engine::Record record = view_.tail->at(place).record;
+            rows.add(record);
+            bytes += record.value.size();
+            if (!rows.is_full() && bytes < kChunkBytesMost && &place != &places.back()) continue;
+            bytes = 0;
             check_();
             use(rows.chunk());
             rows.clear();
