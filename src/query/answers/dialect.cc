@@ -201,7 +201,8 @@ class Translator {
         return true;
     }
 
-    /// x = ANY ('{a,b}'), with or without ::text[] behind the string.
+    /// x = ANY ('{a,b}'), with or without ::text[] behind the string. The list gets no type:
+    /// the engine gives its elements that of x.
     bool read_list() {
         if (!at(1).is_sign('(') || at(2).kind != Kind::kString) return false;
         const std::size_t end = at(3).is_sign(':') && at(6).is_sign('[') ? 8 : 3;
@@ -217,7 +218,7 @@ class Translator {
             list += list.empty() ? "" : ", ";
             list += next == ArrayText::Next::kNull ? "NULL" : quoted(element);
         }
-        return replace(end + 1, std::string(at(0).text) + " ([" + list + "]::VARCHAR[])");
+        return replace(end + 1, std::string(at(0).text) + " ([" + list + "])");
     }
     static std::string quoted(std::string_view text) {
         std::string literal = "'";

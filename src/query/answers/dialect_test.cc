@@ -23,9 +23,8 @@ TEST_CASE("names of PostgreSQL's catalog are found where the engine has them") {
     CHECK(in_engine_words("CAST('t' AS REGCLASS), CAST(c.oid AS REGCLASS)::text") ==
           "to_regclass('t'), CAST(c.oid AS VARCHAR)::text");
     CHECK(in_engine_words("c.oid::pg_catalog.regclass::pg_catalog.text") == "c.oid::VARCHAR::text");
-    CHECK(in_engine_words("x <> ALL ('{a,b}')") == "x <> ALL (['a', 'b']::VARCHAR[])");
-    CHECK(in_engine_words("x <> ALL ('{a,\"o''k\"}'::text[])") ==
-          "x <> ALL (['a', 'o''k']::VARCHAR[])");
+    CHECK(in_engine_words("x <> ALL ('{a,b}')") == "x <> ALL (['a', 'b'])");
+    CHECK(in_engine_words("x <> ALL ('{a,\"o''k\"}'::text[])") == "x <> ALL (['a', 'o''k'])");
     CHECK(in_engine_words("SELECT * FROM information_schema.tables") ==
           "SELECT * FROM information_tables");
     CHECK(in_engine_words("x IN (SELECT CASE WHEN trim(s[i]) = 'a' THEN user END FROM f(g()) i, s) "

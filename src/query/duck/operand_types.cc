@@ -1,11 +1,13 @@
 #include "duck/operand_types.h"
 
+#include <algorithm>
 #include <functional>
 #include <string_view>
 #include <utility>
 
 #include <duckdb/parser/expression/list.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/statement/delete_statement.hpp>
 #include <duckdb/parser/statement/update_statement.hpp>
 
@@ -53,6 +55,86 @@ ExpressionPtr model_of(const ParsedExpression& operand) {
     return first ? std::move(first) : model_of(*function->children[1]);
 }
 
+/// Returns null if the expression is no call of this function.
+duckdb::vector<ExpressionPtr>* arguments_of(ParsedExpression& expression, std::string_view name) {
+    if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return nullptr;
+    auto& function = expression.Cast<duckdb::FunctionExpression>();
+    return function.function_name == name ? &function.children : nullptr;
+}
+
+template <class... Arguments>
+ExpressionPtr call_of(const char* name, Arguments... arguments) {
+    duckdb::vector<ExpressionPtr> children;
+    (children.push_back(std::move(arguments)), ...);
+    return duckdb::make_uniq<duckdb::FunctionExpression>(name, std::move(children));
+}
+
+/// If the expression compares rows, calls `each` with each field and the one it is compared with.
+void for_compared_fields(ParsedExpression& expression,
+                         const std::function<void(ExpressionPtr&, ParsedExpression&)>& each) {
+    const auto compare = [&](ParsedExpression& left, ParsedExpression& right) {
+        auto* const first = arguments_of(left, "row");
+        auto* const second = arguments_of(right, "row");
+        if (first == nullptr || second == nullptr || first->size() != second->size()) return;
+        for (std::size_t i = 0; i < first->size(); ++i) {
+            each((*first)[i], *(*second)[i]);
+            each((*second)[i], *(*first)[i]);
+        }
+    };
+    const duckdb::ExpressionType type = expression.GetExpressionType();
+    if (expression.GetExpressionClass() == ExpressionClass::COMPARISON) {
+        auto& comparison = expression.Cast<duckdb::ComparisonExpression>();
+        compare(*comparison.left, *comparison.right);
+    } else if (type == duckdb::ExpressionType::COMPARE_IN ||
+               type == duckdb::ExpressionType::COMPARE_NOT_IN) {
+        auto& rows = expression.Cast<duckdb::OperatorExpression>().children;
+        for (std::size_t i = 1; i < rows.size(); ++i) compare(*rows[0], *rows[i]);
+    }
+}
+
+/// Returns the list of `x = ANY (list)`, or null. DuckDB's parser has made a subquery of it:
+/// `SELECT unnest(list)`. It writes ALL with NOT and ANY.
+ExpressionPtr* list_of_any(ParsedExpression& expression) {
+    if (expression.GetExpressionClass() != ExpressionClass::SUBQUERY) return nullptr;
+    auto& any = expression.Cast<duckdb::SubqueryExpression>();
+    duckdb::QueryNode& query = *any.subquery->node;
+    if (any.subquery_type != duckdb::SubqueryType::ANY ||
+        query.type != duckdb::QueryNodeType::SELECT_NODE || !query.modifiers.empty())
+        return nullptr;
+    auto& select = query.Cast<duckdb::SelectNode>();
+    if (select.select_list.size() != 1 || select.where_clause || select.having || select.qualify ||
+        select.sample || select.from_table->type != duckdb::TableReferenceType::EMPTY_FROM)
+        return nullptr;
+    auto* const arguments = arguments_of(*select.select_list[0], "unnest");
+    return arguments != nullptr && arguments->size() == 1 ? &arguments->front() : nullptr;
+}
+
+bool is_constant(const ParsedExpression& expression) {
+    return expression.GetExpressionClass() == ExpressionClass::CONSTANT;
+}
+
+bool is_text_or_null(const ExpressionPtr& expression) {
+    if (!is_constant(*expression)) return false;
+    const Value& value = expression->Cast<duckdb::ConstantExpression>().value;
+    return value.IsNull() || value.type().id() == duckdb::LogicalTypeId::VARCHAR;
+}
+
+/// Writes `x IN ('5', '7')` for `x = ANY (['5', '7'])`: there DuckDB gives texts the type of `x`.
+void write_any_as_in(ExpressionPtr& expression) {
+    ExpressionPtr* const list = list_of_any(*expression);
+    auto* const elements = list == nullptr ? nullptr : arguments_of(**list, "list_value");
+    if (elements == nullptr || elements->empty() ||
+        !std::ranges::all_of(*elements, is_text_or_null))
+        return;
+    auto& any = expression->Cast<duckdb::SubqueryExpression>();
+    if (any.comparison_type != duckdb::ExpressionType::COMPARE_EQUAL) return;
+    elements->insert(elements->begin(), std::move(any.child));
+    auto in = duckdb::make_uniq<duckdb::OperatorExpression>(duckdb::ExpressionType::COMPARE_IN,
+                                                            std::move(*elements));
+    in->SetAlias(any.GetAlias());
+    expression = std::move(in);
+}
+
 /// Calls `change` with every expression of a statement, and after that with the parts of it.
 class Visitor {
   public:
@@ -78,6 +160,8 @@ class Visitor {
                 if (remove.condition) visit(remove.condition);
                 return visit(remove.returning_list);
             }
+            case duckdb::StatementType::EXPLAIN_STATEMENT:
+                return visit(*statement.Cast<duckdb::ExplainStatement>().stmt);
             default:
                 return;
         }
@@ -126,6 +210,13 @@ class Operands {
                 if (is_parameter(*operands[0])) give_type(operands[0], model_of(*operands[1]));
                 if (is_parameter(*operands[1])) give_type(operands[1], model_of(*operands[0]));
             }
+        } else if (ExpressionPtr* const list = list_of_any(*expression)) {
+            if (auto element = model_of(*expression->Cast<duckdb::SubqueryExpression>().child))
+                give_type(*list, call_of("list_value", std::move(element)));
+        } else {
+            for_compared_fields(*expression, [&](ExpressionPtr& field, ParsedExpression& other) {
+                if (is_parameter(*field)) give_type(field, model_of(other));
+            });
         }
     }
 
@@ -154,6 +245,18 @@ std::set<std::string> give_parameters_types(duckdb::SQLStatement& statement,
     Operands operands(texts);
     Visitor([&](ExpressionPtr& expression) { operands.type(expression); }).visit(statement);
     return std::move(operands.names);
+}
+
+void give_literals_types(duckdb::SQLStatement& statement) {
+    Visitor([](ExpressionPtr& expression) {
+        write_any_as_in(expression);
+        for_compared_fields(*expression, [](ExpressionPtr& field, ParsedExpression& other) {
+            if (!is_text_or_null(field) || is_constant(other)) return;
+            // DuckDB binds this as a cast of a constant, so an index can serve the comparison.
+            if (auto model = model_of(other))
+                field = call_of("cast_to_type", std::move(field), std::move(model));
+        });
+    }).visit(statement);
 }
 
 const ParsedExpression* numeric_parameter(const ParsedExpression& expression) {

@@ -17,6 +17,10 @@ namespace dlog::duck {
 std::set<std::string> give_parameters_types(duckdb::SQLStatement& statement,
                                             const std::set<std::string>& texts);
 
+/// In PostgreSQL a quoted literal has the type of what it is compared with. DuckDB takes it for a
+/// text in `(day, id) > ('2021-01-01', 5)` and in `id = ANY (['5', '7'])`, so these are rewritten.
+void give_literals_types(duckdb::SQLStatement& statement);
+
 /// The parameter in `CAST($1 AS NUMERIC)`, null for any other expression.
 const duckdb::ParsedExpression* numeric_parameter(const duckdb::ParsedExpression& expression);
 

@@ -53,6 +53,27 @@ TEST_CASE("a column that is computed with parameters keeps its type whatever the
               {"1.1", "7", "1"}) == "3.85|tea7\n");
 }
 
+TEST_CASE("in a row and in ANY, a literal or parameter has the type of the other side") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE m (id BIGINT PRIMARY KEY, day DATE, name VARCHAR)") == "");
+    REQUIRE(sql("INSERT INTO m VALUES (5, '2021-01-01', 'a'), (7, '2021-01-01', 'b')") == "");
+    const std::string where = "SELECT id FROM m WHERE ";
+    CHECK(sql(where + "(day, id) > ('2021-01-01', 5)") == "7\n");
+    CHECK(sql(where + "('2021-01-01', $1) < (day, id) LIMIT $2", {"5", "9"}) == "7\n");
+    CHECK(sql(where + "(day, id) IN (('2021-1-1', '5'), ($1, $2))", {"2020-01-01", "7"}) == "5\n");
+    CHECK(sql(where + "(day, id) > ('2021-01-01', '5.5')").starts_with("22P02"));
+    CHECK(sql(where + "name = ANY ($1)", {"{b,c}"}) == "7\n");
+    CHECK(sql(where + "name = ANY ($1)", {"{}"}) == "");
+    CHECK(sql(where + "name = ANY ($1)", {std::nullopt}) == "");
+    CHECK(sql(where + "id <> ALL ($1) AND name || $2 = 'b!'", {"{5,6}", "!"}) == "7\n");
+    CHECK(sql(where + "id <> ALL (['5', '6'])") == "7\n");
+    CHECK(sql(where + "id <> ALL (['5', NULL])") == "");
+    CHECK(sql(where + "id = ANY ([]) OR name = ANY ([])") == "");
+    CHECK(sql("SELECT max(id) FROM m GROUP BY name HAVING max(id) = ANY ($1)", {"{7}"}) == "7\n");
+    CHECK(sql.run("UPDATE m SET name = $1 WHERE id = ANY ($2)", {"c", "{5,7}"}).affected == 2);
+    CHECK(sql.run("DELETE FROM m WHERE day = ANY ($1)", {"{2021-01-01}"}).affected == 2);
+}
+
 TEST_CASE("a parameter of type NUMERIC is a number with the digits of its value") {
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);

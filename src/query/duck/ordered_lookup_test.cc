@@ -50,6 +50,9 @@ TEST_CASE("the planner takes an index where it pays, and EXPLAIN names it") {
     check(sql, "SELECT * FROM t WHERE id BETWEEN 70 AND 99.5 ORDER BY 1", "t_pkey");
     check(sql, "SELECT * FROM t WHERE id IN (3, NULL, 3, 17777) ORDER BY 1", "t_pkey");
     check(sql, "SELECT * FROM t WHERE id = ANY ([5, 6]) ORDER BY 1", "t_pkey");
+    check(sql, "SELECT * FROM t WHERE id = ANY (['5', '6']) ORDER BY 1", "t_pkey");
+    check(sql, "SELECT * FROM t WHERE id = ANY ($1) ORDER BY 1", "t_pkey", {"{5,6}"});
+    check(sql, "SELECT id FROM t WHERE city = ANY ($1) ORDER BY 1", "cities", {"{c5,c7}"});
     check(sql, "SELECT id FROM t WHERE city = $1 ORDER BY 1", "cities", {"c7"});
     check(sql, "SELECT id FROM t WHERE city LIKE 'c49%' ORDER BY 1", "cities");
     check(sql, "SELECT n FROM t WHERE city IN ('c1', 'c2') ORDER BY n LIMIT 3", "cities");
@@ -120,6 +123,14 @@ TEST_CASE("an index has the values of each type in the order in which SQL compar
                       std::string("SELECT id FROM t WHERE v ") + sign + " '" + value +
                           "'::" + type + " ORDER BY v, id LIMIT 2",
                       "i");
+        const std::string page = "SELECT id FROM t WHERE (v, id) > (";
+        const std::string order = ") ORDER BY v, id LIMIT 2";
+        const std::string literal = "'" + values[0] + "'";
+        const std::string next = sql(page + literal + "::" + type + ", 1" + order);
+        CHECK(sql(page + literal + ", 1" + order) == next);
+        CHECK(sql(page + "$1, $2" + order, {values[0], "1"}) == next);
+        check(sql, page + literal + ", 1" + order, "i");
+        check(sql, page + "$1, $2" + order, "i", {values[0], "1"});
         check(sql, "SELECT id FROM t ORDER BY v DESC, id LIMIT 2", "i");
     }
 }

@@ -192,6 +192,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session,
     }
     statement->parsed_ = std::move(parser.statements[0]);
     if (!is_transaction && statement->describe_point()) return statement;
+    if (text.contains('\'')) give_literals_types(*statement->parsed_);
     if (statement->parsed_->type == StatementType::INSERT_STATEMENT)
         name_all_columns(session.state(), statement->parsed_->Cast<duckdb::InsertStatement>());
     if (!is_transaction) statement->plan();
