@@ -29,8 +29,15 @@ constexpr std::array kClauses = {
 };
 
 constexpr std::string_view kIndexes =
-    "CALL cypher() takes CREATE INDEX name FOR (n:Label) ON (n.property) and DROP INDEX name, and "
-    "pg_indexes lists them; queries run without other indexes, so leave this statement out";
+    "write CREATE INDEX name FOR (n:Label) ON (n.property) or DROP INDEX name as a query by "
+    "itself; in SQL it needs CALL, not SELECT";
+constexpr std::string_view kShownIndexes = "SQL lists the indexes: SELECT * FROM pg_indexes";
+constexpr std::string_view kOldIndexes =
+    "ON :Label(property) is the form of Neo4j 3; write CREATE INDEX name FOR (n:Label) ON "
+    "(n.property), and DROP INDEX name";
+constexpr std::string_view kOtherIndexes =
+    "there are only RANGE indexes of the properties of nodes; queries run without other indexes, "
+    "so leave this statement out";
 constexpr std::string_view kConstraints =
     "a graph has no constraints; MERGE makes a node once, even if many run it at the same time";
 constexpr std::string_view kDatabases =
@@ -62,11 +69,21 @@ Result<void> Parser::refuse_absent() const {
     for (const Absent& clause : kClauses)
         if (sees_word(clause.word)) return refuse(clause.answer);
     if (!sees_word("CREATE") && !sees_word("DROP") && !sees_word("SHOW")) return {};
+    // The word INDEX or INDEXES is so many tokens ahead.
+    const auto index_advice = [&](std::size_t ahead) {
+        if (sees_word("SHOW")) return kShownIndexes;
+        if (sees_word("ON", ahead + 1) && sees(":", ahead + 2)) return kOldIndexes;
+        if (ahead > 1 && !sees_word("RANGE", 1) && !sees_word("BTREE", 1)) return kOtherIndexes;
+        while (sees_name(ahead)) ++ahead;
+        const bool is_of_relationships = sees("(", ahead) && sees(")", ahead + 1);
+        return is_of_relationships ? kOtherIndexes : kIndexes;
+    };
     // Other words may stand before, as in CREATE TEXT INDEX. A path may have any of them as its
     // name.
     for (std::size_t ahead = 1; sees_name(ahead) && !sees("=", ahead + 1); ++ahead)
         for (const Absent& kind : kSchema)
-            if (sees_word(kind.word, ahead)) return refuse(kind.answer);
+            if (sees_word(kind.word, ahead))
+                return refuse(kind.answer == kIndexes ? index_advice(ahead) : kind.answer);
     return {};
 }
 

@@ -395,7 +395,10 @@ TEST_CASE("what Neo4j has beside openCypher is refused with its place and with a
         const auto query = parse(text);
         return !query && query.error().at == at && query.error().message.contains(advice);
     };
-    CHECK(refuses("CREATE INDEX names IF NOT EXISTS FOR (u:User) ON (u.name)", 0, "leave this"));
+    CHECK(refuses("CREATE INDEX names IF NOT EXISTS FOR (u:User) ON (u.name)", 0, "by itself"));
+    CHECK(refuses("SHOW INDEXES", 0, "FROM pg_indexes"));
+    CHECK(refuses("CREATE INDEX ON :User(name)", 0, "Neo4j 3"));
+    CHECK(refuses("CREATE INDEX FOR ()-[r:KNOWS]-() ON (r.since)", 0, "leave this"));
     CHECK(refuses("CREATE TEXT INDEX FOR (u:User) ON (u.name)", 0, "leave this"));
     CHECK(refuses("CREATE CONSTRAINT FOR (u:User) REQUIRE u.id IS UNIQUE", 0, "MERGE"));
     CHECK(refuses("LOAD CSV FROM 'a.csv' AS row RETURN row", 0, "graph import"));

@@ -133,6 +133,31 @@ std::optional<IndexCommand> read_drop(SqlReader& reader) {
     return command;
 }
 
+/// Reads `ALTER TABLE name ADD` with a constraint, which no topic can be given later.
+std::optional<IndexCommand> read_added_constraint(SqlReader& reader) {
+    reader.take({"if", "exists"});
+    reader.take({"only"});
+    auto table = take_schema(reader) ? reader.take_name() : std::nullopt;
+    if (!table || !reader.take({"add"})) return std::nullopt;
+    if (reader.take({"constraint"})) reader.take_name();
+    IndexCommand command{.table = *std::move(table)};
+    if (reader.take({"primary", "key"}))
+        command.refusal = not_possible(
+            "a PRIMARY KEY cannot be added to a table that exists",
+            "Create a new table with the key, and fill it with INSERT INTO ... SELECT.");
+    else if (reader.take({"unique"}))
+        command.refusal = not_possible(
+            "a UNIQUE constraint is not possible: other clients write to the topic too",
+            "Leave it out. Only the PRIMARY KEY of a table keeps its values apart; CREATE INDEX "
+            "makes searches fast.");
+    else if (reader.take({"check"}) || reader.take({"foreign", "key"}))
+        command.refusal = not_possible(
+            "a topic checks no constraints but PRIMARY KEY and NOT NULL: other clients write to it "
+            "too",
+            "Leave this statement out.");
+    return command.refusal ? std::optional(std::move(command)) : std::nullopt;
+}
+
 /// Like `SqlReader`, for the tokens of Cypher.
 class CypherReader {
   public:
@@ -183,7 +208,12 @@ bool read_node_index(CypherReader& reader, IndexCommand& command) {
     index.label = reader.take_name();
     if (index.label.empty() || !reader.take({")", "on", "("})) return false;
     do {
-        if (reader.take_name() != node || !reader.take({"."})) return false;
+        const std::string variable = reader.take_name();
+        if (variable.empty() || !reader.take({"."})) return false;
+        if (variable != node)
+            command.refusal = {.sqlstate = "42601",
+                               .message = "variable `" + variable +
+                                          "` is not defined: FOR calls the node `" + node + '`'};
         if (index.columns.emplace_back(schema::IndexColumn{reader.take_name()}).name.empty())
             return false;
     } while (reader.take({","}));
@@ -197,6 +227,14 @@ std::optional<IndexCommand> read_sql_index_command(std::string_view text) {
     if (reader.take({"create", "index"})) return read_create(reader, false);
     if (reader.take({"create", "unique", "index"})) return read_create(reader, true);
     if (reader.take({"drop", "index"})) return read_drop(reader);
+    if (reader.take({"alter", "table"})) return read_added_constraint(reader);
+    if (reader.take({"alter", "index"}))
+        return IndexCommand{.refusal = not_possible("an index cannot be renamed or changed",
+                                                    "Use DROP INDEX, then CREATE INDEX.")};
+    if (reader.take({"reindex"}))
+        return IndexCommand{.refusal = not_possible(
+                                "REINDEX is not needed",
+                                "Leave it out: the node keeps its indexes in order by itself.")};
     return std::nullopt;
 }
 
@@ -211,8 +249,11 @@ std::optional<IndexCommand> read_cypher_index_command(std::string graph, std::st
         command.is_drop = true;
         if (command.names.emplace_back(reader.take_name()).empty()) return std::nullopt;
         command.is_optional = reader.take({"if", "exists"});
-    } else if (!reader.take({"create", "index"}) || !read_node_index(reader, command)) {
-        return std::nullopt;
+    } else {
+        // RANGE is Neo4j's name for the kind that an index has by default.
+        const bool is_create =
+            reader.take({"create", "index"}) || reader.take({"create", "range", "index"});
+        if (!is_create || !read_node_index(reader, command)) return std::nullopt;
     }
     return reader.take_end() ? std::optional(std::move(command)) : std::nullopt;
 }

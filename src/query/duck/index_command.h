@@ -18,7 +18,7 @@ struct IndexCommand {
     bool is_optional = false;
     /// Empty for SQL's DROP INDEX, which names no table.
     std::string table = {};
-    /// Cypher's names of indexes are those of one graph; SQL's are those of all tables.
+    /// Cypher's DROP INDEX looks for the name in one graph; SQL's looks in all tables.
     bool is_cypher = false;
     /// For CREATE. Its name is empty if the statement gives none.
     schema::Index index = {};
@@ -29,6 +29,7 @@ struct IndexCommand {
 };
 
 /// Returns nothing for any other statement, and if it names a schema or a database without topics.
+/// ALTER INDEX, REINDEX and ALTER TABLE ... ADD CONSTRAINT become commands with a refusal.
 [[nodiscard]] std::optional<IndexCommand> read_sql_index_command(std::string_view text);
 /// Returns nothing for any other query, and for the forms of Neo4j that are not possible here.
 [[nodiscard]] std::optional<IndexCommand> read_cypher_index_command(std::string graph,

@@ -152,13 +152,21 @@ class IndexStatement : public engine::Statement {
             return command_.is_cypher && other.label == index.label &&
                    other.columns == index.columns;
         });
-        if (twin != indexes.end()) index.name = twin->name;
-        const std::set<std::string> taken = names_in(scope());
+        if (twin != indexes.end()) {
+            if (command_.is_optional) return;
+            raise({.sqlstate = "42P07",
+                   .message = "index \"" + twin->name +
+                              "\" already covers these properties of :" + index.label,
+                   .hint = "Add IF NOT EXISTS, or drop that index first."});
+        }
+        const std::set<std::string> taken = names_in(value_or_raise(log_.topics()));
         if (index.name.empty()) index.name = choose_name(topic->name, index, taken);
         if (taken.contains(lower_ascii(index.name))) {
-            if (command_.is_optional) return;
-            raise(
-                {.sqlstate = "42P07", .message = "relation \"" + index.name + "\" already exists"});
+            // In Cypher, IF NOT EXISTS asks only about the graph's own indexes.
+            if (command_.is_optional && names_in(scope()).contains(lower_ascii(index.name))) return;
+            raise({.sqlstate = "42P07",
+                   .message = "relation \"" + index.name + "\" already exists",
+                   .hint = "Choose another name: all tables, graphs and indexes share the names."});
         }
         indexes.push_back(index);
         value_or_raise(log_.set_indexes(topic, schema::indexes_text(indexes)));
@@ -259,6 +267,7 @@ std::unique_ptr<engine::Statement> prepare_index_statement(DuckSession& session,
     };
     auto command = read_cypher_index_command(text_at(0), text_at(1));
     if (!command || command->table.empty()) return nullptr;
+    if (command->refusal) raise(*command->refusal);
     return std::make_unique<IndexStatement>(session, *std::move(command),
                                             statement.named_param_map.size());
 }

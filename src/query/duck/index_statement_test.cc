@@ -62,6 +62,11 @@ TEST_CASE("an index that a topic cannot have is refused, with a hint") {
              std::pair("CREATE INDEX ON sales (tags)", "VARCHAR[]"),
              std::pair("CREATE INDEX ON events (n)", "PRIMARY KEY"),
              std::pair("EXPLAIN CREATE INDEX i ON sales (city)", "by itself"),
+             std::pair("ALTER TABLE events ADD PRIMARY KEY (n)", "cannot be added"),
+             std::pair("ALTER TABLE ONLY public.sales ADD CONSTRAINT c UNIQUE (city)", "UNIQUE"),
+             std::pair("ALTER TABLE sales ADD CHECK (id > 0)", "no constraints"),
+             std::pair("ALTER INDEX a RENAME TO b", "renamed"),
+             std::pair("REINDEX TABLE sales", "not needed"),
          }) {
         CAPTURE(text);
         const Answer answer = shop.sql.run(text);
@@ -134,6 +139,7 @@ TEST_CASE("a temporary table has DuckDB's own indexes") {
     CHECK(shop.sql("CREATE UNIQUE INDEX once ON mine (n)") == "");
     CHECK(shop.sql("INSERT INTO mine VALUES (1), (1)").contains("duplicate key"));
     CHECK(shop.sql("DROP INDEX once") == "");
+    CHECK(shop.sql("ALTER TABLE mine ADD PRIMARY KEY (n)") == "");
     CHECK(shop.sql("SELECT count(*) FROM duckdb_indexes()") == "0\n");
 }
 
@@ -146,7 +152,13 @@ TEST_CASE("Cypher makes and drops an index of a property") {
     REQUIRE(cypher("CREATE (:User {name: \"Ada\"})") == "");
     CHECK(cypher("CREATE INDEX FOR (u:User) ON (u.name)") == "");
     CHECK(cypher("CREATE INDEX IF NOT EXISTS FOR (n:User) ON (n.name);") == "");
-    CHECK(cypher("CREATE INDEX other FOR (u:User) ON (u.name)").starts_with("42P07"));
+    CHECK(cypher("CREATE INDEX other FOR (u:User) ON (u.name)") ==
+          "42P07 index \"g_User_name_idx\" already covers these properties of :User");
+    CHECK(cypher("CREATE RANGE INDEX IF NOT EXISTS FOR (u:User) ON (u.name)") == "");
+    CHECK(cypher("CREATE INDEX FOR (u:User) ON (x.name)").contains("`x` is not defined"));
+    REQUIRE(shop.sql("CREATE INDEX taken ON sales (city)") == "");
+    CHECK(cypher("CREATE INDEX taken FOR (u:User) ON (u.age)").starts_with("42P07"));
+    CHECK(cypher("CREATE INDEX taken IF NOT EXISTS FOR (u:User) ON (u.age)").starts_with("42P07"));
     CHECK(cypher("create index `a b` if not exists for (t:Tag) on (t.a, t.b)") == "");
     CHECK(shop.setting("g") ==
           "\"g_User_name_idx\" property \"User\" (name)\n\"a b\" property \"Tag\" (a, b)");
