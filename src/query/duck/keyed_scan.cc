@@ -26,6 +26,7 @@
 #include "duck/ordered_lookup.h"
 #include "duck/plan_copies.h"
 #include "duck/plan_rules.h"
+#include "duck/row_comparisons.h"
 #include "duck/scan_plan.h"
 #include "duck/table_views.h"
 #include "duck/transaction.h"
@@ -394,6 +395,7 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     if (!statement.plan || session->is_describing) return;
     // Otherwise EXECUTE would begin to read the views' databases before they have new records.
     input.binder.SetAlwaysRequireRebind();
+    cast_row_fields(input.context, *statement.plan);
     read_literals(*statement.plan);
     correct_decimal_casts(*statement.plan);
     std::vector<LogicalOperator*> above;

@@ -35,6 +35,7 @@ bool keeps_numbers(const LogicalType& from, const LogicalType& to) {
         if (type.id() == duckdb::LogicalTypeId::DECIMAL) return duckdb::DecimalType::GetScale(type);
         return type.IsIntegral() ? 0 : -1;
     };
+    if (from == LogicalType::FLOAT && to == LogicalType::DOUBLE) return true;
     return scale_of(from) >= 0 && scale_of(to) >= scale_of(from);
 }
 
@@ -50,6 +51,17 @@ const duckdb::BoundFunctionExpression* call_of(const Expression& expression, con
     if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return nullptr;
     const auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
     return call.function.name == name ? &call : nullptr;
+}
+
+/// Whether a struct or a list that is no constant is cast. DuckDB's optimizer may round the other
+/// side of a comparison instead, and then the plan's filter passes other rows than a copy of it.
+bool casts_nested_value(const Expression& expression) {
+    bool is_found = expression.GetExpressionClass() == ExpressionClass::BOUND_CAST &&
+                    expression.return_type.IsNested() && !expression.IsFoldable();
+    duckdb::ExpressionIterator::EnumerateChildren(expression, [&](const Expression& child) {
+        is_found = is_found || casts_nested_value(child);
+    });
+    return is_found;
 }
 
 /// Whether a row of `child` matters above `join` only by the rows that have its values.
@@ -230,7 +242,7 @@ class ConditionReader {
             .is_inclusive = type == ExpressionType::COMPARE_LESSTHANOREQUALTO ||
                             type == ExpressionType::COMPARE_GREATERTHANOREQUALTO};
         const auto column = compared_column(side);
-        const auto* const row = call_of(without_cast(side), "row");
+        const auto* const row = call_of(side, "row");
         const auto value = column || row != nullptr ? value_of(other) : std::nullopt;
         if (!value || value->IsNull()) return;
         if (column) {
@@ -239,7 +251,7 @@ class ConditionReader {
         } else if (value->type().id() == duckdb::LogicalTypeId::STRUCT) {
             const auto& values = duckdb::StructValue::GetChildren(*value);
             for (idx_t i = 0; i < values.size() && values.size() == row->children.size(); ++i)
-                if (!extend(bound, column_of(*row->children[i]), values[i])) break;
+                if (!extend(bound, compared_column(*row->children[i]), values[i])) break;
         }
         if (!bound.columns.empty()) found_.bounds.push_back(std::move(bound));
     }
@@ -312,7 +324,8 @@ class ConditionReader {
     }
 
     void copy_filter(const Expression& condition) {
-        if (condition.IsVolatile() || condition.HasSubquery() || condition.HasParameter())
+        if (condition.IsVolatile() || condition.HasSubquery() || condition.HasParameter() ||
+            casts_nested_value(condition))
             can_count_rows_ = false;
         if (!can_count_rows_) return;
         duckdb::ExpressionIterator::VisitExpressionMutable<BoundColumnRefExpression>(

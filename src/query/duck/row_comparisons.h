@@ -1,0 +1,14 @@
+/// Comparisons of rows, as in `(a, b) < (1.5, 7)`.
+#pragma once
+
+#include "duck/duckdb.h"
+
+namespace dlog::duck {
+
+/// Has each pair of fields compared as it would be alone, by casts of the fields.
+///
+/// DuckDB casts a whole row instead. Its optimizer then moves that cast to the constant on the
+/// other side, even if this rounds the constant: `(a, b) < (1.4, 7)` becomes `(a, b) < (1, 7)`.
+void cast_row_fields(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
+
+}  // namespace dlog::duck

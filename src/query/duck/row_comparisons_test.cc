@@ -1,0 +1,95 @@
+/// Rows that are compared with constants of other types, with an index and without.
+#include <doctest/doctest.h>
+
+#include "duck/testing_session.h"
+
+namespace dlog::engine {
+namespace {
+
+/// A column and a constant.
+using Pair = std::pair<std::string, std::string>;
+
+/// Fills `t`, which has indexes, and `plain`, which has none.
+void fill(TestingSession& sql) {
+    for (const char* const text : {
+             "CREATE TABLE t (id BIGINT PRIMARY KEY, f REAL, g INT, d DATE, de DECIMAL(9,2), "
+             "n NUMERIC)",
+             "INSERT INTO t SELECT range, g / 10, g, DATE '2020-01-01' + g, g / 10, g / 10 "
+             "FROM (SELECT range, (range % 20)::INT AS g FROM range(400))",
+             "CREATE INDEX ON t (f, id)",
+             "CREATE INDEX ON t (g, id)",
+             "CREATE INDEX ON t (g, d)",
+             "CREATE INDEX ON t (d, id)",
+             "CREATE INDEX ON t (de, id)",
+             "CREATE INDEX ON t (n, id)",
+             "CREATE TEMP TABLE plain AS FROM t",
+         })
+        REQUIRE(sql(text) == "");
+}
+
+/// Checks a comparison of rows against single comparisons that mean the same.
+void check(TestingSession& sql, const Pair& first, const Pair& second, const std::string& sign) {
+    const auto alone = [](const Pair& pair, const std::string& by) {
+        return pair.first + ' ' + by + ' ' + pair.second;
+    };
+    const std::string rows = '(' + first.first + ", " + second.first + ") " + sign + " (" +
+                             first.second + ", " + second.second + ')';
+    std::string single = alone(first, "=") + " AND " + alone(second, sign);
+    if (sign != "=") single += " OR " + alone(first, sign.substr(0, 1));
+    const std::string way = sign[0] == '<' ? " DESC" : "";
+    const std::string order =
+        " ORDER BY " + first.first + way + ", " + second.first + way + ", id" + way;
+    for (const std::string& end : {order, order + " LIMIT 3"}) {
+        CAPTURE(rows + end);
+        const std::string wanted = sql("SELECT id, 'row' FROM plain WHERE " + single + end);
+        REQUIRE_MESSAGE((wanted.empty() || wanted.ends_with("|row\n")), wanted);
+        CHECK(sql("SELECT id, 'row' FROM plain WHERE " + rows + end) == wanted);
+        CHECK(sql("SELECT id, 'row' FROM t WHERE " + rows + end) == wanted);
+    }
+}
+
+TEST_CASE("each pair of compared rows is compared as it is alone, whatever the index") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    fill(sql);
+    const Pair id{"id", "200"};
+    for (const auto& [first, second] : std::vector<std::pair<Pair, Pair>>{
+             {{"f", "1.3::DOUBLE"}, id},
+             {{"f", "0.1::DOUBLE"}, id},
+             {{"f", "1.5::DOUBLE"}, id},
+             {{"f", "1e300"}, id},
+             {{"f", "1.3"}, id},
+             {{"g", "10.5"}, id},
+             {{"g", "1.4"}, id},
+             {{"g", "1.6::DOUBLE"}, id},
+             {{"g", "10.0"}, {"id", "209.6"}},
+             {{"g", "9999999999"}, id},
+             {{"g", "10"}, {"d", "TIMESTAMP '2020-01-11 12:00'"}},
+             {{"d", "TIMESTAMP '2020-01-11 12:00'"}, id},
+             {{"de", "1.001"}, id},
+             {{"de", "0.999"}, id},
+             {{"n", "1.00000000000000000001"}, id},
+         })
+        for (const char* const sign : {"<", "<=", "=", ">=", ">"}) check(sql, first, second, sign);
+}
+
+TEST_CASE("compared rows keep their constants in other forms too, and still use an index") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    fill(sql);
+    const std::string count = "SELECT count(*) FROM t WHERE ";
+    CHECK(sql(count + "(1.4, 200) > (g, id)") == "40\n");
+    CHECK(sql(count + "((g, g), id) < ((1, 1.4), 200)") == "40\n");
+    CHECK(sql(count + "(g, id) IN ((1.4, 1), (2, 2))") == "1\n");
+    CHECK(sql(count + "(g, id) < (1.4, NULL)") == "40\n");
+    CHECK(sql("WITH w AS NOT MATERIALIZED (FROM t WHERE (g, id) < (1.4, 200)) "
+              "SELECT count(*) FROM w a JOIN w b USING (id)") == "40\n");
+    const std::string page = "SELECT id FROM t WHERE (f, id) > ($1::DOUBLE, $2) ORDER BY f, id ";
+    CHECK(sql(page + "LIMIT 2", {"1.3", "213"}) == "14\n34\n");
+    CHECK(sql("EXPLAIN (FORMAT JSON) " + page, {"1.3", "213"}).contains("\"Index\""));
+    for (const std::string where : {"[g, id] > [10.5, 200]", "(g, id) > {a: 10.5, b: 200}"}) {
+        const std::string rest = " WHERE " + where + " ORDER BY g, id LIMIT 3";
+        CHECK(sql("SELECT id FROM t" + rest) == sql("SELECT id FROM plain" + rest));
+    }
+}
+
+}  // namespace
+}  // namespace dlog::engine
