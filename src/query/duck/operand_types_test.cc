@@ -74,6 +74,18 @@ TEST_CASE("in a row and in ANY, a literal or parameter has the type of the other
     CHECK(sql.run("DELETE FROM m WHERE day = ANY ($1)", {"{2021-01-01}"}).affected == 2);
 }
 
+TEST_CASE("a parameter of type UUID needs no hyphens") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    const std::string bare = "ee9083a4ae593d5253580552cb862380";
+    REQUIRE(sql("CREATE TABLE m (u UUID PRIMARY KEY)") == "");
+    REQUIRE(sql("INSERT INTO m VALUES ($1)", {bare}) == "");
+    const std::string row = "ee9083a4-ae59-3d52-5358-0552cb862380\n";
+    CHECK(sql("SELECT u FROM m WHERE u = $1", {bare}) == row);
+    CHECK(sql("SELECT u FROM m WHERE u = ANY ($1)", {'{' + bare + '}'}) == row);
+    CHECK(sql("SELECT u FROM m WHERE u = $1", {bare.substr(1)}).starts_with("22P02"));
+    CHECK(sql("SELECT u FROM m WHERE u = ANY ($1)", {'{' + bare + "0}"}).starts_with("22P02"));
+}
+
 TEST_CASE("a parameter of type NUMERIC is a number with the digits of its value") {
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);

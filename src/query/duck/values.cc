@@ -86,6 +86,11 @@ bool is_array(const LogicalType& type) {
     return has_array(type) && !duckdb::ListType::GetChildType(type).IsJSONType();
 }
 
+/// DuckDB's strict cast refuses a UUID without hyphens, which PostgreSQL takes and psycopg sends.
+bool is_strict(const LogicalType& type) {
+    return type.id() != LogicalTypeId::UUID;
+}
+
 /// All at once: to cast one text to a time with a zone takes 50 us, most of it to find the zone.
 /// False if one of them does not fit.
 bool cast_together(duckdb::ClientContext& context,
@@ -101,7 +106,8 @@ bool cast_together(duckdb::ClientContext& context,
             duckdb::FlatVector::SetNull(from, i, true);
     }
     std::string reason;
-    if (!duckdb::VectorOperations::TryCast(context, from, to, texts.size(), &reason, true))
+    if (!duckdb::VectorOperations::TryCast(context, from, to, texts.size(), &reason,
+                                           is_strict(type)))
         return false;
     for (std::size_t i = 0; i < texts.size(); ++i) {
         values.push_back(to.GetValue(i));
@@ -174,8 +180,8 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
     }
     duckdb::Value value;
     std::string reason;
-    const bool fits =
-        literal_of(duckdb::Value(*text), type).TryCastAs(context, type, value, &reason, true);
+    const bool fits = literal_of(duckdb::Value(*text), type)
+                          .TryCastAs(context, type, value, &reason, is_strict(type));
     // DuckDB makes a text NULL that is no TIMESTAMPTZ, and says that it fits.
     if (!fits || (value.IsNull() && type.id() != LogicalTypeId::SQLNULL))
         raise({.sqlstate = is_number(*text, type) ? "22003" : "22P02",
