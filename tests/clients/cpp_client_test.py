@@ -24,7 +24,7 @@ HERE = pathlib.Path(__file__).parent
 COUNT = 200
 EXPECTED = [(i, f"k{i}", f"v{i}") for i in range(COUNT)]
 PARTITIONS = 7
-#Of several lengths modulo 4, beyond ASCII, and enough to meet every partition.
+# Of several lengths modulo 4, beyond ASCII, and enough to meet every partition.
 KEYS = [f"{'é' * (i % 5)}key-{i * i}" for i in range(300)]
 
 
@@ -83,7 +83,8 @@ def either(request, tmp_path_factory):
     with start_broker(request.param, tmp_path_factory.mktemp(request.param)) as running:
         yield running
 
-#For tests that take long on Kafka.
+
+# For tests that take long on Kafka.
 kafka_at_night = pytest.mark.parametrize("either", one_daily("dlog", ["dlog", "kafka"]), indirect=True)
 
 
@@ -91,7 +92,7 @@ def make(client: Cpp, broker, topic: str, partitions: int = 1) -> str:
     confluent = pytest.importorskip("confluent_kafka.admin")
     admin = confluent.AdminClient({"bootstrap.servers": broker.bootstrap})
     next(iter(admin.create_topics([confluent.NewTopic(topic, partitions, 1)]).values())).result(60)
-#Kafka says that the topic is made before it answers clients who ask for it.
+    # Kafka says that the topic is made before it answers clients who ask for it.
     wait_until(lambda: topic in admin.list_topics(timeout=10).topics, f"{topic} is there")
     return topic
 
@@ -153,9 +154,8 @@ def keyed(client: Cpp, broker, topic: str, partitioning: str) -> dict[str, int]:
     assert [key for _, _, key in delivered] == KEYS
     read = lines(run([*client.command(), "since", broker.bootstrap, topic, "0", str(len(KEYS))]))
     assert sorted(read) == sorted(delivered)
-    return {
-key: int(partition) for partition, _, key in delivered
-}
+    return {key: int(partition) for partition, _, key in delivered}
+
 
 LIBRDKAFKA = ctypes.CDLL(ctypes.util.find_library("rdkafka") or "librdkafka.so.1")
 
@@ -186,7 +186,7 @@ def test_it_consumes_from_a_time_on(client, either, topic):
     for i in range(300):
         producer.produce(topic, f"v{i}", f"k{i}", i % 3, timestamp=start + i * 100)
         if i == 2:
-#Kafka may refuse what comes first to a new partition : it is sent again, behind what came next.
+            # Kafka may refuse what comes first to a new partition: it is sent again, behind what came next.
             assert producer.flush(60) == 0
     assert producer.flush(60) == 0
     read = lines(run([*client.command(), "since", either.bootstrap, topic, str(start + 15_000), "150"]))
@@ -209,7 +209,8 @@ def test_the_example_hears_of_deliveries_in_every_way(example, client, either, t
     ways = ["callback", "future", "observer", "coroutine", "coroutine"]
     assert sorted(printed) == sorted(f"{way}: partition 0, offset {i}" for i, way in enumerate(ways))
 
-#Members hear of a rebalance at their next heartbeat.
+
+# Members hear of a rebalance at their next heartbeat.
 BRISK = {"heartbeat_interval_ms": "500"}
 
 
@@ -225,8 +226,8 @@ def spread(broker, topic: str, first: int, count: int) -> set[str]:
     for i in range(first, first + count):
         producer.produce(topic, f"v{i}", f"k{i}", i % PARTITIONS)
     assert producer.flush(60) == 0
-    return {f"v{i}" for i in range(first, first + count)
-}
+    return {f"v{i}" for i in range(first, first + count)}
+
 
 def values(*members: Member) -> list[str]:
     return sorted(row[3] for one in members for row in one.rows)
@@ -356,7 +357,7 @@ def test_the_example_commits_a_transaction_and_aborts_another(example, client, e
     orders, receipts = make(client, either, topic), make(client, either, f"{topic}-receipts")
     printed = run([str(example / "transactions"), either.bootstrap, orders, receipts])
     assert printed == "one transaction committed, one aborted\n"
-#Markers are written after the answer.
+    # Markers are written after the answer.
     wait_for(lambda: committed(client, either, receipts) == ["12.50"], "the receipt", [])
     wait_for(lambda: committed(client, either, orders) == ["User signed up", "paid"], "the order", [])
 
@@ -390,14 +391,14 @@ def test_it_reads_only_what_transactions_committed(client, topic, tmp_path):
         write(a, "a2")
         b.abort_transaction(30)
         a.commit_transaction(30)
-#Markers take an offset each; they are written after the answer.
+        # Markers take an offset each; they are written after the answer.
         wait_for(lambda: reads(["a0", "a1", "a2"], 6), "the committed transaction", [])
         b.begin_transaction()
         write(b, "b1")
         a.begin_transaction()
         write(a, "a3")
         a.commit_transaction(30)
-#Nothing behind a transaction that is open.
+        # Nothing behind a transaction that is open.
         assert reads(["a0", "a1", "a2"], 6)
         b.commit_transaction(30)
         wait_for(lambda: reads(["a0", "a1", "a2", "b1", "a3"], 10), "both transactions", [])
@@ -405,7 +406,7 @@ def test_it_reads_only_what_transactions_committed(client, topic, tmp_path):
             a.begin_transaction()
             write(a, "gone", "gone")
             a.abort_transaction(30)
-#It ends with what was aborted, and the position is behind that.
+        # It ends with what was aborted, and the position is behind that.
         wait_for(lambda: reads(["a0", "a1", "a2", "b1", "a3"], 70), "all stable", [])
 
 
@@ -436,9 +437,9 @@ def test_changes_of_facts_are_made_in_their_order_and_found_after_a_restart(clie
     with Node() as node:
         command = [client.program.parent / "changes", node.bootstrap]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
-            printed = [program.stdout.readline().strip() for _ in range(6)]
-            assert printed == ['"b"', '"b"', '"b"', '"d" "e"', '"f"@en', "transact: the past cannot be changed"]
-#This ends the session that the client has kept.
+            printed = [program.stdout.readline().removesuffix("\n") for _ in range(6)]
+            assert printed == ['"b" ', '"b" ', '"b" ', '"d" "e" ', '"f"@en ', "transact: the past cannot be changed"]
+            # This ends the session that the client has kept.
             node.stop()
             node.start()
             assert program.communicate("\n\n", timeout=60)[0].split() == ['"f"@en', '"f"@en']
