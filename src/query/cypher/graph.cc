@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sorted.h"
 #include "cypher/json.h"
 
 namespace dlog::cypher {
@@ -233,8 +234,7 @@ Result<std::optional<Ways>> Graph::find_ways(WayQuery query) {
 NodePtr Graph::create_node(std::int64_t id, std::vector<std::string> labels, Map properties) {
     // `add` would return the old element.
     DLOG_ASSERT(!has(id), id);
-    std::ranges::sort(labels);
-    labels.erase(std::ranges::unique(labels).begin(), labels.end());
+    sort_without_repeats(labels);
     created_nodes_.insert(id);
     touch(id, true);
     return add(Node{.id = id, .labels = std::move(labels), .properties = std::move(properties)});

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sorted.h"
 #include "cypher/interpreter.h"
 #include "cypher/json.h"
 #include "cypher/lookup.h"
@@ -255,8 +256,7 @@ Result<void> Interpreter::assign(const Assignment& one, const Scope& scope) {
         for (const std::string& label : one.labels) std::erase(labels, label);
         if (one.kind == Kind::kAddLabels)
             labels.insert(labels.end(), one.labels.begin(), one.labels.end());
-        std::ranges::sort(labels);
-        labels.erase(std::ranges::unique(labels).begin(), labels.end());
+        sort_without_repeats(labels);
         graph_.note_change(target.node());
         return {};
     }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/sorted.h"
 
 namespace dlog::cypher {
 
@@ -14,11 +15,6 @@ namespace {
 /// The relationships of so many nodes are read at a time. One way is mostly found long before the
 /// last node of a border.
 constexpr std::size_t kBatchNodes = 16;
-
-void sort_without_repeats(std::vector<std::int64_t>& all) {
-    std::ranges::sort(all);
-    all.erase(std::ranges::unique(all).begin(), all.end());
-}
 
 /// The nodes around one of the ends.
 struct Area {

@@ -7,6 +7,7 @@
 #include <duckdb/function/create_sort_key.hpp>
 
 #include "base/assert.h"
+#include "base/sorted.h"
 
 namespace dlog::duck {
 namespace {
@@ -46,8 +47,7 @@ std::vector<std::string> fix_columns(const ScanConditions& conditions, IndexPlan
             const std::string key = key_of(value, column);
             for (const std::string& prefix : prefixes) longer.push_back(prefix + key);
         }
-        std::ranges::sort(longer);
-        longer.erase(std::ranges::unique(longer).begin(), longer.end());
+        sort_without_repeats(longer);
         prefixes = std::move(longer);
         ++plan.fixed_count;
     }

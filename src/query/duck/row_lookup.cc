@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/sorted.h"
 #include "duck/tail.h"
 #include "duck/tail_rows.h"
 
@@ -12,12 +13,6 @@ namespace {
 
 using duckdb::FlatVector;
 using duckdb::idx_t;
-
-template <class T>
-void sort_without_repeats(std::vector<T>& all) {
-    std::ranges::sort(all);
-    all.erase(std::ranges::unique(all).begin(), all.end());
-}
 
 /// Returns where `columns` has the column, which it adds if it has to.
 std::size_t add_column(std::vector<idx_t>& columns, idx_t column) {

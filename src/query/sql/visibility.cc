@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/sorted.h"
 #include "client/admin.h"
 #include "client/ranges.h"
 #include "client/transaction_admin.h"
@@ -55,9 +56,7 @@ Obstacle find_obstacle(const std::vector<client::RangeAnswer>& answers, const Wr
             if (open.producer_id != writer.id.value) found.others.push_back(open.producer_id);
         }
     }
-    std::ranges::sort(found.others);
-    const auto repeated = std::ranges::unique(found.others);
-    found.others.erase(repeated.begin(), repeated.end());
+    sort_without_repeats(found.others);
     return found;
 }
 

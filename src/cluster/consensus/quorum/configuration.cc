@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "base/assert.h"
+#include "base/sorted.h"
 
 namespace dlog::consensus {
 
@@ -36,9 +37,7 @@ std::vector<NodeId> Configuration::nodes() const {
     std::vector<NodeId> all;
     for (const Voter& voter : voters.members) all.push_back(voter.node);
     for (const Voter& voter : outgoing.members) all.push_back(voter.node);
-    std::ranges::sort(all);
-    const auto repeated = std::ranges::unique(all);
-    all.erase(repeated.begin(), repeated.end());
+    sort_without_repeats(all);
     return all;
 }
 

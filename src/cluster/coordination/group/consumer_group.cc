@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/sorted.h"
 
 namespace dlog::coordination {
 
@@ -301,17 +302,13 @@ PartitionSet target_from_record(const ConsumerGroupTargetAssignmentMemberValue& 
         if (topic.partitions.empty()) continue;
         auto& numbers = result[topic.topic_id];
         numbers.insert(numbers.end(), topic.partitions.begin(), topic.partitions.end());
-        std::ranges::sort(numbers);
-        const auto doubles = std::ranges::unique(numbers);
-        numbers.erase(doubles.begin(), doubles.end());
+        sort_without_repeats(numbers);
     }
     return result;
 }
 
 std::vector<std::string> topic_list(std::vector<std::string> names) {
-    std::ranges::sort(names);
-    const auto doubles = std::ranges::unique(names);
-    names.erase(doubles.begin(), doubles.end());
+    sort_without_repeats(names);
     return names;
 }
 

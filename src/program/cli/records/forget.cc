@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdio>
 #include <fstream>
 #include <istream>
@@ -14,6 +13,7 @@
 #include <vector>
 
 #include "base/joined.h"
+#include "base/sorted.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/json.h"
@@ -109,9 +109,7 @@ int forget(const Invocation& invocation) {
     }
     if (keys.empty()) return tell(kUsage, "say whose values to forget: --key KEY");
     // To forget a key twice costs the nodes memory for nothing.
-    std::ranges::sort(keys);
-    const auto repeated = std::ranges::unique(keys);
-    keys.erase(repeated.begin(), repeated.end());
+    sort_without_repeats(keys);
     ForgetPlan plan{.topic = invocation.arguments.front(),
                     .keys = std::move(keys),
                     .is_json = invocation.is_on("json")};

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/sorted.h"
 #include "control/remote_append.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -102,9 +103,7 @@ port::Task<Response> handle_forget_keys(Request request) {
     std::vector<std::string> keys;
     for (const auto& one : body->keys) keys.emplace_back(as_text(one.key));
     // To forget a key twice costs memory for nothing.
-    std::ranges::sort(keys);
-    const auto repeated = std::ranges::unique(keys);
-    keys.erase(repeated.begin(), repeated.end());
+    sort_without_repeats(keys);
     const Duration patience = std::min(milliseconds(std::max(body->timeout_ms, 0)), kPatienceMost);
     response =
         co_await forget(&core, named.topic, std::move(keys), core.ports.clock.now() + patience);
