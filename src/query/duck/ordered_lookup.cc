@@ -8,15 +8,12 @@
 #include "base/assert.h"
 #include "duck/keyed_rows.h"
 #include "duck/sorted_part.h"
-#include "duck/tail.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::DataChunk;
-using duckdb::FlatVector;
 using duckdb::idx_t;
-using Kind = SortedPart::Kind;
 using Places = std::span<const std::uint32_t>;
 
 /// A scan reads so many rows in the time in which one is read by its place.
@@ -35,12 +32,11 @@ class OrderedLookup {
         : context_(context),
           seen_(seen),
           plan_(plan),
-          wanted_count_(columns.size()),
           columns_(columns),
           has_changes_(seen.changes != nullptr && !seen.changes->all().empty()),
           room_(static_cast<std::size_t>(kFewRows + (seen.view.base_count + seen.view.tail_count) /
                                                         kScanFactor)) {
-        DLOG_ASSERT(!columns.empty() && seen.end >= seen.view.first, seen.end, seen.view.first);
+        DLOG_ASSERT(!columns.empty());
         const auto all_types = KeyedRows::types(seen.table);
         duckdb::vector<duckdb::LogicalType> types;
         for (const idx_t column : columns) types.push_back(all_types[column]);
@@ -145,58 +141,29 @@ class OrderedLookup {
         return take_room(ties.size()) && read(part, ties);
     }
 
-    /// Returns where the rows that are read have this part, which it adds if it has to.
-    std::size_t add_column(RowPart part) {
-        const idx_t column = seen_.view.column_count + static_cast<idx_t>(part);
-        const auto place =
-            static_cast<std::size_t>(std::ranges::find(columns_, column) - columns_.begin());
-        if (place == columns_.size()) columns_.push_back(column);
-        return place;
-    }
-
-    /// Keeps those of the rows that the statement sees.
-    bool read(SortedPart& part, Places wanted) {
-        const ViewState& view = seen_.view;
-        std::vector<std::int64_t> places(wanted.begin(), wanted.end());
-        std::ranges::sort(places);
-        if (part.kind() == Kind::kTail) {
-            std::erase_if(places, [&](std::int64_t place) {
-                const Tail::Version version = view.tail->at(place);
-                return version.is_gone() || !version.is_newest_before(seen_.end);
-            });
-        }
-        const bool is_old = seen_.end < view.merged;
-        const bool may_be_replaced = part.kind() == Kind::kBase && view.has_tail_before(seen_.end);
-        columns_.resize(wanted_count_);
-        const std::size_t key = may_be_replaced || has_changes_ ? add_column(RowPart::kKey) : 0;
-        const std::size_t offset = is_old ? add_column(RowPart::kOffset) : 0;
-        // `hist` has the offset at which a row ended where `tail` has `gone`.
-        const std::size_t ended = part.kind() == Kind::kHistory ? add_column(RowPart::kGone) : 0;
-        const auto is_seen = [&](DataChunk& rows, idx_t row) {
-            const auto number = [&](std::size_t at) {
-                return FlatVector::GetData<std::int64_t>(rows.data[at])[row];
-            };
-            if (is_old && number(offset) >= seen_.end) return false;
-            if (part.kind() == Kind::kHistory && number(ended) < seen_.end) return false;
-            if (may_be_replaced && view.tail->newest(bytes_at(rows.data[key], row), seen_.end))
-                return false;
-            return !has_changes_ ||
-                   !seen_.changes->find(std::string(bytes_at(rows.data[key], row)));
+    /// Keeps those of the rows that the statement sees and its transaction has not changed.
+    bool read(SortedPart& part, Places places) {
+        std::vector<idx_t> columns = columns_;
+        const std::size_t key =
+            has_changes_ ? add_column(columns, seen_.view.place_of(RowPart::kKey)) : 0;
+        const auto is_changed = [&](DataChunk& rows, idx_t row) {
+            return has_changes_ && seen_.changes->find(std::string(bytes_at(rows.data[key], row)));
         };
         bool is_good = true;
-        part.fetch(places, columns_, [&](DataChunk& rows) {
+        const auto keep = [&](DataChunk& rows, std::span<const idx_t> seen) {
             duckdb::SelectionVector chosen(rows.size());
             idx_t count = 0;
-            for (idx_t row = 0; row < rows.size(); ++row)
-                if (is_seen(rows, row)) chosen.set_index(count++, row);
+            for (const idx_t row : seen)
+                if (!is_changed(rows, row)) chosen.set_index(count++, row);
             DataChunk kept;
             kept.InitializeEmpty(found_->Types());
-            for (idx_t i = 0; i < wanted_count_; ++i)
+            for (idx_t i = 0; i < columns_.size(); ++i)
                 kept.data[i].Slice(rows.data[i], chosen, count);
             kept.SetCardinality(count);
             is_good = is_good && filter(kept);
             if (is_good && kept.size() > 0) found_->Append(kept);
-        });
+        };
+        part.rows().read({places.begin(), places.end()}, std::move(columns), keep);
         return is_good;
     }
 
@@ -221,8 +188,7 @@ class OrderedLookup {
         KeyedRows rows(context_, seen_.table);
         const auto add_rows = [&] {
             DataChunk wanted;
-            for (idx_t i = 0; i < wanted_count_; ++i)
-                wanted.data.emplace_back(rows.chunk().data[columns_[i]]);
+            for (const idx_t column : columns_) wanted.data.emplace_back(rows.chunk().data[column]);
             wanted.SetCardinality(rows.chunk());
             found_->Append(wanted);
             rows.clear();
@@ -238,9 +204,7 @@ class OrderedLookup {
     duckdb::ClientContext& context_;
     const SeenRows& seen_;
     const IndexPlan& plan_;
-    const std::size_t wanted_count_;
-    /// The wanted columns, and behind them those that say whether the statement sees a row.
-    std::vector<idx_t> columns_;
+    const std::vector<idx_t>& columns_;
     const bool has_changes_;
     /// A scan would be faster than to read more rows than these.
     std::size_t room_;

@@ -13,8 +13,8 @@
 #include "duck/duckdb.h"
 #include "duck/keyed_rows.h"
 #include "duck/view_indexes.h"
+#include "duck/view_part.h"
 #include "duck/view_state.h"
-#include "duck/view_table.h"
 
 namespace dlog::duck {
 
@@ -47,37 +47,31 @@ class RowLookup {
                                      const Use& use);
 
   private:
-    enum class Part : std::uint8_t { kBase, kHistory, kTail };
-    /// The rows of one table that may be wanted.
+    /// The rows of one part that may be wanted.
     struct Candidates {
-        Part part;
+        ViewPart& part;
         std::vector<std::int64_t> places = {};
     };
 
-    [[nodiscard]] duckdb::idx_t place_of(RowPart part) const;
-    /// The parts that may have rows as of the offset. `tail` comes last.
-    [[nodiscard]] std::vector<Candidates> parts() const;
-    /// `base` or `hist`, which is opened when it is first asked for.
-    [[nodiscard]] ViewTable& table_of(Part part);
+    /// Returns one for each part, without places.
+    [[nodiscard]] std::vector<Candidates> no_candidates();
     /// Adds the rows of these keys to the candidates of `tail`. Returns the keys that it lacks.
     [[nodiscard]] std::vector<std::string_view> find_in_tail(
         std::vector<Candidates>& all, std::span<const std::string_view> keys) const;
     [[nodiscard]] bool find_merged(Candidates& found, duckdb::idx_t column,
-                                   std::span<const std::string_view> values, std::size_t most,
+                                   std::span<const std::uint64_t> hashes, std::size_t most,
                                    Making making);
-    /// Calls `use` for those that have one of the `values`, which are in order, and are rows then.
-    /// Without a column, the values do not count.
-    void read(Candidates& found, std::optional<duckdb::idx_t> column,
+    /// Calls `use` for those that the statement sees and that have one of the `values`, which are
+    /// in order. Without a column, the values do not count.
+    void read(std::vector<Candidates> all, std::optional<duckdb::idx_t> column,
               std::span<const std::string_view> values, const Use& use);
 
     duckdb::ClientContext& context_;
     const ViewState& view_;
     const std::int64_t end_;
-    const bool has_tail_;
     const std::vector<duckdb::idx_t> columns_;
     const duckdb::idx_t key_column_;  ///< the first of the PRIMARY KEY
-    std::optional<ViewTable> base_;
-    std::optional<ViewTable> history_;
+    std::vector<ViewPart> parts_;
 };
 
 }  // namespace dlog::duck

@@ -23,11 +23,8 @@ constexpr std::size_t kRowsOfScan = 100'000;
 }  // namespace
 
 SortedPart::SortedPart(duckdb::ClientContext& context, const ViewState& view,
-                       const TableIndex& index, Kind kind)
-    : context_(context), view_(view), columns_(index.columns), kind_(kind) {
-    if (kind != Kind::kTail)
-        table_.emplace(context, view.database, kind == Kind::kBase ? "base" : "hist");
-}
+                       const TableIndex& index, ViewPart rows)
+    : context_(context), view_(view), columns_(index.columns), rows_(std::move(rows)) {}
 
 std::optional<std::vector<SortedPart>> SortedPart::open(duckdb::ClientContext& context,
                                                         const ViewState& view, std::int64_t end,
@@ -35,30 +32,33 @@ std::optional<std::vector<SortedPart>> SortedPart::open(duckdb::ClientContext& c
     // A range of the PRIMARY KEY may be a part of an analysis that nobody repeats.
     const bool is_urgent = plan.index.is_declared || plan.limit.has_value();
     std::vector<SortedPart> parts;
-    const auto add = [&](Kind kind) -> SortedPart& {
-        return parts.emplace_back(SortedPart(context, view, plan.index, kind));
+    const auto add = [&](const ViewPart& rows) -> SortedPart& {
+        return parts.emplace_back(SortedPart(context, view, plan.index, rows));
     };
-    if (view.base_count > 0 && !add(Kind::kBase).find_order(0, is_urgent)) return std::nullopt;
-    if (end < view.merged && !add(Kind::kHistory).find_order(0, is_urgent)) return std::nullopt;
+    const std::vector<ViewPart> all = ViewPart::all(context, view, end);
+    for (const ViewPart& rows : all)
+        if (!rows.is_tail() && !add(rows).find_order(0, is_urgent)) return std::nullopt;
     if (!view.has_tail_before(end)) return parts;
+    const ViewPart& tail = all.back();
     // The order of the whole pieces of `tail` is kept. Each statement sorts the few records behind.
     std::int64_t kept = view.tail_count - view.tail_count % TailRows::kPieceRecords;
     if (kept > 0) {
-        if (!add(Kind::kTail).find_order(kept, is_urgent)) return std::nullopt;
+        if (!add(tail).find_order(kept, is_urgent)) return std::nullopt;
         kept = std::ssize(parts.back().places());
     }
     if (kept >= view.tail_count) return parts;
-    SortedPart& rest = add(Kind::kTail);
+    SortedPart& rest = add(tail);
     rest.order_ = rest.make_order(kept, view.tail_count);
     return rest.order_ ? std::optional(std::move(parts)) : std::nullopt;
 }
 
 /// `end` is for `tail` only: the order has at least the records before this place.
 bool SortedPart::find_order(std::int64_t end, bool is_urgent) {
-    std::string name = (table_ ? table_->name() : "tail") + " by";
+    std::string name = (rows_.is_tail() ? "tail" : rows_.table().name()) + " by";
     for (const SortColumn& column : columns_)
         name += (column.is_descending ? " -" : " +") + std::to_string(column.column);
-    const std::size_t count = table_ ? table_->place_count() : static_cast<std::size_t>(end);
+    const std::size_t count =
+        rows_.is_tail() ? static_cast<std::size_t>(end) : rows_.table().place_count();
     order_ = view_.indexes->find_or_make<Order>(
         context_,
         {.name = std::move(name), .misses = is_urgent ? 0 : count / kRowsOfScan, .version = end},
@@ -89,7 +89,8 @@ std::shared_ptr<const SortedPart::Order> SortedPart::make_order(std::int64_t fir
                 if (!FlatVector::Validity(rows.data[i]).CheckAllValid(rows.size()))
                     has_nulls[i] = true;
         };
-        table_ ? table_->scan(key_columns(columns_.size()), add) : scan_tail(first, end, add);
+        rows_.is_tail() ? scan_tail(first, end, add)
+                        : rows_.table().scan(key_columns(columns_.size()), add);
         const auto check = [&] {
             if (context_.IsInterrupted()) throw duckdb::InterruptException();
         };
@@ -135,18 +136,12 @@ std::size_t SortedPart::rank_of(const std::string& bound) {
 std::string SortedPart::key_at(std::uint32_t place, std::size_t column_count) {
     std::int64_t wanted = place;
     std::string key;
-    fetch({&wanted, 1}, key_columns(column_count), [&](DataChunk& row) {
+    rows_.fetch({&wanted, 1}, key_columns(column_count), [&](DataChunk& row) {
         // All transactions that have this order see the same rows.
         if (row.size() != 1) throw duckdb::IOException("an index names a row that is not there");
         key = bytes_at(sort_keys(row, std::span(columns_).first(column_count)), 0);
     });
     return key;
-}
-
-void SortedPart::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& columns,
-                       const ViewTable::Use& use) {
-    if (table_) return table_->fetch(places, columns, use);
-    view_.tail_rows->fetch(context_, places, columns, use);
 }
 
 }  // namespace dlog::duck

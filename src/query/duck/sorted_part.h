@@ -12,6 +12,7 @@
 #include "duck/duckdb.h"
 #include "duck/index_plan.h"
 #include "duck/ordered_index.h"
+#include "duck/view_part.h"
 #include "duck/view_state.h"
 #include "duck/view_table.h"
 
@@ -21,8 +22,6 @@ namespace dlog::duck {
 /// see. For one thread, within the transaction that sees the view so. Its functions throw.
 class SortedPart {
   public:
-    enum class Kind : std::uint8_t { kBase, kHistory, kTail };
-
     /// Returns the parts that may have rows as of the offset `end`, and makes their indexes if they
     /// are not there. Returns nothing if the statement has to do without. `view` and `plan` outlive
     /// them.
@@ -30,7 +29,7 @@ class SortedPart {
                                                        const ViewState& view, std::int64_t end,
                                                        const IndexPlan& plan);
 
-    [[nodiscard]] Kind kind() const { return kind_; }
+    [[nodiscard]] ViewPart& rows() { return rows_; }
     /// In the order of their keys.
     [[nodiscard]] std::span<const std::uint32_t> places() const { return order_->index.places(); }
     /// Returns how many rows have a key below `bound`.
@@ -39,9 +38,6 @@ class SortedPart {
     [[nodiscard]] std::string key_at(std::uint32_t place, std::size_t column_count);
     /// `number` counts the columns of the index.
     [[nodiscard]] bool has_nulls(std::size_t number) const { return order_->has_nulls[number]; }
-    /// As `ViewTable::fetch`.
-    void fetch(std::span<std::int64_t> places, const std::vector<duckdb::idx_t>& columns,
-               const ViewTable::Use& use);
 
   private:
     struct Order {
@@ -51,7 +47,7 @@ class SortedPart {
     };
 
     SortedPart(duckdb::ClientContext& context, const ViewState& view, const TableIndex& index,
-               Kind kind);
+               ViewPart rows);
 
     [[nodiscard]] std::vector<duckdb::idx_t> key_columns(std::size_t count) const;
     /// Takes the order from the view's cache, or makes it. Returns false if there is none.
@@ -64,8 +60,7 @@ class SortedPart {
     duckdb::ClientContext& context_;
     const ViewState& view_;
     const std::vector<SortColumn>& columns_;
-    Kind kind_;
-    std::optional<ViewTable> table_;  ///< nothing for `tail`
+    ViewPart rows_;
     std::shared_ptr<const Order> order_;
 };
 

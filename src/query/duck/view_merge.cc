@@ -53,7 +53,7 @@ class Merge {
           view_(view),
           first_(first),
           check_(check),
-          column_count_(view.column_count + static_cast<idx_t>(RowPart::kGone)),
+          column_count_(view.place_of(RowPart::kGone)),
           base_(context, view.database, "base"),
           history_(context, view.database, "hist") {}
 
@@ -79,7 +79,7 @@ class Merge {
         std::vector<std::int64_t> replaced;
         Past past;
         std::vector<std::string_view> keys;
-        base_.scan(view_.column_count + static_cast<idx_t>(RowPart::kKey), [&](DataChunk& rows) {
+        base_.scan(view_.place_of(RowPart::kKey), [&](DataChunk& rows) {
             check_();
             keys.clear();
             for (idx_t row = 0; row < rows.size(); ++row)

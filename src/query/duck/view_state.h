@@ -10,6 +10,7 @@
 
 namespace dlog::duck {
 
+enum class RowPart : std::uint8_t;
 struct RowShape;
 class Tail;
 class TailRows;
@@ -41,6 +42,10 @@ struct ViewState {
     /// Whether records of `tail` count for a statement that reads as of this offset.
     [[nodiscard]] bool has_tail_before(std::int64_t offset) const {
         return tail_count > 0 && offset > merged;
+    }
+    /// Returns the number of the column that has this part of a row.
+    [[nodiscard]] std::size_t place_of(RowPart part) const {
+        return column_count + static_cast<std::size_t>(part);
     }
     /// SQL's name for a table of the view's file.
     [[nodiscard]] std::string path_of(const char* table) const;
