@@ -6,7 +6,6 @@
 
 #include <duckdb/function/function_binder.hpp>
 #include <duckdb/parser/expression/list.hpp>
-#include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/statement/call_statement.hpp>
 #include <duckdb/parser/tableref/basetableref.hpp>
 #include <duckdb/parser/tableref/table_function_ref.hpp>
@@ -16,6 +15,7 @@
 
 #include "duck/keyed_rows.h"
 #include "duck/keyed_scan.h"
+#include "duck/plain_select.h"
 #include "duck/transaction.h"
 #include "duck/view_table.h"
 #include "sparql/parser.h"
@@ -112,14 +112,11 @@ class Reader {
 
   private:
     bool read_select(const duckdb::QueryNode& query) {
-        if (query.type != duckdb::QueryNodeType::SELECT_NODE) return false;
-        const auto& node = query.Cast<duckdb::SelectNode>();
+        const duckdb::SelectNode* const plain = as_plain_select(query);
+        if (plain == nullptr) return false;
+        const duckdb::SelectNode& node = *plain;
         const auto& from = node.from_table;
-        if (!node.cte_map.map.empty() || !node.groups.group_expressions.empty() ||
-            !node.groups.grouping_sets.empty() || node.having || node.qualify || node.sample ||
-            node.aggregate_handling != duckdb::AggregateHandling::STANDARD_HANDLING || !from ||
-            from->sample || !from->column_name_alias.empty())
-            return false;
+        if (!from || from->sample || !from->column_name_alias.empty()) return false;
         const bool is_all =
             node.select_list.size() == 1 && node.select_list[0]->Equals(duckdb::StarExpression());
         if (from->type == duckdb::TableReferenceType::TABLE_FUNCTION) {

@@ -73,10 +73,8 @@ std::string choose_name(std::string table, const schema::Index& index,
 /// Throws if the table cannot have an index of this column. Spells its name as the table does.
 void check_column(duckdb::ClientContext& context, const engine::Topic& topic,
                   schema::IndexColumn& column) {
-    const auto field = std::ranges::find_if(topic.fields, [&](const engine::Field& one) {
-        return equal_ignoring_case(one.name, column.name);
-    });
-    if (field == topic.fields.end())
+    const engine::Field* const field = topic.find_field(column.name);
+    if (field == nullptr)
         raise({.sqlstate = "42703", .message = "column \"" + column.name + "\" does not exist"});
     column.name = field->name;
     duckdb::LogicalType type;

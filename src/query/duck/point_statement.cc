@@ -5,7 +5,6 @@
 #include <utility>
 
 #include <duckdb/parser/expression/list.hpp>
-#include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/statement/delete_statement.hpp>
 #include <duckdb/parser/statement/update_statement.hpp>
 #include <duckdb/parser/tableref/basetableref.hpp>
@@ -16,6 +15,7 @@
 #include "duck/keyed_scan.h"
 #include "duck/literals.h"
 #include "duck/operand_types.h"
+#include "duck/plain_select.h"
 
 namespace dlog::duck {
 namespace {
@@ -74,15 +74,11 @@ class Reader {
 
   private:
     bool read_select(const duckdb::QueryNode& query) {
-        if (query.type != duckdb::QueryNodeType::SELECT_NODE) return false;
-        const auto& node = query.Cast<duckdb::SelectNode>();
-        return node.cte_map.map.empty() && node.groups.group_expressions.empty() &&
-               node.groups.grouping_sets.empty() && !node.having && !node.qualify && !node.sample &&
-               node.aggregate_handling == duckdb::AggregateHandling::STANDARD_HANDLING &&
-               read_row(node.from_table, node.where_clause, std::nullopt) &&
-               std::ranges::all_of(node.select_list,
+        const duckdb::SelectNode* const node = as_plain_select(query);
+        return node != nullptr && read_row(node->from_table, node->where_clause, std::nullopt) &&
+               std::ranges::all_of(node->select_list,
                                    [&](const auto& column) { return read_output(*column); }) &&
-               std::ranges::all_of(node.modifiers,
+               std::ranges::all_of(node->modifiers,
                                    [&](const auto& modifier) { return read_limit(*modifier); });
     }
 

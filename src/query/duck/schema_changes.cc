@@ -133,11 +133,6 @@ void change_topic(duckdb::ClientContext& context, duckdb::Catalog& catalog,
     const auto& change = info.Cast<duckdb::AlterTableInfo>();
 
     auto fields = topic->fields;
-    const auto has = [&](const std::string& name) {
-        return std::ranges::any_of(fields, [&](const engine::Field& field) {
-            return duckdb::StringUtil::CIEquals(field.name, name);
-        });
-    };
     if (change.alter_table_type == duckdb::AlterTableType::ADD_COLUMN) {
         const auto& add = change.Cast<duckdb::AddColumnInfo>();
         if (add.new_column.HasDefaultValue())
@@ -146,14 +141,14 @@ void change_topic(duckdb::ClientContext& context, duckdb::Catalog& catalog,
                 "not get it",
                 "Leave out DEFAULT.");
         const auto field = field_of(context, add.new_column);
-        if (has(field.name)) {
+        if (topic->find_field(field.name) != nullptr) {
             if (add.if_column_not_exists) return;
             raise({.sqlstate = "42701", .message = "column \"" + field.name + "\" exists already"});
         }
         fields.push_back(field);
     } else if (change.alter_table_type == duckdb::AlterTableType::REMOVE_COLUMN) {
         const auto& remove = change.Cast<duckdb::RemoveColumnInfo>();
-        if (!has(remove.removed_column)) {
+        if (topic->find_field(remove.removed_column) == nullptr) {
             if (remove.if_column_exists) return;
             raise({.sqlstate = "42703",
                    .message = "column \"" + remove.removed_column + "\" does not exist"});

@@ -142,9 +142,7 @@ void name_all_columns(SessionState& session, duckdb::InsertStatement& insert) {
     if (insert.on_conflict_info)
         refuse("ON CONFLICT is not possible: the table has no PRIMARY KEY");
     const auto is_field = [&](const std::string& name) {
-        return std::ranges::any_of(topic->fields, [&](const engine::Field& field) {
-            return duckdb::StringUtil::CIEquals(field.name, name);
-        });
+        return topic->find_field(name) != nullptr;
     };
     if (std::ranges::all_of(insert.columns, is_field)) return;
     for (std::string& name : insert.columns)

@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/ascii.h"
 #include "duck/errors.h"
 #include "duck/plan_copies.h"
 #include "duck/transaction.h"
@@ -26,13 +25,11 @@ std::optional<std::vector<Value>> describe(const engine::Topic& topic, const sch
     duckdb::vector<Value> names;
     duckdb::vector<Value> options;
     for (const schema::IndexColumn& column : index.columns) {
-        const auto field = std::ranges::find_if(topic.fields, [&](const engine::Field& one) {
-            return equal_ignoring_case(one.name, column.name);
-        });
+        const engine::Field* const field = topic.find_field(column.name);
         // PostgreSQL has 0 for an expression, which is what a property is.
         const bool is_property = !index.label.empty();
-        if (!is_property && field == topic.fields.end()) return std::nullopt;
-        numbers.emplace_back(is_property ? 0 : static_cast<int>(field - topic.fields.begin()) + 1);
+        if (!is_property && field == nullptr) return std::nullopt;
+        numbers.emplace_back(is_property ? 0 : static_cast<int>(field - topic.fields.data()) + 1);
         names.emplace_back(column.name);
         options.emplace_back((column.is_descending ? kDescendingOption : 0) |
                              (column.has_nulls_first ? kNullsFirstOption : 0));

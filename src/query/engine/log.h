@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/ascii.h"
 #include "engine/error.h"
 #include "engine/read_mark.h"
 #include "engine/table_copy.h"
@@ -61,6 +62,12 @@ struct Topic {
     [[nodiscard]] bool is_keyed() const { return std::ranges::any_of(fields, &Field::is_key); }
     /// The one column beside the key is the record's value as it is, not a member of it.
     [[nodiscard]] bool is_document() const { return model == "document"; }
+    /// Finds a field as SQL does, in upper or lower case. Returns null if there is none.
+    [[nodiscard]] const Field* find_field(std::string_view wanted) const {
+        for (const Field& field : fields)
+            if (equal_ignoring_case(field.name, wanted)) return &field;
+        return nullptr;
+    }
 };
 using TopicPtr = std::shared_ptr<const Topic>;
 
