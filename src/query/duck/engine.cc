@@ -95,8 +95,8 @@ class DuckEngine : public engine::Engine {
     /// A view, and the database that it lives in.
     std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<TableView>> find(
         std::string_view topic_id, std::string_view version) {
-        std::lock_guard lock(mutex_);
-        return {database_, views_->find(topic_id, version)};
+        const auto [database, views] = current();
+        return {database, views->find(topic_id, version)};
     }
 
     static std::shared_ptr<duckdb::DuckDB> open(const engine::Options& options) {

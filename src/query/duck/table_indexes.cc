@@ -103,8 +103,6 @@ bool is_sortable(const LogicalType& type) {
 }
 
 std::vector<schema::Index> declared_indexes(const engine::Topic& topic) {
-    // Kafka's clients can set any bytes, and DuckDB takes only UTF-8.
-    if (!Value::StringIsValid(topic.indexes.data(), topic.indexes.size())) return {};
     return schema::parse_indexes(topic.indexes).value_or(std::vector<schema::Index>());
 }
 

@@ -10,6 +10,12 @@ std::string tail_before(std::int64_t end) {
     return std::string(kTailFunction) + "(" + std::to_string(end) + ")";
 }
 
+/// Like `rows_before`, but only the rows whose records are in `tail`.
+std::string tail_rows_before(const ViewState& view, std::int64_t end) {
+    return "SELECT " + column_list(view.column_count) + " FROM " + tail_before(end) +
+           " WHERE NOT gone";
+}
+
 }  // namespace
 
 std::string ViewState::path_of(const char* table) const {
@@ -20,11 +26,6 @@ std::string column_list(std::size_t own_count) {
     std::string list;
     for (std::size_t i = 0; i < own_count; ++i) list += "c" + std::to_string(i) + ", ";
     return list + "key, rest, error, moment, pos";
-}
-
-std::string tail_rows_before(const ViewState& view, std::int64_t end) {
-    return "SELECT " + column_list(view.column_count) + " FROM " + tail_before(end) +
-           " WHERE NOT gone";
 }
 
 std::string rows_before(const ViewState& view, std::int64_t end) {

@@ -57,7 +57,5 @@ std::string column_list(std::size_t own_count);
 std::string rows_before(const ViewState& view, std::int64_t end);
 /// Like `rows_before`, for a statement that wants one key's row and filters the other records out.
 std::string row_before(const ViewState& view, std::int64_t end);
-/// Like `rows_before`, but only the rows whose records are in `tail`.
-std::string tail_rows_before(const ViewState& view, std::int64_t end);
 
 }  // namespace dlog::duck
