@@ -24,6 +24,11 @@ void Ticker::stop() {
     if (thread_.joinable()) thread_.join();
 }
 
+bool Ticker::is_asleep() {
+    const std::lock_guard lock(mutex_);
+    return is_asleep_;
+}
+
 void Ticker::run() {
     std::unique_lock lock(mutex_);
     while (!changed_.wait_for(lock, interval_, [this] { return is_ending_; })) {

@@ -25,6 +25,8 @@ class Ticker {
     void add(Check check);
     /// When it returns, no check runs any more.
     void stop();
+    /// Returns true if its thread sleeps until the next `add`.
+    [[nodiscard]] bool is_asleep();
 
   private:
     void run();

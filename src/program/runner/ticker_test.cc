@@ -20,7 +20,7 @@ TEST_CASE("a check is called until it returns false, also after the ticker has s
             return goes_on;
         });
         is_done.acquire();
-        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+        while (!ticker.is_asleep()) std::this_thread::yield();
     }
     ticker.stop();
     CHECK(calls == 6);
