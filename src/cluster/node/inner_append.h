@@ -34,10 +34,10 @@ struct InnerAppend {
 
 struct InnerAppended {
     enum class Outcome : std::uint8_t {
-        /// Nothing was written. A client has to send the records, since the call does not wait for
-        /// a leader, a quota or the partition's keys.
+        /// The call wrote no record, because it would have had to wait for a leader, a quota or the
+        /// partition's keys. The caller sends the batch through a Kafka client instead.
         kDeclined,
-        /// Nothing was written, and another try would not help.
+        /// The node rejected the batch and wrote no record. A retry would fail too.
         kRefused,
         /// The batch may be committed or not. Sending it again as the same producer tells.
         kUndecided,

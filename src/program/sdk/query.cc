@@ -95,7 +95,8 @@ port::Task<client::Result<Begun>> begin_again(IdleSession idle, Values values) {
     co_return begun;
 }
 
-/// Whatever goes wrong in an idle session, a new one decides: the broker may have ended the old.
+/// Tries an idle session first. After any error it runs the statement again in a new session,
+/// because the broker may have closed the idle one.
 port::Task<client::Result<Begun>> begin_look_up(Core* core, std::string statement, Values values) {
     std::vector<IdleSession>& idle = core->idle_sessions();
     std::optional<Begun> begun;

@@ -30,7 +30,7 @@ struct Hop {
     std::vector<std::string> types = {};
     /// Whether the relationships' properties are wanted.
     bool has_properties = true;
-    /// What is wanted of the nodes to which they lead.
+    /// The hop loads these parts of the nodes that it reaches.
     Parts ends = kAllParts;
 
     bool operator==(const Hop&) const = default;
@@ -79,7 +79,7 @@ class Graph {
     explicit Graph(Source* source = nullptr, std::size_t bytes_most = kBytesMost)
         : source_(source), bytes_most_(bytes_most) {}
 
-    /// What hops have to load. It is everything unless this is set.
+    /// Sets which parts of elements a hop loads. By default it loads all parts.
     void set_needs(Needs needs) { needs_ = std::move(needs); }
     [[nodiscard]] const Needs& needs() const { return needs_; }
 

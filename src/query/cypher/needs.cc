@@ -44,7 +44,8 @@ class Gatherer {
             for (const Clause& clause : part) add(clause);
     }
 
-    /// Nothing if the query may look at elements that no variable of theirs names.
+    /// Returns the parts that the query reads, by variable. Returns nothing if the query can also
+    /// reach an element in another way, such as through a path.
     std::optional<std::map<std::string, Parts>> take() && {
         // A path that is passed on has its elements in it, and a relationship its ends.
         const auto is_passed_on = [&](const std::string& name) { return passed_.contains(name); };

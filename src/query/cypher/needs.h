@@ -9,7 +9,8 @@
 
 namespace dlog::cypher {
 
-/// What an element has beside its id, and a relationship beside its type and its ends.
+/// The parts of an element that are loaded only on demand. Its id is always loaded, and so are a
+/// relationship's type and ends.
 struct Parts {
     bool labels = false;
     bool properties = false;
@@ -28,7 +29,7 @@ class Needs {
   public:
     /// All parts of all elements.
     Needs() = default;
-    /// Of a query that `bind` has completed.
+    /// Finds the parts that the query reads. `query` is a result of `bind`.
     explicit Needs(const Query& query);
 
     /// The parts of the elements that a pattern binds to the variable.

@@ -8,7 +8,8 @@
 namespace dlog::cypher {
 namespace {
 
-/// What a query needs of `b` and of `r`: L stands for labels, and P for properties.
+/// Returns the parts of `b` and of `r` that the query reads, as in "LP/P": L stands for labels, and
+/// P for properties.
 std::string needs_of(const std::string& rest) {
     const Query query = bind(parse("MATCH p = (a)-[r]->(b) " + rest).value(), {}).value();
     const Needs needs(query);

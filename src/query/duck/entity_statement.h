@@ -30,7 +30,7 @@ struct EntityStatement {
 
     std::string table;
     std::vector<engine::Field> fields;  ///< the table's
-    /// What AT has: TIMESTAMP or VERSION, and its value. That is null for the present.
+    /// The AT clause: its unit is TIMESTAMP or VERSION. `at` is null if the statement has no AT.
     std::string unit;
     duckdb::unique_ptr<duckdb::ParsedExpression> at;
     /// The columns that are read, as places in `KeyedRows::types`, and their types.

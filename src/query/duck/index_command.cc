@@ -127,7 +127,7 @@ std::optional<IndexCommand> read_drop(SqlReader& reader) {
         if (!name) return std::nullopt;
         command.names.push_back(*std::move(name));
     } while (reader.take_sign(','));
-    // Nothing depends on an index.
+    // CASCADE and RESTRICT have no effect, because no other object can depend on an index.
     if (!reader.take({"cascade"})) reader.take({"restrict"});
     command.refusal = expect_end(reader);
     return command;

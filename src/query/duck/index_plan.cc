@@ -124,7 +124,7 @@ std::vector<KeyRange> find_ranges(const KeyedTable& table, const ScanConditions&
     return ranges;
 }
 
-/// Nothing is known of the values, so the plan with more conditions seems to read fewer rows.
+/// Ranks plans. Tables have no statistics, so we assume that more conditions select fewer rows.
 std::tuple<std::size_t, bool, std::size_t> merit(const IndexPlan& plan) {
     return {plan.fixed_count, plan.is_bounded, plan.misplaces_nulls.size()};
 }

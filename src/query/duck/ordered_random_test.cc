@@ -156,7 +156,7 @@ class Comparison {
             REQUIRE(sql_(text) == "");
     }
 
-    /// Another client writes so many records in each step.
+    /// In each step, another client first writes `record_count` records.
     void run(int step_count, int record_count) {
         Rows old_rows;
         for (int step = 0; step < step_count; ++step) {

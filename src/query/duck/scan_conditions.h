@@ -1,4 +1,5 @@
-/// What a bound plan says about the rows that it needs of a keyed table, in the terms of indexes.
+/// Extracts from a bound plan the filters, the order and the limit that an index of a keyed table
+/// can serve.
 #pragma once
 
 #include <cstddef>

@@ -112,8 +112,8 @@ bool TableView::follow(const Reader& reader, const engine::OffsetRange& range) {
 bool TableView::advance(const Reader& reader, const engine::OffsetRange& range, std::int64_t until,
                         std::int64_t patience, const Look& look) {
     Lock merging(merge_mutex_, std::defer_lock);
-    // Nobody discards the view between the merges of its first fold, or takes it for one that
-    // has rested too long.
+    // The first fold holds this lock across all its merges. Otherwise another thread could discard
+    // the view between two of them, or mistake it for a stale view.
     if (!is_ready_) wait_for(merging, reader);
     const auto began_at = std::chrono::steady_clock::now();
     bool has_merged = false;

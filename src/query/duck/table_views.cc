@@ -112,7 +112,7 @@ bool TableViews::fold(const TableView::Reader& reader) {
     }
     const auto ranges = reader.log.ranges({&topic, 1});
     if (!ranges && ranges.error().sqlstate == "42501") {
-        // Each refusal is an event in the audit log.
+        // The user may no longer read the topic, so background folding stops asking for it.
         const std::lock_guard lock(mutex_);
         if (const auto found = views_.find(known.id); found != views_.end())
             found->second.topic = nullptr;
