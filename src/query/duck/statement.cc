@@ -397,6 +397,20 @@ std::unique_ptr<engine::Rows> DuckStatement::start(
     return std::make_unique<NoRows>(affected);
 }
 
+std::unique_ptr<engine::Rows> DuckStatement::rows_without_plan(
+    const std::vector<duckdb::Value>& parameters) {
+    auto& context = session_.context();
+    if (entity_) {
+        auto found = entity_->run(context, parameters);
+        if (!found) return nullptr;
+        return std::make_unique<OneChunk>(context, std::move(found), column_types_);
+    }
+    auto answer = point_->run(context, parameters);
+    if (!answer) return nullptr;
+    if (!answer->row) return std::make_unique<NoRows>(answer->changed_count);
+    return std::make_unique<OneChunk>(context, std::move(answer->row), column_types_);
+}
+
 std::unique_ptr<engine::Rows> DuckStatement::run_point(
     const std::vector<duckdb::Value>& parameters) {
     auto& context = session_.context();
@@ -406,20 +420,7 @@ std::unique_ptr<engine::Rows> DuckStatement::run_point(
         try {
             // Ends what the session may have left open, as each query of DuckDB's does.
             context.CancelTransaction();
-            context.RunFunctionInTransaction([&] {
-                if (entity_) {
-                    if (auto found = entity_->run(context, parameters))
-                        rows = std::make_unique<OneChunk>(context, std::move(found), column_types_);
-                    return;
-                }
-                auto answer = point_->run(context, parameters);
-                if (!answer) return;
-                if (answer->row)
-                    rows =
-                        std::make_unique<OneChunk>(context, std::move(answer->row), column_types_);
-                else
-                    rows = std::make_unique<NoRows>(answer->changed_count);
-            });
+            context.RunFunctionInTransaction([&] { rows = rows_without_plan(parameters); });
             return std::nullopt;
         } catch (const std::exception& thrown) {
             return duckdb::ErrorData(thrown);

@@ -69,6 +69,8 @@ class DuckStatement : public engine::Statement {
     std::unique_ptr<engine::Rows> start(std::span<const std::optional<std::string>> values);
     /// Null if DuckDB has to run the statement.
     std::unique_ptr<engine::Rows> run_point(const std::vector<duckdb::Value>& parameters);
+    /// One attempt of `run_point`, within a transaction. Throws.
+    std::unique_ptr<engine::Rows> rows_without_plan(const std::vector<duckdb::Value>& parameters);
     duckdb::unique_ptr<duckdb::QueryResult> query(const std::vector<duckdb::Value>& parameters);
     /// With `only_as_described`, returns null and runs nothing if the columns seem to be others.
     duckdb::unique_ptr<duckdb::QueryResult> execute(const std::vector<duckdb::Value>& parameters,
