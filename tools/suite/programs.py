@@ -27,7 +27,8 @@ REAL_WORLD = ("reactor", "peers", "tls", "sandbox", "runner", "server", "sdk", "
 # The sanitizers look at them at night.
 SANITIZED_AT_NIGHT = ("duck", "sandbox", "runner", "server", "cli")
 # Whose tests run as the program is delivered. Raft's random lives are many there, and few under the sanitizers.
-DELIVERED = (*REAL_WORLD, "consensus", "duck")
+# The longest comes first, so that the others run beside it.
+DELIVERED = ("duck", "consensus", *REAL_WORLD)
 
 remembered: list[str] = []  # the programs that were not run, because they had passed before
 log_path = LOGS / "suite.log"
