@@ -128,8 +128,8 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Topic
             (has_key ? " allows no PRIMARY KEY in schema." : " needs a PRIMARY KEY in schema."));
     }
     const auto indexes = topic.find(schema::kIndexesSetting);
-    if (!has_key && indexes != topic.end() && !trim(indexes->second).empty()) {
-        return std::unexpected("Configuration indexes needs a PRIMARY KEY in schema.");
+    if (columns.empty() && indexes != topic.end() && !trim(indexes->second).empty()) {
+        return std::unexpected("Configuration indexes needs columns in schema.");
     }
     if (has_key && (!config.cleanup_compact || config.cleanup_delete)) {
         return std::unexpected(

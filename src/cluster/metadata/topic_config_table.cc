@@ -22,8 +22,9 @@ constexpr std::string_view kNotTiered =
 constexpr std::string_view kNoEffect = "Without effect: there is no remote storage.";
 
 // Names, types, defaults and limits are those of Apache Kafka 4 (its "Topic Configs" reference), in
-// order of name. `encryption`, `flush.bytes`, `indexes`, `model`, `schema`, `schema.validation`,
-// `verification`, `view`, `write.caching` and `write.quorum` are DLog's.
+// order of name. `clustering.columns`, `columns`, `encryption`, `flush.bytes`, `indexes`, `model`,
+// `schema`, `schema.validation`, `verification`, `view`, `write.caching` and `write.quorum` are
+// DLog's.
 constexpr TopicConfigDefinition kTable[] = {
     {.definition =
          {"cleanup.policy", kList, "delete",
@@ -31,6 +32,16 @@ constexpr TopicConfigDefinition kTable[] = {
           "keeps the latest record of each key; compact,delete does both.",
           kNoMinimum, kNoMaximum, "compact|delete"},
      .synonyms = {{"log.cleanup.policy"}}},
+    {.definition = {"clustering.columns", kList, "",
+                    "Columns that get a sorted copy beside each column file, so that SQL finds "
+                    "their values without a scan. CREATE INDEX does the same."},
+     .synonyms = {}},
+    {.definition = {"columns", kString, "auto",
+                    "When records get column files, from which SQL answers faster. auto: once "
+                    "statements have read them three times. always: as they arrive; the topic is "
+                    "then an Iceberg table too.",
+                    kNoMinimum, kNoMaximum, "auto|always|never"},
+     .synonyms = {}},
     {.definition = {"compression.gzip.level", kInt, "-1",
                     "The level at which the broker compresses with gzip, 1 to 9; -1 is gzip's own "
                     "default. It matters when compression.type is gzip.",
@@ -94,7 +105,7 @@ constexpr TopicConfigDefinition kTable[] = {
                     0},
      .synonyms = {{"log.index.interval.bytes"}}},
     {.definition = {"indexes", kString, "",
-                    "The indexes of a table with a PRIMARY KEY, one a line, such as sales_city_idx "
+                    "The indexes of a table, one a line, such as sales_city_idx "
                     "btree (city, day DESC). CREATE INDEX and DROP INDEX change it."},
      .synonyms = {}},
     {.definition = {"internal.segment.bytes", kInt, "1073741824",

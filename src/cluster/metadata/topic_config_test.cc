@@ -189,15 +189,16 @@ TEST_CASE("settings of Kafka that have one value here are refused with the reaso
     CHECK(check_topic_config("remote.log.copy.disable", "true").has_value());
 }
 
-TEST_CASE("indexes need a PRIMARY KEY, but may name a column that is gone") {
+TEST_CASE("indexes need columns, but may name a column that is gone") {
     const auto check = [](const char* schema, const char* indexes) {
         return check_topic_configs(
             {{"cleanup.policy", "compact"}, {"schema", schema}, {"indexes", indexes}}, {});
     };
     CHECK(check("id BIGINT PRIMARY KEY", "a btree (id)\nb hash (gone)"));
     CHECK(check("id BIGINT PRIMARY KEY", "a gin (id)").error().contains("of the kind gin"));
-    CHECK(check("id BIGINT", "a btree (id)").error() ==
-          "Configuration indexes needs a PRIMARY KEY in schema.");
+    CHECK(check("id BIGINT", "a btree (id)"));
+    CHECK(check_topic_configs({{"indexes", "a btree (id)"}}, {}).error() ==
+          "Configuration indexes needs columns in schema.");
 }
 
 }  // namespace

@@ -426,6 +426,22 @@ std::vector<ConfigKey> ldap_keys() {
 /// DLog's own limits on memory and files.
 std::vector<ConfigKey> sql_keys() {
     return {
+        {.name = "sql.columns.bytes",
+         .type = KeyType::kBytes,
+         .default_value = "17179869184",
+         .value_name = "BYTES",
+         .documentation =
+             "The most that the column files of one process of SQL take on disk; 0 for no files. "
+             "They also make room when the disk is nearly full.",
+         .minimum = 0,
+         .maximum = std::int64_t{1} << 60},
+        {.name = "sql.columns.cpu.percent",
+         .type = KeyType::kInteger,
+         .default_value = "5",
+         .value_name = "PERCENT",
+         .documentation = "The share of one core that a process of SQL uses to make column files.",
+         .minimum = 1,
+         .maximum = 100},
         {.name = "sql.memory.bytes",
          .type = KeyType::kBytes,
          .default_value = "1073741824",

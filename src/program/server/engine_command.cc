@@ -28,6 +28,7 @@ constexpr std::size_t kMemoryLeast = std::size_t{64} << 20;
 
 constexpr const char* kSpill = "/sql-spill";
 constexpr const char* kTables = "/sql-tables";
+constexpr const char* kColumns = "/sql-columns";
 /// Has a folder for each set of rights, but for that of users who may do everything.
 constexpr const char* kOfRights = "/sql-engines";
 constexpr std::chrono::hours kUnusedMost(7 * 24);
@@ -57,16 +58,22 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
     const auto all_bytes = static_cast<std::size_t>(config.integer("sql.memory.bytes"));
     const std::size_t memory_bytes = std::max(all_bytes / sharer_count, kMemoryLeast);
     const auto statements_max = static_cast<std::uint32_t>(config.integer("sql.statements.max"));
-    // A core has a thread that serves it, and one of DuckDB's. A few more copy tables.
-    const std::size_t thread_count = statements_max + 2 * core_count + 4;
+    // A core has a thread that serves it, and one of DuckDB's. A few more copy tables and keep
+    // files up to date.
+    const std::size_t thread_count = statements_max + 2 * core_count + 5;
     const std::string folder = folder_for(config.text("data.dir"), rights);
     channel::StartOptions options{
         .engine = {.memory_bytes = memory_bytes,
                    .spill_folder = folder + kSpill,
                    .tables_folder = folder + kTables,
-                   .threads = static_cast<std::uint32_t>(core_count)},
+                   .threads = static_cast<std::uint32_t>(core_count),
+                   .columns_folder = folder + kColumns,
+                   .columns_bytes = config.integer("sql.columns.bytes"),
+                   .serves_always = rights.empty()},
         // DuckDB may take as much again for lists and texts.
         .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes,
+        .columns_cpu_percent =
+            static_cast<std::uint32_t>(config.integer("sql.columns.cpu.percent")),
         .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count)};
     return {.program = find_program(),

@@ -50,7 +50,8 @@ RangeList to_message(const TopicRanges& ranges) {
             topic.partitions.push_back({.first = range.first,
                                         .end = range.end,
                                         .record_count = range.record_count.value_or(-1),
-                                        .epoch = range.epoch});
+                                        .epoch = range.epoch,
+                                        .is_remote = range.is_remote});
         }
     }
     return message;
@@ -61,7 +62,10 @@ TopicRanges ranges_in(const RangeList& message) {
     for (const auto& topic : message.topics) {
         auto& partitions = ranges.emplace_back();
         for (const auto& range : topic.partitions) {
-            partitions.push_back({.first = range.first, .end = range.end, .epoch = range.epoch});
+            partitions.push_back({.first = range.first,
+                                  .end = range.end,
+                                  .epoch = range.epoch,
+                                  .is_remote = range.is_remote});
             if (range.record_count >= 0) partitions.back().record_count = range.record_count;
         }
     }
@@ -81,6 +85,8 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->secrecy = message.secrecy;
     topic->view = text_in(message.view);
     topic->indexes = text_in(message.indexes);
+    topic->columns = static_cast<engine::ColumnPolicy>(message.columns);
+    topic->clustering = text_in(message.clustering);
     if (message.schema.empty()) return topic;
     if (const auto columns = schema::parse_columns(as_text(message.schema))) {
         for (const auto& [name, type, is_key, is_required, default_value] : *columns) {

@@ -17,6 +17,11 @@ void visit_all(Options& options, Visit visit) {
     visit("tables-folder", options.engine.tables_folder);
     visit("table-tail-records", options.engine.table_tail_records);
     visit("threads", options.engine.threads);
+    visit("columns-folder", options.engine.columns_folder);
+    visit("columns-bytes", options.engine.columns_bytes);
+    visit("serves-always", options.engine.serves_always);
+    visit("column-group-rows", options.engine.column_group_rows);
+    visit("columns-cpu-percent", options.columns_cpu_percent);
     visit("process-bytes", options.process_bytes);
     visit("statements-max", options.statements_max);
     visit("cores", options.core_count);
@@ -25,6 +30,11 @@ void visit_all(Options& options, Visit visit) {
 bool read(std::string_view text, std::string& to) {
     to = text;
     return true;
+}
+
+bool read(std::string_view text, bool& to) {
+    to = text == "1";
+    return to || text == "0";
 }
 
 bool read(std::string_view text, std::integral auto& to) {

@@ -16,6 +16,8 @@ struct StartOptions {
     engine::Options engine;
     /// The memory that the whole process may write to.
     std::size_t process_bytes = std::size_t{2} << 30;
+    /// The share of one core that making column files may take, from 1 to 100.
+    std::uint32_t columns_cpu_percent = 5;
     /// Statements that run at a time; others wait for their turn.
     std::uint32_t statements_max = 16;
     /// Each core of the node has two streams, for sessions and for what they ask the log. They are

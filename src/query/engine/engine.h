@@ -138,6 +138,15 @@ struct Options {
     std::int64_t table_tail_records = 30000;
     /// The threads that work on statements beside those that ask.
     std::uint32_t threads = 1;
+    /// The folder of column files. If it is empty, there are none.
+    std::string columns_folder = {};
+    /// The most that they may take together.
+    std::int64_t columns_bytes = std::int64_t{16} << 30;
+    /// This engine makes the files of topics with `columns=always`, also if no statement reads
+    /// them.
+    bool serves_always = true;
+    /// The rows of a row group in a column file. The sizes of files follow from it.
+    std::int64_t column_group_rows = 122'880;
 };
 
 /// The memory that tables with a PRIMARY KEY take beside their files.
@@ -149,6 +158,8 @@ struct TableMemory {
 
     bool operator==(const TableMemory&) const = default;
 };
+
+class ColumnKeeper;
 
 /// May be called from any thread.
 class Engine {
@@ -182,6 +193,8 @@ class Engine {
         return false;
     }
     [[nodiscard]] virtual TableMemory table_memory() { return {}; }
+    /// Null if the engine has no folder for column files.
+    [[nodiscard]] virtual ColumnKeeper* column_keeper() { return nullptr; }
 };
 
 /// Defined by the room `duck`. Takes about 100 ms.

@@ -1,5 +1,4 @@
 /// The engine's interface to the log: topics, ranges of committed records, and a place to write.
-/// Columnar segments will come behind this interface and change nothing above it.
 #pragma once
 
 #include <algorithm>
@@ -32,6 +31,13 @@ struct Field {
     bool operator==(const Field&) const = default;
 };
 
+/// When a topic's records get column files: its setting `columns`.
+enum class ColumnPolicy : std::uint8_t {
+    kNever,  ///< also if a file could outlive a record, or show what the log has encrypted
+    kAuto,   ///< once statements have read them several times
+    kAlways,
+};
+
 struct Topic {
     std::string name;
     std::int32_t partition_count = 1;
@@ -57,6 +63,9 @@ struct Topic {
     std::optional<std::int64_t> deletions_ms = {};
     /// The setting `indexes` as it is (schema/indexes.h).
     std::string indexes = {};
+    ColumnPolicy columns = ColumnPolicy::kAuto;
+    /// The setting `clustering.columns` as it is: names with commas between them.
+    std::string clustering = {};
 
     /// The newest record of each key is a row of the table; else each record is one.
     [[nodiscard]] bool is_keyed() const { return std::ranges::any_of(fields, &Field::is_key); }
@@ -79,6 +88,8 @@ struct OffsetRange {
     std::optional<std::int64_t> record_count = {};
     /// The leader epoch of the last record.
     std::int32_t epoch = kNoEpoch;
+    /// Another node leads the partition.
+    bool is_remote = false;
 
     /// Where somebody is who has read all of it.
     [[nodiscard]] ReadMark mark() const { return {.end = end, .epoch = epoch}; }
@@ -208,6 +219,10 @@ class Log {
                                                                std::int64_t /*least*/) {
         return nullptr;
     }
+
+    /// A statement has read so many bytes of column files. They count like fetched ones, so the
+    /// call may wait for the user's quota.
+    virtual void charge(std::int64_t /*bytes*/) {}
 
     [[nodiscard]] virtual std::unique_ptr<Writer> write() = 0;
     [[nodiscard]] virtual Result<void> create(NewTopic topic) = 0;

@@ -31,7 +31,7 @@ void KeeperCalls::offer(const Rights& rights) {
 
 bool KeeperCalls::ask(FromEngine question) {
     using namespace channel;  // NOLINT(google-build-using-namespace): a list of its messages
-    if (!is_one_of<FindTopic, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead>(
+    if (!is_one_of<ListTopics, FindTopic, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead>(
             question.message))
         return false;
     if (calls_) return calls_->ask(std::move(question));

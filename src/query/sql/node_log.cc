@@ -11,10 +11,12 @@
 #include "base/ascii.h"
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/trim.h"
 #include "client/admin.h"
 #include "client/ranges.h"
 #include "engine/topic_name.h"
 #include "keyrings/keyrings.h"
+#include "metadata/column_settings.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "schema/columns.h"
@@ -36,6 +38,16 @@ constexpr std::string_view kViewSetting = "view";
 ByteView setting_of(const node::TopicView& view, std::string_view name) {
     const auto found = view.topic->configs.find(name);
     return found == view.topic->configs.end() ? ByteView() : as_bytes(found->second);
+}
+
+engine::ColumnPolicy column_policy_of(const node::TopicView& view) {
+    const std::string_view setting = trim(as_text(setting_of(view, metadata::kColumnsSetting)));
+    // The files of a table have its rows, and are replaced when these change.
+    const bool is_table = metadata::model_of(view.topic->configs) != "log";
+    const bool may_have = !view.config.encrypts_values && !view.is_internal &&
+                          (is_table || !view.config.cleanup_compact);
+    if (!may_have || setting == "never") return engine::ColumnPolicy::kNever;
+    return setting == "always" ? engine::ColumnPolicy::kAlways : engine::ColumnPolicy::kAuto;
 }
 
 std::vector<std::int32_t> partitions_of(const node::TopicView& view) {
@@ -98,6 +110,8 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.deletions_ms = view.config.delete_retention_ms;
     topic.view = setting_of(view, kViewSetting);
     topic.indexes = setting_of(view, schema::kIndexesSetting);
+    topic.columns = static_cast<std::int8_t>(column_policy_of(view));
+    topic.clustering = setting_of(view, metadata::kClusteringSetting);
     if (view.config.encrypts_values) {
         topic.secrecy = core_.part<keyrings::Keyrings>().version_of(view.topic->id);
     }

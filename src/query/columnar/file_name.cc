@@ -1,0 +1,67 @@
+#include "columnar/file_name.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cstdio>
+
+namespace dlog::columnar {
+namespace {
+
+constexpr std::string_view kSortedBy = "by-";
+
+std::string eight_digits(std::uint32_t number) {
+    std::array<char, 9> digits{};
+    (void)std::snprintf(digits.data(), digits.size(), "%08x", number);
+    return digits.data();
+}
+
+/// Takes a number and the sign behind it. Leaves `number` as it is if there is none.
+template <class Number>
+void take(std::string_view& text, Number& number, int base = 10) {
+    const char* const end = std::from_chars(text.begin(), text.end(), number, base).ptr;
+    text.remove_prefix(std::min(static_cast<std::size_t>(end - text.begin()) + 1, text.size()));
+}
+
+bool is_topic_id(std::string_view text) {
+    return !text.empty() && std::ranges::all_of(text, [](char c) {
+        return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+               c == '-' || c == '_';
+    });
+}
+
+}  // namespace
+
+std::string FileName::text() const {
+    std::string text = topic_id + '.' + std::to_string(partition) + '.' +
+                       std::to_string(offsets.first) + '-' + std::to_string(offsets.end) + '.' +
+                       std::to_string(epoch) + '.' + eight_digits(columns) + '.' +
+                       eight_digits(checksum) + '.';
+    if (sorted_by != 0) text += std::string(kSortedBy) + std::to_string(sorted_by) + '.';
+    return text + "parquet";
+}
+
+std::optional<FileName> parse_file_name(std::string_view text) {
+    const std::size_t dot = text.find('.');
+    if (dot == std::string_view::npos) return std::nullopt;
+    FileName name{.topic_id = std::string(text.substr(0, dot)), .offsets = {}};
+    std::string_view rest = text.substr(dot + 1);
+    take(rest, name.partition);
+    take(rest, name.offsets.first);
+    take(rest, name.offsets.end);
+    take(rest, name.epoch);
+    take(rest, name.columns, 16);
+    take(rest, name.checksum, 16);
+    if (rest.starts_with(kSortedBy)) {
+        rest.remove_prefix(kSortedBy.size());
+        take(rest, name.sorted_by);
+    }
+    const bool is_possible = is_topic_id(name.topic_id) && name.partition >= 0 &&
+                             name.offsets.first >= 0 && !name.offsets.is_empty() &&
+                             name.epoch >= 0 && name.sorted_by >= 0;
+    // This also checks the signs between the numbers.
+    if (!is_possible || name.text() != text) return std::nullopt;
+    return name;
+}
+
+}  // namespace dlog::columnar

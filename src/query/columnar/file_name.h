@@ -1,0 +1,40 @@
+/// The names of column files. A name says everything about its file, so there is no list that could
+/// be wrong.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "columnar/stretch.h"
+
+namespace dlog::columnar {
+
+/// In the name of a file that is still being written. The next process removes such files.
+inline constexpr char kUnfinishedMark = '~';
+
+/// `<topic id>.<partition>.<first>-<end>.<epoch>.<columns>.<checksum>[.by-<field id>].parquet`
+struct FileName {
+    std::string topic_id;
+    std::int32_t partition = 0;
+    /// The file has a row for each committed record of these offsets. Never empty.
+    Stretch offsets;
+    /// With `offsets.end`, the `engine::ReadMark` of the file.
+    std::int32_t epoch = 0;
+    /// A hash of the columns that the topic declared when the file was made.
+    std::uint32_t columns = 0;
+    /// CRC-32C of all its bytes.
+    std::uint32_t checksum = 0;
+    /// If it is not 0, the file is a sorted copy: it has the column with this field id and
+    /// `_offset`, in the order of that column.
+    std::int32_t sorted_by = 0;
+
+    [[nodiscard]] std::string text() const;
+    bool operator==(const FileName&) const = default;
+};
+
+/// Returns nothing for any text that `FileName::text` does not write.
+[[nodiscard]] std::optional<FileName> parse_file_name(std::string_view text);
+
+}  // namespace dlog::columnar

@@ -1,0 +1,93 @@
+#include "columnar/jobs.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "base/assert.h"
+
+namespace dlog::columnar {
+namespace {
+
+/// So many neighbours become one file.
+constexpr std::size_t kMergeWidth = 8;
+
+/// No record may live on in a file after the log has dropped it.
+std::optional<Job> next_trim(const Partition& partition) {
+    if (partition.files.empty()) return std::nullopt;
+    const KnownFile& oldest = partition.files.front();
+    if (oldest.offsets.first >= partition.log.first) return std::nullopt;
+    return Job{oldest.is_current ? Job::Kind::kMerge : Job::Kind::kMake,
+               oldest.offsets.within(partition.log)};
+}
+
+std::optional<Job> next_make(const Partition& partition, const Sizes& sizes) {
+    for (Stretch gap : find_gaps(partition)) {
+        bool is_closed = false;
+        for (const KnownFile& file : partition.files) {
+            // An outdated file is replaced from its beginning, or a gap would open before it.
+            if (file.offsets.overlaps(gap)) gap.first = std::min(gap.first, file.offsets.first);
+            is_closed = is_closed || file.offsets.overlaps({gap.first, gap.end + 1});
+        }
+        if (!is_closed && gap.size() < partition.least) continue;
+        gap.end = std::min(gap.end, gap.first + sizes.made_most());
+        return Job{Job::Kind::kMake, gap.within(partition.log)};
+    }
+    return std::nullopt;
+}
+
+/// Merges the first of these files with its neighbours if each of them grows enough by that. So a
+/// record is written only a few times, however the sizes fall.
+std::optional<Job> merge_from(std::span<const KnownFile> files, const Sizes& sizes) {
+    Stretch merged{files.front().offsets.first, files.front().offsets.first};
+    std::int64_t bytes = 0;
+    std::int64_t largest = 0;
+    const auto merge_if_grown = [&](std::int64_t factor) -> std::optional<Job> {
+        if (merged.is_empty() || largest * factor > merged.size()) return std::nullopt;
+        return Job{Job::Kind::kMerge, merged};
+    };
+    std::size_t count = 0;
+    for (const KnownFile& file : files) {
+        if (!file.is_current || file.offsets.first != merged.end) return std::nullopt;
+        const bool is_full = merged.size() + file.offsets.size() > sizes.merged_most() ||
+                             bytes + file.bytes > sizes.merged_bytes_most;
+        if (is_full) return merge_if_grown(2);
+        merged.end = file.offsets.end;
+        bytes += file.bytes;
+        largest = std::max(largest, file.offsets.size());
+        if (++count == kMergeWidth) return merge_if_grown(4);
+    }
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<Stretch> find_gaps(const Partition& partition) {
+    std::vector<Stretch> gaps;
+    for (const Stretch wanted : partition.wanted) {
+        Stretch left = wanted.within(partition.log);
+        for (const KnownFile& file : partition.files) {
+            if (!file.is_current || !file.offsets.overlaps(left)) continue;
+            if (left.first < file.offsets.first) gaps.push_back({left.first, file.offsets.first});
+            left.first = file.offsets.end;
+        }
+        if (!left.is_empty()) gaps.push_back(left);
+    }
+    return gaps;
+}
+
+std::optional<Job> next_job(const Partition& partition, const Sizes& sizes) {
+    std::int64_t end = 0;
+    for (const KnownFile& file : partition.files) {
+        DLOG_ASSERT(file.offsets.first >= end && file.offsets.overlaps(partition.log),
+                    file.offsets.first, end);
+        end = file.offsets.end;
+    }
+    std::optional<Job> job = next_trim(partition);
+    if (!job) job = next_make(partition, sizes);
+    for (std::size_t i = 0; !job && i < partition.files.size(); ++i)
+        job = merge_from(partition.files.subspan(i), sizes);
+    DLOG_ASSERT(!job || !job->offsets.is_empty());
+    return job;
+}
+
+}  // namespace dlog::columnar

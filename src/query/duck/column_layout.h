@@ -1,0 +1,48 @@
+/// The columns of a topic's column files, and the numbers by which readers know them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "duck/duckdb.h"
+#include "duck/table.h"
+#include "engine/log.h"
+
+namespace dlog::duck {
+
+struct FileColumn {
+    std::string name;
+    duckdb::LogicalType type;
+    /// Parquet's and Iceberg's field id.
+    std::int32_t id = 0;
+    Source source = Source::kRow;
+};
+
+/// The field id of a column. That of a declared column is a hash of its name and type, so it never
+/// changes and needs no list. Returns 0 for `Source::kRow`.
+[[nodiscard]] std::int32_t field_id(const engine::Topic& topic, Source source);
+/// The field id of a part of a nested column: "element", "key", "value", or a member's name.
+[[nodiscard]] std::int32_t child_field_id(std::int32_t parent, std::string_view name);
+/// As `FileName::columns`.
+[[nodiscard]] std::uint32_t hash_of_columns(const engine::Topic& topic);
+
+/// Whether a column of this type comes back from Parquet with the same type and values.
+[[nodiscard]] bool fits_file(const duckdb::LogicalType& type);
+
+/// `_partition`, `_offset`, `_timestamp`, `_key`, `_headers`, `_error`, `_rest`, then the declared
+/// columns that fit. `_rest` is an object of the members that are in none of these, or NULL. A
+/// topic without declared columns has `_value` in the place of `_error` and `_rest`. Needs a
+/// transaction.
+[[nodiscard]] std::vector<FileColumn> file_columns(duckdb::ClientContext& context,
+                                                   const engine::Topic& topic);
+
+/// The declared columns that get sorted copies: those of `clustering.columns`, and the first of
+/// each index. Each is there once.
+[[nodiscard]] std::vector<Source> sorted_columns(const engine::Topic& topic);
+
+/// The value of the option FIELD_IDS of DuckDB's writer.
+[[nodiscard]] duckdb::Value field_ids_option(const std::vector<FileColumn>& columns);
+
+}  // namespace dlog::duck
