@@ -26,6 +26,7 @@
 #include "remote/frame_stream.h"
 #include "remote/node_link.h"
 #include "remote/remote_log.h"
+#include "runner/column_thread.h"
 #include "runner/query_threads.h"
 #include "runner/sessions.h"
 #include "runner/table_files.h"
@@ -66,17 +67,19 @@ std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& op
     ::umask(::umask(0) | S_IWGRP | S_IRWXO);
     make_folder(options.engine.spill_folder);
     make_folder(options.engine.tables_folder);
+    make_folder(options.engine.columns_folder);
     // Sessions begin in UTC, whatever the machine's zone is. It is read from a file.
     ::setenv("TZ", "UTC", 1);
     ::tzset();
     bool is_held = sandbox::limit_process(options.process_bytes);
-    const bool has_files =
-        sandbox::limit_files({options.engine.spill_folder, options.engine.tables_folder});
+    const bool has_files = sandbox::limit_files(
+        {options.engine.spill_folder, options.engine.tables_folder, options.engine.columns_folder});
     if (has_files) {
         is_held = sandbox::limit_calls(sandbox::Files::kAllowed) && is_held;
     } else {
         options.engine.spill_folder.clear();
         options.engine.tables_folder.clear();
+        options.engine.columns_folder.clear();
     }
     auto opened = engine::open_engine(options.engine);
     if (!has_files) is_held = sandbox::limit_calls(sandbox::Files::kForbidden) && is_held;
@@ -94,16 +97,21 @@ std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& op
     return *std::move(opened);
 }
 
-/// Starts the thread that keeps tables up to date. `logs` has a link to each core.
-std::unique_ptr<runner::TableKeeper> keep_tables(engine::Engine& engine, remote::NodePages pages,
-                                                 std::deque<remote::NodeLink>& logs,
-                                                 remote::FrameStream& first_core) {
+/// Returns the log for work between statements. `logs` has a link to each core.
+runner::TableKeeper::FindLog keeper_logs(std::deque<remote::NodeLink>& logs,
+                                         remote::NodePages pages) {
     const auto by_core = std::make_shared<std::deque<remote::RemoteLog>>();
     for (remote::NodeLink& link : logs) by_core->emplace_back(link, channel::kKeeperSession, pages);
-    const auto find_log = [by_core, pages](std::size_t core) -> engine::Log& {
+    return [by_core, pages](std::size_t core) -> engine::Log& {
         by_core->at(core).trust_topics(pages.topics_version(core));
         return by_core->at(core);
     };
+}
+
+/// Starts the thread that keeps tables up to date.
+std::unique_ptr<runner::TableKeeper> keep_tables(engine::Engine& engine,
+                                                 const runner::TableKeeper::FindLog& find_log,
+                                                 remote::FrameStream& first_core) {
     const auto report = [&first_core](const engine::TableMemory& memory) {
         channel::TableUsage usage;
         usage.index_bytes = static_cast<std::int64_t>(memory.index_bytes);
@@ -111,6 +119,32 @@ std::unique_ptr<runner::TableKeeper> keep_tables(engine::Engine& engine, remote:
         (void)first_core.send({}, usage);
     };
     return std::make_unique<runner::TableKeeper>(engine, find_log, report);
+}
+
+/// Starts the thread that keeps column files, if there may be any. It asks on the same core as
+/// `tables`.
+std::unique_ptr<runner::ColumnThread> keep_columns(engine::Engine& engine,
+                                                   std::uint32_t cpu_percent,
+                                                   const runner::TableKeeper::FindLog& find_log,
+                                                   const runner::TableKeeper& tables,
+                                                   remote::NodePages pages) {
+    if (engine.column_keeper() == nullptr) return nullptr;
+    const auto find_source = [find_log, &tables, pages] {
+        const std::size_t core = tables.core();
+        const std::int64_t version = pages.topics_version(core);
+        return runner::ColumnThread::Source{.log = find_log(core), .topics_version = version};
+    };
+    const auto complain = [](const engine::Error& error) {
+        // Class 57: the node stops, or no session has begun.
+        if (error.sqlstate.starts_with("57")) return;
+        std::fprintf(stderr, "dlog-engine: column files: %s. %s\n", error.message.c_str(),
+                     error.hint.c_str());
+    };
+    return std::make_unique<runner::ColumnThread>(
+        *engine.column_keeper(), cpu_percent,
+        runner::ColumnThread::Callbacks{.find_source = find_source,
+                                        .report = [](const engine::ColumnUsage&) {},
+                                        .complain = complain});
 }
 
 /// Serves each core on a thread of its own, and returns when the node has gone.
@@ -169,7 +203,10 @@ int main(int count, char** arguments) {
     runner::QueryThreads queries(options->statements_max);
     runner::Ticker ticker(runner::kShortMost);
     runner::TableFiles files(*engine);
-    const auto keeper = keep_tables(*engine, remote::NodePages(memory), logs, clients.front());
+    const auto find_log = keeper_logs(logs, remote::NodePages(memory));
+    const auto keeper = keep_tables(*engine, find_log, clients.front());
+    const auto columns = keep_columns(*engine, options->columns_cpu_percent, find_log, *keeper,
+                                      remote::NodePages(memory));
     std::deque<runner::Sessions> cores;
     for (std::size_t core = 0; core < core_count; ++core) {
         const runner::SessionHome home{.core = core,

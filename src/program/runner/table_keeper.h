@@ -58,6 +58,7 @@ class TableKeeper {
     /// A session has begun on this core, so its lane knows a user in whose name it can read. Any
     /// thread may call it.
     void use_core(std::size_t core) { core_ = core; }
+    [[nodiscard]] std::size_t core() const { return core_; }
 
   private:
     void work();

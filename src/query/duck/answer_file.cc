@@ -101,14 +101,15 @@ class PassingFiles : public duckdb::FileSystem {
 class ParquetWriter final : public FileWriter {
   public:
     ParquetWriter(duckdb::ClientContext& context, const duckdb::vector<std::string>& names,
-                  Types types)
+                  Types types, const ParquetOptions& options = {})
         : FileWriter(std::move(types)), context_(context) {
         context.RunFunctionInTransaction([&] {
             const auto& entry =
                 duckdb::Catalog::GetSystemCatalog(context)
                     .GetEntry<duckdb::CopyFunctionCatalogEntry>(context, DEFAULT_SCHEMA, "parquet");
             function_ = duckdb::make_uniq<duckdb::CopyFunction>(entry.function);
-            const duckdb::CopyInfo info;
+            duckdb::CopyInfo info;
+            for (const auto& [name, value] : options) info.options[name] = {value};
             duckdb::CopyFunctionBindInput input(info, function_->function_info);
             bound_ = function_->copy_to_bind(context, input, names, this->types());
             open();
@@ -282,6 +283,12 @@ std::unique_ptr<FileWriter> make_file_writer(duckdb::ClientContext& context,
     if (format == engine::FileFormat::kParquet)
         return std::make_unique<ParquetWriter>(context, names, replaced(types, plain_parquet_type));
     return std::make_unique<ArrowWriter>(context, names, replaced(types, plain_arrow_type));
+}
+
+std::unique_ptr<FileWriter> make_parquet_writer(duckdb::ClientContext& context,
+                                                const duckdb::vector<std::string>& names,
+                                                Types types, const ParquetOptions& options) {
+    return std::make_unique<ParquetWriter>(context, names, std::move(types), options);
 }
 
 std::unique_ptr<engine::Rows> file_rows(std::unique_ptr<RunningQuery> query,

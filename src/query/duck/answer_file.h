@@ -1,6 +1,7 @@
 /// Answers as files: Parquet, and Arrow's IPC stream.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 
@@ -44,6 +45,14 @@ std::unique_ptr<FileWriter> make_file_writer(duckdb::ClientContext& context,
                                              engine::FileFormat format,
                                              duckdb::vector<std::string> names,
                                              const duckdb::vector<duckdb::LogicalType>& types);
+
+/// The options of DuckDB's `COPY ... TO` for Parquet.
+using ParquetOptions = std::map<std::string, duckdb::Value>;
+/// Like `make_file_writer`, but it takes names and types as they are.
+std::unique_ptr<FileWriter> make_parquet_writer(duckdb::ClientContext& context,
+                                                const duckdb::vector<std::string>& names,
+                                                duckdb::vector<duckdb::LogicalType> types,
+                                                const ParquetOptions& options);
 
 /// The rows of `query` as `writer` writes them, piece after piece.
 std::unique_ptr<engine::Rows> file_rows(std::unique_ptr<RunningQuery> query,

@@ -80,6 +80,12 @@ std::uint32_t hash_of_columns(const engine::Topic& topic) {
     return codec::crc32c(as_bytes(all));
 }
 
+bool may_have_files(const engine::Topic& topic) {
+    if (topic.is_keyed() || !topic.secrecy.empty()) return false;
+    return topic.columns == engine::ColumnPolicy::kAlways ||
+           (topic.columns == engine::ColumnPolicy::kAuto && !topic.fields.empty());
+}
+
 bool fits_file(const LogicalType& type) {
     switch (type.id()) {
         case LogicalTypeId::BOOLEAN:

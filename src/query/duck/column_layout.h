@@ -28,6 +28,10 @@ struct FileColumn {
 /// As `FileName::columns`.
 [[nodiscard]] std::uint32_t hash_of_columns(const engine::Topic& topic);
 
+/// Whether the topic's records may get column files. Without declared columns a file spares no
+/// parsing, so it has to be asked for.
+[[nodiscard]] bool may_have_files(const engine::Topic& topic);
+
 /// Whether a column of this type comes back from Parquet with the same type and values.
 [[nodiscard]] bool fits_file(const duckdb::LogicalType& type);
 

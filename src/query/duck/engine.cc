@@ -5,6 +5,7 @@
 #include <duckdb/storage/object_cache.hpp>
 
 #include "duck/catalog.h"
+#include "duck/column_keeper.h"
 #include "duck/cypher_functions.h"
 #include "duck/document_functions.h"
 #include "duck/dynamic_filters.h"
@@ -33,18 +34,22 @@ namespace {
 class DuckEngine : public engine::Engine {
   public:
     explicit DuckEngine(const engine::Options& options)
-        : options_(options), database_(open(options)), views_(make_views()) {}
+        : options_(options), database_(open(options)), views_(make_views()) {
+        if (options.columns_folder.empty()) return;
+        columns_ = std::make_shared<ColumnStore>(options.columns_folder, options.columns_bytes);
+        columns_->make_room();
+        if (options.columns_bytes == 0) return;
+        column_keeper_ = make_column_keeper(options, columns_, [this] { return usable(); });
+    }
 
     std::unique_ptr<engine::Session> connect(std::shared_ptr<engine::Log> log,
                                              std::string_view user) override {
         std::lock_guard lock(mutex_);
-        // After an internal error DuckDB refuses every statement. It holds nothing that lasts.
-        if (duckdb::ValidChecker::IsInvalidated(*database_->instance)) {
-            database_ = open(options_);
-            views_ = make_views();
-        }
+        open_again_if_invalid();
         limit_spill_space(*database_->instance, options_.spill_folder);
-        return std::make_unique<DuckSession>(database_, views_, std::move(log), user);
+        auto session = std::make_unique<DuckSession>(database_, views_, std::move(log), user);
+        if (column_keeper_) session->state().columns = columns_;
+        return session;
     }
 
     std::int64_t table_position(std::string_view topic_id, std::string_view version) override {
@@ -86,7 +91,23 @@ class DuckEngine : public engine::Engine {
                 .tail_bytes = views->tail_bytes()};
     }
 
+    engine::ColumnKeeper* column_keeper() override { return column_keeper_.get(); }
+
   private:
+    /// After an internal error DuckDB refuses every statement. It holds nothing that lasts. Needs
+    /// the mutex.
+    void open_again_if_invalid() {
+        if (!duckdb::ValidChecker::IsInvalidated(*database_->instance)) return;
+        database_ = open(options_);
+        views_ = make_views();
+    }
+
+    std::shared_ptr<duckdb::DuckDB> usable() {
+        std::lock_guard lock(mutex_);
+        open_again_if_invalid();
+        return database_;
+    }
+
     std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<TableViews>> current() {
         std::lock_guard lock(mutex_);
         return {database_, views_};
@@ -144,9 +165,9 @@ class DuckEngine : public engine::Engine {
         duckdb::DBConfig::GetConfig(*database->instance)
             .AddExtensionOption("default_transaction_read_only", "as in PostgreSQL",
                                 duckdb::LogicalType::BOOLEAN, duckdb::Value::BOOLEAN(false));
-        if (!options.tables_folder.empty())
-            duckdb::DBConfig::GetConfig(*database->instance)
-                .AddAllowedDirectory(options.tables_folder);
+        for (const std::string& folder : {options.tables_folder, options.columns_folder})
+            if (!folder.empty())
+                duckdb::DBConfig::GetConfig(*database->instance).AddAllowedDirectory(folder);
         duckdb::Connection connection(*database);
         connection.context->RunFunctionInTransaction([&] {
             define_numeric(*connection.context, SYSTEM_CATALOG);
@@ -156,6 +177,7 @@ class DuckEngine : public engine::Engine {
         // To read one text of those that FSST compresses, DuckDB adds up the lengths of all before
         // it. The setting has no effect before the database is open.
         run(connection, "SET disabled_compression_methods = 'fsst'");
+        run(connection, "SET GLOBAL parquet_metadata_cache = true");
         run(connection, "SET enable_external_access = false");
         return database;
     }
@@ -168,6 +190,8 @@ class DuckEngine : public engine::Engine {
     std::mutex mutex_;
     std::shared_ptr<duckdb::DuckDB> database_;
     std::shared_ptr<TableViews> views_;
+    std::shared_ptr<ColumnStore> columns_;
+    std::unique_ptr<engine::ColumnKeeper> column_keeper_;
 };
 
 }  // namespace

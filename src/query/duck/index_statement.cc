@@ -8,6 +8,7 @@
 
 #include "base/ascii.h"
 #include "base/quotes.h"
+#include "duck/column_layout.h"
 #include "duck/errors.h"
 #include "duck/index_command.h"
 #include "duck/missing_entries.h"
@@ -86,10 +87,14 @@ void check_column(duckdb::ClientContext& context, const engine::Topic& topic,
 }
 
 void check_index(duckdb::ClientContext& context, const engine::Topic& topic, schema::Index& index) {
-    if (!topic.is_keyed() || !topic.view.empty())
-        refuse("only a table with a PRIMARY KEY can have indexes",
-               topic.view.empty() ? "Filters on _partition, _offset and _timestamp need none."
-                                  : "Make the index of the table that the view reads.");
+    if (!topic.view.empty())
+        refuse("a view can have no index", "Make the index of the table that the view reads.");
+    if (!topic.is_keyed() && topic.fields.empty())
+        refuse("a topic without declared columns can have no index",
+               "Filters on _partition, _offset and _timestamp need none.");
+    if (!topic.is_keyed() && !may_have_files(topic))
+        refuse("this topic can have no index, since it has no column files",
+               "It needs a PRIMARY KEY if it is compacted or encrypted, or has columns=never.");
     if (index.columns.size() > schema::kIndexColumnsMost)
         raise({.sqlstate = "54011",
                .message = "cannot use more than " + std::to_string(schema::kIndexColumnsMost) +

@@ -7,6 +7,9 @@
 #include <optional>
 #include <utility>
 
+#include <duckdb/common/operator/cast_operators.hpp>
+#include <duckdb/common/types/uuid.hpp>
+
 #include "duck/decimals.h"
 #include "duck/json_values.h"
 #include "duck/literals.h"
@@ -123,6 +126,31 @@ bool store_cast(std::string text, const LogicalType& type, Vector& vector, std::
     return fits;
 }
 
+template <class T>
+bool store_time(duckdb::string_t text, Vector& vector, std::size_t row) {
+    return duckdb::TryCast::Operation(text, FlatVector::GetData<T>(vector)[row], false);
+}
+
+/// Does for times and UUIDs what `store_cast` does, but without a `duckdb::Value` before and after
+/// the cast, which costs more than the cast itself. Returns false for all else.
+bool store_directly(std::string_view text, const LogicalType& type, Vector& vector,
+                    std::size_t row) {
+    const duckdb::string_t view(text.data(), static_cast<std::uint32_t>(text.size()));
+    switch (type.id()) {
+        case LogicalTypeId::TIMESTAMP:
+            return store_time<duckdb::timestamp_t>(view, vector, row);
+        case LogicalTypeId::TIMESTAMP_TZ:
+            return store_time<duckdb::timestamp_tz_t>(view, vector, row);
+        case LogicalTypeId::DATE:
+            return store_time<duckdb::date_t>(view, vector, row);
+        case LogicalTypeId::UUID:
+            return duckdb::UUID::FromString(std::string(text),
+                                            FlatVector::GetData<duckdb::hugeint_t>(vector)[row]);
+        default:
+            return false;
+    }
+}
+
 /// Types take numbers as PostgreSQL reads them from the record's text.
 bool store_number(std::string_view text, const LogicalType& type, Vector& vector, std::size_t row) {
     switch (type.id()) {
@@ -220,21 +248,21 @@ bool store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::
         FlatVector::GetData<bool>(vector)[row] = yyjson_get_bool(value);
         return true;
     }
-    return store_cast(yyjson_is_str(value) ? std::string(text_of(value)) : written(value), to.type,
-                      vector, row);
+    if (!yyjson_is_str(value)) return store_cast(written(value), to.type, vector, row);
+    return store_directly(text_of(value), to.type, vector, row) ||
+           store_cast(std::string(text_of(value)), to.type, vector, row);
 }
 
 std::string misfit(const JsonFields::Target& to, yyjson_val* value) {
     return to.name + ": " + shortened(written(value)) + " is no " + to.type.ToString();
 }
 
-/// The members of an object that are no target's, as an object.
-std::string other_members(yyjson_val* object, const std::vector<JsonFields::Target>& targets) {
+/// The members of an object that have none of these names, as an object.
+std::string other_members(yyjson_val* object, const std::vector<std::string_view>& names) {
     std::string others;
     yyjson_obj_iter members = yyjson_obj_iter_with(object);
     while (yyjson_val* const name = yyjson_obj_iter_next(&members)) {
-        if (std::ranges::find(targets, text_of(name), &JsonFields::Target::name) != targets.end())
-            continue;
+        if (std::ranges::find(names, text_of(name)) != names.end()) continue;
         others += others.empty() ? '{' : ',';
         others += written(name) + ':' + written(yyjson_obj_iter_get_val(name));
     }
@@ -262,24 +290,26 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
     if (error != nullptr && has_value && !yyjson_is_obj(root))
         *error = root == nullptr ? std::string("the value is no JSON: ") + reason.msg
                                  : "the value is no JSON object";
-    std::size_t found = 0;
+    taken_.clear();
     for (Target& target : targets) {
         yyjson_val* const value = yyjson_obj_getn(root, target.name.data(), target.name.size());
-        if (value != nullptr) ++found;
-        fill(target, value, row, error);
+        const bool fits = fill(target, value, row, error);
+        if (rest == nullptr || value == nullptr) continue;
+        if (target.in_rest == InRest::kNever || (target.in_rest == InRest::kIfMisfit && fits))
+            taken_.push_back(target.name);
     }
     if (rest == nullptr) return;
     rest->clear();
-    if (yyjson_obj_size(root) > found) *rest = other_members(root, targets);
+    if (yyjson_obj_size(root) > taken_.size()) *rest = other_members(root, taken_);
 }
 
-void JsonFields::fill(const Target& target, yyjson_val* value, std::size_t row,
+bool JsonFields::fill(const Target& target, yyjson_val* value, std::size_t row,
                       std::string* error) {
-    if (value != nullptr && !yyjson_is_null(value)) {
-        if (store(context_, value, target, row)) return;
-        if (error != nullptr && error->empty()) *error = misfit(target, value);
-    }
+    const bool is_null = value == nullptr || yyjson_is_null(value);
+    if (!is_null && store(context_, value, target, row)) return true;
+    if (!is_null && error != nullptr && error->empty()) *error = misfit(target, value);
     FlatVector::SetNull(*target.vector, row, true);
+    return is_null;
 }
 
 }  // namespace dlog::duck

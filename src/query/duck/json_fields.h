@@ -1,6 +1,7 @@
 /// Reads declared columns out of records whose value is a JSON object.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,10 +17,14 @@ std::string shortened(std::string text);
 /// For one thread.
 class JsonFields {
   public:
+    /// When `rest` has a target's member too.
+    enum class InRest : std::uint8_t { kNever, kIfMisfit, kAlways };
+
     struct Target {
         std::string name;
         duckdb::LogicalType type;
         duckdb::Vector* vector = nullptr;
+        InRest in_rest = InRest::kNever;
     };
 
     explicit JsonFields(duckdb::ClientContext& context) : context_(context) {}
@@ -31,12 +36,13 @@ class JsonFields {
               std::string* error, std::string* rest = nullptr);
 
   private:
-    /// The error is for what neither fits nor is absent or null.
-    void fill(const Target& target, duckdb_yyjson::yyjson_val* value, std::size_t row,
+    /// Returns false, and sets the error, if the value neither fits nor is absent or null.
+    bool fill(const Target& target, duckdb_yyjson::yyjson_val* value, std::size_t row,
               std::string* error);
 
     duckdb::ClientContext& context_;
     JsonReader reader_;
+    std::vector<std::string_view> taken_;  ///< the members that stay out of `rest`
 };
 
 }  // namespace dlog::duck

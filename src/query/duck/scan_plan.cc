@@ -15,9 +15,6 @@ using duckdb::Expression;
 using duckdb::ExpressionClass;
 using duckdb::ExpressionType;
 
-/// Offsets that one thread reads in a row.
-constexpr std::int64_t kPieceSize = std::int64_t{1} << 18;
-
 std::int64_t milliseconds_after(std::int64_t microseconds) {
     const std::int64_t whole = microseconds / 1000;
     return whole * 1000 < microseconds ? whole + 1 : whole;
@@ -243,10 +240,13 @@ PointInTime point_of(const duckdb::BoundAtClause& at) {
     return {false, duckdb::TimestampValue::Get(time).value};
 }
 
+bool is_known_unread(const ScanData& data, const Piece& piece, Needs needs) {
+    return needs == Needs::kOffsets && data.timestamps.has_all() && piece.range.is_dense();
+}
+
 std::unique_ptr<engine::Cursor> open_piece(engine::Log& log, const ScanData& data,
                                            const Piece& piece, Needs needs) {
-    if (needs == Needs::kOffsets && data.timestamps.has_all() && piece.range.is_dense())
-        return std::make_unique<OffsetCursor>(piece.range);
+    if (is_known_unread(data, piece, needs)) return std::make_unique<OffsetCursor>(piece.range);
     return log.read({.topic = data.table.topic(),
                      .partition = piece.partition,
                      .range = piece.range,
@@ -295,16 +295,11 @@ std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const Scan
     return partitions;
 }
 
-std::vector<Piece> pieces_to_read(duckdb::ClientContext& context, const ScanData& data) {
+std::vector<Piece> ranges_to_read(duckdb::ClientContext& context, const ScanData& data) {
     auto partitions = partitions_to_read(context, data);
     if (data.ends && data.ends->first) return outermost(context, data, partitions);
     if (data.ends) keep_last(context, data, partitions);
-    std::vector<Piece> pieces;
-    for (const Piece& piece : partitions)
-        for (auto first = piece.range.first; first < piece.range.end; first += kPieceSize)
-            pieces.push_back({piece.partition, piece.range.part(first, std::min(first + kPieceSize,
-                                                                                piece.range.end))});
-    return pieces;
+    return partitions;
 }
 
 }  // namespace dlog::duck

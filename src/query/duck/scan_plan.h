@@ -66,7 +66,7 @@ struct ScanData : duckdb::TableFunctionData {
 /// Lets DuckDB copy plans with scans.
 void add_scan_function(duckdb::DatabaseInstance& database);
 
-/// A range of one partition that one thread reads at a time.
+/// A range of one partition.
 struct Piece {
     std::int32_t partition = 0;
     engine::OffsetRange range;
@@ -78,6 +78,8 @@ enum class Needs : std::uint8_t {
     kRecords,
     kHeaders,  ///< the records too
 };
+/// Whether the range itself says all that the reader needs, so that nothing is read.
+bool is_known_unread(const ScanData& data, const Piece& piece, Needs needs);
 std::unique_ptr<engine::Cursor> open_piece(engine::Log& log, const ScanData& data,
                                            const Piece& piece, Needs needs);
 
@@ -90,8 +92,8 @@ std::int64_t now_ms();
 
 /// The whole range of each partition that may have rows for the plan, in order.
 std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const ScanData& data);
-/// Like `partitions_to_read`, cut for several threads, and only the ends where that is enough.
-std::vector<Piece> pieces_to_read(duckdb::ClientContext& context, const ScanData& data);
+/// Like `partitions_to_read`, but only the ends where that is enough.
+std::vector<Piece> ranges_to_read(duckdb::ClientContext& context, const ScanData& data);
 
 /// Takes comparisons of partition, offset and time with constants out of `filters`: the scan keeps
 /// to them exactly. DuckDB may call it several times for one scan.

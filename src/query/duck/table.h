@@ -19,7 +19,7 @@ enum class Source : std::uint32_t {
     kHeaders,
     kError,  ///< why a declared column is NULL though the value has such a member
     kRow,    ///< what DuckDB counts rows by
-    kRest,   ///< the members of the value that no column declares; only of a `KeyedTable`
+    kRest,   ///< the members of the value that no column declares; of a `KeyedTable` or a file
     kField,
 };
 

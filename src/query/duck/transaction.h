@@ -19,6 +19,8 @@
 
 namespace dlog::duck {
 
+class ColumnStore;
+
 /// The session of a statement, as DuckDB's callbacks need it.
 struct SessionState : duckdb::ClientContextState {
     std::shared_ptr<engine::Log> log;
@@ -28,6 +30,8 @@ struct SessionState : duckdb::ClientContextState {
     bool has_plain_names = false;
     /// The rows of keyed tables.
     std::shared_ptr<TableViews> views;
+    /// Null if the engine has no column files.
+    std::shared_ptr<ColumnStore> columns;
     /// The statement is only to be described: it needs no rows.
     bool is_describing = false;
     /// As `is_upsert` says of the statement.

@@ -1,0 +1,298 @@
+#include "duck/column_keeper.h"
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "base/result.h"
+#include "columnar/jobs.h"
+#include "duck/column_layout.h"
+#include "duck/column_maker.h"
+#include "duck/errors.h"
+#include "duck/table_indexes.h"
+
+namespace dlog::duck {
+namespace {
+
+using columnar::Job;
+using columnar::Stretch;
+using engine::OffsetRange;
+using engine::TopicPtr;
+
+/// Making a file costs about as much as so many statements that read its records.
+constexpr int kReadsForFile = 3;
+/// A gap that has not grown to a row group by then gets a small file.
+constexpr std::int64_t kSlowMs = 10'000;
+/// With `columns=always`, a gap gets a file after this time, however small it is.
+constexpr std::int64_t kLatestMs = 30'000;
+/// The pause between two visits of a topic doubles while they find nothing to do.
+constexpr std::int64_t kPauseLeastMs = 500;
+constexpr std::int64_t kPauseMostMs = 4'000;
+constexpr std::int64_t kFailedPauseMostMs = 300'000;
+
+/// What the keeper remembers of a topic.
+struct Visits {
+    TopicPtr topic;
+    std::int64_t due_ms = 0;
+    std::int64_t pause_ms = kPauseLeastMs;
+    std::int64_t read_count = 0;  ///< of the store, when the last visit began
+    /// The ranges of the visit that is under way; empty between visits. A visit does at most one
+    /// job for each partition.
+    std::vector<OffsetRange> ranges = {};
+    std::size_t next_partition = 0;
+    bool has_worked = false;
+    bool has_failed = false;
+    /// By partition: since when it has had a gap that is too small for a file.
+    std::map<std::int32_t, std::int64_t> waits_since_ms = {};
+};
+
+/// One partition during a visit.
+struct Place {
+    const engine::ColumnKeeper::Turn& turn;
+    Visits& visits;
+    std::int32_t partition = 0;
+    OffsetRange range;
+
+    [[nodiscard]] Stretch offsets() const { return {range.first, range.end}; }
+};
+
+class Keeper final : public engine::ColumnKeeper {
+  public:
+    Keeper(const engine::Options& options, std::shared_ptr<ColumnStore> store,
+           FindDatabase database)
+        : sizes_{.group = options.column_group_rows},
+          serves_always_(options.serves_always),
+          store_(std::move(store)),
+          database_(std::move(database)) {}
+
+    engine::Result<bool> keep(const Turn& turn) override {
+        store_->make_room();
+        DLOG_TRY(find_topics(turn));
+        // The topics take turns, so that a long one does not hold up the others.
+        auto next = topics_.upper_bound(last_topic_);
+        for (std::size_t left = topics_.size(); left > 0; --left, ++next) {
+            if (next == topics_.end()) next = topics_.begin();
+            last_topic_ = next->first;
+            const engine::Result<bool> has_worked = try_visit(turn, next->second);
+            if (has_worked.value_or(true)) return has_worked;
+        }
+        return false;
+    }
+
+    engine::ColumnUsage usage() override {
+        engine::ColumnUsage usage = store_->usage();
+        usage.made_rows = made_rows_;
+        usage.merged_rows = merged_rows_;
+        usage.failed_jobs = failed_jobs_;
+        return usage;
+    }
+
+  private:
+    /// Whether all records of the topic should be in files, however seldom they are read.
+    static bool asks_for_all(const engine::Topic& topic) {
+        return topic.columns == engine::ColumnPolicy::kAlways || !sorted_columns(topic).empty();
+    }
+
+    /// Brings `topics_` up to date, and removes the files of topics that may have none.
+    engine::Result<void> find_topics(const Turn& turn) {
+        const std::vector<std::string> stored = store_->topic_ids();
+        if (stored.empty() && !serves_always_) return {};
+        const bool is_known = turn.topics_version >= 0 && turn.topics_version == topics_version_ &&
+                              std::ranges::all_of(stored, [&](const std::string& id) {
+                                  return topics_.contains(id);
+                              });
+        if (is_known) return {};
+        DLOG_TRY_ASSIGN(const std::vector<TopicPtr> listed, turn.log.topics());
+        topics_version_ = turn.topics_version;
+        std::map<std::string, Visits> topics;
+        for (const TopicPtr& topic : listed) {
+            const bool is_wanted = std::ranges::binary_search(stored, topic->id) ||
+                                   (serves_always_ && asks_for_all(*topic));
+            if (!is_wanted || !topic->is_readable || !may_have_files(*topic)) continue;
+            const auto known = topics_.find(topic->id);
+            Visits visits = known == topics_.end() ? Visits() : std::move(known->second);
+            visits.topic = topic;
+            topics.emplace(topic->id, std::move(visits));
+        }
+        topics_ = std::move(topics);
+        for (const std::string& id : stored)
+            if (!topics_.contains(id)) store_->remove_topic(id);
+        return {};
+    }
+
+    engine::Result<bool> try_visit(const Turn& turn, Visits& visits) {
+        try {
+            return visit(turn, visits);
+        } catch (const std::exception& thrown) {
+            engine::Error error = error_from(duckdb::ErrorData(thrown), {});
+            error.message = visits.topic->name + ": " + error.message;
+            ++failed_jobs_;
+            // The other partitions go on after the pause.
+            visits.pause_ms = std::min(2 * visits.pause_ms, kFailedPauseMostMs);
+            visits.due_ms = turn.now_ms + visits.pause_ms;
+            visits.has_failed = true;
+            return std::unexpected(std::move(error));
+        }
+    }
+
+    /// Goes on with the topic's visit, or begins one if it is due. Returns whether it did a job.
+    bool visit(const Turn& turn, Visits& visits) {
+        const std::int64_t read_count = store_->read_count(visits.topic->id);
+        const bool was_read = read_count != visits.read_count && !visits.has_failed;
+        if (turn.now_ms < visits.due_ms && !was_read) return false;
+        if (visits.ranges.empty()) {
+            visits.ranges = value_or_raise(turn.log.ranges({&visits.topic, 1})).at(0);
+            visits.read_count = read_count;
+            visits.next_partition = 0;
+            visits.has_worked = false;
+            visits.has_failed = false;
+            visits.due_ms = turn.now_ms;
+        }
+        while (visits.next_partition < visits.ranges.size()) {
+            const std::size_t partition = visits.next_partition++;
+            if (!work(
+                    {turn, visits, static_cast<std::int32_t>(partition), visits.ranges[partition]}))
+                continue;
+            visits.has_worked = true;
+            return true;
+        }
+        visits.ranges.clear();
+        if (visits.has_worked && !visits.has_failed) {
+            visits.pause_ms = kPauseLeastMs;
+            return visit(turn, visits);
+        }
+        if (!visits.has_failed) visits.pause_ms = std::min(2 * visits.pause_ms, kPauseMostMs);
+        visits.due_ms = turn.now_ms + visits.pause_ms;
+        return false;
+    }
+
+    /// Removes the partition's files that the log or the topic has no use for any more, and returns
+    /// the others.
+    std::vector<ColumnFilePtr> sweep(const Place& place) {
+        const TopicPtr& topic = place.visits.topic;
+        std::vector<std::int32_t> sorted_ids;
+        for (const Source source : sorted_columns(*topic))
+            sorted_ids.push_back(field_id(*topic, source));
+        for (const ColumnFilePtr& file : store_->files(topic->id, place.partition)) {
+            const columnar::FileName& name = file->name();
+            const bool is_wanted =
+                !file->is_sorted_copy() ||
+                std::ranges::find(sorted_ids, name.sorted_by) != sorted_ids.end();
+            if (!is_wanted || !name.offsets.overlaps(place.offsets()) ||
+                name.offsets.end > place.range.end)
+                store_->remove(file);
+            else if (value_or_raise(
+                         store_->check_records(file, place.turn.log, topic, place.range.epoch)) &&
+                     asks_for_all(*topic))
+                file->touch();
+        }
+        return store_->files(topic->id, place.partition);
+    }
+
+    std::optional<Job> choose_job(const Place& place, const std::vector<ColumnFilePtr>& files) {
+        const engine::Topic& topic = *place.visits.topic;
+        const std::uint32_t columns = hash_of_columns(topic);
+        std::vector<columnar::KnownFile> known;
+        for (const ColumnFilePtr& file : files)
+            if (!file->is_sorted_copy())
+                known.push_back(
+                    {file->name().offsets, file->bytes(), file->name().columns == columns});
+        const std::vector<Stretch> wanted =
+            asks_for_all(topic) ? std::vector{place.offsets()}
+                                : store_->read_at_least(topic.id, place.partition, kReadsForFile);
+        columnar::Partition partition{.log = place.offsets(), .files = known, .wanted = wanted};
+
+        auto& waits = place.visits.waits_since_ms;
+        const std::int64_t since =
+            waits.try_emplace(place.partition, place.turn.now_ms).first->second;
+        const std::int64_t waited = place.turn.now_ms - since;
+        partition.least = waited < kSlowMs ? sizes_.group : sizes_.least();
+        if (waited >= kLatestMs && topic.columns == engine::ColumnPolicy::kAlways)
+            partition.least = 1;
+        const std::optional<Job> job = columnar::next_job(partition, sizes_);
+        if (job ? job->kind == Job::Kind::kMake : columnar::find_gaps(partition).empty())
+            waits.erase(place.partition);
+        return job;
+    }
+
+    /// Returns whether the partition had a job.
+    bool work(const Place& place) {
+        // A leader that tells no epoch gives nothing to bind a file to.
+        if (place.range.epoch == engine::kNoEpoch && !place.offsets().is_empty()) return false;
+        std::vector<ColumnFilePtr> files = sweep(place);
+        const std::optional<Job> job = choose_job(place, files);
+        if (!job && (files.empty() || sorted_columns(*place.visits.topic).empty())) return false;
+
+        const auto database = database_();
+        duckdb::Connection connection(*database);
+        connection.BeginTransaction();
+        const ColumnMaker maker{.connection = connection,
+                                .store = *store_,
+                                .topic = place.visits.topic,
+                                .partition = place.partition,
+                                .epoch = place.range.epoch,
+                                .group_rows = sizes_.group,
+                                .pause = place.turn.pause};
+        if (!job) return sort_next(maker, files);
+        if (job->kind == Job::Kind::kMake) {
+            made_rows_ += maker.make(place.turn.log, job->offsets);
+            return true;
+        }
+        std::erase_if(files, [&](const ColumnFilePtr& file) {
+            return file->is_sorted_copy() || !file->name().offsets.overlaps(job->offsets);
+        });
+        // Records that the log has dropped go even if the shorter file cannot be written.
+        if (files.front()->name().offsets.first < place.range.first) store_->remove(files.front());
+        // A damaged file is gone now, and the next job makes it again.
+        if (std::ranges::all_of(files, [&](const auto& file) { return store_->check_bytes(file); }))
+            merged_rows_ += maker.merge(files, job->offsets);
+        return true;
+    }
+
+    /// Makes one sorted copy that is missing. Returns false if none is.
+    bool sort_next(const ColumnMaker& maker, const std::vector<ColumnFilePtr>& files) {
+        const std::vector<Source> sorted = sorted_columns(*maker.topic);
+        const std::uint32_t columns = hash_of_columns(*maker.topic);
+        for (const FileColumn& column : file_columns(*maker.connection.context, *maker.topic)) {
+            if (!std::ranges::binary_search(sorted, column.source) || !is_sortable(column.type))
+                continue;
+            for (const ColumnFilePtr& file : files) {
+                const auto is_its_copy = [&](const ColumnFilePtr& other) {
+                    return other->name().offsets == file->name().offsets &&
+                           other->name().sorted_by == column.id;
+                };
+                // A file of one row group is read as quickly as its copy.
+                if (file->is_sorted_copy() || file->name().columns != columns ||
+                    file->name().offsets.size() <= sizes_.group ||
+                    std::ranges::any_of(files, is_its_copy))
+                    continue;
+                if (store_->check_bytes(file)) merged_rows_ += maker.sort(*file, column);
+                return true;
+            }
+        }
+        return false;
+    }
+
+    const columnar::Sizes sizes_;
+    const bool serves_always_;
+    const std::shared_ptr<ColumnStore> store_;
+    const FindDatabase database_;
+    std::map<std::string, Visits> topics_;  ///< by id
+    std::int64_t topics_version_ = -1;
+    std::string last_topic_;
+    std::atomic<std::int64_t> made_rows_ = 0;
+    std::atomic<std::int64_t> merged_rows_ = 0;
+    std::atomic<std::int64_t> failed_jobs_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<engine::ColumnKeeper> make_column_keeper(const engine::Options& options,
+                                                         std::shared_ptr<ColumnStore> store,
+                                                         FindDatabase database) {
+    return std::make_unique<Keeper>(options, std::move(store), std::move(database));
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,197 @@
+#include "duck/column_maker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <duckdb/parser/expression/columnref_expression.hpp>
+#include <duckdb/parser/query_node/select_node.hpp>
+#include <duckdb/parser/tableref/column_data_ref.hpp>
+
+#include "base/assert.h"
+#include "duck/errors.h"
+#include "duck/parquet_file.h"
+#include "duck/record_columns.h"
+
+namespace dlog::duck {
+namespace {
+
+using columnar::FileName;
+using columnar::Stretch;
+using duckdb::Value;
+
+/// A row group ends early if its rows take so much memory.
+constexpr std::size_t kGroupBytesMost = 24 << 20;
+/// A file that is made of records ends soon after so many bytes.
+constexpr std::int64_t kMadeBytesMost = 128 << 20;
+/// A look-up reads one row group of a sorted copy, so they have this part of the usual rows.
+constexpr std::int64_t kSortedGroupPart = 4;
+
+std::unique_ptr<FileWriter> make_writer(duckdb::ClientContext& context,
+                                        const std::vector<FileColumn>& columns) {
+    duckdb::vector<std::string> names;
+    duckdb::vector<duckdb::LogicalType> types;
+    for (const FileColumn& column : columns) {
+        names.push_back(column.name);
+        types.push_back(column.type);
+    }
+    return make_parquet_writer(context, names, std::move(types),
+                               {{"parquet_version", Value("V2")},
+                                {"compression", Value("zstd")},
+                                {"write_bloom_filter", Value::BOOLEAN(false)},
+                                {"field_ids", field_ids_option(columns)}});
+}
+
+GroupWriter::Append append_to(NewColumnFile& file) {
+    return [&file](std::string_view bytes) { value_or_raise(file.append(bytes)); };
+}
+
+FileName name_for(const ColumnMaker& maker, Stretch offsets) {
+    DLOG_ASSERT(!offsets.is_empty() && maker.epoch >= 0, offsets.first, offsets.end, maker.epoch);
+    return {.topic_id = maker.topic->id,
+            .partition = maker.partition,
+            .offsets = offsets,
+            .epoch = maker.epoch,
+            .columns = hash_of_columns(*maker.topic)};
+}
+
+/// Hands these columns of the file's rows at `offsets` to `take`, in order.
+void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, Stretch offsets,
+               const std::vector<FileColumn>& columns,
+               const std::function<void(duckdb::DataChunk&)>& take) {
+    ParquetFile file(context, stored.path());
+    for (const FileColumn& column : columns) {
+        const auto place = file.find(column.id);
+        if (!place || file.type(*place) != column.type)
+            throw duckdb::IOException("a column file lacks the column %s", column.name);
+        file.select(*place);
+        if (column.source == Source::kOffset && offsets != stored.name().offsets)
+            file.filter(*place, between_filter(Value::BIGINT(offsets.first),
+                                               Value::BIGINT(offsets.end - 1)));
+    }
+    file.start(context);
+    for (ParquetFile::Reader reader(context, file); !reader.has_ended();) take(reader.read());
+}
+
+/// Returns the rows in the order of their first column, then of their second.
+duckdb::unique_ptr<duckdb::QueryResult> sort_rows(
+    duckdb::Connection& connection, duckdb::unique_ptr<duckdb::ColumnDataCollection> rows) {
+    auto statements = connection.ExtractStatements("SELECT * FROM unsorted ORDER BY 1, 2");
+    auto& select =
+        statements.at(0)->Cast<duckdb::SelectStatement>().node->Cast<duckdb::SelectNode>();
+    select.from_table = duckdb::make_uniq<duckdb::ColumnDataRef>(std::move(rows));
+    select.from_table->alias = "unsorted";
+    auto result = connection.Query(std::move(statements[0]));
+    if (result->HasError()) result->ThrowError();
+    return result;
+}
+
+}  // namespace
+
+GroupWriter::GroupWriter(duckdb::ClientContext& context, const std::vector<FileColumn>& columns,
+                         std::int64_t group_rows, Append append, Pause pause)
+    : context_(context),
+      writer_(make_writer(context, columns)),
+      group_rows_(static_cast<duckdb::idx_t>(group_rows)),
+      append_(std::move(append)),
+      pause_(std::move(pause)) {}
+
+const duckdb::vector<duckdb::LogicalType>& GroupWriter::types() const {
+    return writer_->types();
+}
+
+void GroupWriter::add(duckdb::DataChunk& rows) {
+    if (rows.size() == 0) return;
+    if (!group_) group_ = duckdb::make_uniq<duckdb::ColumnDataCollection>(context_, types());
+    group_->Append(rows);
+    row_count_ += static_cast<std::int64_t>(rows.size());
+    if (group_->Count() < group_rows_ && group_->SizeInBytes() < kGroupBytesMost) return;
+    writer_->write(std::move(group_));
+    append_(writer_->take());
+    if (!pause_()) throw duckdb::InterruptException();
+}
+
+void GroupWriter::finish() {
+    if (group_) writer_->write(std::move(group_));
+    writer_->finish();
+    append_(writer_->take());
+}
+
+std::int64_t ColumnMaker::make(engine::Log& log, Stretch offsets) const {
+    duckdb::ClientContext& context = *connection.context;
+    const std::vector<FileColumn> columns = file_columns(context, *topic);
+    std::vector<Source> sources;
+    for (const FileColumn& column : columns) sources.push_back(column.source);
+    std::vector<DeclaredColumn> declared;
+    for (std::size_t i = 0; i < topic->fields.size(); ++i)
+        declared.push_back({source_of_field(i), type_of(context, topic->fields[i])});
+    const auto offset_place =
+        static_cast<std::size_t>(std::ranges::find(sources, Source::kOffset) - sources.begin());
+
+    NewColumnFile file(store, name_for(*this, offsets));
+    GroupWriter writer(context, columns, group_rows, append_to(file), pause);
+    RecordColumns records(context, topic, std::move(sources), std::move(declared));
+    records.open(partition,
+                 log.read({.topic = topic,
+                           .partition = partition,
+                           .range = {.first = offsets.first, .end = offsets.end},
+                           .needs_headers = true}),
+                 {});
+    duckdb::DataChunk rows;
+    rows.Initialize(context, writer.types());
+    while (records.read(rows)) {
+        writer.add(rows);
+        if (file.bytes() < kMadeBytesMost) continue;
+        file.end_at(rows.GetValue(offset_place, rows.size() - 1).GetValue<std::int64_t>() + 1);
+        break;
+    }
+    writer.finish();
+    value_or_raise(file.finish());
+    return writer.row_count();
+}
+
+std::int64_t ColumnMaker::merge(const std::vector<ColumnFilePtr>& files, Stretch offsets) const {
+    duckdb::ClientContext& context = *connection.context;
+    const std::vector<FileColumn> columns = file_columns(context, *topic);
+    std::int64_t replaced_bytes = 0;
+    for (const ColumnFilePtr& each : files) replaced_bytes += each->bytes();
+    NewColumnFile file(store, name_for(*this, offsets), replaced_bytes);
+    GroupWriter writer(context, columns, group_rows, append_to(file), pause);
+    std::int64_t next = offsets.first;
+    for (const ColumnFilePtr& each : files) {
+        const Stretch part = each->name().offsets.within(offsets);
+        DLOG_ASSERT(part.first == next && each->name().columns == file.name().columns,
+                    each->path());
+        read_rows(context, *each, part, columns,
+                  [&](duckdb::DataChunk& rows) { writer.add(rows); });
+        // The new checksum must not vouch for bytes that changed while they were read.
+        if (!store.check_bytes(each)) throw duckdb::IOException("a column file is damaged");
+        next = part.end;
+    }
+    DLOG_ASSERT(next == offsets.end, next, offsets.end);
+    writer.finish();
+    value_or_raise(file.finish());
+    return writer.row_count();
+}
+
+std::int64_t ColumnMaker::sort(const ColumnFile& file, const FileColumn& column) const {
+    duckdb::ClientContext& context = *connection.context;
+    const std::vector<FileColumn> columns{column,
+                                          {.name = "_offset",
+                                           .type = duckdb::LogicalType::BIGINT,
+                                           .id = field_id(*topic, Source::kOffset),
+                                           .source = Source::kOffset}};
+    FileName name = file.name();
+    name.sorted_by = column.id;
+    NewColumnFile copy(store, std::move(name));
+    GroupWriter writer(context, columns, group_rows / kSortedGroupPart, append_to(copy), pause);
+    auto unsorted = duckdb::make_uniq<duckdb::ColumnDataCollection>(context, writer.types());
+    read_rows(context, file, file.name().offsets, columns,
+              [&](duckdb::DataChunk& rows) { unsorted->Append(rows); });
+    const auto sorted = sort_rows(connection, std::move(unsorted));
+    while (const auto rows = sorted->Fetch()) writer.add(*rows);
+    writer.finish();
+    value_or_raise(copy.finish());
+    return writer.row_count();
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,67 @@
+/// Writes column files: from records, from other files, and as sorted copies.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "columnar/stretch.h"
+#include "duck/answer_file.h"
+#include "duck/column_layout.h"
+#include "duck/column_store.h"
+#include "duck/duckdb.h"
+#include "engine/log.h"
+
+namespace dlog::duck {
+
+/// As `ColumnKeeper::Turn::pause`.
+using Pause = std::function<bool()>;
+
+/// Makes the bytes of a Parquet file of rows: version 2, zstd, with field ids. Throws DuckDB's
+/// exceptions, and an interrupt if a pause says so.
+class GroupWriter {
+  public:
+    using Append = std::function<void(std::string_view bytes)>;
+
+    GroupWriter(duckdb::ClientContext& context, const std::vector<FileColumn>& columns,
+                std::int64_t group_rows, Append append, Pause pause);
+
+    [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const;
+    [[nodiscard]] std::int64_t row_count() const { return row_count_; }
+    void add(duckdb::DataChunk& rows);
+    /// Appends the last row group and the footer.
+    void finish();
+
+  private:
+    duckdb::ClientContext& context_;
+    const std::unique_ptr<FileWriter> writer_;
+    const duckdb::idx_t group_rows_;
+    const Append append_;
+    const Pause pause_;
+    duckdb::unique_ptr<duckdb::ColumnDataCollection> group_;
+    std::int64_t row_count_ = 0;
+};
+
+/// Each function adds one file to the store, and returns the number of its rows. They throw as
+/// `GroupWriter` does, and then leave nothing behind.
+struct ColumnMaker {
+    /// It has a transaction.
+    duckdb::Connection& connection;
+    ColumnStore& store;
+    engine::TopicPtr topic;
+    std::int32_t partition = 0;
+    /// The epoch that the partition ends in. The files that are read were checked against it.
+    std::int32_t epoch = 0;
+    std::int64_t group_rows = 0;
+    Pause pause;
+
+    /// The file ends earlier if the records are large.
+    std::int64_t make(engine::Log& log, columnar::Stretch offsets) const;
+    /// `files` have the topic's present columns and cover `offsets`, in order.
+    std::int64_t merge(const std::vector<ColumnFilePtr>& files, columnar::Stretch offsets) const;
+    /// `file` has the topic's present columns.
+    std::int64_t sort(const ColumnFile& file, const FileColumn& column) const;
+};
+
+}  // namespace dlog::duck

@@ -1,0 +1,231 @@
+#include "duck/file_scan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <duckdb/planner/filter/conjunction_filter.hpp>
+#include <duckdb/planner/filter/in_filter.hpp>
+#include <duckdb/planner/filter/optional_filter.hpp>
+
+#include "base/assert.h"
+#include "duck/column_layout.h"
+
+namespace dlog::duck {
+namespace {
+
+using columnar::Stretch;
+using duckdb::idx_t;
+using duckdb::TableFilter;
+using duckdb::TableFilterType;
+using duckdb::Value;
+using Offsets = std::vector<std::int64_t>;
+
+/// If a sorted copy finds more rows, nearly every row group has some.
+constexpr std::size_t kFoundMost = 256;
+/// For the estimate of what one row that was found costs.
+constexpr std::int64_t kRowsOfGroup = 122'880;
+
+void append_offsets(duckdb::DataChunk& rows, Offsets& offsets) {
+    duckdb::Vector& vector = rows.data[0];
+    vector.Flatten(rows.size());
+    const auto* const first = duckdb::FlatVector::GetData<std::int64_t>(vector);
+    offsets.insert(offsets.end(), first, first + rows.size());
+}
+
+idx_t expect_column(const ParquetFile& file, const engine::Topic& topic, Source source) {
+    const auto column = file.find(field_id(topic, source));
+    if (!column) throw duckdb::IOException("a column file lacks a column that each has");
+    return *column;
+}
+
+/// Collects the parts of a filter that name values or a range of them. DuckDB calls IN optional,
+/// since it checks that once more above the scan; rows that it refuses are of no use all the same.
+void collect_lookups(const TableFilter& filter, std::vector<const TableFilter*>& lookups) {
+    if (filter.filter_type == TableFilterType::CONJUNCTION_AND) {
+        for (const auto& child : filter.Cast<duckdb::ConjunctionAndFilter>().child_filters)
+            collect_lookups(*child, lookups);
+    } else if (filter.filter_type == TableFilterType::OPTIONAL_FILTER) {
+        if (const auto& child = filter.Cast<duckdb::OptionalFilter>().child_filter)
+            collect_lookups(*child, lookups);
+    } else if (filter.filter_type == TableFilterType::CONSTANT_COMPARISON ||
+               filter.filter_type == TableFilterType::IN_FILTER) {
+        lookups.push_back(&filter);
+    }
+}
+
+/// The offsets of the rows that pass these filters. Returns nothing if there are too many.
+std::optional<Offsets> look_up(duckdb::ClientContext& context, const ScanRequest& request,
+                               std::size_t place, const ColumnFile& sorted) {
+    std::vector<const TableFilter*> lookups;
+    collect_lookups(*request.filter_at(place), lookups);
+    if (lookups.empty()) return std::nullopt;
+    const engine::Topic& topic = *request.data.table.topic();
+    ParquetFile file(context, sorted.path());
+    file.select(expect_column(file, topic, Source::kOffset));
+    const idx_t column = expect_column(file, topic, request.sources[place]);
+    if (file.type(column) != request.types[place]) return std::nullopt;
+    for (const TableFilter* const lookup : lookups) file.filter(column, lookup->Copy());
+    file.start(context);
+    Offsets found;
+    for (ParquetFile::Reader reader(context, file); !reader.has_ended();) {
+        append_offsets(reader.read(), found);
+        if (found.size() > kFoundMost) return std::nullopt;
+    }
+    return found;
+}
+
+/// Asks the sorted copies among `files`, until one has few enough rows for its column's filter.
+std::optional<Offsets> find_sorted(duckdb::ClientContext& context, ColumnStore& store,
+                                   const ScanRequest& request,
+                                   const std::vector<ColumnFilePtr>& files) {
+    for (std::size_t place = 0; place < request.sources.size(); ++place) {
+        if (request.sources[place] < Source::kField || request.filter_at(place) == nullptr)
+            continue;
+        const std::int32_t id = field_id(*request.data.table.topic(), request.sources[place]);
+        for (const ColumnFilePtr& file : files) {
+            if (file->name().sorted_by != id || !store.check_bytes(file)) continue;
+            file->touch();
+            if (auto found = look_up(context, request, place, *file)) return found;
+        }
+    }
+    return std::nullopt;
+}
+
+/// Lets the scan pass over the row groups that have none of these offsets.
+duckdb::unique_ptr<TableFilter> groups_with(const Offsets& offsets) {
+    duckdb::vector<Value> values;
+    for (const std::int64_t offset : offsets) values.push_back(Value::BIGINT(offset));
+    return duckdb::make_uniq<duckdb::OptionalFilter>(
+        duckdb::make_uniq<duckdb::InFilter>(std::move(values)));
+}
+
+/// Where the file has the column as the table knows it now.
+std::optional<idx_t> find_column(const ParquetFile& file, const columnar::FileName& name,
+                                 const ScanRequest& request, std::size_t place) {
+    const engine::Topic& topic = *request.data.table.topic();
+    const Source source = request.sources[place];
+    // Each declared column can be the reason of an error, also one that has been dropped.
+    if (source == Source::kError && name.columns != hash_of_columns(topic)) return std::nullopt;
+    const auto column = file.find(field_id(topic, source));
+    return column && file.type(*column) == request.types[place] ? column : std::nullopt;
+}
+
+/// Whether a column that the file lacks is NULL in all its rows. ADD COLUMN shows members that old
+/// records have had all along, and those would be in `_rest`.
+bool is_null_throughout(duckdb::ClientContext& context, const ParquetFile& file,
+                        const ScanRequest& request, std::size_t place) {
+    const engine::Topic& topic = *request.data.table.topic();
+    const Source source = request.sources[place];
+    if (source < Source::kField || request.filter_at(place) != nullptr) return false;
+    if (file.has_name(topic.fields[field_index(source)].name)) return false;
+    const auto rest = file.find(field_id(topic, Source::kRest));
+    return rest && file.is_all_null(context, *rest);
+}
+
+/// Adds the conditions that are no filters of DuckDB's, since the scan of records keeps to them by
+/// itself.
+void add_bounds(ParquetFile& file, const ScanData& data, Stretch in_file, Stretch wanted) {
+    const engine::Topic& topic = *data.table.topic();
+    if (wanted != in_file)
+        file.filter(expect_column(file, topic, Source::kOffset),
+                    between_filter(Value::BIGINT(wanted.first), Value::BIGINT(wanted.end - 1)));
+    if (data.timestamps.has_all()) return;
+    const auto moment = [](std::int64_t time) {
+        const std::int64_t earliest = duckdb::timestamp_t::ninfinity().value;
+        return Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(std::max(time, earliest)));
+    };
+    file.filter(expect_column(file, topic, Source::kTimestamp),
+                between_filter(moment(data.timestamps.from), moment(data.timestamps.to)));
+}
+
+}  // namespace
+
+bool ScanRequest::has(Source source) const {
+    return std::ranges::find(sources, source) != sources.end();
+}
+
+const TableFilter* ScanRequest::filter_at(std::size_t place) const {
+    if (!filters) return nullptr;
+    const auto found = filters->filters.find(place);
+    return found == filters->filters.end() ? nullptr : found->second.get();
+}
+
+bool ScanRequest::is_unread(std::size_t place) const {
+    return sources[place] == Source::kRow && types[place] != duckdb::LogicalType::ROW_TYPE;
+}
+
+bool ScanRequest::gains_by_files() const {
+    const bool has_fields = !data.table.topic()->fields.empty();
+    bool has_all = true;
+    for (std::size_t place = 0; place < sources.size(); ++place) {
+        const Source left_out = has_fields ? Source::kValue : Source::kError;
+        const bool is_stored =
+            sources[place] != left_out && sources[place] != Source::kRow && fits_file(types[place]);
+        if (is_stored && filter_at(place) != nullptr) return true;
+        has_all = has_all && (is_stored || is_unread(place));
+    }
+    return has_all;
+}
+
+std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnStore& store,
+                                         const ScanRequest& request,
+                                         const std::vector<ColumnFilePtr>& files, Stretch offsets) {
+    const ColumnFile& stored = *files.front();
+    DLOG_ASSERT(offsets == offsets.within(stored.name().offsets), offsets.first, offsets.end);
+    auto scan = std::make_unique<FileScan>();
+    const std::optional<Offsets> found = find_sorted(context, store, request, files);
+    scan->is_narrowed_ = found.has_value();
+    if (found && found->empty()) return scan;
+
+    scan->file_ = std::make_unique<ParquetFile>(context, stored.path());
+    ParquetFile& file = *scan->file_;
+    std::vector<std::optional<idx_t>> columns;
+    bool has_all = true;
+    bool has_filter = false;
+    for (std::size_t place = 0; place < request.sources.size(); ++place) {
+        const auto& column = columns.emplace_back(find_column(file, stored.name(), request, place));
+        has_filter = has_filter || (column && request.filter_at(place) != nullptr);
+        has_all = has_all && (column || request.is_unread(place) ||
+                              is_null_throughout(context, file, request, place));
+    }
+    if (!has_all && !has_filter) return nullptr;
+
+    const idx_t offset_column = expect_column(file, *request.data.table.topic(), Source::kOffset);
+    if (!has_all || std::ranges::none_of(columns, &std::optional<idx_t>::has_value))
+        file.select(offset_column);
+    for (std::size_t place = 0; place < columns.size(); ++place) {
+        const auto& column = columns[place];
+        if (has_all) scan->places_.push_back(column ? file.select(*column) : column);
+        if (column && request.filter_at(place) != nullptr)
+            file.filter(*column, request.filter_at(place)->Copy());
+    }
+    add_bounds(file, request.data, stored.name().offsets, offsets);
+    if (found) file.filter(offset_column, groups_with(*found));
+    file.start(context);
+
+    std::int64_t rows = offsets.size();
+    if (found) rows = std::min(rows, std::ssize(*found) * kRowsOfGroup);
+    scan->bytes_ = stored.bytes() / std::max<std::int64_t>(stored.name().offsets.size() / rows, 1) *
+                   std::ssize(columns) / static_cast<std::int64_t>(file.column_count());
+    return scan;
+}
+
+void FileScan::show(duckdb::DataChunk& read, duckdb::DataChunk& out) const {
+    DLOG_ASSERT(places_.size() == out.ColumnCount(), places_.size(), out.ColumnCount());
+    for (std::size_t i = 0; i < places_.size(); ++i) {
+        if (const auto& place = places_[i])
+            out.data[i].Reference(read.data[*place]);
+        else
+            out.data[i].Reference(Value(out.data[i].GetType()));
+    }
+    out.SetCardinality(read.size());
+}
+
+Offsets FileScan::read_offsets(ParquetFile::Reader& reader) {
+    Offsets offsets;
+    for (const idx_t group = reader.group(); !reader.has_ended() && reader.group() == group;)
+        append_offsets(reader.read(), offsets);
+    return offsets;
+}
+
+}  // namespace dlog::duck

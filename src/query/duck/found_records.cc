@@ -1,0 +1,109 @@
+#include "duck/found_records.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+
+namespace dlog::duck {
+namespace {
+
+/// To read past so many records costs as much as to ask the log again.
+constexpr std::int64_t kGapMost = 4096;
+
+/// Copies of some records. They do not hold the batches that they came in, of which a chunk could
+/// need thousands.
+class CopiedRecords : public engine::Records {
+  public:
+    explicit CopiedRecords(std::vector<engine::Record> records) : list_(std::move(records)) {
+        std::size_t header_count = 0;
+        std::size_t size = 0;
+        for (const engine::Record& record : list_) {
+            header_count += record.headers.size();
+            size += record.key.size() + record.value.size();
+            for (const engine::Header& header : record.headers)
+                size += header.name.size() + header.value.value_or("").size();
+        }
+        // Neither moves once it has this room.
+        bytes_.reserve(size);
+        headers_.reserve(header_count);
+        for (engine::Record& record : list_) {
+            keep(record.key);
+            keep(record.value);
+            for (engine::Header header : record.headers) {
+                keep(header.name);
+                if (header.value) keep(*header.value);
+                headers_.push_back(header);
+            }
+            record.headers = std::span(headers_).last(record.headers.size());
+        }
+        records_ = list_;
+    }
+
+  private:
+    void keep(std::string_view& text) {
+        if (text.data() == nullptr) return;
+        bytes_ += text;
+        text = std::string_view(bytes_).substr(bytes_.size() - text.size());
+    }
+
+    std::vector<engine::Record> list_;
+    std::vector<engine::Header> headers_;
+    std::string bytes_;
+};
+
+class FoundCursor : public engine::Cursor {
+  public:
+    FoundCursor(engine::Log& log, engine::Scan scan, std::vector<std::int64_t> offsets)
+        : log_(log), scan_(std::move(scan)), offsets_(std::move(offsets)) {
+        DLOG_ASSERT(std::ranges::is_sorted(offsets_));
+    }
+
+    engine::Result<engine::RecordsPtr> next() override {
+        while (run_ || next_ < offsets_.size()) {
+            if (!run_) open_run();
+            DLOG_TRY_ASSIGN(engine::RecordsPtr records, run_->next());
+            if (!records) {
+                run_.reset();
+                next_ = run_end_;
+                continue;
+            }
+            std::vector<engine::Record> found;
+            for (const engine::Record& record : records->all()) {
+                while (next_ < run_end_ && offsets_[next_] < record.offset) ++next_;
+                if (next_ < run_end_ && offsets_[next_] == record.offset) found.push_back(record);
+            }
+            if (found.size() == records->all().size()) return records;
+            if (!found.empty()) return std::make_shared<CopiedRecords>(std::move(found));
+        }
+        return engine::RecordsPtr();
+    }
+
+  private:
+    /// Opens one cursor for the next offsets that lie close together.
+    void open_run() {
+        run_end_ = next_ + 1;
+        while (run_end_ < offsets_.size() &&
+               offsets_[run_end_] - offsets_[run_end_ - 1] <= kGapMost)
+            ++run_end_;
+        scan_.range = {.first = offsets_[next_], .end = offsets_[run_end_ - 1] + 1};
+        run_ = log_.read(scan_);
+    }
+
+    engine::Log& log_;
+    engine::Scan scan_;
+    const std::vector<std::int64_t> offsets_;
+    std::size_t next_ = 0;     ///< the first offset that has not been passed
+    std::size_t run_end_ = 0;  ///< the first offset that `run_` does not read
+    std::unique_ptr<engine::Cursor> run_;
+};
+
+}  // namespace
+
+std::unique_ptr<engine::Cursor> read_found(engine::Log& log, engine::Scan scan,
+                                           std::vector<std::int64_t> offsets) {
+    return std::make_unique<FoundCursor>(log, std::move(scan), std::move(offsets));
+}
+
+}  // namespace dlog::duck
