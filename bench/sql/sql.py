@@ -1,12 +1,14 @@
-"""SQL over a topic beside DuckDB over a file of the same rows, PostgreSQL over a table, and a consumer that only reads.
+"""SQL over a topic with and without column files, beside DuckDB and Spark over these files, PostgreSQL over a table,
+and a consumer that only reads.
 
 queries: CPU-seconds and seconds of each, in rounds in which the stores take turns. statements: what a small one costs.
 visible: how long after its acknowledgement a record is found. beside: latency of produce at rest and beside a query
-that never ends.
+that never ends, and beside the making of files. index: one user among all, with and without a sorted copy.
 """
 
 import argparse
 import collections
+import importlib.util
 import json
 import pathlib
 import statistics
@@ -24,7 +26,7 @@ sys.path.insert(0, str(ROOT / "tests" / "support"))
 
 from node import BINARY, cpu_s  # noqa: E402
 from postgresql import PROGRAMS  # noqa: E402
-from stores import File, Table, Topic  # noqa: E402
+from stores import Columns, Files, Table, Topic  # noqa: E402
 
 QUERIES = {
     "count": "SELECT count(*) FROM events",
@@ -32,15 +34,18 @@ QUERIES = {
     "filter": "SELECT count(*) FROM events WHERE action = 'buy' AND price > 900",
     "group": "SELECT action, count(*), sum(price) FROM events GROUP BY action ORDER BY action",
     "newest ten": "SELECT user_id FROM events ORDER BY seen DESC LIMIT 10",
+    "one user": "SELECT count(*), sum(price) FROM events WHERE user_id = 4711",
+    "distinct": "SELECT count(DISTINCT user_id) FROM events",
+    "join": "SELECT part, sum(price) FROM events JOIN pages USING (page) GROUP BY part ORDER BY part",
 }
 # A topic also knows when each record was written.
 NEWEST_RECORDS = "SELECT user_id FROM events ORDER BY _timestamp DESC LIMIT 10"
 
 
 def write_rows(file: pathlib.Path, count: int) -> None:
-    """Of about 100 bytes each."""
+    """Of about 115 bytes each. No two have the same id, and the ids are in no order."""
     duckdb.connect().execute(
-        f"""COPY (SELECT hash(i) % 1000000 AS user_id,
+        f"""COPY (SELECT i * 1000003 % {count} AS id, hash(i) % 1000000 AS user_id,
             ['buy', 'look', 'leave'][(1 + hash(i + 1) % 3)::BIGINT] AS action,
             (hash(i + 2) % 100000 / 100)::DECIMAL(18,2) AS price,
             TIMESTAMP '2026-01-01' + INTERVAL (i) MILLISECOND AS seen,
@@ -55,21 +60,50 @@ def compare_queries(stores: list, rounds: int) -> None:
     for _ in range(rounds):
         for name, query in QUERIES.items():
             for store in stores:
-                rows, cpu, wall = store.ask(query)
+                rows, cpu, wall = ask_for_a_while(store, query)
                 spent[name, store.name].append((cpu, wall))
                 if name != "newest ten":
                     answers[name].add(str([[str(value) for value in row] for row in rows]))
-        for store in stores:
-            if isinstance(store, Topic):
-                spent["newest records", store.name].append(store.ask(NEWEST_RECORDS)[1:])
-                spent["all, unread", "consumer"].append(store.scan()[1:])
+        spent["newest records", stores[0].name].append(stores[0].ask(NEWEST_RECORDS)[1:])
+        spent["all, unread", "consumer"].append(stores[0].scan()[1:])
     for name, found in answers.items():
         if len(found) > 1:
             raise RuntimeError(f"{name}: the stores disagree: {found}")
-    print("\n| query | store | CPU s | s |\n| --- | --- | ---: | ---: |")
+    print("\n| query | store | CPU s | s | PostgreSQL's CPU to this |\n| --- | --- | ---: | ---: | --- |")
     for (name, store), figures in spent.items():
         cpu, wall = (statistics.median(column) for column in zip(*figures, strict=True))
-        print(f"| {name} | {store} | {cpu:.2f} | {wall:.2f} |", flush=True)
+        ratios = [other / max(own, 0.001) for (own, _), (other, _) in zip(figures, spent.get((name, Table.name), []))]
+        print(f"| {name} | {store} | {cpu:.3f} | {wall:.3f} | {spread(ratios) if ratios else ''} |", flush=True)
+
+
+def spread(ratios: list[float]) -> str:
+    return f"{statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+
+
+def ask_for_a_while(store, query: str) -> tuple[list, float, float]:
+    """Like `ask`, but repeats a quick query, since CPU time is counted in ticks of 10 ms."""
+    answers = [store.ask(query)]
+    while sum(wall for _, _, wall in answers) < 0.4:
+        answers.append(store.ask(query))
+    rows, cpus, walls = zip(*answers, strict=True)
+    return rows[0], statistics.mean(cpus), statistics.mean(walls)
+
+
+def measure_index(topic: Columns, rows: int) -> None:
+    def measure(name: str, columns: str) -> None:
+        with topic.connect() as connection:
+            connection.execute(f"SELECT {columns} FROM events WHERE id = 0")
+            cpu, began = cpu_s(topic.node.pid), time.monotonic()
+            for i in range(100):
+                connection.execute(f"SELECT {columns} FROM events WHERE id = {i * 7919 % rows}").fetchall()
+            cpu, wall = cpu_s(topic.node.pid) - cpu, time.monotonic() - began
+        print(f"one id, {columns}, {name}: {cpu * 10:.1f} ms of CPU, {wall * 10:.1f} ms", flush=True)
+
+    measure("by its column", "*")
+    topic.ask("CREATE INDEX ON events (id)")
+    topic.wait_for_rest()
+    measure("by a sorted copy", "*")
+    measure("by a sorted copy", "_value")
 
 
 def measure_statements(topic: Topic, count: int) -> None:
@@ -135,11 +169,21 @@ def measure_beside(topic: Topic, seconds: int) -> None:
     for name in ("p50", "p99"):
         print(f"produce, {name}: {rest[name]:.2f} ms at rest, {busy[name]:.2f} ms beside a query")
 
+    rounds = []
+    for _ in range(5):
+        rest = produce()
+        topic.configure("columns=always")
+        rounds.append((rest["p99"], produce()["p99"]))
+        topic.configure("columns=never")
+        time.sleep(seconds)  # The file that is being made is finished, and all are removed.
+    print(f"produce, p99 beside the maker to that at rest: {spread([busy / rest for rest, busy in rounds])}; "
+          f"at rest {spread([rest for rest, _ in rounds])} ms")
+
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--quick", action="store_true", help="a tenth of the rows")
-    parser.add_argument("--rows", type=int, default=10_000_000)
+    parser.add_argument("--rows", type=int, default=3_000_000)
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     if options.quick:
@@ -149,7 +193,8 @@ def main() -> None:
         file = folder / "rows.json"
         write_rows(file, options.rows)
         print(f"{options.rows} rows, {file.stat().st_size / options.rows:.0f} bytes each", flush=True)
-        kinds = [Topic, File, *([Table] if PROGRAMS else [])]
+        kinds = [Topic, Columns, *([Table] if PROGRAMS else [])]
+        engines = ["DuckDB", *(["Spark"] if importlib.util.find_spec("pyspark") else [])]
         if not PROGRAMS:
             print("PostgreSQL is not installed: apt-get install postgresql-15")
         stores = []
@@ -157,7 +202,9 @@ def main() -> None:
             for kind in kinds:
                 stores.append(kind(folder))
                 stores[-1].load(file)
+            stores += [Files(engine, stores[1].files()) for engine in engines]
             compare_queries(stores, options.rounds)
+            measure_index(stores[1], options.rows)
             measure_statements(stores[0], 1000)
             measure_visible(stores[0], 200)
             measure_beside(stores[0], 5)

@@ -1,4 +1,4 @@
-"""The same rows in a topic, in a file that DuckDB reads, and in a table of PostgreSQL."""
+"""The same rows in a topic, in column files, and in a table of PostgreSQL."""
 
 import json
 import os
@@ -8,23 +8,26 @@ import sys
 import time
 
 import psycopg
-from node import BINARY, Node, cpu_s
+from node import BINARY, Node, cpu_s, wait_until
 from postgresql import PostgreSql
 
-COLUMNS = "user_id BIGINT, action VARCHAR, price DECIMAL(18,2), seen TIMESTAMP, page VARCHAR"
+COLUMNS = "id BIGINT, user_id BIGINT, action VARCHAR, price DECIMAL(18,2), seen TIMESTAMP, page VARCHAR"
+PAGES = "SELECT '/pages/' || i AS page, 'part ' || i % 10 AS part FROM generate_series(0, 999) AS r(i)"
 ROWS_PROGRAM = pathlib.Path(__file__).with_name("file_queries.py")
 
 
 class Topic:
     """A node with two partitions of rows, written by `dlog produce`."""
 
-    name = "dlog"
+    name = "dlog, records"
+    settings: dict[str, str] = {}
 
     def __init__(self, folder: pathlib.Path):
-        self.node = Node(folder / "dlog")
+        self.node = Node(folder / type(self).__name__, self.settings)
 
     def load(self, rows: pathlib.Path) -> None:
-        self.ask(f"CREATE TABLE events ({COLUMNS}) WITH (partitions = 2)")
+        self.ask(f"CREATE TABLE events ({COLUMNS}) WITH (partitions = 2, columns = 'never')")
+        self.ask(f"CREATE TABLE pages WITH (columns = 'never') AS {PAGES}")
         command = [str(BINARY), "produce", "events", "--quiet", "--bootstrap", self.node.bootstrap]
         with rows.open("rb") as lines:
             subprocess.run(command, stdin=lines, check=True, stdout=subprocess.DEVNULL)
@@ -51,23 +54,67 @@ class Topic:
         client = after.children_user + after.children_system - before.children_user - before.children_system
         return [], cpu_s(self.node.pid) - cpu + client, time.monotonic() - began
 
+    def configure(self, setting: str) -> None:
+        command = [str(BINARY), "topic", "alter", "events", "--config", setting, "--bootstrap", self.node.bootstrap]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+
     def close(self) -> None:
         self.node.close()
 
 
-class File:
-    """DuckDB in a process of its own, which has as many threads, and reads the rows anew for each query."""
+class Columns(Topic):
+    """Like `Topic`, with column files for all records."""
 
-    name = "DuckDB, NDJSON"
-
-    def __init__(self, folder: pathlib.Path):
-        self.process: subprocess.Popen | None = None
+    name = "dlog, column files"
+    settings = {"sql-columns-cpu-percent": "100"}
 
     def load(self, rows: pathlib.Path) -> None:
+        super().load(rows)
+        (count,), = self.ask("SELECT count(*) FROM events")[0]
+        cpu = cpu_s(self.node.pid)
+        self.configure("columns=always")
+        wait_until(lambda: sum(map(size_of, self.files())) >= count, "files for all records", 3600)
+        self.wait_for_rest()
+        cpu, size = cpu_s(self.node.pid) - cpu, sum(file.stat().st_size for file in self.files())
+        print(f"{len(self.files())} column files: {size / count:.1f} bytes a record, "
+              f"made and merged in {cpu / count * 1e6:.2f} CPU-s per million", flush=True)
+
+    def files(self) -> list[pathlib.Path]:
+        """Without sorted copies, and without those that a merge has replaced."""
+        found = [file for file in (self.node.data / "sql-columns").glob("*.parquet") if ".by-" not in file.name]
+        return [file for file in found if not any(is_within(file, other) for other in found)]
+
+    def wait_for_rest(self) -> None:
+        names = None
+        while names != (names := sorted((self.node.data / "sql-columns").iterdir())) or "~" in str(names):
+            time.sleep(5)
+
+
+def stretch_of(file: pathlib.Path) -> tuple[str, int, int]:
+    _, partition, offsets, *_ = file.name.split(".")
+    return partition, *map(int, offsets.split("-"))
+
+
+def size_of(file: pathlib.Path) -> int:
+    _, first, end = stretch_of(file)
+    return end - first
+
+
+def is_within(file: pathlib.Path, other: pathlib.Path) -> bool:
+    (partition, first, end), (other_partition, other_first, other_end) = stretch_of(file), stretch_of(other)
+    return partition == other_partition and other_first <= first < end <= other_end and size_of(file) < size_of(other)
+
+
+class Files:
+    """DuckDB or Spark in a process of its own, which has as many threads, over the column files of a node."""
+
+    def __init__(self, engine: str, files: list[pathlib.Path]):
+        self.name = f"{engine}, the same files"
         self.process = subprocess.Popen(
-            [sys.executable, str(ROWS_PROGRAM), str(rows), COLUMNS],
+            [sys.executable, str(ROWS_PROGRAM), engine, *map(str, files)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
         )
+        self.ask("SELECT 1")
 
     def ask(self, query: str) -> tuple[list, float, float]:
         cpu, began = cpu_s(self.process.pid), time.monotonic()
@@ -77,9 +124,8 @@ class File:
         return rows, cpu_s(self.process.pid) - cpu, time.monotonic() - began
 
     def close(self) -> None:
-        if self.process is not None:
-            self.process.stdin.close()
-            self.process.wait()
+        self.process.stdin.close()
+        self.process.wait()
 
 
 class Table(PostgreSql):
@@ -101,7 +147,8 @@ class Table(PostgreSql):
                         copy.write(piece)
             fields = ", ".join(f"(line->>'{name}')::{kind}" for name, kind in map(str.split, COLUMNS.split(", ")))
             connection.execute(f"INSERT INTO events SELECT {fields} FROM lines")
-            connection.execute("VACUUM ANALYZE events")
+            connection.execute(f"CREATE TABLE pages AS {PAGES}")
+            connection.execute("VACUUM ANALYZE events, pages")
 
     def ask(self, query: str) -> tuple[list, float, float]:
         cpu, began = self.cpu_s(), time.monotonic()

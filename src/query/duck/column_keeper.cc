@@ -11,6 +11,7 @@
 #include "duck/column_layout.h"
 #include "duck/column_maker.h"
 #include "duck/errors.h"
+#include "duck/rules.h"
 #include "duck/table_indexes.h"
 
 namespace dlog::duck {
@@ -227,6 +228,7 @@ class Keeper final : public engine::ColumnKeeper {
 
         const auto database = database_();
         duckdb::Connection connection(*database);
+        define_types(*connection.context, TEMP_CATALOG);
         connection.BeginTransaction();
         const ColumnMaker maker{.connection = connection,
                                 .store = *store_,

@@ -38,7 +38,7 @@ struct FileColumn {
 /// `_partition`, `_offset`, `_timestamp`, `_key`, `_headers`, `_error`, `_rest`, then the declared
 /// columns that fit. `_rest` is an object of the members that are in none of these, or NULL. A
 /// topic without declared columns has `_value` in the place of `_error` and `_rest`. Needs a
-/// transaction.
+/// transaction, and `define_types` before it.
 [[nodiscard]] std::vector<FileColumn> file_columns(duckdb::ClientContext& context,
                                                    const engine::Topic& topic);
 

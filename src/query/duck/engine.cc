@@ -169,11 +169,9 @@ class DuckEngine : public engine::Engine {
             if (!folder.empty())
                 duckdb::DBConfig::GetConfig(*database->instance).AddAllowedDirectory(folder);
         duckdb::Connection connection(*database);
-        connection.context->RunFunctionInTransaction([&] {
-            define_numeric(*connection.context, SYSTEM_CATALOG);
-            refuse_variants(*connection.context, SYSTEM_CATALOG);
-            define_numeric_products(*connection.context);
-        });
+        define_types(*connection.context, SYSTEM_CATALOG);
+        connection.context->RunFunctionInTransaction(
+            [&] { define_numeric_products(*connection.context); });
         // To read one text of those that FSST compresses, DuckDB adds up the lengths of all before
         // it. The setting has no effect before the database is open.
         run(connection, "SET disabled_compression_methods = 'fsst'");

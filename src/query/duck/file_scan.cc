@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include <duckdb/planner/expression/bound_reference_expression.hpp>
 #include <duckdb/planner/filter/conjunction_filter.hpp>
+#include <duckdb/planner/filter/expression_filter.hpp>
 #include <duckdb/planner/filter/in_filter.hpp>
 #include <duckdb/planner/filter/optional_filter.hpp>
 
@@ -64,7 +66,17 @@ std::optional<Offsets> look_up(duckdb::ClientContext& context, const ScanRequest
     file.select(expect_column(file, topic, Source::kOffset));
     const idx_t column = expect_column(file, topic, request.sources[place]);
     if (file.type(column) != request.types[place]) return std::nullopt;
-    for (const TableFilter* const lookup : lookups) file.filter(column, lookup->Copy());
+    for (const TableFilter* const lookup : lookups) {
+        if (lookup->filter_type != TableFilterType::IN_FILTER) {
+            file.filter(column, lookup->Copy());
+            continue;
+        }
+        // DuckDB chooses row groups by an IN, but rows only by its expression.
+        const duckdb::BoundReferenceExpression value(request.types[place], 0);
+        file.filter(column, duckdb::make_uniq<duckdb::OptionalFilter>(lookup->Copy()));
+        file.filter(column,
+                    duckdb::make_uniq<duckdb::ExpressionFilter>(lookup->ToExpression(value)));
+    }
     file.start(context);
     Offsets found;
     for (ParquetFile::Reader reader(context, file); !reader.has_ended();) {

@@ -77,6 +77,32 @@ void fill_numbers(Vector& vector, Chosen chosen, const Number& number_of) {
     std::ranges::transform(chosen, FlatVector::GetData<std::int64_t>(vector), number_of);
 }
 
+template <class Float>
+void drop_signs(Vector& vector, std::size_t count) {
+    // -0 + 0 is 0, and all other numbers stay as they are.
+    for (Float& number : std::span(FlatVector::GetData<Float>(vector), count)) number += Float{0};
+}
+
+/// Makes 0 of -0. DuckDB's writer takes the two for one entry of a dictionary, so a column file
+/// could give either of them for both.
+void drop_signs_of_zeros(Vector& vector, std::size_t count) {
+    switch (vector.GetType().InternalType()) {
+        case duckdb::PhysicalType::FLOAT:
+            return drop_signs<float>(vector, count);
+        case duckdb::PhysicalType::DOUBLE:
+            return drop_signs<double>(vector, count);
+        case duckdb::PhysicalType::LIST:
+            return drop_signs_of_zeros(duckdb::ListVector::GetEntry(vector),
+                                       duckdb::ListVector::GetListSize(vector));
+        case duckdb::PhysicalType::STRUCT:
+            for (const auto& member : duckdb::StructVector::GetEntries(vector))
+                drop_signs_of_zeros(*member, count);
+            return;
+        default:
+            return;
+    }
+}
+
 /// An empty text is NULL. Does nothing without a vector.
 void set_text(Vector* vector, std::size_t row, const std::string& text) {
     if (vector == nullptr) return;
@@ -222,6 +248,8 @@ void RecordColumns::fill_fields(DataChunk& out) {
         set_text(errors, row, error);
         set_text(rests, row, rest);
     }
+    for (const JsonFields::Target& target : targets)
+        drop_signs_of_zeros(*target.vector, chosen_.size());
 }
 
 }  // namespace dlog::duck

@@ -10,6 +10,7 @@
 
 #include "duck/allow_list.h"
 #include "duck/errors.h"
+#include "duck/numeric.h"
 #include "duck/schema_changes.h"
 
 namespace dlog::duck {
@@ -162,11 +163,15 @@ void check_kind(duckdb::SQLStatement& statement) {
     forbid(duckdb::StatementTypeToString(statement.type));
 }
 
-void refuse_variants(duckdb::ClientContext& context, const std::string& catalog) {
-    duckdb::Catalog::GetEntry<duckdb::TypeCatalogEntry>(context, catalog, DEFAULT_SCHEMA, "variant")
-        .bind_function = [](duckdb::BindLogicalTypeInput&) -> duckdb::LogicalType {
-        refuse("there is no type VARIANT", "JSON holds any value.");
-    };
+void define_types(duckdb::ClientContext& context, const std::string& catalog) {
+    context.RunFunctionInTransaction([&] {
+        define_numeric(context, catalog);
+        duckdb::Catalog::GetEntry<duckdb::TypeCatalogEntry>(context, catalog, DEFAULT_SCHEMA,
+                                                            "variant")
+            .bind_function = [](duckdb::BindLogicalTypeInput&) -> duckdb::LogicalType {
+            refuse("there is no type VARIANT", "JSON holds any value.");
+        };
+    });
 }
 
 void remove_other_functions(duckdb::DatabaseInstance& database) {

@@ -12,9 +12,11 @@ namespace dlog::duck {
 /// the session alone: DuckDB would change some settings for all.
 void check_kind(duckdb::SQLStatement& statement);
 
-/// Refuses the type VARIANT, which each catalog has for itself. To make one of JSON, DuckDB calls
-/// itself for each level, until the stack is full and the process ends.
-void refuse_variants(duckdb::ClientContext& context, const std::string& catalog);
+/// Gives the names of types their meaning in one of DuckDB's catalogs, each of which has its own.
+/// Any connection that reads declared types needs it for TEMP_CATALOG. NUMERIC is as in
+/// `numeric.h`. VARIANT is refused: to make one of JSON, DuckDB calls itself for each level, until
+/// the stack is full and the process ends.
+void define_types(duckdb::ClientContext& context, const std::string& catalog);
 
 /// Leaves DuckDB the functions of `allow_list.h`, and nothing that finds files by their names.
 void remove_other_functions(duckdb::DatabaseInstance& database);

@@ -7,7 +7,6 @@
 #include "duck/index_statement.h"
 #include "duck/literals.h"
 #include "duck/model_statement.h"
-#include "duck/numeric.h"
 #include "duck/rules.h"
 #include "duck/sparql_statement.h"
 #include "duck/statement.h"
@@ -49,10 +48,7 @@ DuckSession::DuckSession(std::shared_ptr<duckdb::DuckDB> database,
     state_->views = std::move(views);
     state_->user = user;
     context().registered_state->Insert(SessionState::kName, state_);
-    context().RunFunctionInTransaction([&] {
-        define_numeric(context(), TEMP_CATALOG);
-        refuse_variants(context(), TEMP_CATALOG);
-    });
+    define_types(context(), TEMP_CATALOG);
 }
 
 Result<std::vector<std::string>> DuckSession::split(std::string_view text) {

@@ -88,7 +88,7 @@ bool is_named(std::string_view name, const KnownFile& file) {
 /// Files whose contents nobody needs: a node makes them anew, or they mean something while it runs.
 bool is_disposable(std::string_view folder, std::string_view name) {
     return name == "lock" || name == "dlog.sock" || name == "reserve" || folder == "sql-tables" ||
-           folder == "sql-spill";
+           folder == "sql-columns" || folder == "sql-spill";
 }
 
 /// Takes the last part off the path.

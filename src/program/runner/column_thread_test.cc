@@ -1,0 +1,46 @@
+#include "runner/column_thread.h"
+
+#include <doctest/doctest.h>
+
+#include <semaphore>
+
+#include "engine/testing_log.h"
+
+namespace dlog::runner {
+namespace {
+
+using namespace std::chrono_literals;
+
+TEST_CASE("with a share of 5 percent, the thread rests 19 times as long as it has worked") {
+    CHECK(rest_after(10ms, 5) == 190ms);
+    CHECK(rest_after(10ms, 100) == 0ms);
+}
+
+TEST_CASE("the thread gives up a job without end when it is to stop") {
+    struct Endless : engine::ColumnKeeper {
+        engine::Result<bool> keep(const Turn& turn) override {
+            begun.release();
+            while (turn.pause()) {
+            }
+            return std::unexpected(engine::Error{.message = "given up"});
+        }
+        engine::ColumnUsage usage() override { return {.failed_jobs = 1}; }
+        std::binary_semaphore begun{0};
+    } keeper;
+    engine::TestingLog log;
+    engine::ColumnUsage reported;
+    std::string complaint;
+    {
+        const ColumnThread thread(
+            keeper, 5,
+            {.find_source = [&] { return ColumnThread::Source{.log = log}; },
+             .report = [&](const engine::ColumnUsage& usage) { reported = usage; },
+             .complain = [&](const engine::Error& error) { complaint = error.message; }});
+        keeper.begun.acquire();
+    }
+    CHECK(reported.failed_jobs == 1);
+    CHECK(complaint == "given up");
+}
+
+}  // namespace
+}  // namespace dlog::runner
