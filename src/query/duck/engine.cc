@@ -10,6 +10,7 @@
 #include "duck/dynamic_filters.h"
 #include "duck/errors.h"
 #include "duck/function_watch.h"
+#include "duck/import_statement.h"
 #include "duck/index_scan.h"
 #include "duck/keyed_scan.h"
 #include "duck/memory_limit.h"
@@ -137,6 +138,7 @@ class DuckEngine : public engine::Engine {
         add_changes_function(*database->instance);
         add_tail_function(*database->instance);
         add_index_scan_function(*database->instance);
+        add_import_function(*database->instance);
         add_row_function(*database->instance);
         add_sparql_functions(*database->instance);
         add_sparql_function(*database->instance);

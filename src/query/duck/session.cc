@@ -4,6 +4,7 @@
 
 #include "duck/cypher_statement.h"
 #include "duck/errors.h"
+#include "duck/import_statement.h"
 #include "duck/index_statement.h"
 #include "duck/literals.h"
 #include "duck/model_statement.h"
@@ -76,6 +77,7 @@ Result<std::unique_ptr<engine::Statement>> DuckSession::prepare(std::string_view
         const std::string sql = expand_models(spell_bytes(std::string(text)));
         refuse_long_numbers(sql);
         if (auto index = prepare_index_statement(*this, sql)) return index;
+        if (auto import = prepare_import(*this, sql)) return import;
         if (const auto call = parse_call(context(), sql)) {
             if (auto index = prepare_index_statement(*this, *call)) return index;
             if (auto update = prepare_sparql_update(*this, *call)) return update;

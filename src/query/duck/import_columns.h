@@ -1,0 +1,36 @@
+/// Which column of an imported file goes to which column of the table.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace dlog::duck {
+
+struct ImportTarget {
+    enum class Kind : std::uint8_t {
+        kRows,              ///< a table with a PRIMARY KEY, or a temporary one
+        kTopic,             ///< takes `_key`, `_timestamp` and so on beside its columns
+        kTopicOfRawValues,  ///< declares no columns
+    };
+    Kind kind = Kind::kRows;
+    std::string table;
+    /// The columns that the table declares.
+    std::vector<std::string> declared;
+    /// The columns that the statement lists; empty if it has no list.
+    std::vector<std::string> listed;
+};
+
+struct ImportedColumn {
+    std::size_t in_file = 0;
+    std::string in_table;
+};
+
+/// Matches by name if the names allow it, else by position. Never returns an empty list, nor a
+/// column of the file twice. Throws 42703 if neither way is possible.
+[[nodiscard]] std::vector<ImportedColumn> match_columns(const ImportTarget& target,
+                                                        std::span<const std::string> in_file);
+
+}  // namespace dlog::duck

@@ -1,0 +1,39 @@
+/// The rows of a Parquet file that a client has sent.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "duck/duckdb.h"
+#include "duck/received_file.h"
+
+namespace dlog::duck {
+
+/// Reads the file once, in its order, by DuckDB's `parquet_scan`. It uses a connection of its own
+/// whose only file is this one. Throws 22P04 if the file is damaged. For one thread at a time.
+class ReceivedRows {
+  public:
+    /// Reads the description of the columns. `file` outlives this object.
+    ReceivedRows(duckdb::DatabaseInstance& database, const ReceivedFile& file);
+
+    [[nodiscard]] const duckdb::vector<std::string>& names() const { return names_; }
+    [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const { return types_; }
+
+    /// Chooses the columns that `read` returns. To be called once, and with no column twice.
+    void start(const duckdb::vector<duckdb::column_t>& columns);
+    /// Leaves `out` empty at the end.
+    void read(duckdb::DataChunk& out);
+
+  private:
+    duckdb::Connection connection_;
+    duckdb::TableFunction function_;
+    duckdb::vector<std::string> names_;
+    duckdb::vector<duckdb::LogicalType> types_;
+    duckdb::unique_ptr<duckdb::FunctionData> bound_;
+    duckdb::unique_ptr<duckdb::GlobalTableFunctionState> global_;
+    /// Null before `start`, and at the end.
+    duckdb::unique_ptr<duckdb::LocalTableFunctionState> local_;
+};
+
+}  // namespace dlog::duck
