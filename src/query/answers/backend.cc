@@ -394,7 +394,8 @@ Backend::Done Backend::start(Turn& turn, PortalPtr portal, std::uint32_t row_cou
     if (prepared.copy && prepared.copy->is_from_client) {
         detach_rows();
         DLOG_TRY_ASSIGN(copy_in_, CopyWriter::begin(turn.session, *prepared.copy));
-        write_copy_response(turn.output, 'G', copy_in_->column_count());
+        write_copy_response(turn.output, 'G', copy_in_->column_count(),
+                            prepared.copy->format.file.has_value());
         return {};
     }
     if (prepared.statement == nullptr) {

@@ -238,7 +238,7 @@ TEST_CASE("rows are copied to the client as a file") {
     CHECK(talk.query("COPY (INSERT 1) TO STDOUT (FORMAT arrow)") == Lines{"E 0A000", "Z I"});
     CHECK(talk.query("COPY t TO STDOUT (FORMAT parquet, DELIMITER ';')") ==
           Lines{"E 22023", "Z I"});
-    CHECK(talk.query("COPY t FROM STDIN (FORMAT parquet)") == Lines{"E 0A000", "Z I"});
+    CHECK(talk.query("COPY t FROM STDIN (FORMAT arrow)") == Lines{"E 0A000", "Z I"});
 }
 
 TEST_CASE("a copy to the client takes parameters") {

@@ -248,9 +248,9 @@ engine::Result<std::optional<CopyCommand>> parse_copy(std::string_view text) {
     if (!tokens.take("stdin") && !tokens.take("stdout")) return std::nullopt;
     if (command.is_from_client && !command.query.empty()) return std::nullopt;
     DLOG_TRY(OptionReader(tokens, command).read());
-    if (command.is_from_client && command.format.file) {
-        return unexpected(engine::Error{.sqlstate = "0A000",
-                                        .message = "COPY FROM STDIN reads text and csv only"});
+    if (command.is_from_client && command.format.file == engine::FileFormat::kArrow) {
+        return unexpected(refused("COPY FROM STDIN cannot read the format \"arrow\"",
+                                  "It reads text, csv and parquet."));
     }
     return command;
 }

@@ -5,6 +5,7 @@
 #include "answers/array_text.h"
 #include "answers/values.h"
 #include "base/result.h"
+#include "engine/parquet_import.h"
 
 namespace dlog::answers {
 
@@ -24,6 +25,7 @@ std::string element_type(const engine::Column& column) {
 }
 
 std::string insert_text(const CopyCommand& command, std::span<const engine::Column> columns) {
+    if (command.format.file) return engine::parquet_import_text(command.table, command.columns);
     std::string text = "INSERT INTO " + std::string(command.table) + " " +
                        std::string(command.columns) + " SELECT ";
     for (std::size_t at = 0; at < columns.size(); ++at) {
@@ -48,6 +50,7 @@ engine::Result<std::uint64_t> run_to_end(engine::Statement& statement,
 CopyWriter::CopyWriter(const CopyCommand& command, std::vector<std::string> names,
                        bool owns_transaction)
     : owns_transaction_(owns_transaction),
+      is_file_(command.format.file.has_value()),
       reader_(command.format, names),
       columns_(names.size(), "{") {}
 
@@ -65,6 +68,11 @@ engine::Result<std::unique_ptr<CopyWriter>> CopyWriter::begin(engine::Session& s
     DLOG_TRY_ASSIGN(writer->insert_, session.prepare(insert_text(command, columns)));
     if (owns_transaction) DLOG_TRY(run_text(session, "BEGIN"));
     return writer;
+}
+
+engine::Result<void> CopyWriter::pass_on(std::optional<std::string> piece) {
+    DLOG_TRY_ASSIGN(row_count_, run_to_end(*insert_, {&piece, 1}));
+    return {};
 }
 
 /// Moves the values of whole rows to their columns.
@@ -93,6 +101,7 @@ engine::Result<void> CopyWriter::write() {
 }
 
 engine::Result<void> CopyWriter::feed(std::string_view bytes) {
+    if (is_file_) return pass_on(std::string(bytes));
     DLOG_TRY(reader_.feed(bytes, values_));
     keep();
     if (kept_bytes_ >= kInsertBytes) return write();
@@ -100,7 +109,7 @@ engine::Result<void> CopyWriter::feed(std::string_view bytes) {
 }
 
 engine::Result<std::uint64_t> CopyWriter::finish(engine::Session& session) {
-    DLOG_TRY(reader_.finish(values_));
+    DLOG_TRY(is_file_ ? pass_on(std::nullopt) : reader_.finish(values_));
     keep();
     if (kept_bytes_ > 0) DLOG_TRY(write());
     if (owns_transaction_) DLOG_TRY(run_text(session, "COMMIT"));

@@ -33,12 +33,16 @@ class CopyWriter {
     static constexpr std::size_t kInsertBytes = std::size_t{4} << 20;
 
     CopyWriter(const CopyCommand& command, std::vector<std::string> names, bool owns_transaction);
+    /// Gives the engine the next piece of a file. Without a piece the file ends.
+    [[nodiscard]] engine::Result<void> pass_on(std::optional<std::string> piece);
     void keep();
     [[nodiscard]] engine::Result<void> write();
 
     const bool owns_transaction_;
+    /// The bytes are a Parquet file, which the engine reads.
+    const bool is_file_;
     CopyReader reader_;
-    /// Takes an array for each column.
+    /// Takes an array for each column, or the pieces of a file.
     std::unique_ptr<engine::Statement> insert_;
     /// The arrays so far, as PostgreSQL writes them but for the brace at the end.
     std::vector<std::optional<std::string>> columns_;
