@@ -173,6 +173,9 @@ std::optional<std::optional<SqlMessage>> read_sql_message(std::uint8_t type, Byt
         case 'd':
             message = SqlCopyData{.bytes = reader.rest()};
             break;
+        case 'G':
+            message = SqlCopyWanted{};
+            break;
         case 'C':
             message = SqlDone{.tag = std::string(reader.name())};
             break;
@@ -237,6 +240,18 @@ Buffer sql_query(std::string_view text, std::span<const std::optional<std::strin
     writer.begin('D').text("P").name("").end();
     write_execute(writer);
     return writer.take();
+}
+
+Buffer sql_copy_data(std::string_view bytes) {
+    return Writer().begin('d').text(bytes).end().take();
+}
+
+Buffer sql_copy_done() {
+    return Writer().begin('c').end().take();
+}
+
+Buffer sql_copy_fail(std::string_view reason) {
+    return Writer().begin('f').name(reason).end().take();
 }
 
 }  // namespace dlog::client

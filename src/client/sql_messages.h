@@ -45,6 +45,8 @@ struct SqlRow {
 struct SqlCopyData {
     std::string_view bytes;
 };
+/// The server waits for the bytes of a COPY FROM STDIN.
+struct SqlCopyWanted {};
 struct SqlDone {
     std::string tag;  ///< "SELECT 3", "INSERT 0 1", "CREATE TABLE"; empty for an empty statement
 };
@@ -58,8 +60,8 @@ struct SqlReady {
 struct SqlCancelKey {
     std::string bytes;
 };
-using SqlMessage = std::variant<SqlColumns, SqlRow, SqlCopyData, SqlDone, SqlNotice, SqlReady,
-                                SqlFailure, SqlCancelKey>;
+using SqlMessage = std::variant<SqlColumns, SqlRow, SqlCopyData, SqlCopyWanted, SqlDone, SqlNotice,
+                                SqlReady, SqlFailure, SqlCancelKey>;
 
 inline constexpr std::size_t kSqlHeadBytes = 5;
 /// The length of the body that follows this head. Nothing if the length is invalid.
@@ -81,5 +83,9 @@ inline constexpr std::size_t kSqlHeadBytes = 5;
 /// One statement with values for $1, $2 and so on, as text.
 [[nodiscard]] Buffer sql_query(std::string_view text,
                                std::span<const std::optional<std::string>> values);
+/// The answers to `SqlCopyWanted`: any number of pieces, then the end or a failure.
+[[nodiscard]] Buffer sql_copy_data(std::string_view bytes);
+[[nodiscard]] Buffer sql_copy_done();
+[[nodiscard]] Buffer sql_copy_fail(std::string_view reason);
 
 }  // namespace dlog::client

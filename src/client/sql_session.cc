@@ -89,6 +89,18 @@ port::Task<Result<void>> SqlSession::ask_prepared(std::string name,
     return send(sql_run_prepared(name, values));
 }
 
+port::Task<Result<void>> SqlSession::copy_data(std::string_view bytes) {
+    return send(sql_copy_data(bytes));
+}
+
+port::Task<Result<void>> SqlSession::copy_done() {
+    return send(sql_copy_done());
+}
+
+port::Task<Result<void>> SqlSession::copy_fail(std::string_view reason) {
+    return send(sql_copy_fail(reason));
+}
+
 void SqlSession::renew_deadline() {
     if (!is_open_) return;
     deadline_ = patience_.ns == 0 ? kNever : cluster_.ports().clock.now() + patience_;
@@ -131,6 +143,9 @@ port::Task<Result<SqlMessage>> SqlSession::next() {
 }
 
 bool SqlSession::follow(const SqlMessage& message) {
+    if (const auto* const ready = std::get_if<SqlReady>(&message)) {
+        is_in_transaction_ = ready->transaction != 'I';
+    }
     if (const auto* const columns = std::get_if<SqlColumns>(&message)) {
         column_count_ = columns->columns.size();
     } else if (const auto* const row = std::get_if<SqlRow>(&message)) {

@@ -20,7 +20,8 @@
 namespace dlog::client {
 
 /// Belongs to one core. Handles one statement, or one text of several, at a time: call `ask`, then
-/// `next` until it returns SqlReady. Meanwhile only `cancel` and `close` may be called.
+/// `next` until it returns SqlReady. Meanwhile only `cancel` and `close` may be called, and the
+/// functions that answer SqlCopyWanted.
 class SqlSession {
   public:
     /// Opens a new connection to any broker. kUnsupported if that broker has no SQL. The broker
@@ -44,6 +45,10 @@ class SqlSession {
     /// Returns the next part of the answer. The views of a row are valid until the next call. An
     /// error means that the connection is lost; a statement's failure is a message.
     [[nodiscard]] port::Task<Result<SqlMessage>> next();
+    /// These answer SqlCopyWanted: any number of pieces, then the end or a failure.
+    [[nodiscard]] port::Task<Result<void>> copy_data(std::string_view bytes);
+    [[nodiscard]] port::Task<Result<void>> copy_done();
+    [[nodiscard]] port::Task<Result<void>> copy_fail(std::string_view reason);
     /// Asks the broker to end the running statement, which then fails with 57014.
     [[nodiscard]] port::Task<Result<void>> cancel(Instant deadline);
     /// From now on the session ends with kTimedOut if the broker is silent for so long while an
@@ -51,6 +56,8 @@ class SqlSession {
     void set_patience(Duration patience) { patience_ = patience; }
     void close() { connection_->close(); }
     [[nodiscard]] const port::Endpoint& broker() const { return broker_; }
+    /// As the last SqlReady has said.
+    [[nodiscard]] bool is_in_transaction() const { return is_in_transaction_; }
 
   private:
     void renew_deadline();
@@ -71,6 +78,7 @@ class SqlSession {
     Instant deadline_ = kNever;
     Duration patience_;
     bool is_open_ = false;
+    bool is_in_transaction_ = false;
     std::vector<std::uint8_t> input_;
     std::size_t handled_ = 0;  ///< bytes of `input_`
     std::size_t filled_ = 0;

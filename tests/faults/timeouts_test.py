@@ -71,6 +71,7 @@ topic create new
 topic delete lost
 topic describe lost
 topic erase lost --partition 0 --before 1
+topic export lost --to exported
 topic infer lost
 topic list
 txn abort billing

@@ -69,6 +69,35 @@ Option internal_option() {
             .documentation = "Do it to the brokers' own topics too, such as __consumer_offsets."};
 }
 
+Command topic_export() {
+    return {
+        .name = "topic export",
+        .summary = "Write a topic to Parquet files on this machine",
+        .description =
+            "The files show the topic at one moment. They have its columns (or _value, if it "
+            "declares none), and\n_partition, _offset, _timestamp, _key and _headers. Keys and "
+            "values are text: bytes that are not UTF-8\nbecome escapes such as \\xFF. Of a table "
+            "with a PRIMARY KEY or a view, the files have the rows.\nTo import them, run dlog sql "
+            "-c \"COPY orders FROM 'orders/'\".",
+        .arguments = {{.name = "TOPIC", .documentation = "the topic's name"}},
+        .options = {{.name = "to",
+                     .value_name = "FOLDER",
+                     .documentation = "Where the files go; required. It is made if it is missing."},
+                    {.name = "overwrite",
+                     .documentation = "Replace the files of an earlier export in that folder."},
+                    {.name = "records-per-file",
+                     .value_name = "N",
+                     .documentation = "Split a partition into files of about this many records.",
+                     .default_value = "1000000"},
+                    bootstrap_option(),
+                    statement_timeout_option()},
+        .examples = {{"dlog topic export orders --to orders/",
+                      "For DuckDB, pandas or Spark: 'orders/*.parquet'"},
+                     {"dlog topic export orders --to orders/ --overwrite",
+                      "Replace the last export"}},
+    };
+}
+
 Command topic_infer() {
     return {
         .name = "topic infer",
@@ -378,10 +407,10 @@ Command quota_delete() {
 }  // namespace
 
 std::vector<Command> administration_commands() {
-    return {topic_create(), topic_list(),   topic_describe(), topic_alter(),
-            topic_infer(),  topic_delete(), topic_erase(),    config_get(),
-            config_set(),   group_list(),   group_describe(), group_reset(),
-            group_delete(), quota_list(),   quota_set(),      quota_delete()};
+    return {topic_create(), topic_list(),     topic_describe(), topic_alter(),  topic_infer(),
+            topic_export(), topic_delete(),   topic_erase(),    config_get(),   config_set(),
+            group_list(),   group_describe(), group_reset(),    group_delete(), quota_list(),
+            quota_set(),    quota_delete()};
 }
 
 }  // namespace dlog::cli

@@ -43,6 +43,7 @@
 #include "cli/sql/import_facts.h"
 #include "cli/sql/schema_file.h"
 #include "cli/sql/sql.h"
+#include "cli/sql/topic_export.h"
 #include "cli/sql/topic_infer.h"
 #include "cli/top/top.h"
 #include "server/config.h"
@@ -144,6 +145,7 @@ constexpr Handler kHandlers[] = {
     {"topic describe", topic_describe},
     {"topic alter", topic_alter},
     {"topic infer", topic_infer},
+    {"topic export", topic_export},
     {"topic delete", topic_delete},
     {"topic erase", topic_erase},
     {"config get", config_get},

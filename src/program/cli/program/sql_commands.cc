@@ -71,7 +71,9 @@ std::vector<Command> sql_commands() {
                       {"dlog sql -c \"FROM orders LIMIT 10\" --format json",
                        "Rows for programs, an object a line"},
                       {"dlog sql -c \"FROM orders\" --format parquet > orders.parquet",
-                       "A file for pandas, Polars, Spark and others"}}},
+                       "A file for pandas, Polars, Spark and others"},
+                      {"dlog sql -c \"COPY orders FROM 'orders.parquet'\"",
+                       "Import a file of this machine"}}},
         sparql_command(),
         facts_import_command(),
     };

@@ -98,6 +98,7 @@ class Answer {
         if (printer_ != nullptr) output_.add(printer_->row(row.values));
     }
     void take(const client::SqlCopyData& data) { output_.add(data.bytes); }
+    void take(const client::SqlCopyWanted& /*wanted*/) {}
     void take(const client::SqlDone& done) {
         if (printer_ != nullptr) {
             output_.add(std::exchange(printer_, nullptr)->end());
@@ -148,6 +149,10 @@ port::Task<client::Result<bool>> run_sql(client::SqlSession* session, std::strin
     for (;;) {
         DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await session->next());
         std::visit([&](const auto& part) { answer.take(part); }, message);
+        if (std::holds_alternative<client::SqlCopyWanted>(message)) {
+            DLOG_CO_TRY(co_await session->copy_fail(
+                "dlog sql needs a file, as in COPY t FROM 'rows.csv' or '/dev/stdin'"));
+        }
         if (std::holds_alternative<client::SqlReady>(message)) co_return answer.is_good();
     }
 }

@@ -20,6 +20,7 @@
 #include "cli/read_text.h"
 #include "cli/session.h"
 #include "cli/sql/answers.h"
+#include "cli/sql/file_copy.h"
 #include "client/sql_session.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -97,7 +98,7 @@ class Shell {
     port::Task<client::Result<void>> ask(std::string statement) {
         const Instant began = session_.ports.clock.exact_now();
         is_asking_ = true;
-        const auto done = co_await run_sql(&sql_, statement, style_);
+        const auto done = co_await run_sql_with_files(&session_, &sql_, statement, style_);
         is_asking_ = false;
         if (!done) co_return unexpected(done.error());
         if (shows_timing_) {
@@ -246,7 +247,7 @@ port::Task<int> run_plan(Session& session, Plan plan) {
         // Of the shell's own commands, only those that run a statement make sense here.
         auto command = shell::parse_backslash(text);
         if (command && command->kind == Kind::kAsk) text = std::move(command->text);
-        const auto done = co_await run_sql(sql->get(), text, plan.style);
+        const auto done = co_await run_sql_with_files(&session, sql->get(), text, plan.style);
         if (!done) co_return tell(done.error());
         if (!*done) co_return kFailed;
     }

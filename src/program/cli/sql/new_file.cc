@@ -1,0 +1,102 @@
+#include "cli/sql/new_file.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+
+namespace dlog::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+/// A COPY of text sends each row by itself.
+constexpr std::size_t kWriteBytes = 64 << 10;
+
+/// Spark, pyarrow and `*.parquet` ignore this name.
+fs::path hidden_name(const fs::path& path) {
+    return path.parent_path() /
+           ("." + path.filename().string() + "." + std::to_string(::getpid()) + ".partial");
+}
+
+}  // namespace
+
+NewFile::NewFile(fs::path path) : path_(std::move(path)), hidden_(hidden_name(path_)) {}
+
+NewFile::~NewFile() {
+    if (descriptor_ >= 0) ::close(descriptor_);
+    if (has_hidden_name_) ::unlink(hidden_.c_str());
+}
+
+std::expected<std::unique_ptr<NewFile>, std::string> NewFile::create(const fs::path& path) {
+    struct stat old{};
+    const bool exists = ::stat(path.c_str(), &old) == 0;
+    if (exists && !S_ISREG(old.st_mode))
+        return unexpected("cannot write " + path.string() + ": it is not a regular file");
+    // If the path is a symbolic link, the link stays and its target is replaced.
+    std::error_code failed;
+    const fs::path target = fs::canonical(path, failed);
+    std::unique_ptr<NewFile> file(new NewFile(failed ? path : target));
+    const fs::path folder = file->path_.has_parent_path() ? file->path_.parent_path() : ".";
+    const mode_t mode = exists ? old.st_mode & 0777U : 0666U;
+    // A file without a name goes even if the process is killed. Some file systems have none.
+    file->descriptor_ = ::open(folder.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
+    if (file->descriptor_ >= 0) return file;
+    file->descriptor_ =
+        ::open(file->hidden_.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, mode);
+    if (file->descriptor_ < 0) return file->cannot_write();
+    file->has_hidden_name_ = true;
+    return file;
+}
+
+std::unexpected<std::string> NewFile::cannot_write() const {
+    const char* const reason = std::strerror(errno);
+    return unexpected("cannot write " + path_.string() + ": " + reason);
+}
+
+NewFile::Done NewFile::append(std::string_view bytes) {
+    unwritten_ += bytes;
+    return unwritten_.size() < kWriteBytes ? Done() : flush();
+}
+
+NewFile::Done NewFile::flush() {
+    DLOG_ASSERT(descriptor_ >= 0);
+    for (std::string_view rest = unwritten_; !rest.empty();) {
+        const ssize_t count = ::write(descriptor_, rest.data(), rest.size());
+        if (count < 0 && errno == EINTR) continue;
+        if (count < 0) return cannot_write();
+        rest.remove_prefix(static_cast<std::size_t>(count));
+    }
+    unwritten_.clear();
+    return {};
+}
+
+NewFile::Done NewFile::close() {
+    DLOG_TRY(flush());
+    unwritten_.shrink_to_fit();
+    if (::fdatasync(descriptor_) != 0) return cannot_write();
+    if (!has_hidden_name_) {
+        const std::string own = "/proc/self/fd/" + std::to_string(descriptor_);
+        if (::linkat(AT_FDCWD, own.c_str(), AT_FDCWD, hidden_.c_str(), AT_SYMLINK_FOLLOW) != 0)
+            return cannot_write();
+        has_hidden_name_ = true;
+    }
+    if (::close(std::exchange(descriptor_, -1)) != 0) return cannot_write();
+    return {};
+}
+
+NewFile::Done NewFile::publish() {
+    DLOG_ASSERT(descriptor_ < 0 && has_hidden_name_, descriptor_);
+    if (::rename(hidden_.c_str(), path_.c_str()) != 0) return cannot_write();
+    has_hidden_name_ = false;
+    return {};
+}
+
+}  // namespace dlog::cli

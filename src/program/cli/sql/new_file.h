@@ -1,0 +1,45 @@
+/// A file that appears whole or not at all.
+#pragma once
+
+#include <expected>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace dlog::cli {
+
+/// The file has no name while it is written, a hidden name after `close`, and its own name after
+/// `publish`. If it is destroyed before `publish`, nothing is left. Errors are for the user.
+class NewFile {
+  public:
+    using Done = std::expected<void, std::string>;
+
+    /// Fails if `path` is something other than a regular file.
+    [[nodiscard]] static std::expected<std::unique_ptr<NewFile>, std::string> create(
+        const std::filesystem::path& path);
+    NewFile(const NewFile&) = delete;
+    NewFile& operator=(const NewFile&) = delete;
+    ~NewFile();
+
+    [[nodiscard]] Done append(std::string_view bytes);
+    /// Returns when the bytes are on stable storage.
+    [[nodiscard]] Done close();
+    /// After `close`. Replaces a file of the same name.
+    [[nodiscard]] Done publish();
+    [[nodiscard]] const std::filesystem::path& path() const { return path_; }
+
+  private:
+    explicit NewFile(std::filesystem::path path);
+    [[nodiscard]] Done flush();
+    /// The error that `errno` has.
+    [[nodiscard]] std::unexpected<std::string> cannot_write() const;
+
+    const std::filesystem::path path_;
+    const std::filesystem::path hidden_;
+    int descriptor_ = -1;
+    bool has_hidden_name_ = false;
+    std::string unwritten_;
+};
+
+}  // namespace dlog::cli

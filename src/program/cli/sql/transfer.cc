@@ -1,0 +1,83 @@
+#include "cli/sql/transfer.h"
+
+#include <charconv>
+#include <string_view>
+#include <utility>
+
+#include "base/result.h"
+#include "cli/read_text.h"
+
+namespace dlog::cli {
+
+namespace {
+
+constexpr std::size_t kPieceBytes = 256 << 10;
+
+void fail(Transfer& transfer, std::string message) {
+    transfer.failure.emplace().message = std::move(message);
+}
+
+/// Keeps the count of "COPY 12", and the first failure.
+void note(Transfer& transfer, const client::SqlMessage& message) {
+    if (const auto* const done = std::get_if<client::SqlDone>(&message)) {
+        const std::string_view count = std::string_view(done->tag).substr(done->tag.rfind(' ') + 1);
+        std::from_chars(count.data(), count.data() + count.size(), transfer.rows);
+    }
+    const auto* const failure = std::get_if<client::SqlFailure>(&message);
+    if (failure != nullptr && !transfer.failure) transfer.failure = *failure;
+}
+
+port::Task<client::Result<void>> send_file(client::SqlSession* sql, std::string path,
+                                           Transfer* transfer) {
+    auto file = open_file(path);
+    std::string piece(kPieceBytes, '\0');
+    while (file && file->good()) {
+        file->read(piece.data(), static_cast<std::streamsize>(piece.size()));
+        const auto count = static_cast<std::size_t>(file->gcount());
+        if (file->bad()) file = cannot_read(path);
+        if (!file || count == 0) break;
+        DLOG_CO_TRY(co_await sql->copy_data(std::string_view(piece).substr(0, count)));
+    }
+    if (file) co_return co_await sql->copy_done();
+    fail(*transfer, file.error());
+    co_return co_await sql->copy_fail("the client cannot read its file");
+}
+
+}  // namespace
+
+port::Task<client::Result<Transfer>> download(Session* session, client::SqlSession* sql,
+                                              std::string statement, NewFile* file,
+                                              std::function<void(std::size_t)> watcher) {
+    DLOG_CO_TRY(co_await sql->ask(std::move(statement)));
+    Transfer transfer;
+    for (;;) {
+        DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await sql->next());
+        if (std::holds_alternative<client::SqlReady>(message)) break;
+        note(transfer, message);
+        const auto* const data = std::get_if<client::SqlCopyData>(&message);
+        if (data == nullptr || transfer.failure) continue;
+        if (watcher) watcher(data->bytes.size());
+        if (auto written = file->append(data->bytes); !written) {
+            fail(transfer, std::move(written).error());
+            static_cast<void>(co_await sql->cancel(session->deadline()));
+        }
+    }
+    if (transfer.failure) co_return transfer;
+    if (auto closed = file->close(); !closed) fail(transfer, std::move(closed).error());
+    co_return transfer;
+}
+
+port::Task<client::Result<Transfer>> upload(client::SqlSession* sql, std::string statement,
+                                            std::string path) {
+    DLOG_CO_TRY(co_await sql->ask(std::move(statement)));
+    Transfer transfer;
+    for (;;) {
+        DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await sql->next());
+        if (std::holds_alternative<client::SqlReady>(message)) co_return transfer;
+        note(transfer, message);
+        if (std::holds_alternative<client::SqlCopyWanted>(message))
+            DLOG_CO_TRY(co_await send_file(sql, path, &transfer));
+    }
+}
+
+}  // namespace dlog::cli
