@@ -139,9 +139,9 @@ def doctest_outcome(program: pathlib.Path, code: int, output: str) -> Outcome:
     return outcome
 
 
-def doctests(preset: str, *rooms: str, files: str = "*") -> Outcome:
+def doctests(preset: str, *rooms: str, files: str = "*", **settings: str) -> Outcome:
     """test_<room> of a preset, two at a time. `files` is a pattern of the files whose cases are run."""
-    settings = {"UBSAN_OPTIONS": "print_stacktrace=1", "TSAN_OPTIONS": "halt_on_error=1"}
+    settings |= {"UBSAN_OPTIONS": "print_stacktrace=1", "TSAN_OPTIONS": "halt_on_error=1"}
     if preset != "release":
         # Of random lives a few show what sanitizers look for; each takes fourteen times as long there.
         settings["DLOG_SEEDS"] = "5"

@@ -198,6 +198,14 @@ def long_differential() -> Outcome:
     return built + programs.pytest("tests/differential", name="-long", timeout_s=3600, **seeds)
 
 
+@group(minutes=10, is_nightly=True)
+def column_files() -> Outcome:
+    """random records and questions that no earlier commit has run, with column files and without"""
+    seeds = {"DLOG_COLUMN_SEED": str(programs.seeds_of_the_commit()), "DLOG_COLUMN_SEEDS": "60"}
+    built = programs.build("release", "test_duck")
+    return built + programs.doctests("release", "duck", files="*column_files_test*", **seeds)
+
+
 @group(minutes=20, is_nightly=True)
 def fresh() -> Outcome:
     """README's first two commands on a fresh Debian 12"""

@@ -534,8 +534,8 @@ std::uint64_t number_from_environment(const char* name, std::uint64_t otherwise)
 }
 
 TEST_CASE("random questions have the same answers with files that are made, cut and damaged") {
-    const std::uint64_t first = number_from_environment("DLOG_SEED", 1);
-    for (std::uint64_t seed = first; seed < first + number_from_environment("DLOG_SEEDS", 2);
+    const std::uint64_t first = number_from_environment("DLOG_COLUMN_SEED", 1);
+    for (std::uint64_t seed = first; seed < first + number_from_environment("DLOG_COLUMN_SEEDS", 2);
          ++seed) {
         CAPTURE(seed);
         RandomLake lake(seed);

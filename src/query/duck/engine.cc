@@ -177,6 +177,8 @@ class DuckEngine : public engine::Engine {
         // To read one text of those that FSST compresses, DuckDB adds up the lengths of all before
         // it. The setting has no effect before the database is open.
         run(connection, "SET disabled_compression_methods = 'fsst'");
+        // The system's page cache has the bytes of column files, so only their footers are kept.
+        run(connection, "SET enable_external_file_cache = false");
         run(connection, "SET GLOBAL parquet_metadata_cache = true");
         run(connection, "SET enable_external_access = false");
         return database;

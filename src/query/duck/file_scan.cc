@@ -218,7 +218,7 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
     std::int64_t rows = offsets.size();
     if (found) rows = std::min(rows, std::ssize(*found) * kRowsOfGroup);
     scan->bytes_ = stored.bytes() / std::max<std::int64_t>(stored.name().offsets.size() / rows, 1) *
-                   std::ssize(columns) / static_cast<std::int64_t>(file.column_count());
+                   std::ssize(columns) / std::ssize(file.types());
     return scan;
 }
 

@@ -52,7 +52,7 @@ ParquetFile::ParquetFile(duckdb::ClientContext& context, const std::string& path
         const bool has_id = column.identifier.type() == duckdb::LogicalType::INTEGER;
         field_ids_.push_back(has_id ? column.GetIdentifierFieldId() : -1);
     }
-    DLOG_ASSERT(field_ids_.size() == types_.size(), field_ids_.size(), types_.size());
+    field_ids_.resize(types_.size(), -1);
 }
 
 std::optional<idx_t> ParquetFile::find(std::int32_t field_id) const {

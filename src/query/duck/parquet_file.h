@@ -17,7 +17,8 @@ class ParquetFile {
     /// Opens the file and reads its footer.
     ParquetFile(duckdb::ClientContext& context, const std::string& path);
 
-    [[nodiscard]] std::size_t column_count() const { return types_.size(); }
+    [[nodiscard]] const duckdb::vector<std::string>& names() const { return names_; }
+    [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const { return types_; }
     /// The place of the column with this field id.
     [[nodiscard]] std::optional<duckdb::idx_t> find(std::int32_t field_id) const;
     [[nodiscard]] bool has_name(std::string_view name) const;

@@ -70,8 +70,8 @@ ReceivedFile::ReceivedFile(duckdb::DatabaseInstance& database)
       name_(new_name()) {}
 
 ReceivedFile::~ReceivedFile() {
-    // DuckDB keeps each file that it has read under this key, and has no call to forget just one.
-    database_.GetObjectCache().Delete("external_file_cache-" + name_);
+    // DuckDB keeps the footer of each file that it has read under the file's name.
+    database_.GetObjectCache().Delete(name_);
 }
 
 void ReceivedFile::append(std::string_view bytes) {

@@ -1,19 +1,9 @@
 #include "duck/received_rows.h"
 
 #include <duckdb/main/client_data.hpp>
-#include <duckdb/parallel/thread_context.hpp>
-#include <duckdb/parser/tableref/table_function_ref.hpp>
 
 #include "base/text.h"
 #include "duck/errors.h"
-
-namespace duckdb {
-/// DuckDB's library exports it, but no header declares it.
-class ParquetScanFunction {
-  public:
-    static TableFunctionSet GetFunctionSet();  // NOLINT(readability-identifier-naming)
-};
-}  // namespace duckdb
 
 namespace dlog::duck {
 namespace {
@@ -41,41 +31,20 @@ ReceivedRows::ReceivedRows(duckdb::DatabaseInstance& database, const ReceivedFil
     auto& context = *connection_.context;
     duckdb::ClientData::Get(context).client_file_system = file.file_system();
     connection_.BeginTransaction();
-    function_ = duckdb::ParquetScanFunction::GetFunctionSet().GetFunctionByArguments(
-        context, {duckdb::LogicalType::VARCHAR});
-    duckdb::vector<duckdb::Value> arguments{duckdb::Value(file.name())};
-    duckdb::named_parameter_map_t options;
-    duckdb::vector<duckdb::LogicalType> no_types;
-    duckdb::vector<std::string> no_names;
-    const duckdb::TableFunctionRef no_reference;
-    duckdb::TableFunctionBindInput input(arguments, options, no_types, no_names,
-                                         function_.function_info.get(), nullptr, function_,
-                                         no_reference);
-    read_untrusted([&] { bound_ = function_.bind(context, input, types_, names_); });
+    read_untrusted([&] { file_ = std::make_unique<ParquetFile>(context, file.name()); });
 }
 
 void ReceivedRows::start(const duckdb::vector<duckdb::column_t>& columns) {
-    auto& context = *connection_.context;
-    duckdb::TableFunctionInitInput input(bound_.get(), columns, {}, nullptr);
-    duckdb::ThreadContext thread(context);
-    duckdb::ExecutionContext execution(context, thread, nullptr);
+    for (const duckdb::column_t column : columns) file_->select(column);
     read_untrusted([&] {
-        global_ = function_.init_global(context, input);
-        local_ = function_.init_local(execution, input, global_.get());
+        file_->start(*connection_.context);
+        reader_ = std::make_unique<ParquetFile::Reader>(*connection_.context, *file_);
     });
 }
 
 void ReceivedRows::read(duckdb::DataChunk& out) {
     read_untrusted([&] {
-        while (local_ && out.size() == 0) {
-            duckdb::TableFunctionInput input(bound_.get(), local_.get(), global_.get());
-            input.results_execution_mode = duckdb::AsyncResultsExecutionMode::TASK_EXECUTOR;
-            function_.function(*connection_.context, input, out);
-            const auto result = input.async_result.GetResultType();
-            if (result == duckdb::AsyncResultType::BLOCKED)
-                input.async_result.ExecuteTasksSynchronously();
-            if (result == duckdb::AsyncResultType::FINISHED) local_.reset();
-        }
+        while (out.size() == 0 && !reader_->has_ended()) out.Reference(reader_->read());
     });
 }
 

@@ -3,22 +3,24 @@
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "duck/duckdb.h"
+#include "duck/parquet_file.h"
 #include "duck/received_file.h"
 
 namespace dlog::duck {
 
-/// Reads the file once, in its order, by DuckDB's `parquet_scan`. It uses a connection of its own
+/// Reads the file once, in its order. It uses a connection of its own
 /// whose only file is this one. Throws 22P04 if the file is damaged. For one thread at a time.
 class ReceivedRows {
   public:
     /// Reads the description of the columns. `file` outlives this object.
     ReceivedRows(duckdb::DatabaseInstance& database, const ReceivedFile& file);
 
-    [[nodiscard]] const duckdb::vector<std::string>& names() const { return names_; }
-    [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const { return types_; }
+    [[nodiscard]] const duckdb::vector<std::string>& names() const { return file_->names(); }
+    [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const {
+        return file_->types();
+    }
 
     /// Chooses the columns that `read` returns. To be called once, and with no column twice.
     void start(const duckdb::vector<duckdb::column_t>& columns);
@@ -27,13 +29,9 @@ class ReceivedRows {
 
   private:
     duckdb::Connection connection_;
-    duckdb::TableFunction function_;
-    duckdb::vector<std::string> names_;
-    duckdb::vector<duckdb::LogicalType> types_;
-    duckdb::unique_ptr<duckdb::FunctionData> bound_;
-    duckdb::unique_ptr<duckdb::GlobalTableFunctionState> global_;
-    /// Null before `start`, and at the end.
-    duckdb::unique_ptr<duckdb::LocalTableFunctionState> local_;
+    std::unique_ptr<ParquetFile> file_;
+    /// Null before `start`.
+    std::unique_ptr<ParquetFile::Reader> reader_;
 };
 
 }  // namespace dlog::duck
