@@ -17,7 +17,7 @@ def open_duckdb(files: list[str]):
 def open_spark(files: list[str]):
     from pyspark.sql import SparkSession
 
-    settings = {"spark.ui.enabled": "false", "spark.ui.showConsoleProgress": "false", "spark.sql.shuffle.partitions": "2"}
+    settings = {"spark.ui.enabled": "false", "spark.sql.shuffle.partitions": "2"}
     spark = SparkSession.builder.master("local[2]").config(map=settings).getOrCreate()
     spark.read.parquet(*files).createTempView("events")
     spark.sql(PAGES).createTempView("pages")

@@ -80,8 +80,8 @@ class Columns(Topic):
               f"made and merged in {cpu / count * 1e6:.2f} CPU-s per million", flush=True)
 
     def files(self) -> list[pathlib.Path]:
-        """Without sorted copies, and without those that a merge has replaced."""
-        found = [file for file in (self.node.data / "sql-columns").glob("*.parquet") if ".by-" not in file.name]
+        """Without those that a merge has replaced."""
+        found = list((self.node.data / "sql-columns").glob("*.parquet"))
         return [file for file in found if not any(is_within(file, other) for other in found)]
 
     def wait_for_rest(self) -> None:

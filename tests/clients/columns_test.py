@@ -45,7 +45,8 @@ def test_a_topic_that_is_read_gets_files_without_aborted_records(node):
     fill(node, 130_000)
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "t"})
     producer.init_transactions()
-    for value, end in ((b'{"id":-1}', producer.abort_transaction), (b'{"id":"x","more":1}', producer.commit_transaction)):
+    ends = {b'{"id":-1}': producer.abort_transaction, b'{"id":"x","more":1}': producer.commit_transaction}
+    for value, end in ends.items():
         producer.begin_transaction()
         producer.produce("events", value, headers={"from": "test"})
         producer.flush()
@@ -71,7 +72,7 @@ def test_kills_while_files_are_made_change_no_answer(node):
     wanted = ask(node, SUMS)
     chance = random.Random(1)
     for victim in ("engine", "node", "engine", "node"):
-        wait_until(lambda: files(node, "*~") or len(files(node)) >= 2, "a file is being made, or all are")
+        wait_until(lambda: files(node, "*~") or files(node, "*.sorted"), "a file is being made, or all are")
         if victim == "engine":
             os.kill(engine := node.engines[0], signal.SIGKILL)
             wait_until(lambda: engine not in node.engines, "the engine has ended")

@@ -37,8 +37,8 @@ std::string FileName::text() const {
                        std::to_string(offsets.first) + '-' + std::to_string(offsets.end) + '.' +
                        std::to_string(epoch) + '.' + eight_digits(columns) + '.' +
                        eight_digits(checksum) + '.';
-    if (sorted_by != 0) text += std::string(kSortedBy) + std::to_string(sorted_by) + '.';
-    return text + "parquet";
+    if (sorted_by == 0) return text + "parquet";
+    return text + std::string(kSortedBy) + std::to_string(sorted_by) + ".sorted";
 }
 
 std::optional<FileName> parse_file_name(std::string_view text) {

@@ -14,7 +14,8 @@ namespace dlog::columnar {
 /// In the name of a file that is still being written. The next process removes such files.
 inline constexpr char kUnfinishedMark = '~';
 
-/// `<topic id>.<partition>.<first>-<end>.<epoch>.<columns>.<checksum>[.by-<field id>].parquet`
+/// `<topic id>.<partition>.<first>-<end>.<epoch>.<columns>.<checksum>.parquet`, or for a sorted
+/// copy `by-<field id>.sorted` in the place of `parquet`.
 struct FileName {
     std::string topic_id;
     std::int32_t partition = 0;
@@ -26,8 +27,7 @@ struct FileName {
     std::uint32_t columns = 0;
     /// CRC-32C of all its bytes.
     std::uint32_t checksum = 0;
-    /// If it is not 0, the file is a sorted copy: it has the column with this field id and
-    /// `_offset`, in the order of that column.
+    /// If it is not 0, the file is a sorted copy of the column with this field id.
     std::int32_t sorted_by = 0;
 
     [[nodiscard]] std::string text() const;

@@ -24,7 +24,7 @@ TEST_CASE("no other text is a name") {
           "t.0.2-2.0.00000000.00000000.parquet", "t.00.1-2.0.00000000.00000000.parquet",
           "t.0.1-2.-1.00000000.00000000.parquet", "a/t.0.1-2.0.00000000.00000000.parquet",
           "t.0.1-2.0.0.0.parquet", "t.0.1-99999999999999999999.0.00000000.00000000.parquet",
-          "t.0.1-2.0.00000000.00000000.by-0.parquet"})
+          "t.0.1-2.0.00000000.00000000.by-0.sorted"})
         CHECK_MESSAGE(!parse_file_name(text), text);
 }
 

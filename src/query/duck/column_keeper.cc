@@ -265,9 +265,7 @@ class Keeper final : public engine::ColumnKeeper {
                     return other->name().offsets == file->name().offsets &&
                            other->name().sorted_by == column.id;
                 };
-                // A file of one row group is read as quickly as its copy.
                 if (file->is_sorted_copy() || file->name().columns != columns ||
-                    file->name().offsets.size() <= sizes_.group ||
                     std::ranges::any_of(files, is_its_copy))
                     continue;
                 if (store_->check_bytes(file)) merged_rows_ += maker.sort(*file, column);

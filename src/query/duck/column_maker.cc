@@ -3,14 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include <duckdb/parser/expression/columnref_expression.hpp>
-#include <duckdb/parser/query_node/select_node.hpp>
-#include <duckdb/parser/tableref/column_data_ref.hpp>
-
 #include "base/assert.h"
 #include "duck/errors.h"
 #include "duck/parquet_file.h"
 #include "duck/record_columns.h"
+#include "duck/sorted_copy.h"
 
 namespace dlog::duck {
 namespace {
@@ -23,8 +20,8 @@ using duckdb::Value;
 constexpr std::size_t kGroupBytesMost = 24 << 20;
 /// A file that is made of records ends soon after so many bytes.
 constexpr std::int64_t kMadeBytesMost = 128 << 20;
-/// A look-up reads one row group of a sorted copy, so they have this part of the usual rows.
-constexpr std::int64_t kSortedGroupPart = 4;
+/// A sorted copy is written and synced in such pieces.
+constexpr std::size_t kPieceBytes = 2 << 20;
 
 std::unique_ptr<FileWriter> make_writer(duckdb::ClientContext& context,
                                         const std::vector<FileColumn>& columns) {
@@ -70,19 +67,6 @@ void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, Stretch
     }
     file.start(context);
     for (ParquetFile::Reader reader(context, file); !reader.has_ended();) take(reader.read());
-}
-
-/// Returns the rows in the order of their first column, then of their second.
-duckdb::unique_ptr<duckdb::QueryResult> sort_rows(
-    duckdb::Connection& connection, duckdb::unique_ptr<duckdb::ColumnDataCollection> rows) {
-    auto statements = connection.ExtractStatements("SELECT * FROM unsorted ORDER BY 1, 2");
-    auto& select =
-        statements.at(0)->Cast<duckdb::SelectStatement>().node->Cast<duckdb::SelectNode>();
-    select.from_table = duckdb::make_uniq<duckdb::ColumnDataRef>(std::move(rows));
-    select.from_table->alias = "unsorted";
-    auto result = connection.Query(std::move(statements[0]));
-    if (result->HasError()) result->ThrowError();
-    return result;
 }
 
 }  // namespace
@@ -183,15 +167,14 @@ std::int64_t ColumnMaker::sort(const ColumnFile& file, const FileColumn& column)
     FileName name = file.name();
     name.sorted_by = column.id;
     NewColumnFile copy(store, std::move(name));
-    GroupWriter writer(context, columns, group_rows / kSortedGroupPart, append_to(copy), pause);
-    auto unsorted = duckdb::make_uniq<duckdb::ColumnDataCollection>(context, writer.types());
+    SortedCopyBuilder builder(context, file.name().offsets);
     read_rows(context, file, file.name().offsets, columns,
-              [&](duckdb::DataChunk& rows) { unsorted->Append(rows); });
-    const auto sorted = sort_rows(connection, std::move(unsorted));
-    while (const auto rows = sorted->Fetch()) writer.add(*rows);
-    writer.finish();
+              [&](duckdb::DataChunk& rows) { builder.add(rows); });
+    const std::string_view bytes = builder.finish();
+    for (std::size_t at = 0; at < bytes.size(); at += kPieceBytes)
+        value_or_raise(copy.append(bytes.substr(at, kPieceBytes)));
     value_or_raise(copy.finish());
-    return writer.row_count();
+    return builder.row_count();
 }
 
 }  // namespace dlog::duck

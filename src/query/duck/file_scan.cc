@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include <duckdb/planner/expression/bound_reference_expression.hpp>
-#include <duckdb/planner/filter/conjunction_filter.hpp>
-#include <duckdb/planner/filter/expression_filter.hpp>
 #include <duckdb/planner/filter/in_filter.hpp>
 #include <duckdb/planner/filter/optional_filter.hpp>
 
 #include "base/assert.h"
 #include "duck/column_layout.h"
+#include "duck/sorted_copy.h"
 
 namespace dlog::duck {
 namespace {
@@ -18,12 +16,13 @@ namespace {
 using columnar::Stretch;
 using duckdb::idx_t;
 using duckdb::TableFilter;
-using duckdb::TableFilterType;
 using duckdb::Value;
 using Offsets = std::vector<std::int64_t>;
 
 /// If a sorted copy finds more rows, nearly every row group has some.
 constexpr std::size_t kFoundMost = 256;
+/// The record of a row costs less than its row group does, unless several rows share that.
+constexpr std::size_t kFetchedMost = 8;
 /// For the estimate of what one row that was found costs.
 constexpr std::int64_t kRowsOfGroup = 122'880;
 
@@ -40,55 +39,8 @@ idx_t expect_column(const ParquetFile& file, const engine::Topic& topic, Source 
     return *column;
 }
 
-/// Collects the parts of a filter that name values or a range of them. DuckDB calls IN optional,
-/// since it checks that once more above the scan; rows that it refuses are of no use all the same.
-void collect_lookups(const TableFilter& filter, std::vector<const TableFilter*>& lookups) {
-    if (filter.filter_type == TableFilterType::CONJUNCTION_AND) {
-        for (const auto& child : filter.Cast<duckdb::ConjunctionAndFilter>().child_filters)
-            collect_lookups(*child, lookups);
-    } else if (filter.filter_type == TableFilterType::OPTIONAL_FILTER) {
-        if (const auto& child = filter.Cast<duckdb::OptionalFilter>().child_filter)
-            collect_lookups(*child, lookups);
-    } else if (filter.filter_type == TableFilterType::CONSTANT_COMPARISON ||
-               filter.filter_type == TableFilterType::IN_FILTER) {
-        lookups.push_back(&filter);
-    }
-}
-
-/// The offsets of the rows that pass these filters. Returns nothing if there are too many.
-std::optional<Offsets> look_up(duckdb::ClientContext& context, const ScanRequest& request,
-                               std::size_t place, const ColumnFile& sorted) {
-    std::vector<const TableFilter*> lookups;
-    collect_lookups(*request.filter_at(place), lookups);
-    if (lookups.empty()) return std::nullopt;
-    const engine::Topic& topic = *request.data.table.topic();
-    ParquetFile file(context, sorted.path());
-    file.select(expect_column(file, topic, Source::kOffset));
-    const idx_t column = expect_column(file, topic, request.sources[place]);
-    if (file.type(column) != request.types[place]) return std::nullopt;
-    for (const TableFilter* const lookup : lookups) {
-        if (lookup->filter_type != TableFilterType::IN_FILTER) {
-            file.filter(column, lookup->Copy());
-            continue;
-        }
-        // DuckDB chooses row groups by an IN, but rows only by its expression.
-        const duckdb::BoundReferenceExpression value(request.types[place], 0);
-        file.filter(column, duckdb::make_uniq<duckdb::OptionalFilter>(lookup->Copy()));
-        file.filter(column,
-                    duckdb::make_uniq<duckdb::ExpressionFilter>(lookup->ToExpression(value)));
-    }
-    file.start(context);
-    Offsets found;
-    for (ParquetFile::Reader reader(context, file); !reader.has_ended();) {
-        append_offsets(reader.read(), found);
-        if (found.size() > kFoundMost) return std::nullopt;
-    }
-    return found;
-}
-
 /// Asks the sorted copies among `files`, until one has few enough rows for its column's filter.
-std::optional<Offsets> find_sorted(duckdb::ClientContext& context, ColumnStore& store,
-                                   const ScanRequest& request,
+std::optional<Offsets> find_sorted(ColumnStore& store, const ScanRequest& request,
                                    const std::vector<ColumnFilePtr>& files) {
     for (std::size_t place = 0; place < request.sources.size(); ++place) {
         if (request.sources[place] < Source::kField || request.filter_at(place) == nullptr)
@@ -97,7 +49,9 @@ std::optional<Offsets> find_sorted(duckdb::ClientContext& context, ColumnStore& 
         for (const ColumnFilePtr& file : files) {
             if (file->name().sorted_by != id || !store.check_bytes(file)) continue;
             file->touch();
-            if (auto found = look_up(context, request, place, *file)) return found;
+            auto found = find_in_sorted_copy(*file, request.types[place], *request.filter_at(place),
+                                             kFoundMost);
+            if (found) return found;
         }
     }
     return std::nullopt;
@@ -185,9 +139,13 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
     const ColumnFile& stored = *files.front();
     DLOG_ASSERT(offsets == offsets.within(stored.name().offsets), offsets.first, offsets.end);
     auto scan = std::make_unique<FileScan>();
-    const std::optional<Offsets> found = find_sorted(context, store, request, files);
+    const std::optional<Offsets> found = find_sorted(store, request, files);
     scan->is_narrowed_ = found.has_value();
-    if (found && found->empty()) return scan;
+    if (found && found->size() <= kFetchedMost) {
+        for (const std::int64_t offset : *found)
+            if (offsets.overlaps({offset, offset + 1})) scan->found_.push_back(offset);
+        return scan;
+    }
 
     scan->file_ = std::make_unique<ParquetFile>(context, stored.path());
     ParquetFile& file = *scan->file_;

@@ -39,8 +39,10 @@ class FileScan {
                                           const std::vector<ColumnFilePtr>& files,
                                           columnar::Stretch offsets);
 
-    /// Null if a sorted copy says that no row can pass the filters.
+    /// Null if a sorted copy has found so few rows that their records are to be read.
     [[nodiscard]] ParquetFile* file() const { return file_.get(); }
+    /// The offsets of those rows, in order.
+    [[nodiscard]] const std::vector<std::int64_t>& found() const { return found_; }
     /// If false, the file only finds the offsets of the rows, and their records have to be read.
     [[nodiscard]] bool has_rows() const { return !places_.empty(); }
     /// Whether a sorted copy has narrowed the scan.
@@ -58,6 +60,7 @@ class FileScan {
     std::unique_ptr<ParquetFile> file_;
     /// For each wanted column its place in the chunks that are read. Not set: it is NULL.
     std::vector<std::optional<duckdb::idx_t>> places_;
+    std::vector<std::int64_t> found_;
     bool is_narrowed_ = false;
     std::int64_t bytes_ = 0;
 };

@@ -80,7 +80,7 @@ void check_column(duckdb::ClientContext& context, const engine::Topic& topic,
     column.name = field->name;
     duckdb::LogicalType type;
     context.RunFunctionInTransaction([&] { type = type_of(context, *field); });
-    if (!is_sortable(type))
+    if (!is_sortable(type) || (!topic.is_keyed() && !fits_file(type)))
         refuse("an index of column \"" + column.name + "\" is not possible: its type is " +
                    field->type,
                "Numbers, texts, dates, timestamps, UUID, BOOLEAN and BLOB can have an index.");

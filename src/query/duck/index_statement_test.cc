@@ -48,7 +48,7 @@ TEST_CASE("an index is a line in the topic's setting, named as in PostgreSQL") {
 
 TEST_CASE("an index that a topic cannot have is refused, with a hint") {
     Shop shop;
-    REQUIRE(shop.sql("CREATE TABLE events (n INTEGER)") == "");
+    REQUIRE(shop.sql("CREATE TABLE events (n HUGEINT)") == "");
     for (const auto& [text, words] : {
              std::pair("CREATE UNIQUE INDEX ON sales (city)", "UNIQUE"),
              std::pair("CREATE INDEX ON sales (city) WHERE id > 0", "partial"),
@@ -60,7 +60,7 @@ TEST_CASE("an index that a topic cannot have is refused, with a hint") {
              std::pair("CREATE INDEX ON sales (city gin_trgm_ops)", "operator class"),
              std::pair("CREATE INDEX ON sales USING gin (city)", "kind gin"),
              std::pair("CREATE INDEX ON sales (tags)", "VARCHAR[]"),
-             std::pair("CREATE INDEX ON events (n)", "PRIMARY KEY"),
+             std::pair("CREATE INDEX ON events (n)", "HUGEINT"),
              std::pair("EXPLAIN CREATE INDEX i ON sales (city)", "by itself"),
              std::pair("ALTER TABLE events ADD PRIMARY KEY (n)", "cannot be added"),
              std::pair("ALTER TABLE ONLY public.sales ADD CONSTRAINT c UNIQUE (city)", "UNIQUE"),

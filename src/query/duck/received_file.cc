@@ -71,7 +71,7 @@ ReceivedFile::ReceivedFile(duckdb::DatabaseInstance& database)
 
 ReceivedFile::~ReceivedFile() {
     // DuckDB keeps the footer of each file that it has read under the file's name.
-    database_.GetObjectCache().Delete(name_);
+    database_.GetObjectCache().Delete("parquet_metadata-" + name_);
 }
 
 void ReceivedFile::append(std::string_view bytes) {

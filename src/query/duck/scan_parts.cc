@@ -111,7 +111,8 @@ std::shared_ptr<FileScan> ScanParts::open_file(duckdb::ClientContext& context, c
     ++file_count_;
     if (scan->is_narrowed()) ++narrowed_count_;
     // A file for the present columns may spare the records.
-    if (!scan->has_rows() && file->name().columns != hash_of_columns(*topic))
+    if (scan->file() != nullptr && !scan->has_rows() &&
+        file->name().columns != hash_of_columns(*topic))
         note_read(part.piece.partition, offsets);
     return scan;
 }
@@ -163,14 +164,19 @@ ScanParts::Worker::Read ScanParts::Worker::read_file(duckdb::DataChunk& out) {
         scan_->show(reader_->read(), out);
         return Read::kFiltered;
     }
-    const engine::Scan wanted{.topic = parts_.request_.data.table.topic(),
-                              .partition = part.piece.partition,
+    open_found(FileScan::read_offsets(*reader_));
+    return Read::kFiltered;
+}
+
+void ScanParts::Worker::open_found(std::vector<std::int64_t> offsets) {
+    const ScanData& data = parts_.request_.data;
+    const engine::Scan wanted{.topic = data.table.topic(),
+                              .partition = parts_.parts_[part_].piece.partition,
                               .range = {},
                               .needs_headers = parts_.needs_ == Needs::kHeaders};
-    records_.open(part.piece.partition,
-                  read_found(parts_.log_, wanted, FileScan::read_offsets(*reader_)), {});
+    records_.open(wanted.partition, read_found(parts_.log_, wanted, std::move(offsets)),
+                  data.timestamps);
     has_records_ = true;
-    return Read::kFiltered;
 }
 
 bool ScanParts::Worker::take_work() {
@@ -184,7 +190,11 @@ bool ScanParts::Worker::take_work() {
             part.scan = parts_.open_file(context_, part);
             if (part.scan) part.next_offset = range.end;
         }
-        if (part.scan && part.scan->file() != nullptr) {
+        if (part.scan && part.scan->file() == nullptr) {
+            open_found(std::exchange(part.scan, nullptr)->found());
+            return true;
+        }
+        if (part.scan) {
             scan_ = part.scan;
             lock.unlock();
             reader_.emplace(context_, *scan_->file());

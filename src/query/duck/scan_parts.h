@@ -52,6 +52,8 @@ class ScanParts {
         /// Opens the next file or piece of records. Returns false if none is left.
         bool take_work();
         Read read_file(duckdb::DataChunk& out);
+        /// Goes on with the records at these offsets of the present part.
+        void open_found(std::vector<std::int64_t> offsets);
 
         duckdb::ClientContext& context_;
         ScanParts& parts_;

@@ -1,5 +1,6 @@
 #include "sql/range_reader.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -11,7 +12,15 @@ namespace dlog::sql {
 
 namespace {
 
-constexpr std::int32_t kFetchBytes = 2 << 20;
+constexpr std::int64_t kFetchBytes = 2 << 20;
+/// A fetch for a few offsets asks for so much for each. It gets a whole batch however large that
+/// is.
+constexpr std::int64_t kRecordBytes = 16 << 10;
+
+std::int32_t fetch_bytes_for(const RecordRange& range) {
+    const std::int64_t count = range.end <= range.first ? 1 : range.end - range.first;
+    return static_cast<std::int32_t>(std::min(count, kFetchBytes / kRecordBytes) * kRecordBytes);
+}
 
 /// Batches that follow one another in the frame are one piece.
 std::vector<Buffer> pieces_of(const client::Fetched& fetched) {
@@ -34,8 +43,8 @@ std::vector<Buffer> pieces_of(const client::Fetched& fetched) {
 RangeReader::RangeReader(InnerClient& client, RecordRange range)
     : client_(client),
       range_(std::move(range)),
-      fetcher_(client.cluster(), {.bytes_max = kFetchBytes,
-                                  .partition_bytes_max = kFetchBytes,
+      fetcher_(client.cluster(), {.bytes_max = fetch_bytes_for(range_),
+                                  .partition_bytes_max = fetch_bytes_for(range_),
                                   .isolation = client::Isolation::kReadCommitted}),
       hold_(client.users().enter()) {
     fetcher_.assign(range_.topic, range_.partition, Offset(range_.first));
