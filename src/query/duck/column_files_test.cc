@@ -334,6 +334,7 @@ TEST_CASE("an index of a topic is a sorted copy beside each file") {
     REQUIRE(lake.plain("CREATE INDEX ON t (id)") == "");
     lake.keep();
     CHECK(lake.usage().file_count == 6);
+    CHECK(lake.plain("SELECT relhasindex FROM pg_class WHERE relname = 't'") == "true\n");
     const std::string plan = (*lake.session)("EXPLAIN ANALYZE SELECT * FROM t WHERE id = 7919");
     CHECK(plan.contains("Sorted copies: 3"));
     const auto rows_where = [&](const std::string& where) {

@@ -211,7 +211,7 @@ constexpr View kViews[] = {
     {"pg_class", R"(SELECT oid, name AS relname, 2200 AS relnamespace, 0 AS reltype, 0 AS reloftype,
             10 AS relowner, method AS relam, oid AS relfilenode, 0 AS reltablespace, 0 AS relpages,
             -1::FLOAT AS reltuples, 0 AS relallvisible, 0 AS reltoastrelid,
-            oid IN (SELECT relation FROM dlog_keys) AS relhasindex,
+            oid IN (SELECT relation FROM dlog_indexes) AS relhasindex,
             false AS relisshared, CASE WHEN is_temporary THEN 't' ELSE 'p' END AS relpersistence,
             kind AS relkind, columns::SMALLINT AS relnatts, 0 AS relchecks, false AS relhasrules,
             false AS relhastriggers, false AS relhassubclass, false AS relrowsecurity,
@@ -303,7 +303,7 @@ constexpr View kViews[] = {
      "SELECT 1663 AS oid, 'pg_default' AS spcname, 10 AS spcowner, "
      "NULL::VARCHAR[] AS spcacl, NULL::VARCHAR[] AS spcoptions"},
     {"pg_tables", R"(SELECT 'public' AS schemaname, name AS tablename, 'dlog' AS tableowner,
-            NULL::VARCHAR AS tablespace, oid IN (SELECT relation FROM dlog_keys) AS hasindexes,
+            NULL::VARCHAR AS tablespace, oid IN (SELECT relation FROM dlog_indexes) AS hasindexes,
             false AS hasrules,
             false AS hastriggers, false AS rowsecurity
         FROM dlog_relations WHERE kind = 'r')"},

@@ -52,6 +52,11 @@ duckdb::Value text_value(std::string_view bytes) {
 /// A MAP has each key once and headers may repeat: the last one counts, as for most readers.
 void fill_headers(Vector& vector, Chosen chosen) {
     for (std::size_t i = 0; i < chosen.size(); ++i) {
+        // Most records have none, and a `duckdb::Value` costs more than all else in their row.
+        if (chosen[i].headers.empty()) {
+            duckdb::ListVector::GetData(vector)[i] = {duckdb::ListVector::GetListSize(vector), 0};
+            continue;
+        }
         duckdb::vector<duckdb::Value> names;
         duckdb::vector<duckdb::Value> values;
         for (const engine::Header& header : chosen[i].headers) {
