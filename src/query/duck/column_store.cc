@@ -17,6 +17,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "codec/crc32c.h"
+#include "columnar/disk_reserve.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,11 +28,6 @@ using columnar::Stretch;
 /// A file that was used within this time does not make room for a new one.
 constexpr std::chrono::minutes kIdleLeast(10);
 constexpr std::size_t kPieceBytes = 256 << 10;
-
-/// If the disk has less free, files go. New files leave twice as much free.
-std::int64_t reserve_of(const ColumnStore::Disk& disk) {
-    return std::min(disk.capacity / 20, std::int64_t{1} << 30);
-}
 
 std::optional<std::uint32_t> checksum_of(const std::string& path) {
     std::ifstream file(path, std::ios::binary);
@@ -231,12 +227,12 @@ void ColumnStore::make_room() {
     if (usage().file_count == 0) return;
     const Disk disk = measure_(folder_);
     const std::lock_guard lock(mutex_);
-    evict(std::max(usage_.bytes - bytes_most_, reserve_of(disk) - disk.free),
+    evict(std::max(usage_.bytes - bytes_most_, columnar::disk_reserve(disk.capacity) - disk.free),
           ColumnFile::Clock::time_point::max());
 }
 
 engine::Result<void> ColumnStore::find_room(std::int64_t bytes, std::int64_t replaced_bytes) {
-    if (const Disk disk = measure_(folder_); disk.free < 2 * reserve_of(disk))
+    if (const Disk disk = measure_(folder_); disk.free < 2 * columnar::disk_reserve(disk.capacity))
         return std::unexpected(engine::Error{
             .sqlstate = "53100", .message = "the disk is too full for another column file"});
     const std::lock_guard lock(mutex_);
