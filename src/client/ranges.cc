@@ -27,6 +27,7 @@ struct Question {
     /// The ends of the ranges, and the epochs that are asked for. Null: as they are now.
     const TopicRanges* ends = nullptr;
     std::vector<std::int64_t> producers = {};
+    bool wants_columns = false;
 };
 
 Result<void> add_topic(Requests& requests, const Question& question, const TopicInfo& topic) {
@@ -84,6 +85,7 @@ port::Task<Result<TopicRanges>> ask_once(Cluster& cluster, const Question* quest
     }
     for (auto& [leader, request] : requests) {
         request.producers = question->producers;
+        request.wants_columns = question->wants_columns;
         DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster.connection_to(leader));
         DLOG_CO_TRY_ASSIGN(const auto answer,
                            co_await connection->call(request, {.deadline = deadline}));
@@ -193,6 +195,16 @@ port::Task<Result<std::vector<RangeAnswer>>> list_epoch_ends(Cluster& cluster, s
     DLOG_CO_TRY_ASSIGN(
         TopicRanges found,
         co_await ask(cluster, {.topics = {{topic, count}}, .ends = &asked}, deadline));
+    co_return std::move(found.at(topic));
+}
+
+port::Task<Result<std::vector<RangeAnswer>>> list_column_files(Cluster& cluster, std::string topic,
+                                                               std::int32_t partition_count,
+                                                               Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(
+        TopicRanges found,
+        co_await ask(cluster, {.topics = {{topic, partition_count}}, .wants_columns = true},
+                     deadline));
     co_return std::move(found.at(topic));
 }
 

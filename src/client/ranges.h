@@ -41,6 +41,11 @@ using TopicRanges = std::map<std::string, std::vector<RangeAnswer>>;
 [[nodiscard]] port::Task<Result<std::vector<RangeAnswer>>> list_epoch_ends(
     Cluster& cluster, std::string topic, std::vector<LeaderEpoch> epochs, Instant deadline);
 
+/// Returns, for the partitions of one topic, the column files that their leaders have:
+/// `column_files`, `column_bytes` and `column_offsets`.
+[[nodiscard]] port::Task<Result<std::vector<RangeAnswer>>> list_column_files(
+    Cluster& cluster, std::string topic, std::int32_t partition_count, Instant deadline);
+
 /// Whether a transaction is within one of the ranges and not yet within another. `unseen` and
 /// `seen` are answers for their ends, the one before the other.
 [[nodiscard]] std::optional<std::string> find_torn(const TopicRanges& unseen,

@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "channel/start_options.h"
+#include "node/engine_folders.h"
 #include "page/layout.h"
 #include "sql/engine_host.h"
 
@@ -28,14 +29,7 @@ constexpr std::size_t kMemoryLeast = std::size_t{64} << 20;
 
 constexpr const char* kSpill = "/sql-spill";
 constexpr const char* kTables = "/sql-tables";
-constexpr const char* kColumns = "/sql-columns";
-/// Has a folder for each set of rights, but for that of users who may do everything.
-constexpr const char* kOfRights = "/sql-engines";
 constexpr std::chrono::hours kUnusedMost(7 * 24);
-
-std::string folder_for(const std::string& data_dir, const std::string& rights) {
-    return rights.empty() ? data_dir : data_dir + kOfRights + "/" + rights;
-}
 
 std::string folder_of_program() {
     const std::unique_ptr<char, decltype(&std::free)> real(::realpath("/proc/self/exe", nullptr),
@@ -61,13 +55,13 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
     // A core has a thread that serves it, and one of DuckDB's. A few more copy tables and keep
     // files up to date.
     const std::size_t thread_count = statements_max + 2 * core_count + 5;
-    const std::string folder = folder_for(config.text("data.dir"), rights);
+    const std::string folder = node::engine_folder(config.text("data.dir"), rights);
     channel::StartOptions options{
         .engine = {.memory_bytes = memory_bytes,
                    .spill_folder = folder + kSpill,
                    .tables_folder = folder + kTables,
                    .threads = static_cast<std::uint32_t>(core_count),
-                   .columns_folder = folder + kColumns,
+                   .columns_folder = folder + node::kColumnsFolder,
                    .columns_bytes = config.integer("sql.columns.bytes"),
                    .serves_always = rights.empty()},
         // DuckDB may take as much again for lists and texts.
@@ -88,9 +82,9 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
 void clean_engine_folders(const std::string& data_dir, const std::optional<std::string>& rights) {
     namespace fs = std::filesystem;
     std::error_code ignored;  // The next call tries again.
-    fs::remove_all(folder_for(data_dir, rights.value_or("")) + kSpill, ignored);
+    fs::remove_all(node::engine_folder(data_dir, rights.value_or("")) + kSpill, ignored);
     const auto oldest = fs::file_time_type::clock::now() - kUnusedMost;
-    for (fs::directory_iterator next(data_dir + kOfRights, ignored);
+    for (fs::directory_iterator next(data_dir + node::kEnginesFolder, ignored);
          next != fs::directory_iterator(); next.increment(ignored)) {
         // This folder is there while its engine runs. Its removal changes the time of the one
         // above.

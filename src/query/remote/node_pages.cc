@@ -18,7 +18,7 @@ Instant monotonic_now() {
     return Instant{now.tv_nsec} + seconds(now.tv_sec);
 }
 
-/// Reads what `sql::id_text` writes; any other text is no topic's id.
+/// Reads what `node::id_text` writes; any other text is no topic's id.
 TopicId id_of(const engine::Topic& topic) {
     constexpr std::size_t kDigits = 16;
     TopicId id;

@@ -2,13 +2,7 @@
 
 #include <string_view>
 
-#include "base/hex.h"
-
 namespace dlog::sql {
-
-std::string id_text(TopicId id) {
-    return hex(id.high, 16) + hex(id.low, 16);
-}
 
 bool is_there(const node::Core& core, const std::string& name, const std::string& id) {
     if (core.view == nullptr) return true;

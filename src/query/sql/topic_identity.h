@@ -3,13 +3,12 @@
 
 #include <string>
 
-#include "base/ids.h"
 #include "node/core.h"
+#include "node/engine_folders.h"
 
 namespace dlog::sql {
 
-/// A topic's id as `engine::Topic` has it.
-[[nodiscard]] std::string id_text(TopicId id);
+using node::id_text;
 
 /// False once the topic was deleted, even if a later one has its name. For the core's thread.
 [[nodiscard]] bool is_there(const node::Core& core, const std::string& name, const std::string& id);

@@ -14,6 +14,7 @@
 #include "cli/session.h"
 #include "cli/settings.h"
 #include "client/admin.h"
+#include "client/ranges.h"
 
 namespace dlog::cli {
 
@@ -206,17 +207,46 @@ std::string setting_lines(const std::vector<client::Setting>& settings) {
     return out.empty() ? "  settings: all at their defaults\n" : out;
 }
 
+/// The column files of a topic on the leaders of its partitions.
+struct ColumnFiles {
+    std::int64_t count = 0;
+    std::int64_t bytes = 0;
+    std::int64_t covered_offsets = 0;
+    std::int64_t all_offsets = 0;
+
+    void add(const client::RangeAnswer& partition) {
+        count += partition.column_files;
+        bytes += partition.column_bytes;
+        covered_offsets += partition.column_offsets;
+        all_offsets += partition.end - partition.first;
+    }
+    [[nodiscard]] std::string line() const {
+        if (count == 0) return {};
+        return "  column files: " + std::to_string(count) + " with " + std::to_string(bytes) +
+               " bytes, for " + std::to_string(covered_offsets) + " of " +
+               std::to_string(all_offsets) + " offsets\n";
+    }
+    [[nodiscard]] std::string json() const {
+        return json_object({{"count", std::to_string(count)},
+                            {"bytes", std::to_string(bytes)},
+                            {"offsets", std::to_string(covered_offsets)}});
+    }
+};
+
 /// The data that is printed about one topic.
 struct Description {
     TopicInfoPtr topic;
     std::vector<client::ListedOffset> first;
     std::vector<client::ListedOffset> last;
     std::vector<client::Setting> settings;
+    /// Not known to a user who may not read the topic, nor from another kind of broker.
+    std::optional<ColumnFiles> columns;
 
     [[nodiscard]] std::string text() const {
         return printable(topic->name) + "  id=" + topic_id_text(topic->id) +
                "  partitions=" + std::to_string(topic->partitions.size()) + '\n' +
-               partition_table(*topic, first, last) + setting_lines(settings);
+               partition_table(*topic, first, last) + (columns ? columns->line() : "") +
+               setting_lines(settings);
     }
 
     [[nodiscard]] std::string json() const {
@@ -235,7 +265,8 @@ struct Description {
         return json_object({{"name", json_string(topic->name)},
                             {"id", json_string(topic_id_text(topic->id))},
                             {"partitions", json_array(partitions)},
-                            {"settings", json_array(values)}});
+                            {"settings", json_array(values)},
+                            {"column_files", columns ? columns->json() : "null"}});
     }
 };
 
@@ -261,6 +292,11 @@ port::Task<client::Result<Description>> describe_one(Session& session, std::stri
     DLOG_CO_TRY_ASSIGN(described.settings,
                        co_await client::describe_settings(
                            cluster, {client::ConfigTarget::Kind::kTopic, name}, deadline));
+    const auto files = co_await client::list_column_files(
+        cluster, name, static_cast<std::int32_t>(partitions.size()), deadline);
+    if (!files) co_return described;
+    ColumnFiles& columns = described.columns.emplace();
+    for (const client::RangeAnswer& partition : *files) columns.add(partition);
     co_return described;
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "kafka/handlers/column_files.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/owners.h"
 #include "kafka/handlers/respond.h"
@@ -84,6 +85,7 @@ port::Task<Response> handle_list_ranges(Request request) {
     co_await visit_owners(&core, &parts, [&](node::Core* owner, Part* part) {
         return find_range(owner, part, &body->producers);
     });
+    if (body->wants_columns) co_await count_column_files(&core, &response);
     co_return respond(request, response);
 }
 

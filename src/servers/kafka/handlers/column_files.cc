@@ -1,0 +1,66 @@
+#include "kafka/handlers/column_files.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "columnar/file_name.h"
+#include "node/engine_folders.h"
+
+namespace dlog::kafka {
+
+namespace {
+
+struct Counted {
+    protocol::ListRangesResponse::RangesPartitionResponse* answer = nullptr;
+    /// Those of different engines overlap.
+    std::vector<columnar::Stretch> stretches = {};
+};
+
+/// Counts the offsets of `log` that are in any of the stretches.
+std::int64_t count_covered(std::vector<columnar::Stretch> stretches, columnar::Stretch log) {
+    std::ranges::sort(stretches, {}, &columnar::Stretch::first);
+    std::int64_t count = 0;
+    for (const columnar::Stretch stretch : stretches) {
+        count += stretch.within(log).size();
+        log.first = std::max(log.first, stretch.end);
+    }
+    return count;
+}
+
+}  // namespace
+
+port::Task<void> count_column_files(node::Core* core, protocol::ListRangesResponse* response) {
+    std::map<std::pair<std::string, std::int32_t>, Counted> partitions;
+    for (auto& topic : response->topics) {
+        for (auto& answer : topic.partitions) {
+            if (answer.error_code != protocol::ErrorCode::kNone) continue;
+            partitions[{node::id_text(answer.topic_id), answer.partition_index}].answer = &answer;
+        }
+    }
+    if (partitions.empty()) co_return;
+    port::Disk& disk = core->ports.disk;
+    const auto folders = co_await node::list_column_folders(&disk, core->config.data_dir);
+    for (const node::ColumnFolder& folder : folders) {
+        for (const std::string& text : folder.names) {
+            const auto name = columnar::parse_file_name(text);
+            if (!name) continue;
+            const auto found = partitions.find({name->topic_id, name->partition});
+            if (found == partitions.end()) continue;
+            const auto file = co_await disk.stat_path(folder.path + "/" + text);
+            if (!file) continue;
+            ++found->second.answer->column_files;
+            found->second.answer->column_bytes += static_cast<std::int64_t>(file->size_bytes);
+            found->second.stretches.push_back(name->offsets);
+        }
+    }
+    for (auto& [key, counted] : partitions) {
+        counted.answer->column_offsets = count_covered(
+            std::move(counted.stretches), {counted.answer->first, counted.answer->end});
+    }
+}
+
+}  // namespace dlog::kafka
