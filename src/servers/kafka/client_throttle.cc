@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kafka/gateway.h"
+#include "kafka/inner_fetch.h"
 #include "kafka/request.h"
 #include "node/core.h"
 #include "node/peer_address.h"
@@ -159,6 +160,21 @@ void charge_fetch(const Request& request, std::size_t bytes) {
     node::Core& core = *request.core;
     charge(request.gateway->guard(), quota.limits.fetch, static_cast<double>(bytes), quota,
            core.metrics.fetch_throttles);
+}
+
+Duration charge_inner_fetch(node::Core& core, const access::Caller& caller,
+                            std::string_view client_id, std::size_t bytes) {
+    if (core.view == nullptr || core.view->state().client_quotas() == nullptr) return {};
+    guard::CoreGuard& guard = core.part<guard::CoreGuard>();
+    const RateLimit limit = limit_of(*guard.node.meters, *core.view->state().client_quotas(),
+                                     metadata::kConsumerByteRate, kFetch, caller.principal.name,
+                                     std::string(client_id));
+    if (!limit.is_set()) return {};
+    RequestQuota quota;
+    node::ThrottleMetrics uncounted;
+    charge(guard, limit, static_cast<double>(bytes), quota,
+           bytes > 0 ? core.metrics.fetch_throttles : uncounted);
+    return quota.throttle;
 }
 
 std::int32_t throttle_ms(const Request& request) {
