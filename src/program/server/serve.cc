@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "broker/broker.h"
+#include "kafka/inner_fetch.h"
 #include "port/disk.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"
@@ -147,7 +148,12 @@ sql::InnerAccess inner_access(broker::Broker& node) {
                 [&node](CoreId core, NodeId other, Buffer question, Instant deadline) {
                     return node.ask_sql(core, other, std::move(question), deadline);
                 },
-            .append = std::bind_front(&broker::Broker::append, &node)};
+            .append = std::bind_front(&broker::Broker::append, &node),
+            .charge =
+                [&node](CoreId core, const access::Caller& caller, std::size_t bytes) {
+                    return kafka::charge_inner_fetch(*node.cores().at(core.value), caller,
+                                                     sql::kClientId, bytes);
+                }};
 }
 
 /// Runs on core 0 beside the node, and answers the HTTP port.
@@ -184,6 +190,7 @@ class Server {
         const auto postgres = co_await node_.serve_sql(&sql_, security_.postgres);
         if (postgres) postgres_text_ = postgres->text();
         cores_[0].spawn.spawn(sql_.clean_up());
+        sql_.keep_columns();
         co_return std::expected<void, std::string>();
     }
 
@@ -281,7 +288,8 @@ sql::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config)
     };
     return {.start = start,
             .clean_up = std::bind_front(clean_engine_folders, config.text("data.dir")),
-            .engines_most = static_cast<std::size_t>(config.integer("sql.engines.max"))};
+            .engines_most = static_cast<std::size_t>(config.integer("sql.engines.max")),
+            .has_columns = config.integer("sql.columns.bytes") > 0};
 }
 
 port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, const Config* config,

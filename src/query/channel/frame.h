@@ -23,10 +23,11 @@ using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, C
                               AskCopies, Failed, Done, Truth, TopicList, RangeList, OffsetList,
                               Batches, CopyPiece, Recall, Appended>;
 /// The messages from the engine to the node.
-using ToNode = std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic,
-                            MayKnow, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead,
-                            CheckWrite, WriteRecords, EndWrite, CreateTopic, DropTopic, SetSchema,
-                            FindCopy, ReadCopy, EndCopy, FreeSlot, Returned, TableUsage>;
+using ToNode =
+    std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,
+                 FindRanges, FindOffsets, CheckMark, ReadOn, EndRead, CheckWrite, WriteRecords,
+                 EndWrite, CreateTopic, DropTopic, SetSchema, FindCopy, ReadCopy, EndCopy, FreeSlot,
+                 Returned, TableUsage, ColumnUsage, Charge>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

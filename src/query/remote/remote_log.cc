@@ -53,6 +53,7 @@ class RemoteCopy final : public engine::TableCopy {
 engine::Result<std::vector<engine::TopicPtr>> RemoteLog::topics() {
     DLOG_TRY_ASSIGN(const auto told,
                     ask<channel::TopicList>(link_, session_, channel::ListTopics()));
+    is_metered_ = told.message.is_metered;
     std::vector<engine::TopicPtr> topics;
     for (const auto& topic : told.message.topics) topics.push_back(channel::topic_in(topic));
     return topics;
@@ -70,6 +71,7 @@ engine::Result<engine::TopicPtr> RemoteLog::find(std::string_view name) {
     channel::FindTopic question;
     question.name = name;
     DLOG_TRY_ASSIGN(const auto told, ask<channel::TopicList>(link_, session_, question));
+    is_metered_ = told.message.is_metered;
     if (told.message.topics.empty()) return nullptr;
     const engine::TopicPtr topic = channel::topic_in(told.message.topics.front());
     const std::lock_guard lock(mutex_);
@@ -169,6 +171,14 @@ std::unique_ptr<engine::TableCopy> RemoteLog::find_copy(const engine::TopicPtr& 
     const auto told = ask<channel::Truth>(link_, session_, question);
     if (!told || !told->message.is_true) return nullptr;
     return std::make_unique<RemoteCopy>(link_, session_, number);
+}
+
+void RemoteLog::charge(std::int64_t bytes) {
+    if (!is_metered_) return;
+    channel::Charge question;
+    question.bytes = bytes;
+    // If the session has ended, its statement is interrupted too.
+    (void)ask<channel::Done>(link_, session_, question);
 }
 
 std::unique_ptr<engine::Writer> RemoteLog::write() {

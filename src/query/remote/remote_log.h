@@ -42,6 +42,7 @@ class RemoteLog final : public engine::Log {
     std::unique_ptr<engine::TableCopy> find_copy(const engine::TopicPtr& topic,
                                                  const std::string& version,
                                                  std::int64_t least) override;
+    void charge(std::int64_t bytes) override;
     std::unique_ptr<engine::Writer> write() override;
     engine::Result<void> create(engine::NewTopic topic) override;
     engine::Result<void> drop(const engine::TopicPtr& topic) override;
@@ -70,6 +71,9 @@ class RemoteLog final : public engine::Log {
     void note_read(std::span<const engine::TopicPtr> topics);
 
     std::atomic<std::int64_t> trusted_version_ = 0;
+    /// The user has a quota. A change of quotas makes a new version, so a statement's topics tell
+    /// it.
+    std::atomic<bool> is_metered_ = false;
     std::mutex mutex_;
     std::map<std::string, KnownTopic, std::less<>> known_;  ///< by the name that was asked for
     std::map<std::string, std::int64_t> read_;  ///< by id, the version in which a topic was read

@@ -40,6 +40,7 @@ EngineHost::EngineHost(const EngineSettings& settings)
             .lanes = lanes_,
             .is_stopping = is_stopping_,
             .is_ready = is_ready_,
+            .is_standing = is_standing_,
             .first_user = first_user_} {}
 
 EngineHost::~EngineHost() {
@@ -137,6 +138,7 @@ port::Task<void> EngineHost::run_lane(EngineHost* self, node::Core* core, LanePa
     co_await port::hop(first.ports.spawn, core->id());
     co_await lane->run();
     self->lanes_[core->id().value] = nullptr;
+    if (core == &first) self->settings_.ended_counts.add_ended(lane->column_usage());
     co_await port::hop(core->ports.spawn, first.id());
     ++self->ended_;
     self->changed_.notify_all();
@@ -175,6 +177,7 @@ port::Task<void> EngineHost::end_process(Duration patience) {
         first().ports.log.info("the SQL engine has no sessions, and ends", {{"rights", rights}});
     }
     co_await first().ports.spawn.offload([this] { settings_.runner.clean_up(rights_); });
+    settings_.on_end();
 }
 
 void EngineHost::IdleWatch::fired() {
@@ -186,6 +189,7 @@ void EngineHost::IdleWatch::fired() {
 }
 
 port::Task<void> EngineHost::watch(EngineHost* self) {
+    if (self->is_standing_ && self->rights_.empty()) co_return;
     (void)co_await self->end_if_idle(self->settings_.runner.idle_most);
 }
 

@@ -17,6 +17,7 @@
 #include "port/process.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "sql/column_counts.h"
 #include "sql/engine_lane.h"
 #include "sql/engine_process.h"
 #include "sql/inner_client.h"
@@ -41,6 +42,8 @@ struct EngineRunner {
     std::size_t engines_most = 1;
     /// An engine without sessions ends after this time.
     Duration idle_most = seconds(300);
+    /// Engines make column files.
+    bool has_columns = true;
 };
 
 /// All engines of a node share these settings, which outlive them.
@@ -49,6 +52,10 @@ struct EngineSettings {
     InnerAccess access;
     TransactionNames& names;
     EngineRunner runner;
+    /// The work of the processes that have ended. It belongs to the first core.
+    ColumnCounts& ended_counts;
+    /// The first core calls it when a process has ended.
+    std::function<void()> on_end;
 };
 
 /// Lives as long as the node's cores.
@@ -74,6 +81,10 @@ class EngineHost {
     [[nodiscard]] Instant used_at() const { return used_at_; }
     /// The processes that have ended without being asked to.
     [[nodiscard]] std::uint64_t loss_count() const { return loss_count_; }
+    /// While this is set, a process for all rights makes column files in the name of the node's
+    /// owner, and ends only to make room for another.
+    void set_standing(bool is_standing) { is_standing_ = is_standing; }
+    [[nodiscard]] bool is_standing() const { return is_standing_; }
     /// Starts a process for the user, and others with these rights. There is none so far.
     [[nodiscard]] port::Task<wire::Result<void>> start(std::string rights, std::string user);
     /// Returns when the process neither starts nor ends.
@@ -114,6 +125,7 @@ class EngineHost {
     EngineProcess process_;
     std::atomic<bool> is_stopping_ = false;
     std::atomic<bool> is_ready_ = false;  ///< The process has been ready.
+    std::atomic<bool> is_standing_ = false;
     std::string first_user_;
     const EngineHome home_;
 

@@ -12,6 +12,7 @@
 #include "node/on.h"
 #include "page/layout.h"
 #include "port/clock.h"
+#include "sql/column_counts.h"
 #include "sql/engine_session.h"
 #include "sql/rights.h"
 
@@ -112,6 +113,11 @@ bool EngineLane::receive(FromEngine frame) {
     if (const auto* const usage = std::get_if<channel::TableUsage>(&frame.message)) {
         table_usage_ = *usage;
         return number == 0 && usage->index_bytes >= 0 && usage->tail_bytes >= 0;
+    }
+    if (const auto* const usage = std::get_if<channel::ColumnUsage>(&frame.message)) {
+        if (number != 0 || !is_possible(*usage)) return false;
+        column_usage_ = *usage;
+        return true;
     }
     if (number <= 0 || number > last_number_) return false;
     if (const auto* const copies = std::get_if<channel::Copies>(&frame.message)) {

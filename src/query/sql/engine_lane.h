@@ -44,6 +44,8 @@ struct EngineHome {
     const std::atomic<bool>& is_stopping;
     /// Set when the process says that it is ready.
     std::atomic<bool>& is_ready;
+    /// As `EngineHost::set_standing`.
+    const std::atomic<bool>& is_standing;
     /// For the log: the user whose session has started it. It changes only between two processes.
     const std::string& first_user;
 };
@@ -92,6 +94,9 @@ class EngineLane {
     [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
     /// As the engine has told it last. It tells the first core only.
     [[nodiscard]] const channel::TableUsage& table_usage() const { return table_usage_; }
+    [[nodiscard]] const channel::ColumnUsage& column_usage() const { return column_usage_; }
+    /// The process makes column files although nobody runs SQL.
+    [[nodiscard]] bool is_standing() const { return home_.is_standing && rights_.empty(); }
     /// When it was opened, or its last session ended.
     [[nodiscard]] Instant used_at() const { return used_at_; }
     /// The process has gone, or will at once.
@@ -158,6 +163,7 @@ class EngineLane {
     SecretWatch secret_watch_{*this};
     KeeperCalls keeper_{*this};
     channel::TableUsage table_usage_;
+    channel::ColumnUsage column_usage_;
     port::Notifier changed_;
     port::Gate work_;
 };

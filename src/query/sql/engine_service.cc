@@ -4,11 +4,13 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/assert.h"
 #include "channel/messages/copies.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "replicas/call_body.h"
 #include "sql/client_session.h"
+#include "sql/column_policy.h"
 #include "sql/rights.h"
 
 namespace dlog::sql {
@@ -18,6 +20,11 @@ namespace {
 /// A new session waits so long for others to leave an engine.
 constexpr Duration kRoomMost = seconds(3);
 constexpr Duration kRoomInterval = milliseconds(50);
+/// While topics need the engine for all rights, the node checks so often that it runs.
+constexpr Duration kStandingInterval = seconds(1);
+/// The pause between two of its starts doubles while it ends soon after them.
+constexpr Duration kRestartPauseLeast = milliseconds(500);
+constexpr Duration kRestartPauseMost = seconds(60);
 
 wire::Error no_room() {
     return {.sqlstate = "53300",  // too_many_connections
@@ -31,12 +38,26 @@ EngineService::EngineService(std::vector<node::Core*> cores, InnerAccess access,
                              EngineRunner runner)
     : names_(cores.front()->config.node_id),
       settings_{.cores = std::move(cores),
-                .access = std::move(access),
+                .access = with_own_engines(std::move(access)),
                 .names = names_,
-                .runner = std::move(runner)} {
+                .runner = std::move(runner),
+                .ended_counts = ended_counts_,
+                .on_end = [this] { sweeper_.wake(); }},
+      sweeper_(
+          first(), settings_.access,
+          {.is_running = [this](const std::string& rights) { return find_host(rights) != nullptr; },
+           .cleaning = cleaning_folders_,
+           .have_columns = settings_.runner.has_columns}) {
     for (std::size_t i = 0; i < settings_.runner.engines_most; ++i) {
         hosts_.push_back(std::make_unique<EngineHost>(settings_));
     }
+}
+
+InnerAccess EngineService::with_own_engines(InnerAccess access) {
+    access.ask_here = [this](CoreId core, Buffer question) {
+        return answer(settings_.cores.at(core.value)->ports.spawn, std::move(question));
+    };
+    return access;
 }
 
 port::Task<wire::Result<std::unique_ptr<Session>>> EngineService::connect(port::Spawn& home,
@@ -80,18 +101,15 @@ port::Task<wire::Result<EngineService::LanePtr>> EngineService::lane_of(node::Co
 port::Task<wire::Result<void>> EngineService::provide(std::string rights, std::string user,
                                                       Instant deadline) {
     const port::Gate::Hold hold = work_.enter();
-    co_await clean_folders();
     for (;;) {
+        co_await clean_folders();
         if (is_stopping_) {
             co_return std::unexpected(
                 wire::Error{.sqlstate = "57P01", .message = "the node is stopping"});
         }
         // Two processes with the same rights would have the same files.
-        const auto same = std::ranges::find_if(hosts_, [&](const auto& host) {
-            return host->has_process() && host->rights() == rights;
-        });
-        if (same != hosts_.end()) {
-            co_await (*same)->settle();
+        if (EngineHost* const same = find_host(rights)) {
+            co_await same->settle();
             co_return wire::Result<void>();
         }
         const std::vector<EngineHost*> hosts = hosts_for(rights);
@@ -101,6 +119,13 @@ port::Task<wire::Result<void>> EngineService::provide(std::string rights, std::s
         if (first().ports.clock.now() >= deadline) co_return std::unexpected(no_room());
         co_await port::sleep_for(first().ports.clock, kRoomInterval);
     }
+}
+
+EngineHost* EngineService::find_host(const std::string& rights) const {
+    for (const auto& host : hosts_) {
+        if (host->has_process() && host->rights() == rights) return host.get();
+    }
+    return nullptr;
 }
 
 std::vector<EngineHost*> EngineService::hosts_for(const std::string& rights) const {
@@ -134,6 +159,61 @@ void EngineService::view_changed(CoreId core) {
     for (const auto& host : hosts_) {
         if (const LanePtr lane = host->lane(core); lane != nullptr) lane->view_changed();
     }
+    if (core == first().id() && seen_ != nullptr) follow_topics();
+}
+
+void EngineService::keep_columns() {
+    if (is_stopping_) return;
+    follow_topics();
+    first().ports.spawn.spawn(keep_standing());
+    first().ports.spawn.spawn(sweep_columns());
+}
+
+void EngineService::follow_topics() {
+    const node::ViewPtr view = first().view;
+    if (view == nullptr || is_stopping_) return;
+    const node::ViewPtr previous = std::exchange(seen_, view);
+    view->visit_changes(previous.get(),
+                        [this](const node::TopicView* before, const node::TopicView* after) {
+                            if (before != nullptr && always_has_columns(*before)) --always_count_;
+                            if (after != nullptr && always_has_columns(*after)) ++always_count_;
+                            sweeper_.note_change(before, after);
+                        });
+    DLOG_ASSERT(always_count_ >= 0, always_count_);
+    hosts_.front()->set_standing(always_count_ > 0 && settings_.runner.has_columns);
+    changed_.notify_all();
+}
+
+port::Task<void> EngineService::keep_standing() {
+    const port::Gate::Hold hold = work_.enter();
+    port::Clock& clock = first().ports.clock;
+    EngineHost& host = *hosts_.front();
+    Duration pause = kRestartPauseLeast;
+    Instant next_start = clock.now();
+    while (!is_stopping_) {
+        if (!host.is_standing()) {
+            co_await changed_.wait();
+            continue;
+        }
+        co_await clean_folders();
+        if (is_stopping_) break;
+        // If the one place is taken by an engine for other rights, that engine ends when it is
+        // idle.
+        if (!host.has_process() && clock.now() >= next_start) {
+            const bool has_lived = clock.now() - next_start > kRestartPauseMost;
+            pause = has_lived ? kRestartPauseLeast : std::min(pause + pause, kRestartPauseMost);
+            next_start = clock.now() + pause;
+            // The host logs why it fails.
+            (void)co_await host.start({}, "the node itself");
+        } else {
+            (void)co_await changed_.wait_until(clock, clock.now() + kStandingInterval);
+        }
+    }
+}
+
+port::Task<void> EngineService::sweep_columns() {
+    const port::Gate::Hold hold = work_.enter();
+    co_await sweeper_.run();
 }
 
 void EngineService::measure(CoreId core, node::MetricSums& sums) const {
@@ -144,10 +224,12 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
     std::uint64_t lent = 0;
     std::uint64_t index_bytes = 0;
     std::uint64_t tail_bytes = 0;
+    ColumnCounts columns = is_first ? ended_counts_ : ColumnCounts();
     for (const auto& host : hosts_) {
         if (is_first && host->has_process()) ++engines;
         if (is_first) losses += host->loss_count();
         if (const LanePtr& lane = host->lane(core); lane != nullptr) {
+            columns.add_running(lane->column_usage());
             sessions += lane->session_count();
             lent += lane->loans().count();
             index_bytes += static_cast<std::uint64_t>(lane->table_usage().index_bytes);
@@ -164,6 +246,7 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
                index_bytes);
     sums.gauge("dlog_sql_tail_bytes", "Memory of records that are not in their table's file yet.",
                tail_bytes);
+    columns.measure(sums);
 }
 
 port::Task<void> EngineService::clean_folders() {
@@ -189,6 +272,8 @@ void EngineService::interrupt() {
     is_stopping_ = true;
     if (cleaner_ != nullptr) cleaner_->cluster().close();
     for (const auto& host : hosts_) host->interrupt();
+    sweeper_.interrupt();
+    changed_.notify_all();
 }
 
 port::Task<void> EngineService::stop() {

@@ -2,6 +2,7 @@
 /// rights: a process cannot give away what it never had.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,6 +11,7 @@
 #include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "sql/column_sweeper.h"
 #include "sql/engine_host.h"
 #include "sql/inner_client.h"
 #include "sql/service.h"
@@ -33,6 +35,11 @@ class EngineService final : public Service {
     /// on the first core once clients are served.
     [[nodiscard]] port::Task<void> clean_up();
 
+    /// From now on the engine for all rights runs while a topic always has column files, and no
+    /// such file outlives its records. To be called once, on the first core, when clients are
+    /// served.
+    void keep_columns();
+
     /// Ends the engines, and so all statements. To be called on the first core.
     void interrupt();
     /// Waits until nothing of SQL is under way; sessions are gone then, and the cores still run.
@@ -44,6 +51,8 @@ class EngineService final : public Service {
     [[nodiscard]] node::Core& first() const { return *settings_.cores.front(); }
     /// Runs on the core. Null if no process for these rights takes sessions there.
     [[nodiscard]] LanePtr find_lane(CoreId core, const std::string& rights) const;
+    /// Adds the way to this node's own engines.
+    [[nodiscard]] InnerAccess with_own_engines(InnerAccess access);
     /// Like `find_lane`, but starts a process if there is none.
     [[nodiscard]] port::Task<wire::Result<LanePtr>> lane_of(node::Core* core, std::string rights,
                                                             std::string user);
@@ -58,10 +67,18 @@ class EngineService final : public Service {
     [[nodiscard]] std::vector<EngineHost*> hosts_for(const std::string& rights) const;
     /// Ends the engine that has had no session for longest. Returns false if all have some.
     [[nodiscard]] static port::Task<bool> make_room(std::vector<EngineHost*> hosts);
-    /// Does its work once, before the first engine starts.
+    /// Does its work once, before the first engine starts. Returns when no folder is being cleaned.
     [[nodiscard]] port::Task<void> clean_folders();
+    /// Null if no process for these rights runs.
+    [[nodiscard]] EngineHost* find_host(const std::string& rights) const;
+    /// Takes in what has changed since `seen_`.
+    void follow_topics();
+    /// Starts the engine for all rights whenever topics need it and there is room for it.
+    [[nodiscard]] port::Task<void> keep_standing();
+    [[nodiscard]] port::Task<void> sweep_columns();
 
     TransactionNames names_;
+    ColumnCounts ended_counts_;
     const EngineSettings settings_;
     std::vector<std::unique_ptr<EngineHost>> hosts_;
 
@@ -69,6 +86,11 @@ class EngineService final : public Service {
     std::unique_ptr<InnerClient> cleaner_;
     port::Gate work_;
     port::Gate cleaning_folders_;
+    ColumnSweeper sweeper_;
+    node::ViewPtr seen_;  ///< null before `keep_columns`
+    /// The topics that always have column files.
+    std::int64_t always_count_ = 0;
+    port::Notifier changed_;
     bool has_cleaned_folders_ = false;
     bool is_stopping_ = false;
 };

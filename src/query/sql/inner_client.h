@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -35,8 +36,13 @@ struct InnerAccess {
     std::function<port::Task<std::optional<Buffer>>(CoreId, NodeId, Buffer question,
                                                     Instant deadline)>
         ask = {};
+    /// Like `ask`, for the SQL service of this node, which sets it.
+    std::function<port::Task<std::optional<Buffer>>(CoreId, Buffer question)> ask_here = {};
     /// Appends a batch without a client, from the core that is named.
     std::function<port::Task<node::InnerAppended>(CoreId, node::InnerAppend*)> append;
+    /// Books bytes as fetched by the caller, on the core that is named. Returns how long the caller
+    /// has to wait for its quota.
+    std::function<Duration(CoreId, const access::Caller&, std::size_t bytes)> charge = {};
 };
 
 /// Quotas and the audit know the node's SQL by this client id.

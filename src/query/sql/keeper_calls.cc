@@ -1,11 +1,14 @@
 #include "sql/keeper_calls.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include "channel/log_messages.h"
+#include "metadata/topic_name.h"
 #include "sql/engine_lane.h"
+#include "sql/errors.h"
 
 namespace dlog::sql {
 
@@ -20,9 +23,15 @@ bool is_one_of(const channel::ToNode& message) {
 
 void KeeperCalls::offer(const Rights& rights) {
     if (lane_.has_ended()) return;
+    if (calls_ && Rights(lane_.core(), calls_->rights().caller()).includes(calls_->rights()))
+        return;
+    read_as(rights);
+}
+
+void KeeperCalls::read_as(const Rights& rights) {
     node::Core& core = lane_.core();
-    if (calls_ && Rights(core, calls_->rights().caller()).includes(calls_->rights())) return;
     close();
+    last_lost_cursor_ = last_cursor_;
     calls_ =
         std::make_unique<LogCalls>(core, lane_.access(), rights, lane_.names(), lane_.questions(),
                                    lane_.records(), channel::kKeeperSession);
@@ -31,15 +40,31 @@ void KeeperCalls::offer(const Rights& rights) {
 
 bool KeeperCalls::ask(FromEngine question) {
     using namespace channel;  // NOLINT(google-build-using-namespace): a list of its messages
-    if (!is_one_of<ListTopics, FindTopic, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead>(
-            question.message))
+    if (!is_one_of<ListTopics, FindTopic, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead,
+                   FindCopy, ReadCopy, EndCopy>(question.message))
         return false;
-    if (calls_) return calls_->ask(std::move(question));
+    const bool is_owner = calls_ && calls_->rights().caller().is_owner;
+    if (lane_.is_standing() && !is_owner && !lane_.has_ended()) {
+        read_as(Rights(lane_.core(), {.is_owner = true}));
+    }
+    const std::optional<engine::Error> refusal = refusal_of(question.message);
+    if (!refusal) return calls_->ask(std::move(question));
     if (question.address.call != 0) {
-        const engine::Error error{.sqlstate = "57P03", .message = "no session has begun here"};
-        (void)lane_.questions().send(question.address, to_message(error));
+        (void)lane_.questions().send(question.address, to_message(*refusal));
     }
     return true;
+}
+
+std::optional<engine::Error> KeeperCalls::refusal_of(const channel::ToNode& message) {
+    if (!calls_) return engine::Error{.sqlstate = "57P03", .message = "no session has begun here"};
+    const auto* const read = std::get_if<channel::ReadOn>(&message);
+    if (read == nullptr) return std::nullopt;
+    // On a node without rules, the owner shares its engine with users who may not read the audit.
+    if (read->topic == metadata::kAuditTopicName) return not_allowed("read", read->topic);
+    last_cursor_ = std::max(last_cursor_, read->cursor);
+    if (read->cursor > last_lost_cursor_) return std::nullopt;
+    // It would begin anew, and bring its records twice.
+    return engine::Error{.sqlstate = "57P01", .message = "the cursor's user has been replaced"};
 }
 
 void KeeperCalls::close() {

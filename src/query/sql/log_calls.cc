@@ -289,6 +289,12 @@ port::Task<void> LogCalls::answer(std::int64_t /*call*/, const channel::EndCopy&
     co_return;
 }
 
+port::Task<void> LogCalls::answer(std::int64_t call, channel::Charge question) {
+    if (question.bytes < 0) co_return fail(call, nonsense());
+    co_await log_.charge(static_cast<std::size_t>(question.bytes));
+    tell(call, channel::Done());
+}
+
 void LogCalls::end() {
     log_.end();
     for (const auto& [number, writer] : writers_) {

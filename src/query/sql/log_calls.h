@@ -83,6 +83,7 @@ class LogCalls {
     port::Task<void> answer(std::int64_t call, const channel::FindCopy& question);
     port::Task<void> answer(std::int64_t call, const channel::ReadCopy& question);
     port::Task<void> answer(std::int64_t call, const channel::EndCopy& question);
+    port::Task<void> answer(std::int64_t call, channel::Charge question);
     /// For messages that ask nothing.
     template <class Message>
     port::Task<void> answer(std::int64_t call, const Message& message);

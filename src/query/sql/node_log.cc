@@ -11,16 +11,18 @@
 #include "base/ascii.h"
 #include "base/bytes.h"
 #include "base/result.h"
-#include "base/trim.h"
 #include "client/admin.h"
 #include "client/ranges.h"
 #include "engine/topic_name.h"
 #include "keyrings/keyrings.h"
+#include "metadata/client_quotas.h"
 #include "metadata/column_settings.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
+#include "port/clock.h"
 #include "schema/columns.h"
 #include "schema/indexes.h"
+#include "sql/column_policy.h"
 #include "sql/errors.h"
 #include "sql/topic_identity.h"
 
@@ -33,21 +35,13 @@ namespace {
 
 /// The setting with the SELECT of a topic that is a view.
 constexpr std::string_view kViewSetting = "view";
+/// A statement that waits for its quota notices an interrupt within this time.
+constexpr Duration kQuotaInterval = milliseconds(50);
 
 /// Views the setting; empty if the topic has none.
 ByteView setting_of(const node::TopicView& view, std::string_view name) {
     const auto found = view.topic->configs.find(name);
     return found == view.topic->configs.end() ? ByteView() : as_bytes(found->second);
-}
-
-engine::ColumnPolicy column_policy_of(const node::TopicView& view) {
-    const std::string_view setting = trim(as_text(setting_of(view, metadata::kColumnsSetting)));
-    // The files of a table have its rows, and are replaced when these change.
-    const bool is_table = metadata::model_of(view.topic->configs) != "log";
-    const bool may_have = !view.config.encrypts_values && !view.is_internal &&
-                          (is_table || !view.config.cleanup_compact);
-    if (!may_have || setting == "never") return engine::ColumnPolicy::kNever;
-    return setting == "always" ? engine::ColumnPolicy::kAlways : engine::ColumnPolicy::kAuto;
 }
 
 std::vector<std::int32_t> partitions_of(const node::TopicView& view) {
@@ -87,6 +81,13 @@ bool NodeLog::may(Operation operation, std::string_view topic) const {
            rules.may(policy, caller, operation, ResourceType::kTopic, topic);
 }
 
+bool NodeLog::has_fetch_quota() const {
+    const metadata::ClientQuotasPtr& quotas = core_.view->state().client_quotas();
+    return quotas != nullptr &&
+           quotas->find(metadata::kConsumerByteRate, rights_.caller().principal.name,
+                        std::string(kClientId));
+}
+
 engine::Result<void> NodeLog::check_not_new(Operation operation, const std::string& action,
                                             std::string_view topic) const {
     if (rights_.may(operation, topic)) return {};
@@ -121,6 +122,7 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
 channel::TopicList NodeLog::list_topics() const {
     channel::TopicList list;
     if (core_.view == nullptr) return list;
+    list.is_metered = has_fetch_quota();
     for (const auto& [name, topic] : core_.view->state().topics()) {
         const node::TopicView* const known = core_.view->find(topic->id);
         if (known == nullptr || !may(Operation::kDescribe, known->topic->name)) continue;
@@ -134,6 +136,7 @@ channel::TopicList NodeLog::find_topic(std::string_view name) const {
     channel::TopicList list;
     list.version = version();
     if (core_.view == nullptr) return list;
+    list.is_metered = has_fetch_quota();
     const node::View& now = *core_.view;
     const auto may_describe = [&](std::string_view topic) {
         return may(Operation::kDescribe, topic);
@@ -224,13 +227,23 @@ port::Task<engine::Result<channel::TopicRanges>> NodeLog::find_ranges(
     if (!found) co_return std::unexpected(client.error_of(found.error()));
     channel::TopicRanges ranges;
     for (std::size_t i = 0; i < topics.size(); ++i) {
+        // The client has just used these leaders, so it need not ask.
+        const auto led =
+            co_await client.cluster().shape_of(topics[i], client.cluster().default_deadline());
+        if (!led) co_return std::unexpected(client.error_of(led.error()));
         auto& partitions = ranges.emplace_back();
         for (const client::RangeAnswer& range : found->at(topics[i])) {
             // A leader of an earlier version names no id.
             if (!range.topic_id.is_zero() && id_text(range.topic_id) != question.ids[i]) {
                 co_return std::unexpected(was_dropped(topics[i]));
             }
-            partitions.push_back({.first = range.first, .end = range.end, .epoch = range.epoch});
+            const std::size_t number = partitions.size();
+            const bool is_led_here = number < (*led)->partitions.size() &&
+                                     (*led)->partitions[number].leader == core_.config.node_id;
+            partitions.push_back({.first = range.first,
+                                  .end = range.end,
+                                  .epoch = range.epoch,
+                                  .is_remote = !is_led_here});
             if (range.record_count >= 0) partitions.back().record_count = range.record_count;
         }
     }
@@ -275,6 +288,18 @@ port::Task<engine::Result<bool>> NodeLog::still_has(std::string topic, std::int3
         client.cluster(), std::move(topic), std::move(epochs), client.cluster().default_deadline());
     if (!found) co_return std::unexpected(client.error_of(found.error()));
     co_return read.end <= found->back().epoch_end;
+}
+
+port::Task<void> NodeLog::charge(std::size_t bytes) {
+    port::Clock& clock = core_.ports.clock;
+    const auto book = [this](std::size_t booked) {
+        return access_.charge(core_.id(), rights_.caller(), booked);
+    };
+    const Instant end = clock.now() + book(bytes);
+    // The quota may be raised meanwhile.
+    while (!*is_interrupted_ && clock.now() < end && book(0) > Duration{}) {
+        co_await port::sleep_for(clock, std::min(end - clock.now(), kQuotaInterval));
+    }
 }
 
 port::Task<engine::Result<void>> NodeLog::create(channel::CreateTopic wanted) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -58,6 +59,8 @@ class NodeLog {
     [[nodiscard]] port::Task<engine::Result<bool>> still_has(std::string topic,
                                                              std::int32_t partition,
                                                              engine::ReadMark read);
+    /// As `engine::Log::charge`. An interrupt ends its wait.
+    [[nodiscard]] port::Task<void> charge(std::size_t bytes);
     [[nodiscard]] port::Task<engine::Result<void>> create(channel::CreateTopic wanted);
     [[nodiscard]] port::Task<engine::Result<void>> drop(std::string topic);
     [[nodiscard]] port::Task<engine::Result<void>> set_schema(std::string topic, std::string text,
@@ -82,6 +85,7 @@ class NodeLog {
 
   private:
     [[nodiscard]] access::Caller writing_caller() const;
+    [[nodiscard]] bool has_fetch_quota() const;
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
     /// Refuses what only a rule allows that is newer than the session. `action` as in "read".
     [[nodiscard]] engine::Result<void> check_not_new(access::Operation operation,

@@ -21,24 +21,37 @@ constexpr int kWaitsMost = 600;
 
 }  // namespace
 
-Buffer TableCopy::wrap(const Buffer& call) const {
+std::vector<NodeId> TableCopy::sources() const {
+    std::vector<NodeId> nodes;
+    // This node's engine for all rights may have column files that an engine for others lacks.
+    if (is_column_file_ && !wanted_.rights.empty()) nodes.push_back(core_.config.node_id);
+    if (core_.view == nullptr || access_.ask == nullptr) return nodes;
+    for (const auto& [node, state] : core_.view->state().nodes()) {
+        if (node != core_.config.node_id) nodes.push_back(node);
+    }
+    return nodes;
+}
+
+port::Task<std::optional<Buffer>> TableCopy::ask(NodeId node, Buffer call,
+                                                 Duration patience) const {
+    const bool is_here = node == core_.config.node_id;
     channel::EngineCall wrapped;
-    wrapped.rights = wanted_.rights;
+    if (!is_here) wrapped.rights = wanted_.rights;
     wrapped.call = call.view();
-    return replicas::encode_body(std::move(wrapped));
+    Buffer body = replicas::encode_body(std::move(wrapped));
+    if (is_here) co_return co_await access_.ask_here(core_.id(), std::move(body));
+    co_return co_await access_.ask(core_.id(), node, std::move(body),
+                                   core_.ports.clock.now() + patience);
 }
 
 port::Task<bool> TableCopy::find() {
-    const node::ViewPtr view = core_.view;
-    if (view == nullptr || access_.ask == nullptr) co_return false;
     channel::TablePositionCall call;
     call.topic_id = wanted_.topic_id;
     call.version = wanted_.version;
-    const Buffer question = wrap(replicas::encode_body(std::move(call)));
-    for (const auto& [node, state] : view->state().nodes()) {
-        if (node == core_.config.node_id) continue;
-        const auto answer = co_await access_.ask(core_.id(), node, question,
-                                                 core_.ports.clock.now() + kPositionMost);
+    const Buffer question = replicas::encode_body(std::move(call));
+    const std::vector<NodeId> nodes = sources();
+    for (const NodeId node : nodes) {
+        const auto answer = co_await ask(node, question, kPositionMost);
         if (!answer) continue;
         const auto told = replicas::decode_body<channel::TablePositionAnswer>(answer->view());
         if (!told || told->position < wanted_.least || told->position <= position_) continue;
@@ -55,9 +68,7 @@ port::Task<engine::Result<std::optional<Buffer>>> TableCopy::next() {
     call.version = wanted_.version;
     call.number = number_;
     call.at = size_;
-    const auto answer =
-        co_await access_.ask(core_.id(), source_, wrap(replicas::encode_body(std::move(call))),
-                             core_.ports.clock.now() + kPieceMost);
+    const auto answer = co_await ask(source_, replicas::encode_body(std::move(call)), kPieceMost);
     if (!answer) co_return fail("it does not answer, or has the copy no more");
     const auto piece = replicas::decode_body<channel::TableCopyAnswer>(answer->view());
     if (!piece) co_return fail("its answer cannot be read");
@@ -67,6 +78,8 @@ port::Task<engine::Result<std::optional<Buffer>>> TableCopy::next() {
     }
     size_ += static_cast<std::int64_t>(piece->bytes.size());
     if (!piece->bytes.empty()) co_return answer->slice_of(piece->bytes);
+    // Column files are many, so only a metric counts them.
+    if (is_column_file_) co_return std::nullopt;
     core_.ports.log.info(
         "a table begins with another node's copy of its rows",
         {{"table", wanted_.topic}, {"from", source_}, {"offset", position_}, {"bytes", size_}});
@@ -75,7 +88,9 @@ port::Task<engine::Result<std::optional<Buffer>>> TableCopy::next() {
 
 std::unexpected<engine::Error> TableCopy::fail(const char* reason) const {
     core_.ports.log.warn(
-        "a table's rows could not be copied from another node: they are read from the topic",
+        is_column_file_
+            ? "a column file could not be copied: it is made from the topic"
+            : "a table's rows could not be copied from another node: they are read from the topic",
         {{"table", wanted_.topic}, {"from", source_}, {"reason", reason}});
     return std::unexpected(engine::Error{.sqlstate = "58000", .message = reason});
 }

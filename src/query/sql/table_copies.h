@@ -1,13 +1,15 @@
 /// Copies of the files in which SQL keeps the rows of tables, from node to node: a fresh node need
-/// not read a long topic from its beginning.
+/// not read a long topic from its beginning. Column files go the same way.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/buffer.h"
 #include "base/ids.h"
+#include "columnar/copy_request.h"
 #include "engine/error.h"
 #include "node/core.h"
 #include "port/task.h"
@@ -39,13 +41,17 @@ class TableCopy {
     [[nodiscard]] port::Task<engine::Result<std::optional<Buffer>>> next();
 
   private:
-    /// The body of a call to another node, which has `call` for its engine.
-    [[nodiscard]] Buffer wrap(const Buffer& call) const;
+    /// The nodes to ask, the cheapest first.
+    [[nodiscard]] std::vector<NodeId> sources() const;
+    /// Brings `call` to an engine of the node. Returns nothing if none answers.
+    [[nodiscard]] port::Task<std::optional<Buffer>> ask(NodeId node, Buffer call,
+                                                        Duration patience) const;
     [[nodiscard]] std::unexpected<engine::Error> fail(const char* reason) const;
 
     node::Core& core_;
     const InnerAccess& access_;
     const WantedCopy wanted_;
+    const bool is_column_file_ = columnar::parse_copy_request(wanted_.version).has_value();
     NodeId source_;
     std::int64_t position_ = -1;  ///< how far the source has the topic's records
     std::int64_t number_ = 0;     ///< of the copy, drawn by chance

@@ -1,0 +1,359 @@
+// What the node does for column files, on the simulator: the engine that runs without sessions, the
+// files of engines that do not run, copies, metrics and quotas.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "channel/messages/copies.h"
+#include "client/ranges.h"
+#include "columnar/copy_request.h"
+#include "columnar/file_name.h"
+#include "metadata/topic_name.h"
+#include "node/engine_folders.h"
+#include "protocol/messages/alter_client_quotas.h"
+#include "protocol/messages/create_acls.h"
+#include "protocol/messages/delete_records.h"
+#include "protocol/messages/delete_topics.h"
+#include "protocol/messages/incremental_alter_configs.h"
+#include "server/testing_engine.h"
+
+namespace dlog::sql::testing {
+namespace {
+
+using broker::testing::Wire;
+using Names = std::vector<std::string>;
+using Settings = std::vector<std::pair<std::string, std::string>>;
+
+const std::string kFolder = "data/sql-columns";
+const std::string kOtherFolder = "data/sql-engines/1234/sql-columns";
+
+/// Its test plays the engine.
+Task<void> stay_quiet(Engine* /*engine*/) {
+    co_return;
+}
+
+/// As the server runs it. Without an open node, "ann" has no rights at all.
+struct ColumnNode : Node {
+    explicit ColumnNode(Script first = stay_quiet, EngineRunner runner = {}, bool is_open = true)
+        : Node(first, std::move(runner), config_of(is_open)) {
+        run(serve());
+    }
+    static node::NodeConfig config_of(bool is_open) {
+        node::NodeConfig config;
+        config.access.is_open_without_rules = is_open;
+        config.access.super_users = {access::Principal()};
+        return config;
+    }
+    Task<void> serve() {
+        (void)co_await cluster.program().node->serve_sql(&*service, std::nullopt);
+        service->keep_columns();
+    }
+    void wait(std::int64_t count) { cluster.world.run_for(seconds(count)); }
+
+    template <class Request>
+    typename Request::Response call(std::int16_t version, Request request) {
+        typename Request::Response response;
+        cluster.run([&](Wire& wire) -> Task<void> {
+            response = (co_await broker::testing::call(wire, version, request)).message;
+        });
+        return response;
+    }
+    /// Makes a topic with four records, and returns its id.
+    std::string create(const std::string& name, const Settings& settings = {}) {
+        cluster.run([&](Wire& wire) -> Task<void> {
+            co_await broker::testing::create_topic(wire, name, 1, settings);
+            (void)co_await broker::testing::produce(
+                wire, name, 0, broker::testing::batch_of({"a", "b", "c", "d"}));
+        });
+        const node::View& view = *cluster.program().node->cores()[0]->view;
+        return node::id_text(view.find(std::string_view(name))->topic->id);
+    }
+    void set(const std::string& name, const std::string& value) {
+        protocol::IncrementalAlterConfigsRequest request;
+        request.resources.push_back({.resource_type = 2, .resource_name = "t"});
+        request.resources[0].configs.push_back({.name = name, .value = value});
+        CHECK(call(1, request).responses.at(0).error_code == protocol::ErrorCode::kNone);
+    }
+
+    static Task<void> write(port::Disk* disk, std::string folder, Names names) {
+        REQUIRE(co_await disk->make_directories(folder));
+        for (const std::string& name : names) {
+            const Buffer bytes = Buffer::copy_of(as_bytes("12345"));
+            REQUIRE(co_await port::write_file(*disk, folder + "/" + name, bytes));
+        }
+    }
+    /// As if an engine had made the files, and ended.
+    void leave(const std::string& folder, Names names) {
+        REQUIRE(ask() == "hello");
+        run(write(&ports().disk, folder, std::move(names)));
+        engine->die();
+        wait(1);
+    }
+    static Task<void> list(port::Disk* disk, std::string folder, Names* names) {
+        *names = (co_await disk->list(folder)).value_or(Names());
+    }
+    Names files(const std::string& folder = kFolder) {
+        Names names;
+        run(list(&ports().disk, folder, &names));
+        return names;
+    }
+
+    static Task<void> ask_log(Engine* engine, channel::ToNode question,
+                              std::optional<FromNode>* told) {
+        *told = co_await engine->call(std::move(question));
+    }
+    /// The latest engine asks for a session, or for none.
+    FromNode ask_log(channel::ToNode question, std::int64_t session = channel::kKeeperSession) {
+        std::optional<FromNode> told;
+        engine->session = session;
+        run(ask_log(engine.get(), std::move(question), &told));
+        return std::move(told).value();
+    }
+};
+
+std::string file_of(const std::string& topic_id, columnar::Stretch offsets) {
+    return columnar::FileName{.topic_id = topic_id, .offsets = offsets}.text();
+}
+
+channel::ReadOn read_of(const std::string& topic, const std::string& id, std::int64_t cursor) {
+    channel::ReadOn question;
+    question.cursor = cursor;
+    question.topic = topic;
+    question.topic_id = id;
+    question.end = 4;
+    return question;
+}
+
+template <class Message>
+bool is(const FromNode& told) {
+    return std::holds_alternative<Message>(told.message);
+}
+
+TEST_CASE("an engine runs without sessions as long as a topic always has column files") {
+    ColumnNode node;
+    node.create("t", {{"schema", "id BIGINT"}});
+    node.wait(60);
+    CHECK(node.starts == 0);
+    SUBCASE("by its setting") {
+        node.set("columns", "always");
+    }
+    SUBCASE("for sorted copies") {
+        node.set("clustering.columns", "id");
+    }
+    node.wait(1000);
+    CHECK(node.starts == 1);
+    CHECK_FALSE(node.engine->is_dead);
+    node.set("columns", "never");
+    node.wait(400);
+    CHECK(node.starts == 1);
+    CHECK(node.engine->is_dead);
+}
+
+TEST_CASE("no engine starts for column files that cannot be") {
+    ColumnNode node(stay_quiet, {.has_columns = false});
+    node.create("t", {{"columns", "always"}});
+    ColumnNode other;
+    other.create("t", {{"columns", "always"}, {"cleanup.policy", "compact,delete"}});
+    node.wait(60);
+    other.wait(60);
+    CHECK(node.starts + other.starts == 0);
+}
+
+TEST_CASE("an engine for column files that ends is started again, less and less often") {
+    ColumnNode node([](Engine* engine) -> Task<void> { co_return engine->die(); });
+    node.create("t", {{"columns", "always"}});
+    node.wait(600);
+    CHECK(node.starts >= 10);
+    CHECK(node.starts <= 20);
+    node.script = stay_quiet;
+    node.wait(200);
+    REQUIRE_FALSE(node.engine->is_dead);
+    node.engine->die();
+    node.wait(3);
+    CHECK_FALSE(node.engine->is_dead);
+}
+
+TEST_CASE("an engine for column files makes room for a user with other rights, and comes back") {
+    ColumnNode node(greet, {.engines_most = 1}, false);
+    const std::string id = node.create("t", {{"columns", "always"}});
+    node.wait(1);
+    CHECK(node.ask() == "hello");
+    CHECK_FALSE(node.rights.empty());
+    CHECK(is<channel::Failed>(node.ask_log(read_of("t", id, 1))));
+    node.wait(400);
+    CHECK(node.starts == 3);
+    CHECK(node.rights.empty());
+}
+
+TEST_CASE("an engine for column files reads before any session, but not the audit") {
+    ColumnNode node(stay_quiet, {}, false);
+    const std::string id = node.create("t", {{"columns", "always"}});
+    node.wait(1);
+    CHECK(is<channel::Batches>(node.ask_log(read_of("t", id, 1))));
+    const FromNode told = node.ask_log(read_of(std::string(metadata::kAuditTopicName), id, 2));
+    CHECK(std::get<channel::Failed>(told.message).sqlstate == "42501");
+}
+
+TEST_CASE("a cursor of the keeper does not begin anew when its user is replaced") {
+    ColumnNode node(greet);
+    const std::string id = node.create("t");
+    CHECK(node.ask() == "hello");
+    CHECK(is<channel::Batches>(node.ask_log(read_of("t", id, 1))));
+    node.set("columns", "always");
+    CHECK(is<channel::Failed>(node.ask_log(read_of("t", id, 1))));
+    CHECK(is<channel::Batches>(node.ask_log(read_of("t", id, 2))));
+}
+
+TEST_CASE("the files of an engine that does not run go with their records") {
+    ColumnNode node(greet);
+    const std::string id = node.create("t");
+    const Names names{file_of(id, {0, 2}), file_of(id, {2, 4}), id + ".metadata.json"};
+    for (const std::string& folder : {kFolder, kOtherFolder}) node.leave(folder, names);
+    node.wait(100);
+    CHECK(node.files() == names);
+    Names left;
+    SUBCASE("the topic is deleted") {
+        protocol::DeleteTopicsRequest request;
+        request.topic_names = {"t"};
+        node.call(5, request);
+    }
+    SUBCASE("it may have no files") {
+        node.set("columns", "never");
+    }
+    SUBCASE("it is compacted for a moment") {
+        node.set("cleanup.policy", "compact");
+        node.set("cleanup.policy", "delete");
+    }
+    SUBCASE("its log starts later") {
+        protocol::DeleteRecordsRequest request;
+        request.topics.push_back({.name = "t", .partitions = {{.offset = 1}}});
+        node.call(2, request);
+        node.wait(60);
+        left = {names[1]};
+    }
+    SUBCASE("the disk is nearly full") {
+        node.cluster.host.disk().set_capacity(1000);
+    }
+    node.wait(6);
+    CHECK(node.files() == left);
+    CHECK(node.files(kOtherFolder) == left);
+}
+
+TEST_CASE("an engine that runs keeps its folder, unless it may have missed a compaction") {
+    ColumnNode node(greet);
+    const std::string id = node.create("t");
+    CHECK(node.ask() == "hello");
+    const Names names{file_of(id, {0, 4}), "unknown~"};
+    node.run(ColumnNode::write(&node.ports().disk, kFolder, names));
+    node.set("cleanup.policy", "compact");
+    node.wait(1);
+    CHECK(node.files() == names);
+    node.set("cleanup.policy", "delete");
+    node.wait(1);
+    CHECK(node.files() == Names{"unknown~"});
+    node.wait(400);
+    CHECK(node.files().empty());
+}
+
+TEST_CASE("a node tells a topic's column files without an engine") {
+    ColumnNode node(greet);
+    const std::string id = node.create("t");
+    const std::string other = node.create("other");
+    node.leave(kFolder, {file_of(id, {0, 2}), id + ".metadata.json", file_of(other, {0, 4})});
+    node.leave(kOtherFolder, {file_of(id, {1, 3})});
+    const int starts = node.starts;
+    protocol::ListRangesRequest request;
+    request.topics.push_back({.name = "t", .partitions = {{}}});
+    CHECK(node.call(2, request).topics.at(0).partitions.at(0).column_files == 0);
+    request.wants_columns = true;
+    const client::RangeAnswer answer = node.call(2, request).topics.at(0).partitions.at(0);
+    CHECK(answer.column_files == 2);
+    CHECK(answer.column_bytes == 10);
+    CHECK(answer.column_offsets == 3);
+    CHECK(node.starts == starts);
+}
+
+TEST_CASE("the counters of column files go on when an engine ends") {
+    ColumnNode node([](Engine* engine) -> Task<void> {
+        channel::ColumnUsage usage;
+        usage.file_count = 2;
+        usage.made_rows = 7;
+        co_await engine->send(usage);
+    });
+    node.create("t", {{"columns", "always"}});
+    node.wait(1);
+    node.engine->die();
+    node.wait(5);
+    const std::string metrics = node.cluster.metrics();
+    CHECK(has(metrics, "\ndlog_sql_column_files 2\n"));
+    CHECK(has(metrics, "\ndlog_sql_column_rows_made_total 14\n"));
+}
+
+TEST_CASE("bytes of column files wait for the user's quota, if there is one") {
+    ColumnNode node(greet);
+    const std::unique_ptr<Session> session = node.open();
+    node.run(node.advance(session.get()));
+    const std::int64_t number = node.engine->session;
+    const auto is_metered = [&] {
+        const FromNode told = node.ask_log(channel::FindTopic(), number);
+        return std::get<channel::TopicList>(told.message).is_metered;
+    };
+    CHECK_FALSE(is_metered());
+    protocol::AlterClientQuotasRequest quota;
+    quota.entries.push_back({.entity = {{.entity_type = "user", .entity_name = "ann"}},
+                             .ops = {{.key = "consumer_byte_rate", .value = 1000}}});
+    node.call(1, quota);
+    CHECK(is_metered());
+    channel::Charge charge;
+    charge.bytes = 11'000;
+    const Instant before = node.ports().clock.now();
+    CHECK(is<channel::Done>(node.ask_log(charge, number)));
+    CHECK((node.ports().clock.now() - before).ms() / 1000 == 10);
+    node.run(session->close());
+}
+
+/// Has any file that it is asked for.
+Task<void> offer_copies(Engine* engine) {
+    while (co_await engine->await<channel::AskCopies>()) {
+        channel::TablePositionAnswer answer;
+        answer.position = 4;
+        protocol::Writer writer;
+        REQUIRE(protocol::write_record(writer, std::variant<channel::TablePositionAnswer>(answer)));
+        const Buffer body = writer.take();
+        co_await engine->send(channel::Copies(), std::string(as_text(body.view())));
+    }
+}
+
+TEST_CASE("an engine for other rights gets column files from the one for all, if it may read") {
+    ColumnNode node(offer_copies, {.engines_most = 2}, false);
+    const std::string id = node.create("t", {{"columns", "always"}});
+    node.wait(1);
+    channel::FindCopy question;
+    question.topic = "t";
+    question.topic_id = id;
+    question.version = columnar::CopyRequest().text();
+    question.least = 1;
+    // It does not ask itself.
+    CHECK_FALSE(std::get<channel::Truth>(node.ask_log(question).message).is_true);
+
+    node.script = greet;
+    CHECK(node.ask() == "hello");
+    CHECK(is<channel::Failed>(node.ask_log(question)));
+
+    protocol::CreateAclsRequest rule;
+    rule.creations.push_back({.resource_type = 2,  // a topic
+                              .resource_name = "t",
+                              .resource_pattern_type = 3,  // literal
+                              .principal = "User:ann",
+                              .host = "*",
+                              .operation = 3,  // read
+                              .permission_type = 3});
+    node.call(2, rule);
+    CHECK(node.ask() == "hello");
+    CHECK(std::get<channel::Truth>(node.ask_log(question).message).is_true);
+}
+
+}  // namespace
+}  // namespace dlog::sql::testing

@@ -1,0 +1,14 @@
+/// What a topic's settings mean for its column files.
+#pragma once
+
+#include "engine/log.h"
+#include "node/view.h"
+
+namespace dlog::sql {
+
+[[nodiscard]] engine::ColumnPolicy column_policy_of(const node::TopicView& view);
+
+/// Whether the topic gets files although no statement reads it.
+[[nodiscard]] bool always_has_columns(const node::TopicView& view);
+
+}  // namespace dlog::sql
