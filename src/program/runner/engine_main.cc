@@ -10,6 +10,7 @@
 #include <cstdlib>
 #include <deque>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <semaphore>
 #include <string>
@@ -121,13 +122,23 @@ std::unique_ptr<runner::TableKeeper> keep_tables(engine::Engine& engine,
     return std::make_unique<runner::TableKeeper>(engine, find_log, report);
 }
 
+void report_columns(remote::FrameStream& first_core, const engine::ColumnUsage& usage) {
+    channel::ColumnUsage message;
+    message.file_count = usage.file_count;
+    message.bytes = usage.bytes;
+    message.made_rows = usage.made_rows;
+    message.merged_rows = usage.merged_rows;
+    message.copied_files = usage.copied_files;
+    message.damaged_files = usage.damaged_files;
+    message.failed_jobs = usage.failed_jobs;
+    (void)first_core.send({}, message);
+}
+
 /// Starts the thread that keeps column files, if there may be any. It asks on the same core as
 /// `tables`.
-std::unique_ptr<runner::ColumnThread> keep_columns(engine::Engine& engine,
-                                                   std::uint32_t cpu_percent,
-                                                   const runner::TableKeeper::FindLog& find_log,
-                                                   const runner::TableKeeper& tables,
-                                                   remote::NodePages pages) {
+std::unique_ptr<runner::ColumnThread> keep_columns(
+    engine::Engine& engine, std::uint32_t cpu_percent, const runner::TableKeeper::FindLog& find_log,
+    const runner::TableKeeper& tables, remote::NodePages pages, remote::FrameStream& first_core) {
     if (engine.column_keeper() == nullptr) return nullptr;
     const auto find_source = [find_log, &tables, pages] {
         const std::size_t core = tables.core();
@@ -142,9 +153,10 @@ std::unique_ptr<runner::ColumnThread> keep_columns(engine::Engine& engine,
     };
     return std::make_unique<runner::ColumnThread>(
         *engine.column_keeper(), cpu_percent,
-        runner::ColumnThread::Callbacks{.find_source = find_source,
-                                        .report = [](const engine::ColumnUsage&) {},
-                                        .complain = complain});
+        runner::ColumnThread::Callbacks{
+            .find_source = find_source,
+            .report = std::bind_front(report_columns, std::ref(first_core)),
+            .complain = complain});
 }
 
 /// Serves each core on a thread of its own, and returns when the node has gone.
@@ -206,7 +218,7 @@ int main(int count, char** arguments) {
     const auto find_log = keeper_logs(logs, remote::NodePages(memory));
     const auto keeper = keep_tables(*engine, find_log, clients.front());
     const auto columns = keep_columns(*engine, options->columns_cpu_percent, find_log, *keeper,
-                                      remote::NodePages(memory));
+                                      remote::NodePages(memory), clients.front());
     std::deque<runner::Sessions> cores;
     for (std::size_t core = 0; core < core_count; ++core) {
         const runner::SessionHome home{.core = core,

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "columnar/jobs.h"
+#include "duck/column_copies.h"
 #include "duck/column_layout.h"
 #include "duck/column_maker.h"
 #include "duck/errors.h"
@@ -28,6 +29,8 @@ constexpr int kReadsForFile = 3;
 constexpr std::int64_t kSlowMs = 10'000;
 /// With `columns=always`, a gap gets a file after this time, however small it is.
 constexpr std::int64_t kLatestMs = 30'000;
+/// A gap that another engine should fill gets a file of this one after this time.
+constexpr std::int64_t kCopyWaitMs = 60'000;
 /// The pause between two visits of a topic doubles while they find nothing to do.
 constexpr std::int64_t kPauseLeastMs = 500;
 constexpr std::int64_t kPauseMostMs = 4'000;
@@ -47,6 +50,7 @@ struct Visits {
     bool has_failed = false;
     /// By partition: since when it has had a gap that is too small for a file.
     std::map<std::int32_t, std::int64_t> waits_since_ms = {};
+    std::map<std::int32_t, ColumnCopies> copies = {};  ///< by partition
 };
 
 /// One partition during a visit.
@@ -86,6 +90,7 @@ class Keeper final : public engine::ColumnKeeper {
         engine::ColumnUsage usage = store_->usage();
         usage.made_rows = made_rows_;
         usage.merged_rows = merged_rows_;
+        usage.copied_files = copied_files_;
         usage.failed_jobs = failed_jobs_;
         return usage;
     }
@@ -213,9 +218,40 @@ class Keeper final : public engine::ColumnKeeper {
         if (waited >= kLatestMs && topic.columns == engine::ColumnPolicy::kAlways)
             partition.least = 1;
         const std::optional<Job> job = columnar::next_job(partition, sizes_);
-        if (job ? job->kind == Job::Kind::kMake : columnar::find_gaps(partition).empty())
-            waits.erase(place.partition);
+        const bool makes = job && job->kind == Job::Kind::kMake;
+        if (makes && is_second(place) && asks_for_all(topic)) {
+            const bool trims = !known.empty() && known.front().offsets.first < place.range.first;
+            if (waited < kCopyWaitMs && !trims) return std::nullopt;
+            // The rest of a long gap does not wait again.
+            if (job->offsets.size() == sizes_.made_most()) return job;
+        }
+        if (job ? makes : columnar::find_gaps(partition).empty()) waits.erase(place.partition);
         return job;
+    }
+
+    /// Whether another engine is the first to make the partition's files: the leader's one for all
+    /// rights.
+    [[nodiscard]] bool is_second(const Place& place) const {
+        return place.range.is_remote || !serves_always_;
+    }
+
+    /// Fetches another engine's file for the offset, or else for the first gap. Returns whether one
+    /// came.
+    bool copy(const Place& place, std::optional<std::int64_t> offset) {
+        const ColumnCopies::Target target{.store = *store_,
+                                          .log = place.turn.log,
+                                          .topic = place.visits.topic,
+                                          .partition = place.partition,
+                                          .offsets = place.offsets(),
+                                          .pause = place.turn.pause};
+        ColumnCopies& copies = place.visits.copies[place.partition];
+        const bool has_come =
+            offset ? copies.fetch(target, *offset)
+                   : copies.fetch_first_gap(target, asks_for_all(*target.topic), place.turn.now_ms);
+        if (!has_come) return false;
+        ++copied_files_;
+        place.visits.waits_since_ms.erase(place.partition);
+        return true;
     }
 
     /// Returns whether the partition had a job.
@@ -223,7 +259,9 @@ class Keeper final : public engine::ColumnKeeper {
         // A leader that tells no epoch gives nothing to bind a file to.
         if (place.range.epoch == engine::kNoEpoch && !place.offsets().is_empty()) return false;
         std::vector<ColumnFilePtr> files = sweep(place);
+        if (is_second(place) && copy(place, std::nullopt)) return true;
         const std::optional<Job> job = choose_job(place, files);
+        if (job && job->kind == Job::Kind::kMake && copy(place, job->offsets.first)) return true;
         if (!job && (files.empty() || sorted_columns(*place.visits.topic).empty())) return false;
 
         const auto database = database_();
@@ -239,7 +277,8 @@ class Keeper final : public engine::ColumnKeeper {
                                 .pause = place.turn.pause};
         if (!job) return sort_next(maker, files);
         if (job->kind == Job::Kind::kMake) {
-            made_rows_ += maker.make(place.turn.log, job->offsets);
+            made_rows_ += maker.make(place.turn.log,
+                                     place.visits.copies[place.partition].aligned(job->offsets));
             return true;
         }
         std::erase_if(files, [&](const ColumnFilePtr& file) {
@@ -284,6 +323,7 @@ class Keeper final : public engine::ColumnKeeper {
     std::string last_topic_;
     std::atomic<std::int64_t> made_rows_ = 0;
     std::atomic<std::int64_t> merged_rows_ = 0;
+    std::atomic<std::int64_t> copied_files_ = 0;
     std::atomic<std::int64_t> failed_jobs_ = 0;
 };
 

@@ -5,6 +5,7 @@
 #include <duckdb/storage/object_cache.hpp>
 
 #include "duck/catalog.h"
+#include "duck/column_copies.h"
 #include "duck/column_keeper.h"
 #include "duck/cypher_functions.h"
 #include "duck/document_functions.h"
@@ -54,6 +55,10 @@ class DuckEngine : public engine::Engine {
     }
 
     std::int64_t table_position(std::string_view topic_id, std::string_view version) override {
+        if (const auto request = columnar::parse_copy_request(version); request && columns_) {
+            const ColumnFilePtr file = find_requested(*columns_, std::string(topic_id), *request);
+            return file ? file->name().offsets.end : 0;
+        }
         const auto [database, view] = find(topic_id, version);
         return view ? view->saved() : 0;
     }
@@ -61,6 +66,8 @@ class DuckEngine : public engine::Engine {
     std::unique_ptr<engine::TableCopy> copy_table(std::string_view topic_id,
                                                   std::string_view version,
                                                   const std::atomic<bool>& is_unwanted) override {
+        if (const auto request = columnar::parse_copy_request(version); request && columns_)
+            return copy_requested(*columns_, std::string(topic_id), *request);
         const auto [database, view] = find(topic_id, version);
         if (!view || view->saved() == 0) return nullptr;
         try {

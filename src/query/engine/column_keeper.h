@@ -13,8 +13,9 @@ struct ColumnUsage {
     std::int64_t file_count = 0;
     std::int64_t bytes = 0;
     // These count since the engine has started.
-    std::int64_t made_rows = 0;    ///< written from records
-    std::int64_t merged_rows = 0;  ///< written from other files
+    std::int64_t made_rows = 0;     ///< written from records
+    std::int64_t merged_rows = 0;   ///< written from other files
+    std::int64_t copied_files = 0;  ///< from other engines
     std::int64_t damaged_files = 0;
     std::int64_t failed_jobs = 0;
 

@@ -1,0 +1,61 @@
+/// Column files on their way from one engine to another. A copy is the file's name as its first
+/// piece, and then its bytes.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "columnar/copy_request.h"
+#include "columnar/stretch.h"
+#include "duck/column_store.h"
+#include "engine/log.h"
+#include "engine/table_copy.h"
+
+namespace dlog::duck {
+
+/// Returns null if no file fits the request. It reads no bytes.
+[[nodiscard]] ColumnFilePtr find_requested(ColumnStore& store, const std::string& topic_id,
+                                           const columnar::CopyRequest& request);
+/// Returns null if no file fits the request, or if that file is damaged.
+[[nodiscard]] std::unique_ptr<engine::TableCopy> copy_requested(
+    ColumnStore& store, const std::string& topic_id, const columnar::CopyRequest& request);
+
+/// Fetches the files of one partition from other engines. Its functions return whether the store
+/// has a new file, and throw if the store cannot write it. For one thread at a time.
+class ColumnCopies {
+  public:
+    /// The partition as it is now.
+    struct Target {
+        ColumnStore& store;
+        engine::Log& log;
+        const engine::TopicPtr& topic;
+        std::int32_t partition = 0;
+        columnar::Stretch offsets;
+        /// As `engine::ColumnKeeper::Turn::pause`.
+        const std::function<bool()>& pause;
+    };
+
+    /// Asks for the file that has this offset.
+    [[nodiscard]] bool fetch(const Target& target, std::int64_t offset);
+    /// Asks for the first gap, unless it has just done so in vain. Without `wants_all`, only
+    /// offsets that a statement has read are gaps, and it asks once after each statement.
+    [[nodiscard]] bool fetch_first_gap(const Target& target, bool wants_all, std::int64_t now_ms);
+
+    /// Shortens the offsets of a file that is about to be made, so that it ends where a refused
+    /// copy does. The next copy then begins at its end.
+    [[nodiscard]] columnar::Stretch aligned(columnar::Stretch made) const;
+
+  private:
+    struct Miss {
+        std::int64_t at_ms = 0;
+        std::int64_t read_count = 0;  ///< `ColumnStore::read_count` at that time
+    };
+    std::optional<Miss> miss_;
+    /// From the offset that was asked for to the end of the file that came and was of no use.
+    columnar::Stretch refused_;
+};
+
+}  // namespace dlog::duck
