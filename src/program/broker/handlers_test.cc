@@ -91,6 +91,21 @@ TEST_CASE("ApiVersions tells the table; an unknown version of it is answered in 
     cluster.run(ask_unknown_api_versions);
 }
 
+Task<void> ask_features(Wire& wire) {
+    const protocol::ApiVersionsRequest request{.client_software_name = "test",
+                                               .client_software_version = "1"};
+    const auto old = co_await call(wire, 3, request);
+    REQUIRE(old.message.supported_features.size() == 1);
+    CHECK(old.message.supported_features[0].min_version >= 1);
+    const auto newer = co_await call(wire, 4, request);
+    CHECK(newer.message.supported_features.size() == 2);
+}
+
+TEST_CASE("ApiVersions before version 4 tells no feature that begins at 0 (KAFKA-17011)") {
+    Cluster cluster;
+    cluster.run(ask_features);
+}
+
 // ---- metadata and administration ----
 
 Task<void> ask_metadata(Wire& wire) {

@@ -75,6 +75,10 @@ port::Task<Response> handle_api_versions(Request request) {
                                      .max_version = api.version_max});
         }
         add_features(*request.core, body);
+        // KAFKA-17011: Java clients that ask in an older version fail on a range that begins at 0.
+        if (request.version < 4)
+            std::erase_if(body.supported_features,
+                          [](const auto& feature) { return feature.min_version == 0; });
     }
     co_return respond(request, body);
 }
