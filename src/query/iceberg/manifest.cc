@@ -1,0 +1,129 @@
+#include "iceberg/manifest.h"
+
+#include <string_view>
+
+#include "base/assert.h"
+#include "iceberg/avro.h"
+
+namespace dlog::iceberg {
+namespace {
+
+/// Iceberg's spec, "Manifests". Optional fields that are never set are left out, except those that
+/// an entry inherits from the list.
+constexpr std::string_view kEntrySchema = R"({"type":"record","name":"manifest_entry","fields":[
+{"name":"status","field-id":0,"type":"int"},
+{"name":"snapshot_id","field-id":1,"type":["null","long"],"default":null},
+{"name":"sequence_number","field-id":3,"type":["null","long"],"default":null},
+{"name":"file_sequence_number","field-id":4,"type":["null","long"],"default":null},
+{"name":"data_file","field-id":2,"type":{"type":"record","name":"r2","fields":[
+ {"name":"content","field-id":134,"type":"int"},
+ {"name":"file_path","field-id":100,"type":"string"},
+ {"name":"file_format","field-id":101,"type":"string"},
+ {"name":"partition","field-id":102,"type":{"type":"record","name":"r102","fields":[]}},
+ {"name":"record_count","field-id":103,"type":"long"},
+ {"name":"file_size_in_bytes","field-id":104,"type":"long"},
+ {"name":"lower_bounds","field-id":125,"default":null,"type":["null",
+  {"type":"array","logicalType":"map","items":{"type":"record","name":"k126_v127","fields":[
+   {"name":"key","field-id":126,"type":"int"},{"name":"value","field-id":127,"type":"bytes"}]}}]},
+ {"name":"upper_bounds","field-id":128,"default":null,"type":["null",
+  {"type":"array","logicalType":"map","items":{"type":"record","name":"k129_v130","fields":[
+   {"name":"key","field-id":129,"type":"int"},{"name":"value","field-id":130,"type":"bytes"}]}}]}
+]}}]})";
+
+/// Iceberg's spec, "Manifest Lists".
+constexpr std::string_view kListSchema = R"({"type":"record","name":"manifest_file","fields":[
+{"name":"manifest_path","field-id":500,"type":"string"},
+{"name":"manifest_length","field-id":501,"type":"long"},
+{"name":"partition_spec_id","field-id":502,"type":"int"},
+{"name":"content","field-id":517,"type":"int"},
+{"name":"sequence_number","field-id":515,"type":"long"},
+{"name":"min_sequence_number","field-id":516,"type":"long"},
+{"name":"added_snapshot_id","field-id":503,"type":"long"},
+{"name":"added_files_count","field-id":504,"type":"int"},
+{"name":"existing_files_count","field-id":505,"type":"int"},
+{"name":"deleted_files_count","field-id":506,"type":"int"},
+{"name":"added_rows_count","field-id":512,"type":"long"},
+{"name":"existing_rows_count","field-id":513,"type":"long"},
+{"name":"deleted_rows_count","field-id":514,"type":"long"}]})";
+
+constexpr std::int64_t kAdded = 1;
+constexpr std::int64_t kDataContent = 0;
+constexpr std::int64_t kSpecId = 0;
+// The branches of an optional field.
+constexpr std::int64_t kNull = 0;
+constexpr std::int64_t kNotNull = 1;
+
+void append_longs(std::string& to, std::initializer_list<std::int64_t> numbers) {
+    for (const std::int64_t number : numbers) append_avro_long(to, number);
+}
+
+/// The bytes of a bound of this type (appendix D), or 0 if it gets no bounds.
+int bound_bytes(std::string_view type) {
+    if (type == "int" || type == "date") return 4;
+    return type == "long" || type == "timestamp" || type == "timestamptz" ? 8 : 0;
+}
+
+void append_bounds(std::string& to, const Schema& schema, const Footer& footer,
+                   std::int64_t Bounds::* side) {
+    std::string pairs;
+    std::int64_t count = 0;
+    for (const Field& field : schema.fields) {
+        const auto found = footer.bounds.find(field.id);
+        const int size = bound_bytes(field.type);
+        if (found == footer.bounds.end() || size == 0) continue;
+        append_longs(pairs, {field.id, size});
+        for (int i = 0; i < size; ++i) pairs += static_cast<char>(found->second.*side >> 8 * i);
+        ++count;
+    }
+    if (count == 0) return append_avro_long(to, kNull);
+    append_longs(to, {kNotNull, count});
+    to += pairs;
+    append_avro_long(to, 0);  // ends the array
+}
+
+}  // namespace
+
+Totals totals_of(std::span<const DataFile> files) {
+    Totals totals{.files = std::ssize(files)};
+    for (const DataFile& file : files) {
+        totals.rows += file.footer.row_count;
+        totals.bytes += file.bytes;
+    }
+    return totals;
+}
+
+std::string manifest_file(const Schema& schema, std::span<const DataFile> files) {
+    std::string entries;
+    for (const DataFile& file : files) {
+        DLOG_ASSERT(file.bytes > 0 && file.footer.row_count >= 0, file.location);
+        append_longs(entries, {kAdded, kNull, kNull, kNull, kDataContent});
+        append_avro_bytes(entries, file.location);
+        append_avro_bytes(entries, "PARQUET");
+        append_longs(entries, {file.footer.row_count, file.bytes});
+        append_bounds(entries, schema, file.footer, &Bounds::least);
+        append_bounds(entries, schema, file.footer, &Bounds::most);
+    }
+    return avro_file(kEntrySchema,
+                     {{"schema", schema.json()},
+                      {"schema-id", std::to_string(schema.id)},
+                      {"partition-spec", "[]"},
+                      {"partition-spec-id", std::to_string(kSpecId)},
+                      {"format-version", "2"},
+                      {"content", "data"}},
+                     files.size(), entries);
+}
+
+std::string manifest_list_file(std::int64_t snapshot_id, const Manifest& manifest) {
+    DLOG_ASSERT(snapshot_id > 0 && manifest.bytes > 0, snapshot_id, manifest.bytes);
+    std::string entry;
+    append_avro_bytes(entry, manifest.location);
+    append_longs(entry, {manifest.bytes, kSpecId, kDataContent});
+    append_longs(entry, {snapshot_id, snapshot_id, snapshot_id});
+    append_longs(entry, {manifest.totals.files, 0, 0, manifest.totals.rows, 0, 0});
+    const std::string id = std::to_string(snapshot_id);
+    return avro_file(kListSchema,
+                     {{"format-version", "2"}, {"snapshot-id", id}, {"sequence-number", id}}, 1,
+                     entry);
+}
+
+}  // namespace dlog::iceberg

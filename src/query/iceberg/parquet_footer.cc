@@ -1,0 +1,195 @@
+#include "iceberg/parquet_footer.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace dlog::iceberg {
+namespace {
+
+/// The types of Thrift's compact protocol that Parquet's footer has.
+enum class Kind : std::uint8_t {
+    kStop = 0,
+    kTrue = 1,
+    kFalse = 2,
+    kByte = 3,
+    kI16 = 4,
+    kI32 = 5,
+    kI64 = 6,
+    kDouble = 7,
+    kBinary = 8,
+    kList = 9,
+    kStruct = 12,
+};
+
+constexpr int kDepthMost = 16;
+
+// The numbers of fields in parquet.thrift, by their structs.
+constexpr int kFileSchema = 2, kFileRowCount = 3, kFileRowGroups = 4;
+constexpr int kElementType = 1, kElementFieldId = 9;
+constexpr int kGroupColumns = 1;
+constexpr int kChunkMetadata = 3;
+constexpr int kMetadataStatistics = 12;
+constexpr int kStatisticsMost = 5, kStatisticsLeast = 6;
+// Its physical types.
+constexpr int kInt32 = 1, kInt64 = 2;
+
+/// A value of any type.
+struct Node {
+    std::int64_t field = 0;  ///< its number in the struct that has it
+    std::int64_t number = 0;
+    std::string_view bytes = {};
+    std::vector<Node> parts = {};  ///< of a list or a struct
+
+    /// Returns an empty node with `field` 0 if the struct lacks it.
+    [[nodiscard]] const Node& operator[](int wanted) const {
+        static const Node kMissing;
+        const auto found = std::ranges::find(parts, wanted, &Node::field);
+        return found == parts.end() ? kMissing : *found;
+    }
+};
+
+/// After a failure it reads zeros, which end every struct.
+class ThriftReader {
+  public:
+    explicit ThriftReader(std::string_view bytes) : rest_(bytes) {}
+
+    [[nodiscard]] bool has_failed() const { return has_failed_; }
+
+    Node read(Kind kind, int depth) {
+        if (depth > kDepthMost) return fail();
+        switch (kind) {
+            case Kind::kTrue:  // in a list, where it has a byte
+            case Kind::kFalse:
+            case Kind::kByte:
+                return {.number = take_byte()};
+            case Kind::kI16:
+            case Kind::kI32:
+            case Kind::kI64:
+                return {.number = take_signed()};
+            case Kind::kDouble:
+                return {.bytes = take(sizeof(double))};
+            case Kind::kBinary:
+                return {.bytes = take(take_unsigned())};
+            case Kind::kList:
+                return read_list(depth);
+            case Kind::kStruct:
+                return read_struct(depth);
+            default:
+                return fail();
+        }
+    }
+
+  private:
+    Node read_list(int depth) {
+        const std::uint8_t head = take_byte();
+        const std::uint64_t count = head >> 4 == 15 ? take_unsigned() : head >> 4U;
+        Node list;
+        while (list.parts.size() < count && !has_failed_)
+            list.parts.push_back(read(static_cast<Kind>(head & 15), depth + 1));
+        return list;
+    }
+
+    Node read_struct(int depth) {
+        Node all;
+        std::int64_t field = 0;
+        for (std::uint8_t head = take_byte(); head != 0; head = take_byte()) {
+            field = head >> 4 == 0 ? static_cast<std::int16_t>(take_signed()) : field + (head >> 4);
+            const auto kind = static_cast<Kind>(head & 15);
+            if (kind == Kind::kTrue || kind == Kind::kFalse) continue;
+            all.parts.push_back(read(kind, depth + 1));
+            all.parts.back().field = field;
+        }
+        return all;
+    }
+
+    Node fail() {
+        has_failed_ = true;
+        rest_ = {};
+        return {};
+    }
+
+    std::string_view take(std::uint64_t count) {
+        if (count > rest_.size()) return fail().bytes;
+        const std::string_view taken = rest_.substr(0, count);
+        rest_.remove_prefix(count);
+        return taken;
+    }
+
+    std::uint8_t take_byte() {
+        const std::string_view taken = take(1);
+        return taken.empty() ? 0 : static_cast<std::uint8_t>(taken[0]);
+    }
+
+    std::uint64_t take_unsigned() {
+        std::uint64_t number = 0;
+        for (int shift = 0; shift < 64; shift += 7) {
+            const std::uint8_t byte = take_byte();
+            number |= std::uint64_t{byte & 127U} << shift;
+            if (byte < 128) return number;
+        }
+        fail();
+        return 0;
+    }
+
+    std::int64_t take_signed() {
+        const std::uint64_t zigzag = take_unsigned();
+        return static_cast<std::int64_t>(zigzag % 2 == 0 ? zigzag / 2 : ~(zigzag / 2));
+    }
+
+    std::string_view rest_;
+    bool has_failed_ = false;
+};
+
+std::uint64_t little_endian(std::string_view bytes) {
+    std::uint64_t number = 0;
+    for (std::size_t i = 0; i < bytes.size(); ++i)
+        number |= std::uint64_t{static_cast<std::uint8_t>(bytes[i])} << 8 * i;
+    return number;
+}
+
+std::optional<std::int64_t> bound_in(std::string_view bytes) {
+    if (bytes.size() == 4) return static_cast<std::int32_t>(little_endian(bytes));
+    if (bytes.size() == 8) return static_cast<std::int64_t>(little_endian(bytes));
+    return std::nullopt;
+}
+
+std::optional<Bounds> bounds_of(const std::vector<Node>& row_groups, std::size_t column) {
+    std::optional<Bounds> all;
+    for (const Node& group : row_groups) {
+        const std::vector<Node>& chunks = group[kGroupColumns].parts;
+        if (column >= chunks.size()) return std::nullopt;
+        const Node& statistics = chunks[column][kChunkMetadata][kMetadataStatistics];
+        const auto least = bound_in(statistics[kStatisticsLeast].bytes);
+        const auto most = bound_in(statistics[kStatisticsMost].bytes);
+        if (!least || !most) return std::nullopt;
+        all = all ? Bounds{std::min(all->least, *least), std::max(all->most, *most)}
+                  : Bounds{*least, *most};
+    }
+    return all;
+}
+
+}  // namespace
+
+std::optional<std::uint32_t> footer_bytes(std::string_view trailer) {
+    if (trailer.size() != kTrailerBytes || !trailer.ends_with("PAR1")) return std::nullopt;
+    return static_cast<std::uint32_t>(little_endian(trailer.substr(0, 4)));
+}
+
+std::optional<Footer> parse_footer(std::string_view bytes) {
+    ThriftReader reader(bytes);
+    const Node file = reader.read(Kind::kStruct, 0);
+    const Node& rows = file[kFileRowCount];
+    if (reader.has_failed() || rows.field == 0 || rows.number < 0) return std::nullopt;
+    Footer footer{.row_count = rows.number};
+    std::size_t column = 0;
+    for (const Node& element : file[kFileSchema].parts) {
+        const Node& type = element[kElementType];
+        if (type.field == 0) continue;  // It groups other elements, and has no column of its own.
+        const auto bounds = bounds_of(file[kFileRowGroups].parts, column++);
+        if (bounds && (type.number == kInt32 || type.number == kInt64))
+            footer.bounds.emplace(element[kElementFieldId].number, *bounds);
+    }
+    return footer;
+}
+
+}  // namespace dlog::iceberg

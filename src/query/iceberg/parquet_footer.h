@@ -1,0 +1,33 @@
+/// Reads the counts and bounds that a Parquet file has in its footer (parquet.thrift).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+
+namespace dlog::iceberg {
+
+struct Bounds {
+    std::int64_t least = 0;
+    std::int64_t most = 0;
+
+    bool operator==(const Bounds&) const = default;
+};
+
+struct Footer {
+    std::int64_t row_count = 0;
+    /// By field id, of the INT32 and INT64 columns that have bounds in every row group.
+    std::map<std::int32_t, Bounds> bounds = {};
+};
+
+/// A file ends with its footer and then so many bytes.
+inline constexpr std::size_t kTrailerBytes = 8;
+
+/// Returns the length of the footer, or nothing if this is not the end of a Parquet file.
+[[nodiscard]] std::optional<std::uint32_t> footer_bytes(std::string_view trailer);
+/// Returns nothing if it is malformed.
+[[nodiscard]] std::optional<Footer> parse_footer(std::string_view bytes);
+
+}  // namespace dlog::iceberg
