@@ -11,6 +11,7 @@
 #include "duck/column_layout.h"
 #include "duck/column_maker.h"
 #include "duck/errors.h"
+#include "duck/iceberg_tables.h"
 #include "duck/rules.h"
 #include "duck/table_indexes.h"
 
@@ -62,15 +63,20 @@ struct Place {
 class Keeper final : public engine::ColumnKeeper {
   public:
     Keeper(const engine::Options& options, std::shared_ptr<ColumnStore> store,
-           FindDatabase database)
+           FindDatabase database, Connect connect)
         : sizes_{.group = options.column_group_rows},
           serves_always_(options.serves_always),
           store_(std::move(store)),
-          database_(std::move(database)) {}
+          database_(std::move(database)),
+          iceberg_(store_, std::move(connect), sizes_.group) {}
 
     engine::Result<bool> keep(const Turn& turn) override {
         store_->make_room();
         DLOG_TRY(find_topics(turn));
+        if (auto published = iceberg_.publish(turn); !published) {
+            ++failed_jobs_;
+            return std::unexpected(std::move(published).error());
+        }
         // The topics take turns, so that a long one does not hold up the others.
         auto next = topics_.upper_bound(last_topic_);
         for (std::size_t left = topics_.size(); left > 0; --left, ++next) {
@@ -100,10 +106,11 @@ class Keeper final : public engine::ColumnKeeper {
     engine::Result<void> find_topics(const Turn& turn) {
         const std::vector<std::string> stored = store_->topic_ids();
         if (stored.empty() && !serves_always_) return {};
+        const auto is_kept = [&](const std::string& id) {
+            return topics_.contains(id) || iceberg_.has(id);
+        };
         const bool is_known = turn.topics_version >= 0 && turn.topics_version == topics_version_ &&
-                              std::ranges::all_of(stored, [&](const std::string& id) {
-                                  return topics_.contains(id);
-                              });
+                              std::ranges::all_of(stored, is_kept);
         if (is_known) return {};
         DLOG_TRY_ASSIGN(const std::vector<TopicPtr> listed, turn.log.topics());
         topics_version_ = turn.topics_version;
@@ -118,8 +125,9 @@ class Keeper final : public engine::ColumnKeeper {
             topics.emplace(topic->id, std::move(visits));
         }
         topics_ = std::move(topics);
+        if (serves_always_) iceberg_.set_topics(listed);
         for (const std::string& id : stored)
-            if (!topics_.contains(id)) store_->remove_topic(id);
+            if (!is_kept(id)) store_->remove_topic(id);
         return {};
     }
 
@@ -279,6 +287,7 @@ class Keeper final : public engine::ColumnKeeper {
     const bool serves_always_;
     const std::shared_ptr<ColumnStore> store_;
     const FindDatabase database_;
+    IcebergTables iceberg_;
     std::map<std::string, Visits> topics_;  ///< by id
     std::int64_t topics_version_ = -1;
     std::string last_topic_;
@@ -291,8 +300,9 @@ class Keeper final : public engine::ColumnKeeper {
 
 std::unique_ptr<engine::ColumnKeeper> make_column_keeper(const engine::Options& options,
                                                          std::shared_ptr<ColumnStore> store,
-                                                         FindDatabase database) {
-    return std::make_unique<Keeper>(options, std::move(store), std::move(database));
+                                                         FindDatabase database, Connect connect) {
+    return std::make_unique<Keeper>(options, std::move(store), std::move(database),
+                                    std::move(connect));
 }
 
 }  // namespace dlog::duck

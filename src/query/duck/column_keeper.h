@@ -6,6 +6,7 @@
 
 #include "duck/column_store.h"
 #include "duck/duckdb.h"
+#include "duck/table_file.h"
 #include "engine/column_keeper.h"
 #include "engine/engine.h"
 
@@ -15,6 +16,7 @@ namespace dlog::duck {
 using FindDatabase = std::function<std::shared_ptr<duckdb::DuckDB>()>;
 
 [[nodiscard]] std::unique_ptr<engine::ColumnKeeper> make_column_keeper(
-    const engine::Options& options, std::shared_ptr<ColumnStore> store, FindDatabase database);
+    const engine::Options& options, std::shared_ptr<ColumnStore> store, FindDatabase database,
+    Connect connect);
 
 }  // namespace dlog::duck

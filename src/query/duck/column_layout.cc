@@ -32,21 +32,6 @@ std::string describe(const engine::Field& field) {
     return std::string(kFormat) + '\t' + field.name + '\t' + field.type;
 }
 
-/// The parts of a nested type, by the names that Parquet has for them.
-duckdb::child_list_t<LogicalType> children_of(const LogicalType& type) {
-    switch (type.id()) {
-        case LogicalTypeId::LIST:
-            return {{"element", duckdb::ListType::GetChildType(type)}};
-        case LogicalTypeId::MAP:
-            return {{"key", duckdb::MapType::KeyType(type)},
-                    {"value", duckdb::MapType::ValueType(type)}};
-        case LogicalTypeId::STRUCT:
-            return duckdb::StructType::GetChildTypes(type);
-        default:
-            return {};
-    }
-}
-
 /// Returns false if the column or a part of it has an id that is taken.
 bool take_ids(const LogicalType& type, std::int32_t id, std::set<std::int32_t>& taken) {
     return taken.insert(id).second &&
@@ -72,6 +57,20 @@ std::int32_t field_id(const engine::Topic& topic, Source source) {
 
 std::int32_t child_field_id(std::int32_t parent, std::string_view name) {
     return hashed_id(std::to_string(parent) + '.' + std::string(name));
+}
+
+duckdb::child_list_t<LogicalType> children_of(const LogicalType& type) {
+    switch (type.id()) {
+        case LogicalTypeId::LIST:
+            return {{"element", duckdb::ListType::GetChildType(type)}};
+        case LogicalTypeId::MAP:
+            return {{"key", duckdb::MapType::KeyType(type)},
+                    {"value", duckdb::MapType::ValueType(type)}};
+        case LogicalTypeId::STRUCT:
+            return duckdb::StructType::GetChildTypes(type);
+        default:
+            return {};
+    }
 }
 
 std::uint32_t hash_of_columns(const engine::Topic& topic) {

@@ -25,6 +25,9 @@ struct FileColumn {
 [[nodiscard]] std::int32_t field_id(const engine::Topic& topic, Source source);
 /// The field id of a part of a nested column: "element", "key", "value", or a member's name.
 [[nodiscard]] std::int32_t child_field_id(std::int32_t parent, std::string_view name);
+/// The parts of a nested type, by the names that Parquet has for them.
+[[nodiscard]] duckdb::child_list_t<duckdb::LogicalType> children_of(
+    const duckdb::LogicalType& type);
 /// As `FileName::columns`.
 [[nodiscard]] std::uint32_t hash_of_columns(const engine::Topic& topic);
 

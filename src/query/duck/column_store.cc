@@ -235,6 +235,11 @@ void ColumnStore::make_room() {
           ColumnFile::Clock::time_point::max());
 }
 
+bool ColumnStore::is_disk_short() const {
+    const Disk disk = measure_(folder_);
+    return disk.free < reserve_of(disk);
+}
+
 engine::Result<void> ColumnStore::find_room(std::int64_t bytes, std::int64_t replaced_bytes) {
     if (const Disk disk = measure_(folder_); disk.free < 2 * reserve_of(disk))
         return std::unexpected(engine::Error{

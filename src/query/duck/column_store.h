@@ -102,6 +102,8 @@ class ColumnStore {
     /// Removes files, the least recently used first, until they fit their bound and the disk has
     /// room for the log.
     void make_room();
+    /// Whether the disk lacks the room that is kept for the log.
+    [[nodiscard]] bool is_disk_short() const;
 
     /// A statement has read these offsets from records, and a file would have helped it.
     void note_read(const std::string& topic_id, std::int32_t partition, columnar::Stretch read);

@@ -40,7 +40,9 @@ class DuckEngine : public engine::Engine {
         columns_ = std::make_shared<ColumnStore>(options.columns_folder, options.columns_bytes);
         columns_->make_room();
         if (options.columns_bytes == 0) return;
-        column_keeper_ = make_column_keeper(options, columns_, [this] { return usable(); });
+        column_keeper_ = make_column_keeper(
+            options, columns_, [this] { return usable(); },
+            [this](engine::Log& log) { return connect_keeper(log); });
     }
 
     std::unique_ptr<engine::Session> connect(std::shared_ptr<engine::Log> log,
@@ -107,6 +109,13 @@ class DuckEngine : public engine::Engine {
         std::lock_guard lock(mutex_);
         open_again_if_invalid();
         return database_;
+    }
+
+    std::unique_ptr<DuckSession> connect_keeper(engine::Log& log) {
+        std::lock_guard lock(mutex_);
+        open_again_if_invalid();
+        const std::shared_ptr<engine::Log> borrowed(&log, [](engine::Log*) {});
+        return std::make_unique<DuckSession>(database_, views_, borrowed, "");
     }
 
     std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<TableViews>> current() {

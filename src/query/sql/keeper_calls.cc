@@ -31,8 +31,8 @@ void KeeperCalls::offer(const Rights& rights) {
 
 bool KeeperCalls::ask(FromEngine question) {
     using namespace channel;  // NOLINT(google-build-using-namespace): a list of its messages
-    if (!is_one_of<ListTopics, FindTopic, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead>(
-            question.message))
+    if (!is_one_of<ListTopics, FindTopic, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead,
+                   FindCopy, ReadCopy, EndCopy>(question.message))
         return false;
     if (calls_) return calls_->ask(std::move(question));
     if (question.address.call != 0) {

@@ -1,0 +1,62 @@
+/// Publishes the topics with `columns=always` as Iceberg tables (docs/iceberg.md).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "duck/column_store.h"
+#include "duck/iceberg_snapshots.h"
+#include "duck/table_file.h"
+#include "engine/column_keeper.h"
+
+namespace dlog::duck {
+
+/// A snapshot and the records from its end offsets on are every record once. For the keeper's
+/// thread.
+class IcebergTables {
+  public:
+    /// Takes the tables of an earlier process out of the catalog: their files are not checked yet.
+    IcebergTables(std::shared_ptr<ColumnStore> store, Connect connect, std::int64_t group_rows);
+
+    /// Withdraws the tables of all other topics.
+    void set_topics(std::span<const engine::TopicPtr> topics);
+    [[nodiscard]] bool has(const std::string& topic_id) const { return tables_.contains(topic_id); }
+    /// Gives the tables that are due a new snapshot if they have changed, and removes old ones.
+    /// After an error, the next call goes on with the other tables.
+    [[nodiscard]] engine::Result<void> publish(const engine::ColumnKeeper::Turn& turn);
+
+  private:
+    struct Table {
+        engine::TopicPtr topic;
+        IcebergSnapshots snapshots;
+        std::int64_t due_ms = 0;
+        /// Of a keyed table: its rows are not written again before.
+        std::int64_t rows_due_ms = 0;
+    };
+    struct Visit;
+
+    void visit(const engine::ColumnKeeper::Turn& turn, Table& table);
+    [[nodiscard]] SnapshotContents find_records(const Visit& visit);
+    [[nodiscard]] SnapshotContents find_rows(const Visit& visit);
+    void write_rows_if_due(Visit& visit);
+    void show(const Visit& visit, SnapshotContents contents);
+    [[nodiscard]] bool has_records(const Visit& visit, const ColumnFilePtr& file);
+    void remove_files(const std::string& topic_id, std::int32_t partition);
+    void remove_leftovers(std::int64_t now_ms);
+
+    const std::shared_ptr<ColumnStore> store_;
+    const Connect connect_;
+    const std::int64_t group_rows_;
+    std::string folder_;                   ///< the store's, as an absolute path
+    std::map<std::string, Table> tables_;  ///< by the topic's id
+    /// The paths of an earlier process's snapshots, which may still have readers.
+    std::vector<std::string> leftovers_;
+    std::optional<std::int64_t> started_ms_;
+};
+
+}  // namespace dlog::duck

@@ -1,0 +1,42 @@
+/// Writes the rows of a keyed table as one Parquet file, for Iceberg's readers.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "duck/column_layout.h"
+#include "duck/column_maker.h"
+#include "duck/column_store.h"
+#include "duck/session.h"
+#include "engine/log.h"
+
+namespace dlog::duck {
+
+/// The partition in the name of such a file. No topic has it, so no scan takes its rows for
+/// records. Its offsets begin with 0, so each file replaces the one before.
+inline constexpr std::int32_t kRowsPartition = INT32_MAX;
+
+/// Opens a session, which must not outlive the log.
+using Connect = std::function<std::unique_ptr<DuckSession>(engine::Log&)>;
+
+/// `_offset` and `_timestamp` of each row's newest record, then the declared columns that fit
+/// Iceberg. Needs a transaction.
+[[nodiscard]] std::vector<FileColumn> table_columns(duckdb::ClientContext& context,
+                                                    const engine::Topic& topic);
+/// Like `hash_of_columns`, but it also changes with the PRIMARY KEY.
+[[nodiscard]] std::uint32_t hash_of_table(const engine::Topic& topic);
+
+struct TableFile {
+    /// The records that the rows were made of.
+    engine::OffsetRange range;
+    std::int64_t row_count = 0;
+};
+
+/// Adds a file with the present rows to the store. `session` is new, and of no use afterwards.
+/// Throws as `GroupWriter` does.
+TableFile write_table_file(DuckSession& session, ColumnStore& store, const engine::Topic& topic,
+                           std::int64_t group_rows, const Pause& pause);
+
+}  // namespace dlog::duck
