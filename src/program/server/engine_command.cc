@@ -85,6 +85,10 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
             .notes_bytes = page::kCoreNotesBytes * core_count};
 }
 
+std::string iceberg_folder(const std::string& data_dir) {
+    return folder_for(data_dir, "") + kColumns;
+}
+
 void clean_engine_folders(const std::string& data_dir, const std::optional<std::string>& rights) {
     namespace fs = std::filesystem;
     std::error_code ignored;  // The next call tries again.

@@ -15,6 +15,9 @@ namespace dlog::server {
 [[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,
                                               const std::string& rights, std::size_t sharer_count);
 
+/// The folder of column files of the engine for all rights, which publishes Iceberg's tables there.
+[[nodiscard]] std::string iceberg_folder(const std::string& data_dir);
+
 /// As `sql::EngineRunner::clean_up`: removes the rows that statements had on disk, and the tables
 /// for rights that nobody has used for a week.
 void clean_engine_folders(const std::string& data_dir, const std::optional<std::string>& rights);

@@ -167,6 +167,7 @@ class Server {
           sql_(node_.cores(), inner_access(node_), std::move(sql)),
           http_(*node_.cores()[0],
                 web::routes(*node_.cores()[0], sql_,
+                            iceberg_folder(node_.cores()[0]->config.data_dir),
                             {.is_ready = [this] { return node_.is_ready(); },
                              .metrics = [this] { return metrics_text(); }}),
                 [this] { return node_.is_ready(); }) {}

@@ -47,6 +47,12 @@ port::Task<std::optional<Response>> ConnectionHandler::refuse(const http::Reques
     if (auto refused = find_route(*head)) co_return refused;
     caller_ = client_.caller;
     if (route_->is_open) co_return std::nullopt;
+    std::optional<Response> refused = co_await admit(head);
+    if (refused && route_->reword != nullptr) co_return route_->reword(*std::move(refused));
+    co_return refused;
+}
+
+port::Task<std::optional<Response>> ConnectionHandler::admit(const http::RequestHead* head) {
     if (auto reason = gateway_.site().refuse(*head)) co_return say(403, *std::move(reason));
     if (!co_await await_service()) {
         co_return come_later(503, "The node does not serve clients now.", Duration{});

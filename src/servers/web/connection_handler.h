@@ -34,6 +34,8 @@ class ConnectionHandler final : public http::Handler {
 
   private:
     [[nodiscard]] std::optional<http::Response> find_route(const http::RequestHead& head);
+    /// Returns the refusal of a request for a route that is not open.
+    [[nodiscard]] port::Task<std::optional<http::Response>> admit(const http::RequestHead* head);
     /// Returns false if the node does not begin to serve soon.
     [[nodiscard]] port::Task<bool> await_service();
     /// Among the connections that are open, once it asks for more than what is open to everybody.

@@ -21,6 +21,8 @@ struct Route {
     std::size_t body_bytes_max = 0;
     /// The caller of an open route is nobody in particular.
     std::function<port::Task<http::Response>(http::Request, access::Caller)> answer;
+    /// If it is set, it gives the route's own shape to refusals from before `answer`, such as 401.
+    http::Response (*reword)(http::Response) = nullptr;
 };
 
 }  // namespace dlog::web

@@ -4,6 +4,7 @@
 
 #include "http/response.h"
 #include "node/on.h"
+#include "web/iceberg_route.h"
 #include "web/proof_route.h"
 #include "web/sparql_route.h"
 #include "web/sql_route.h"
@@ -31,7 +32,8 @@ port::Task<http::Response> tell(int status, std::string text) {
 
 }  // namespace
 
-std::vector<Route> routes(node::Core& home, sql::Service& sql, Status status) {
+std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string& iceberg_folder,
+                          Status status) {
     port::Spawn& spawn = home.ports.spawn;
     return {{.method = "GET",
              .path = "/metrics",
@@ -54,6 +56,9 @@ std::vector<Route> routes(node::Core& home, sql::Service& sql, Status status) {
             sparql_route(sql, spawn, "POST"),
             cypher_route(sql, spawn),
             proof_route(home),
+            iceberg_route(home, iceberg_folder, "GET"),
+            iceberg_route(home, iceberg_folder, "POST"),
+            iceberg_route(home, iceberg_folder, "DELETE"),
             {.method = "GET",
              .path = "/v1/whoami",
              .answer = [](const auto&, const access::Caller& caller) {

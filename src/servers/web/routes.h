@@ -21,6 +21,8 @@ struct Status {
 };
 
 /// `home` is the core that serves HTTP; it outlives the routes, and so does `sql`.
-[[nodiscard]] std::vector<Route> routes(node::Core& home, sql::Service& sql, Status status);
+/// `iceberg_folder` is where the engine publishes Iceberg's tables.
+[[nodiscard]] std::vector<Route> routes(node::Core& home, sql::Service& sql,
+                                        const std::string& iceberg_folder, Status status);
 
 }  // namespace dlog::web

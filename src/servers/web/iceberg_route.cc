@@ -1,0 +1,156 @@
+#include "web/iceberg_route.h"
+
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/trim.h"
+#include "iceberg/catalog.h"
+#include "iceberg/file_names.h"
+#include "kafka/permission.h"
+#include "node/view.h"
+#include "port/clock.h"
+#include "port/disk.h"
+#include "sql/node_log.h"
+#include "sql/topic_identity.h"
+
+namespace dlog::web {
+namespace {
+
+using access::Operation;
+using http::Response;
+using iceberg::CatalogPath;
+using port::Task;
+
+constexpr std::string_view kPath = "/iceberg/v1/";
+/// Of a report of metrics, or of a write that is refused.
+constexpr std::size_t kBodyBytesMax = 1 << 20;
+constexpr std::uint64_t kEntryBytesMax = 64 << 20;
+/// How long a request waits for a table that is not published yet, and how often it looks.
+constexpr Duration kPatience = seconds(5);
+constexpr Duration kLook = milliseconds(50);
+
+Response tell(std::string json, int status = 200) {
+    return {.status = status, .content_type = "application/json", .body = std::move(json)};
+}
+
+Response refuse(int status, std::string_view type, std::string_view message) {
+    return tell(iceberg::error_json(status, type, message), status);
+}
+
+/// Gives a refusal of the connection the catalog's shape.
+Response reword(Response plain) {
+    const std::string_view type = plain.status == 401   ? "NotAuthorizedException"
+                                  : plain.status == 403 ? "ForbiddenException"
+                                                        : "ServiceUnavailableException";
+    Response response = refuse(plain.status, type, trim(plain.body));
+    response.headers = std::move(plain.headers);
+    return response;
+}
+
+bool may(const node::Core& core, const access::Caller& caller, Operation operation,
+         std::string_view topic) {
+    return kafka::may({core.view->state().rules(), core.config.access, caller}, operation,
+                      access::ResourceType::kTopic, topic);
+}
+
+Response list_tables(const node::Core& core, const access::Caller& caller) {
+    std::vector<std::string> names;
+    for (const auto& [name, topic] : core.view->state().topics()) {
+        const node::TopicView* const view = core.view->find(topic->id);
+        if (view != nullptr && sql::is_iceberg_table(*view) &&
+            may(core, caller, Operation::kDescribe, topic->name))
+            names.push_back(topic->name);
+    }
+    return tell(iceberg::tables_json(names));
+}
+
+/// Returns the topic's id, or the refusal.
+std::expected<std::string, Response> find_table(const node::Core& core,
+                                                const access::Caller& caller,
+                                                const std::string& name) {
+    const node::TopicView* const topic = core.view->find(std::string_view(name));
+    if (topic == nullptr || !may(core, caller, Operation::kDescribe, name))
+        return std::unexpected(refuse(404, "NoSuchTableException",
+                                      "There is no such topic, or you may not know of it."));
+    if (!may(core, caller, Operation::kRead, name))
+        return std::unexpected(
+            refuse(403, "ForbiddenException", "You may not read the topic " + name + "."));
+    if (sql::is_iceberg_table(*topic)) return sql::id_text(topic->topic->id);
+    return std::unexpected(refuse(
+        404, "NoSuchTableException",
+        "The topic " + name + " is not an Iceberg table. To make it one, run: dlog topic alter " +
+            name + " --config columns=always. That has no effect on a view, on an internal or " +
+            "encrypted topic, or on a compacted one without a PRIMARY KEY."));
+}
+
+Task<Response> load_table(node::Core* core, std::string folder, access::Caller caller,
+                          std::string name) {
+    port::Clock& clock = core->ports.clock;
+    const Instant deadline = clock.now() + kPatience;
+    do {
+        auto id = find_table(*core, caller, name);
+        if (!id) co_return std::move(id).error();
+        const auto entry = co_await port::read_file(
+            core->ports.disk, folder + '/' + iceberg::catalog_entry_name(*id), kEntryBytesMax);
+        if (entry && entry->size() > 0) co_return tell(std::string(as_text(entry->view())));
+        if (!entry && entry.error() != port::DiskError::kNotFound)
+            co_return refuse(500, "ServiceFailureException",
+                             "The table's metadata cannot be read: " +
+                                 std::string(port::disk_error_name(entry.error())) + ".");
+    } while (clock.now() < deadline && co_await core->stopping.pause_for(clock, kLook));
+    Response response = refuse(503, "ServiceUnavailableException",
+                               "The table is not published yet. If that lasts, look at the node's "
+                               "log and at its setting sql.columns.bytes.");
+    response.headers.emplace_back("Retry-After", "1");
+    co_return response;
+}
+
+Task<Response> answer(node::Core* core, std::string folder, http::Request request,
+                      access::Caller caller) {
+    using enum CatalogPath::Kind;
+    const http::RequestHead& head = request.head;
+    CatalogPath path = iceberg::parse_catalog_path(head.path.substr(kPath.size()));
+    if (head.method == "POST" && path.kind == kMetrics) co_return tell("", 204);
+    if (head.method != "GET")
+        co_return refuse(406, "UnsupportedOperationException",
+                         "This catalog is for reading only, and issues no tokens. Write to the "
+                         "topic with a Kafka client or in SQL.");
+    if (!path.name_space.empty() && path.name_space != iceberg::kNamespace)
+        co_return refuse(404,
+                         path.kind == kTable ? "NoSuchTableException" : "NoSuchNamespaceException",
+                         "The only namespace is " + std::string(iceberg::kNamespace) + ".");
+    switch (path.kind) {
+        case kConfig:
+            co_return tell(iceberg::config_json());
+        case kNamespaces: {
+            const std::string* const parent = head.parameter("parent");
+            co_return tell(iceberg::namespaces_json(parent != nullptr && !parent->empty()));
+        }
+        case kNamespace:
+            co_return tell(iceberg::namespace_json());
+        case kTables:
+            co_return list_tables(*core, caller);
+        case kTable:
+            co_return co_await load_table(core, std::move(folder), std::move(caller),
+                                          std::move(path.table));
+        default:
+            co_return refuse(404, "NotFoundException",
+                             "There is no such path. /iceberg/v1/config lists the paths.");
+    }
+}
+
+}  // namespace
+
+Route iceberg_route(node::Core& home, std::string folder, std::string method) {
+    return {.method = std::move(method),
+            .path = std::string(kPath),
+            .body_bytes_max = kBodyBytesMax,
+            .answer =
+                [&home, folder = std::move(folder)](http::Request request, access::Caller caller) {
+                    return answer(&home, folder, std::move(request), std::move(caller));
+                },
+            .reword = reword};
+}
+
+}  // namespace dlog::web
