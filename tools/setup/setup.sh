@@ -101,5 +101,6 @@ case $level in
 nightly | bench) pip_install nightly-requirements.txt ;;
 esac
 [ "$level" != nightly ] || install_jars unpack keycloak
+[ "$level" != nightly ] || install_jars copy spark
 [ "$level" != bench ] || install_jars copy models
 echo "$stamp" >"$stamps/$level"

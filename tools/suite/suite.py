@@ -190,6 +190,12 @@ def tpch() -> Outcome:
     return programs.build("release", "dlog") + programs.pytest("tests/tpch")
 
 
+@group(minutes=6, is_nightly=True)
+def spark() -> Outcome:
+    """Spark reads topics as Iceberg's tables, and their tails as a Kafka client"""
+    return programs.build("release", "dlog") + programs.pytest("tests/spark")
+
+
 @group(minutes=15, is_nightly=True)
 def long_differential() -> Outcome:
     """random statements that no earlier commit has run, on topics, DuckDB's tables and PostgreSQL's"""
