@@ -231,6 +231,11 @@ void ColumnStore::make_room() {
           ColumnFile::Clock::time_point::max());
 }
 
+bool ColumnStore::is_disk_short() const {
+    const Disk disk = measure_(folder_);
+    return disk.free < columnar::disk_reserve(disk.capacity);
+}
+
 engine::Result<void> ColumnStore::find_room(std::int64_t bytes, std::int64_t replaced_bytes) {
     if (const Disk disk = measure_(folder_); disk.free < 2 * columnar::disk_reserve(disk.capacity))
         return std::unexpected(engine::Error{
