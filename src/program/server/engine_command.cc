@@ -80,7 +80,7 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
 }
 
 std::string iceberg_folder(const std::string& data_dir) {
-    return folder_for(data_dir, "") + kColumns;
+    return node::engine_folder(data_dir, "") + node::kColumnsFolder;
 }
 
 void clean_engine_folders(const std::string& data_dir, const std::optional<std::string>& rights) {

@@ -299,6 +299,12 @@ TEST_CASE("files stay within their bound") {
     CHECK(lake.usage().bytes <= bound);
     CHECK(lake.turn(1) == false);
     lake.compare(kSum);
+
+    // While jobs fail, records that the log drops still leave the files.
+    for (int i = 0; i < 5; ++i) CHECK(!lake.turn(600'000).has_value());
+    lake.log->first = 19'000;
+    CHECK(lake.turn(5'000) == false);
+    CHECK(lake.usage().file_count == 0);
 }
 
 TEST_CASE("files serve the columns that they have when the schema changes") {

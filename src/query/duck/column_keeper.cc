@@ -46,9 +46,13 @@ struct Visits {
     /// The ranges of the visit that is under way; empty between visits. A visit does at most one
     /// job for each partition.
     std::vector<OffsetRange> ranges = {};
+    std::size_t partitions_left = 0;
+    /// It goes round, so that a partition whose job fails does not keep the others from theirs.
     std::size_t next_partition = 0;
     bool has_worked = false;
-    bool has_failed = false;
+    /// After a failure, visits only remove files until then.
+    std::int64_t jobs_due_ms = 0;
+    std::int64_t failed_pause_ms = kPauseLeastMs;
     /// By partition: since when it has had a gap that is too small for a file.
     std::map<std::int32_t, std::int64_t> waits_since_ms = {};
     std::map<std::int32_t, ColumnCopies> copies = {};  ///< by partition
@@ -62,6 +66,7 @@ struct Place {
     OffsetRange range;
 
     [[nodiscard]] Stretch offsets() const { return {range.first, range.end}; }
+    [[nodiscard]] bool takes_jobs() const { return turn.now_ms >= visits.jobs_due_ms; }
 };
 
 class Keeper final : public engine::ColumnKeeper {
@@ -143,10 +148,10 @@ class Keeper final : public engine::ColumnKeeper {
             engine::Error error = error_from(duckdb::ErrorData(thrown), {});
             error.message = visits.topic->name + ": " + error.message;
             ++failed_jobs_;
-            // The other partitions go on after the pause.
-            visits.pause_ms = std::min(2 * visits.pause_ms, kFailedPauseMostMs);
-            visits.due_ms = turn.now_ms + visits.pause_ms;
-            visits.has_failed = true;
+            visits.ranges.clear();
+            visits.failed_pause_ms = std::min(2 * visits.failed_pause_ms, kFailedPauseMostMs);
+            visits.jobs_due_ms = turn.now_ms + visits.failed_pause_ms;
+            visits.due_ms = turn.now_ms + std::min(visits.failed_pause_ms, kPauseMostMs);
             return std::unexpected(std::move(error));
         }
     }
@@ -154,30 +159,27 @@ class Keeper final : public engine::ColumnKeeper {
     /// Goes on with the topic's visit, or begins one if it is due. Returns whether it did a job.
     bool visit(const Turn& turn, Visits& visits) {
         const std::int64_t read_count = store_->read_count(visits.topic->id);
-        const bool was_read = read_count != visits.read_count && !visits.has_failed;
-        if (turn.now_ms < visits.due_ms && !was_read) return false;
+        if (turn.now_ms < visits.due_ms && read_count == visits.read_count) return false;
         if (visits.ranges.empty()) {
-            visits.ranges = value_or_raise(turn.log.ranges({&visits.topic, 1})).at(0);
             visits.read_count = read_count;
-            visits.next_partition = 0;
+            visits.ranges = value_or_raise(turn.log.ranges({&visits.topic, 1})).at(0);
+            visits.partitions_left = visits.ranges.size();
             visits.has_worked = false;
-            visits.has_failed = false;
             visits.due_ms = turn.now_ms;
         }
-        while (visits.next_partition < visits.ranges.size()) {
-            const std::size_t partition = visits.next_partition++;
-            if (!work(
-                    {turn, visits, static_cast<std::int32_t>(partition), visits.ranges[partition]}))
+        while (visits.partitions_left > 0) {
+            --visits.partitions_left;
+            const std::size_t number = visits.next_partition++ % visits.ranges.size();
+            if (!work({turn, visits, static_cast<std::int32_t>(number), visits.ranges[number]}))
                 continue;
             visits.has_worked = true;
+            visits.failed_pause_ms = kPauseLeastMs;
             return true;
         }
         visits.ranges.clear();
-        if (visits.has_worked && !visits.has_failed) {
-            visits.pause_ms = kPauseLeastMs;
-            return visit(turn, visits);
-        }
-        if (!visits.has_failed) visits.pause_ms = std::min(2 * visits.pause_ms, kPauseMostMs);
+        visits.pause_ms =
+            visits.has_worked ? kPauseLeastMs : std::min(2 * visits.pause_ms, kPauseMostMs);
+        if (visits.has_worked) return visit(turn, visits);
         visits.due_ms = turn.now_ms + visits.pause_ms;
         return false;
     }
@@ -194,7 +196,9 @@ class Keeper final : public engine::ColumnKeeper {
             const bool is_wanted =
                 !file->is_sorted_copy() ||
                 std::ranges::find(sorted_ids, name.sorted_by) != sorted_ids.end();
-            if (!is_wanted || !name.offsets.overlaps(place.offsets()) ||
+            // No job would take the dropped records out of it soon.
+            const bool is_stuck = name.offsets.first < place.range.first && !place.takes_jobs();
+            if (!is_wanted || is_stuck || !name.offsets.overlaps(place.offsets()) ||
                 name.offsets.end > place.range.end)
                 store_->remove(file);
             else if (value_or_raise(
@@ -267,6 +271,7 @@ class Keeper final : public engine::ColumnKeeper {
         // A leader that tells no epoch gives nothing to bind a file to.
         if (place.range.epoch == engine::kNoEpoch && !place.offsets().is_empty()) return false;
         std::vector<ColumnFilePtr> files = sweep(place);
+        if (!place.takes_jobs()) return false;
         if (is_second(place) && copy(place, std::nullopt)) return true;
         const std::optional<Job> job = choose_job(place, files);
         if (job && job->kind == Job::Kind::kMake && copy(place, job->offsets.first)) return true;

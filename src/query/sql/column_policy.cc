@@ -39,4 +39,9 @@ bool always_has_columns(const node::TopicView& view) {
                                !setting_of(view, metadata::kClusteringSetting).empty());
 }
 
+bool is_iceberg_table(const node::TopicView& view) {
+    return column_policy_of(view) == engine::ColumnPolicy::kAlways &&
+           setting_of(view, "view").empty();
+}
+
 }  // namespace dlog::sql

@@ -11,4 +11,7 @@ namespace dlog::sql {
 /// Whether the topic gets files although no statement reads it.
 [[nodiscard]] bool always_has_columns(const node::TopicView& view);
 
+/// Whether the engine publishes the topic as an Iceberg table.
+[[nodiscard]] bool is_iceberg_table(const node::TopicView& view);
+
 }  // namespace dlog::sql

@@ -68,11 +68,6 @@ std::optional<std::int32_t> take_number(std::map<std::string, std::string>& sett
 
 }  // namespace
 
-bool is_iceberg_table(const node::TopicView& view) {
-    return column_policy_of(view) == engine::ColumnPolicy::kAlways &&
-           setting_of(view, kViewSetting).empty();
-}
-
 bool NodeLog::may(Operation operation, std::string_view topic) const {
     const access::Rules& rules = core_.view->state().rules();
     const access::Policy& policy = core_.config.access;

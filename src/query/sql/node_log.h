@@ -22,9 +22,6 @@
 
 namespace dlog::sql {
 
-/// Whether the engine publishes the topic as an Iceberg table.
-[[nodiscard]] bool is_iceberg_table(const node::TopicView& view);
-
 /// Asks the node for what it knows of topics, and all else as a Kafka client in the user's name.
 /// It allows what the rules allow now, and allowed when the session began: others share the engine
 /// by these `rights`. Belongs to its core. It outlives its tasks, and is closed before it is

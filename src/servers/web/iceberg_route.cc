@@ -11,7 +11,7 @@
 #include "node/view.h"
 #include "port/clock.h"
 #include "port/disk.h"
-#include "sql/node_log.h"
+#include "sql/column_policy.h"
 #include "sql/topic_identity.h"
 
 namespace dlog::web {
