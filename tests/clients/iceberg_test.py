@@ -103,7 +103,7 @@ def test_duckdb_attaches_the_catalog(node):
         package = pathlib.Path(str(importlib.resources.files(f"duckdb_extension_{name}")))
         database.load_extension(str(next(package.rglob("*.duckdb_extension"))))
     endpoint = f"http://127.0.0.1:{node.http_port}/iceberg"
-    database.execute(f"ATTACH '' AS log (TYPE iceberg, ENDPOINT '{endpoint}', AUTHORIZATION_TYPE 'none')")
+    database.execute(f"ATTACH '' AS log (TYPE iceberg, ENDPOINT '{endpoint}', AUTHORIZATION_TYPE 'none', READ_ONLY)")
     found = database.execute("SELECT count(*), sum(id) FROM log.public.events WHERE _log_partition = 1").fetchone()
     assert found == (GROUP, GROUP * GROUP)
     row = database.execute(f"SELECT {', '.join(iceberg_types.ROW)} FROM log.public.kinds").fetchone()

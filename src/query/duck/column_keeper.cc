@@ -28,7 +28,7 @@ using engine::TopicPtr;
 constexpr int kReadsForFile = 3;
 /// A gap that has not grown to a row group by then gets a small file.
 constexpr std::int64_t kSlowMs = 10'000;
-/// With `columns=always`, a gap gets a file after this time, however small it is.
+/// With `columns=always` or an index, a gap gets a file after this time, however small it is.
 constexpr std::int64_t kLatestMs = 30'000;
 /// A gap that another engine should fill gets a file of this one after this time.
 constexpr std::int64_t kCopyWaitMs = 60'000;
@@ -227,8 +227,7 @@ class Keeper final : public engine::ColumnKeeper {
             waits.try_emplace(place.partition, place.turn.now_ms).first->second;
         const std::int64_t waited = place.turn.now_ms - since;
         partition.least = waited < kSlowMs ? sizes_.group : sizes_.least();
-        if (waited >= kLatestMs && topic.columns == engine::ColumnPolicy::kAlways)
-            partition.least = 1;
+        if (waited >= kLatestMs && asks_for_all(topic)) partition.least = 1;
         const std::optional<Job> job = columnar::next_job(partition, sizes_);
         const bool makes = job && job->kind == Job::Kind::kMake;
         if (makes && is_second(place) && asks_for_all(topic)) {

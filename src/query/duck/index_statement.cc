@@ -75,12 +75,20 @@ std::string choose_name(std::string table, const schema::Index& index,
 void check_column(duckdb::ClientContext& context, const engine::Topic& topic,
                   schema::IndexColumn& column) {
     const engine::Field* const field = topic.find_field(column.name);
+    if (field == nullptr && column.name.starts_with('_'))
+        refuse("only declared columns can have an index, and \"" + column.name + "\" is none",
+               "Filters on _partition, _offset and _timestamp need no index.");
     if (field == nullptr)
         raise({.sqlstate = "42703", .message = "column \"" + column.name + "\" does not exist"});
     column.name = field->name;
     duckdb::LogicalType type;
     context.RunFunctionInTransaction([&] { type = type_of(context, *field); });
-    if (!is_sortable(type) || (!topic.is_keyed() && !fits_file(type)))
+    if (is_sortable(type) && !topic.is_keyed() && !fits_file(type))
+        refuse(
+            "an index of column \"" + column.name + "\" is not possible: column files have no " +
+                field->type,
+            "Declare it as BIGINT, DECIMAL(38,0) or TIMESTAMP, or give the table a PRIMARY KEY.");
+    if (!is_sortable(type))
         refuse("an index of column \"" + column.name + "\" is not possible: its type is " +
                    field->type,
                "Numbers, texts, dates, timestamps, UUID, BOOLEAN and BLOB can have an index.");
@@ -91,7 +99,8 @@ void check_index(duckdb::ClientContext& context, const engine::Topic& topic, sch
         refuse("a view can have no index", "Make the index of the table that the view reads.");
     if (!topic.is_keyed() && topic.fields.empty())
         refuse("a topic without declared columns can have no index",
-               "Filters on _partition, _offset and _timestamp need none.");
+               "Declare them with: dlog topic infer TOPIC --apply. Filters on _partition, _offset "
+               "and _timestamp need no index.");
     if (!topic.is_keyed() && !may_have_files(topic))
         refuse("this topic can have no index, since it has no column files",
                "It needs a PRIMARY KEY if it is compacted or encrypted, or has columns=never.");

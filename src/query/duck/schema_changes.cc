@@ -162,7 +162,8 @@ void change_topic(duckdb::ClientContext& context, duckdb::Catalog& catalog,
             return duckdb::StringUtil::CIEquals(field.name, remove.removed_column);
         });
     } else {
-        refuse("a topic's table can only have columns added and dropped");
+        refuse("a topic's table can only have columns added and dropped",
+               "Change its settings with: dlog topic alter TOPIC --config NAME=VALUE");
     }
     value_or_raise(transaction.log().set_fields(topic, std::move(fields)));
     transaction.forget(topic->name);

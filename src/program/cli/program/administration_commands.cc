@@ -78,7 +78,8 @@ Command topic_export() {
             "declares none), and\n_partition, _offset, _timestamp, _key and _headers. Keys and "
             "values are text: bytes that are not UTF-8\nbecome escapes such as \\xFF. Of a table "
             "with a PRIMARY KEY or a view, the files have the rows.\nTo import them, run dlog sql "
-            "-c \"COPY orders FROM 'orders/'\".",
+            "-c \"COPY orders FROM 'orders/'\".\nAn export is no backup: of a topic with columns, "
+            "it lacks the members that no column declares,\nand values that do not fit theirs.",
         .arguments = {{.name = "TOPIC", .documentation = "the topic's name"}},
         .options = {{.name = "to",
                      .value_name = "FOLDER",

@@ -37,6 +37,17 @@ std::vector<rows::Column> columns_of(const client::SqlColumns& columns) {
     return all;
 }
 
+/// Like `printable`, but it keeps the ends of lines.
+std::string printable_lines(std::string_view text) {
+    std::string shown;
+    while (!text.empty()) {
+        const std::string_view line = text.substr(0, text.find('\n'));
+        text.remove_prefix(std::min(text.size(), line.size() + 1));
+        shown.append(printable(line)).append("\n");
+    }
+    return shown;
+}
+
 /// Standard output, or a pager before it.
 class Output {
   public:
@@ -91,15 +102,20 @@ class Answer {
 
     void take(const client::SqlColumns& columns) {
         if (style_.is_quiet) return;
+        is_plan_ = style_.format == rows::Format::kTable && columns.columns.size() == 2 &&
+                   columns.columns[1].name == "explain_value";
+        if (is_plan_) return;
         printer_ = rows::make_printer(style_.format, columns_of(columns), style_.is_for_people);
     }
     void take(const client::SqlRow& row) {
         if (watcher_) watcher_(row);
+        if (is_plan_) output_.add(printable_lines(row.values.at(1).value_or("")));
         if (printer_ != nullptr) output_.add(printer_->row(row.values));
     }
     void take(const client::SqlCopyData& data) { output_.add(data.bytes); }
     void take(const client::SqlCopyWanted& /*wanted*/) {}
     void take(const client::SqlDone& done) {
+        if (std::exchange(is_plan_, false)) return;
         if (printer_ != nullptr) {
             output_.add(std::exchange(printer_, nullptr)->end());
         } else if (style_.is_for_people && !done.tag.empty()) {
@@ -125,6 +141,8 @@ class Answer {
     const RowWatcher watcher_;
     Output output_;
     std::unique_ptr<rows::Printer> printer_;
+    /// The answer is that of EXPLAIN: a drawing, which a table would put on one line.
+    bool is_plan_ = false;
     bool is_good_ = true;
 };
 
