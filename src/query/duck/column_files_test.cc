@@ -67,7 +67,8 @@ class Lake {
     void restart(std::int64_t bytes_most = std::int64_t{1} << 30) {
         session.reset();
         engine.reset();
-        engine = open_engine({.threads = 2,
+        engine = open_engine({.memory_bytes = memory_bytes,
+                              .threads = 2,
                               .columns_folder = folder,
                               .columns_bytes = bytes_most,
                               .column_group_rows = kGroup})
@@ -139,6 +140,7 @@ class Lake {
 
     const std::shared_ptr<ShrinkingLog> log = std::make_shared<ShrinkingLog>();
     TestingSession plain{log};
+    std::size_t memory_bytes = Options().memory_bytes;
     std::string folder;
     std::unique_ptr<Engine> engine;
     std::unique_ptr<TestingSession> session;
@@ -357,6 +359,38 @@ TEST_CASE("an index of a topic is a sorted copy beside each file") {
     CHECK(lake.usage().file_count == 3);
 }
 
+TEST_CASE("odd columns and records keep no topic from its files") {
+    const std::string deep(40, '[');
+    std::string deep_type = "INTEGER";
+    for (std::size_t i = 0; i < deep.size(); ++i) deep_type += "[]";
+    Lake lake({{"id", "BIGINT"},
+               {"m", "MAP(INTEGER, INTEGER)"},
+               {"n", "MAP(DOUBLE, INTEGER)"},
+               {"v", "VARIANT"},
+               {"bare", "STRUCT"},
+               {"__duckdb_field_id", "INTEGER"},
+               {"deep", deep_type}});
+    lake.log->append("t", 0, R"({"id":1,"m":{"z":1},"v":1,"bare":{},"__duckdb_field_id":2})");
+    lake.log->append(
+        "t", 0,
+        R"({"id":2,"n":{"0":1,"-0.0":2},"deep":)" + deep + std::string(deep.size(), ']') + '}');
+    lake.keep();
+    CHECK(lake.plain("SELECT count(m), count(n), count(_error), max(v) FROM t") == "0|0|2|1\n");
+    CHECK(lake.compare("SELECT id, m, n, v, _error FROM t") == 0);
+    CHECK(lake.compare("SELECT deep IS NULL, __duckdb_field_id FROM t") == 2);
+}
+
+TEST_CASE("a topic of hundreds of columns gets its files in little memory") {
+    std::vector<Field> fields = kNumbers;
+    while (fields.size() < 600) fields.push_back({"c" + std::to_string(fields.size()), "VARCHAR"});
+    Lake lake(fields);
+    lake.memory_bytes = 256 << 20;
+    lake.restart();
+    lake.add_numbers(2100);
+    lake.keep();
+    CHECK(lake.compare(kSum) == 0);
+}
+
 // ---- Random records and questions
 
 struct Kind {
@@ -375,7 +409,7 @@ const std::vector<Kind> kKinds{
     {"UBIGINT", {"0", "18446744073709551615", "9223372036854775808"}, {"9223372036854775808"}},
     {"HUGEINT", {"170141183460469231731687303715884105727", "5"}, {"5"}},
     {"DOUBLE",
-     {"0.0", "-0.0", "\"NaN\"", "\"-inf\"", "1e300", "2.5"},
+     {"0.0", "-0.0", "\"NaN\"", "\"-NaN\"", "\"-inf\"", "1e300", "2.5"},
      {"0", "2.5", "'NaN'::DOUBLE"}},
     {"FLOAT", {"0.0", "-0.0", "\"NaN\"", "1.25"}, {"1.25", "'NaN'::FLOAT"}},
     {"DECIMAL(4,1)", {"-999.9", "0.05", "12", "1e9"}, {"12", "0.1"}},
@@ -415,19 +449,20 @@ TEST_CASE("a sorted copy finds the rows of each type") {
     for (const Kind& kind : kKinds)
         fields.push_back({"c" + std::to_string(fields.size()), kind.type});
     Lake lake(fields);
-    std::string indexes;
-    for (std::size_t i = 0; i < kKinds.size(); ++i) {
-        indexes += "i" + fields[i].name + " btree (" + fields[i].name + ")\n";
+    for (std::size_t i = 0; i < kKinds.size(); ++i)
         for (const char* const value : kKinds[i].values)
             lake.log->append("t", 0, "{\"" + fields[i].name + "\":" + value + '}');
-    }
-    REQUIRE(lake.log->set_indexes(lake.log->find("t").value(), indexes));
-    lake.keep();
-    CHECK(lake.usage().file_count == 17);
-    for (std::size_t i = 0; i < kKinds.size(); ++i)
+    std::int64_t copy_count = 0;
+    for (std::size_t i = 0; i < kKinds.size(); ++i) {
+        const std::string& name = fields[i].name;
+        REQUIRE(lake.log->set_indexes(lake.log->find("t").value(), "i btree (" + name + ")"));
+        lake.keep();
+        copy_count += lake.usage().file_count - 1;
         for (const char* const sign : {" = ", " < ", " >= ", " IS DISTINCT FROM "})
             for (const char* const constant : kKinds[i].constants)
-                lake.compare("SELECT _offset FROM t WHERE " + fields[i].name + sign + constant);
+                lake.compare("SELECT _offset FROM t WHERE " + name + sign + constant);
+    }
+    CHECK(copy_count == 16);
     CHECK(lake.usage().damaged_files == 0);
 }
 

@@ -209,6 +209,13 @@ class Keeper final : public engine::ColumnKeeper {
         return store_->files(topic->id, place.partition);
     }
 
+    /// A wide topic gets shorter files, so that each job takes about the same time.
+    [[nodiscard]] columnar::Sizes sizes_for(const engine::Topic& topic) const {
+        const std::int64_t group =
+            sizes_.group * kUsualWidth / std::max(width_of(topic), kUsualWidth);
+        return {.group = std::max(group, sizes_.least())};
+    }
+
     std::optional<Job> choose_job(const Place& place, const std::vector<ColumnFilePtr>& files) {
         const engine::Topic& topic = *place.visits.topic;
         const std::uint32_t columns = hash_of_columns(topic);
@@ -226,15 +233,16 @@ class Keeper final : public engine::ColumnKeeper {
         const std::int64_t since =
             waits.try_emplace(place.partition, place.turn.now_ms).first->second;
         const std::int64_t waited = place.turn.now_ms - since;
-        partition.least = waited < kSlowMs ? sizes_.group : sizes_.least();
+        const columnar::Sizes sizes = sizes_for(topic);
+        partition.least = waited < kSlowMs ? sizes.group : sizes_.least();
         if (waited >= kLatestMs && asks_for_all(topic)) partition.least = 1;
-        const std::optional<Job> job = columnar::next_job(partition, sizes_);
+        const std::optional<Job> job = columnar::next_job(partition, sizes);
         const bool makes = job && job->kind == Job::Kind::kMake;
         if (makes && is_second(place) && asks_for_all(topic)) {
             const bool trims = !known.empty() && known.front().offsets.first < place.range.first;
             if (waited < kCopyWaitMs && !trims) return std::nullopt;
             // The rest of a long gap does not wait again.
-            if (job->offsets.size() == sizes_.made_most()) return job;
+            if (job->offsets.size() == sizes.made_most()) return job;
         }
         if (job ? makes : columnar::find_gaps(partition).empty()) waits.erase(place.partition);
         return job;

@@ -24,6 +24,11 @@ constexpr std::string_view kFormat = "1";
 constexpr std::uint32_t kHashedLeast = 1 << 10;
 constexpr std::uint32_t kHashedCount = 1 << 30;
 
+/// The time that DuckDB takes to read a nested column doubles with each level.
+constexpr int kDepthMost = 8;
+/// DuckDB's writer takes memory for each column, however empty it is.
+constexpr std::int64_t kWidthMost = 1000;
+
 std::int32_t hashed_id(const std::string& text) {
     return static_cast<std::int32_t>(kHashedLeast + codec::crc32c(as_bytes(text)) % kHashedCount);
 }
@@ -38,6 +43,17 @@ bool take_ids(const LogicalType& type, std::int32_t id, std::set<std::int32_t>& 
            std::ranges::all_of(children_of(type), [&](const auto& child) {
                return take_ids(child.second, child_field_id(id, child.first), taken);
            });
+}
+
+/// DuckDB's option FIELD_IDS keeps such names for itself.
+bool is_reserved(const std::string& name) {
+    return lower_ascii(name).starts_with("__duckdb");
+}
+
+bool is_deeper(const LogicalType& type, int depth) {
+    return depth < 0 || std::ranges::any_of(
+                            children_of(type),
+                            [&](const auto& child) { return is_deeper(child.second, depth - 1); });
 }
 
 Value ids_of(const LogicalType& type, std::int32_t id) {
@@ -79,10 +95,29 @@ std::uint32_t hash_of_columns(const engine::Topic& topic) {
     return codec::crc32c(as_bytes(all));
 }
 
+std::int64_t width_of(const engine::Topic& topic) {
+    std::int64_t width = 0;
+    for (const engine::Field& field : topic.fields) {
+        const bool is_decimal = lower_ascii(field.type).starts_with("decimal");
+        width += 1 + (is_decimal ? 0 : std::ranges::count(field.type, ','));
+    }
+    return width;
+}
+
+bool is_too_wide(const engine::Topic& topic) {
+    return width_of(topic) > kWidthMost;
+}
+
 bool may_have_files(const engine::Topic& topic) {
-    if (topic.is_keyed() || !topic.secrecy.empty()) return false;
+    if (topic.is_keyed() || !topic.secrecy.empty() || is_too_wide(topic)) return false;
     return topic.columns == engine::ColumnPolicy::kAlways ||
            (topic.columns == engine::ColumnPolicy::kAuto && !topic.fields.empty());
+}
+
+std::int64_t count_leaves(const LogicalType& type) {
+    std::int64_t count = 0;
+    for (const auto& [name, child] : children_of(type)) count += count_leaves(child);
+    return std::max<std::int64_t>(count, 1);
 }
 
 bool fits_file(const LogicalType& type) {
@@ -110,9 +145,10 @@ bool fits_file(const LogicalType& type) {
         case LogicalTypeId::LIST:
         case LogicalTypeId::MAP:
         case LogicalTypeId::STRUCT:
-            return std::ranges::all_of(children_of(type), [](const auto& child) {
-                return !child.first.starts_with("__") && fits_file(child.second);
-            });
+            return !is_deeper(type, kDepthMost) &&
+                   std::ranges::all_of(children_of(type), [](const auto& child) {
+                       return !is_reserved(child.first) && fits_file(child.second);
+                   });
         default:
             return false;
     }
@@ -124,7 +160,8 @@ std::vector<FileColumn> file_columns(duckdb::ClientContext& context, const engin
     std::set<std::int32_t> ids;
     const auto add = [&](const std::string& name, const LogicalType& type, Source source) {
         const std::int32_t id = field_id(topic, source);
-        if (fits_file(type) && names.insert(lower_ascii(name)).second && take_ids(type, id, ids))
+        if (fits_file(type) && !is_reserved(name) && names.insert(lower_ascii(name)).second &&
+            take_ids(type, id, ids))
             columns.push_back({.name = name, .type = type, .id = id, .source = source});
     };
     add("_partition", LogicalType::INTEGER, Source::kPartition);
@@ -146,7 +183,8 @@ std::vector<FileColumn> file_columns(duckdb::ClientContext& context, const engin
 std::vector<Source> sorted_columns(const engine::Topic& topic) {
     std::set<Source> sources;
     const auto add = [&](std::string_view name) {
-        if (const engine::Field* const field = topic.find_field(name))
+        const engine::Field* const field = topic.find_field(name);
+        if (field != nullptr && sources.size() < kSortedMost)
             sources.insert(source_of_field(static_cast<std::size_t>(field - topic.fields.data())));
     };
     for (const std::string& name : duckdb::StringUtil::Split(topic.clustering, ','))

@@ -1,6 +1,7 @@
 /// The columns of a topic's column files, and the numbers by which readers know them.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -31,10 +32,18 @@ struct FileColumn {
 /// As `FileName::columns`.
 [[nodiscard]] std::uint32_t hash_of_columns(const engine::Topic& topic);
 
+/// The sizes of row groups and files are meant for up to so many columns.
+inline constexpr std::int64_t kUsualWidth = 16;
+/// About how many columns a file has for the declared ones, if each member of a STRUCT counts.
+[[nodiscard]] std::int64_t width_of(const engine::Topic& topic);
+/// Then no file is made, of its records or of its rows.
+[[nodiscard]] bool is_too_wide(const engine::Topic& topic);
 /// Whether the topic's records may get column files. Without declared columns a file spares no
 /// parsing, so it has to be asked for.
 [[nodiscard]] bool may_have_files(const engine::Topic& topic);
 
+/// The columns that Parquet has for a column of this type.
+[[nodiscard]] std::int64_t count_leaves(const duckdb::LogicalType& type);
 /// Whether a column of this type comes back from Parquet with the same type and values.
 [[nodiscard]] bool fits_file(const duckdb::LogicalType& type);
 
@@ -45,8 +54,10 @@ struct FileColumn {
 [[nodiscard]] std::vector<FileColumn> file_columns(duckdb::ClientContext& context,
                                                    const engine::Topic& topic);
 
+/// A sorted copy takes 12 bytes a record, which may be more than all of its file.
+inline constexpr std::size_t kSortedMost = 8;
 /// The declared columns that get sorted copies: those of `clustering.columns`, and the first of
-/// each index. Each is there once.
+/// each index. Each is there once, and there are at most kSortedMost.
 [[nodiscard]] std::vector<Source> sorted_columns(const engine::Topic& topic);
 
 /// The value of the option FIELD_IDS of DuckDB's writer.

@@ -18,23 +18,35 @@ using duckdb::Value;
 
 /// A row group ends early if its rows take so much memory.
 constexpr std::size_t kGroupBytesMost = 24 << 20;
-/// A file that is made of records ends soon after so many bytes.
-constexpr std::int64_t kMadeBytesMost = 128 << 20;
+/// A file that is made of records ends soon after its rows have taken so much memory, so that other
+/// topics get their turn.
+constexpr std::size_t kMadeBytesMost = 512 << 20;
 /// A sorted copy is written and synced in such pieces.
 constexpr std::size_t kPieceBytes = 2 << 20;
+
+/// What the dictionaries of all columns of a row group share. DuckDB reserves it beforehand.
+constexpr std::int64_t kDictionaryEntries = 24'576 * kUsualWidth;
+constexpr std::int64_t kDictionaryBytes = 32 << 20;
 
 std::unique_ptr<FileWriter> make_writer(duckdb::ClientContext& context,
                                         const std::vector<FileColumn>& columns) {
     duckdb::vector<std::string> names;
     duckdb::vector<duckdb::LogicalType> types;
+    std::int64_t width = 0;
     for (const FileColumn& column : columns) {
+        width += count_leaves(column.type);
         names.push_back(column.name);
         types.push_back(column.type);
     }
+    const auto share_of = [&](std::int64_t all) {
+        return Value::BIGINT(all / std::max(width, kUsualWidth));
+    };
     return make_parquet_writer(context, names, std::move(types),
                                {{"parquet_version", Value("V2")},
                                 {"compression", Value("zstd")},
                                 {"write_bloom_filter", Value::BOOLEAN(false)},
+                                {"dictionary_size_limit", share_of(kDictionaryEntries)},
+                                {"string_dictionary_page_size_limit", share_of(kDictionaryBytes)},
                                 {"field_ids", field_ids_option(columns)}});
 }
 
@@ -89,6 +101,7 @@ void GroupWriter::add(duckdb::DataChunk& rows) {
     group_->Append(rows);
     row_count_ += static_cast<std::int64_t>(rows.size());
     if (group_->Count() < group_rows_ && group_->SizeInBytes() < kGroupBytesMost) return;
+    row_bytes_ += group_->SizeInBytes();
     writer_->write(std::move(group_));
     append_(writer_->take());
     if (!pause_()) throw duckdb::InterruptException();
@@ -124,7 +137,7 @@ std::int64_t ColumnMaker::make(engine::Log& log, Stretch offsets) const {
     rows.Initialize(context, writer.types());
     while (records.read(rows)) {
         writer.add(rows);
-        if (file.bytes() < kMadeBytesMost) continue;
+        if (writer.row_bytes() < kMadeBytesMost) continue;
         file.end_at(rows.GetValue(offset_place, rows.size() - 1).GetValue<std::int64_t>() + 1);
         break;
     }

@@ -29,6 +29,8 @@ class GroupWriter {
 
     [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const;
     [[nodiscard]] std::int64_t row_count() const { return row_count_; }
+    /// The memory that the row groups had which are written.
+    [[nodiscard]] std::size_t row_bytes() const { return row_bytes_; }
     void add(duckdb::DataChunk& rows);
     /// Appends the last row group and the footer.
     void finish();
@@ -41,6 +43,7 @@ class GroupWriter {
     const Pause pause_;
     duckdb::unique_ptr<duckdb::ColumnDataCollection> group_;
     std::int64_t row_count_ = 0;
+    std::size_t row_bytes_ = 0;
 };
 
 /// Each function adds one file to the store, and returns the number of its rows. They throw as

@@ -143,7 +143,7 @@ SnapshotContents IcebergTables::find_rows(const Visit& visit) {
 
 void IcebergTables::write_rows_if_due(Visit& visit) {
     Table& table = visit.table;
-    if (visit.turn.now_ms < table.rows_due_ms) return;
+    if (visit.turn.now_ms < table.rows_due_ms || is_too_wide(*table.topic)) return;
     if (find_rows(visit).ends.at(0) == visit.ranges.at(0).end) return;
     table.rows_due_ms = visit.turn.now_ms + kRowsFailedPauseMs;
     const TableFile written = write_table_file(*connect_(visit.turn.log), *store_, *table.topic,

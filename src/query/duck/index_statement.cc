@@ -103,7 +103,13 @@ void check_index(duckdb::ClientContext& context, const engine::Topic& topic, sch
                "and _timestamp need no index.");
     if (!topic.is_keyed() && !may_have_files(topic))
         refuse("this topic can have no index, since it has no column files",
-               "It needs a PRIMARY KEY if it is compacted or encrypted, or has columns=never.");
+               "It needs a PRIMARY KEY if it is compacted or encrypted, has columns=never, or more "
+               "than 1,000 columns.");
+    if (!topic.is_keyed() && sorted_columns(topic).size() >= kSortedMost)
+        raise({.sqlstate = "54000",
+               .message = "a topic without a PRIMARY KEY can have indexes of at most " +
+                          std::to_string(kSortedMost) + " columns",
+               .hint = "Drop one that is not needed."});
     if (index.columns.size() > schema::kIndexColumnsMost)
         raise({.sqlstate = "54011",
                .message = "cannot use more than " + std::to_string(schema::kIndexColumnsMost) +

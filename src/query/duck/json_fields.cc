@@ -253,6 +253,20 @@ bool store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::
            store_cast(std::string(text_of(value)), to.type, vector, row);
 }
 
+/// Some of DuckDB's casts throw although they were asked to try, such as those of a MAP's keys.
+bool try_store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::Target& to,
+               std::size_t row) {
+    try {
+        return store(context, value, to, row);
+    } catch (const std::exception& thrown) {
+        const auto type = duckdb::ErrorData(thrown).Type();
+        if (type != duckdb::ExceptionType::CONVERSION &&
+            type != duckdb::ExceptionType::INVALID_INPUT)
+            throw;
+        return false;
+    }
+}
+
 std::string misfit(const JsonFields::Target& to, yyjson_val* value) {
     return to.name + ": " + shortened(written(value)) + " is no " + to.type.ToString();
 }
@@ -306,7 +320,7 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
 bool JsonFields::fill(const Target& target, yyjson_val* value, std::size_t row,
                       std::string* error) {
     const bool is_null = value == nullptr || yyjson_is_null(value);
-    if (!is_null && store(context_, value, target, row)) return true;
+    if (!is_null && try_store(context_, value, target, row)) return true;
     if (!is_null && error != nullptr && error->empty()) *error = misfit(target, value);
     FlatVector::SetNull(*target.vector, row, true);
     return is_null;

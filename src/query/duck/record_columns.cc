@@ -1,6 +1,7 @@
 #include "duck/record_columns.h"
 
 #include <algorithm>
+#include <cmath>
 #include <span>
 #include <utility>
 
@@ -85,23 +86,24 @@ void fill_numbers(Vector& vector, Chosen chosen, const Number& number_of) {
 template <class Float>
 void drop_signs(Vector& vector, std::size_t count) {
     // -0 + 0 is 0, and all other numbers stay as they are.
-    for (Float& number : std::span(FlatVector::GetData<Float>(vector), count)) number += Float{0};
+    for (Float& number : std::span(FlatVector::GetData<Float>(vector), count))
+        number = std::isnan(number) ? std::abs(number) : number + Float{0};
 }
 
-/// Makes 0 of -0. DuckDB's writer takes the two for one entry of a dictionary, so a column file
-/// could give either of them for both.
-void drop_signs_of_zeros(Vector& vector, std::size_t count) {
+/// Makes 0 of -0, and NaN of -NaN. DuckDB's writer takes such a pair for one entry of a dictionary,
+/// so a column file could give either of them for both.
+void drop_empty_signs(Vector& vector, std::size_t count) {
     switch (vector.GetType().InternalType()) {
         case duckdb::PhysicalType::FLOAT:
             return drop_signs<float>(vector, count);
         case duckdb::PhysicalType::DOUBLE:
             return drop_signs<double>(vector, count);
         case duckdb::PhysicalType::LIST:
-            return drop_signs_of_zeros(duckdb::ListVector::GetEntry(vector),
-                                       duckdb::ListVector::GetListSize(vector));
+            return drop_empty_signs(duckdb::ListVector::GetEntry(vector),
+                                    duckdb::ListVector::GetListSize(vector));
         case duckdb::PhysicalType::STRUCT:
             for (const auto& member : duckdb::StructVector::GetEntries(vector))
-                drop_signs_of_zeros(*member, count);
+                drop_empty_signs(*member, count);
             return;
         default:
             return;
@@ -254,7 +256,7 @@ void RecordColumns::fill_fields(DataChunk& out) {
         set_text(rests, row, rest);
     }
     for (const JsonFields::Target& target : targets)
-        drop_signs_of_zeros(*target.vector, chosen_.size());
+        drop_empty_signs(*target.vector, chosen_.size());
 }
 
 }  // namespace dlog::duck

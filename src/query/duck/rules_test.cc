@@ -246,7 +246,7 @@ TEST_CASE("what is refused says what to do instead") {
           std::pair("PIVOT open ON n USING count(*)", "IN ('a', 'b')"),
           std::pair("SELECT * FROM read_parquet('x.parquet')", "COPY ... FROM STDIN"),
           std::pair("SELECT * FROM 'x.parquet'", "does not exist"),
-          std::pair("CREATE INDEX i ON open (n)", "PRIMARY KEY"),
+          std::pair("CREATE INDEX i ON open (_offset)", "need no index"),
           std::pair("CREATE TABLE a (a BIGINT REFERENCES open(n))", "REFERENCES"),
           std::pair("COPY open TO 'open.csv'", "TO STDOUT"),
           std::pair("ANALYZE", "ANALYZE is not needed"), std::pair("VACUUM", "Leave it out"),

@@ -1,5 +1,6 @@
 #include "duck/table.h"
 
+#include <algorithm>
 #include <array>
 #include <set>
 
@@ -45,8 +46,11 @@ constexpr duckdb::column_t kFirstPlain = kFirstHidden + 100;
 
 LogicalType type_of(duckdb::ClientContext& context, const engine::Field& field) {
     const auto known = duckdb::DefaultTypeGenerator::GetDefaultType(field.type);
-    if (known != duckdb::LogicalTypeId::INVALID && known != duckdb::LogicalTypeId::DECIMAL)
-        return known;
+    using enum duckdb::LogicalTypeId;
+    // The names of these say too little, and DuckDB fails in itself on a type without its details.
+    constexpr std::array kIncomplete{INVALID, DECIMAL, ENUM,  LIST,   ARRAY,
+                                     MAP,     STRUCT,  UNION, VARIANT};
+    if (std::ranges::find(kIncomplete, known) == kIncomplete.end()) return known;
     try {
         return duckdb::TransformStringToLogicalType(field.type, context);
     } catch (const std::exception&) {

@@ -18,6 +18,9 @@ namespace dlog::remote {
 
 namespace {
 
+/// A megabyte of compressed batches can hold a gigabyte of records.
+constexpr std::size_t kDecompressedBytes = 8 << 20;
+
 std::string_view text_of(const std::optional<ByteView>& bytes) {
     if (!bytes) return {};
     // An empty value is one, which its address tells.
@@ -27,10 +30,11 @@ std::string_view text_of(const std::optional<ByteView>& bytes) {
 /// Records with the memory that they view.
 class BatchRecords final : public engine::Records {
   public:
-    explicit BatchRecords(Batches batches) : batches_(std::move(batches)) {}
+    explicit BatchRecords(std::shared_ptr<const void> memory) : memory_(std::move(memory)) {}
 
-    record::Result<void> read(const engine::Scan& scan, record::ReaderScratch& scratch) {
-        for (ByteView rest = batches_.bytes; !rest.empty();) {
+    record::Result<void> read(ByteView& rest, const engine::Scan& scan,
+                              record::ReaderScratch& scratch) {
+        while (!rest.empty() && decompressed_bytes_ < kDecompressedBytes) {
             DLOG_TRY_ASSIGN(const std::size_t size, record::read_batch_size(rest));
             DLOG_ASSERT(size <= rest.size(), size, rest.size());
             DLOG_TRY(add(rest.first(size), scan, scratch));
@@ -59,6 +63,7 @@ class BatchRecords final : public engine::Records {
             if (scan.needs_headers) add_headers(record.headers);
         }
         if (reader.header().is_compressed()) {
+            decompressed_bytes_ += scratch.bytes.size();
             // The views point there; the next batch gets another block.
             decompressed_.push_back(std::exchange(scratch.bytes, {}));
         }
@@ -84,7 +89,8 @@ class BatchRecords final : public engine::Records {
         }
     }
 
-    const Batches batches_;
+    const std::shared_ptr<const void> memory_;
+    std::size_t decompressed_bytes_ = 0;
     std::vector<std::vector<std::uint8_t>> decompressed_;
     std::vector<engine::Record> list_;
     std::vector<engine::Header> headers_;
@@ -93,10 +99,10 @@ class BatchRecords final : public engine::Records {
 
 }  // namespace
 
-engine::Result<engine::RecordsPtr> read_records(Batches batches, const engine::Scan& scan,
+engine::Result<engine::RecordsPtr> read_records(Batches& batches, const engine::Scan& scan,
                                                 record::ReaderScratch& scratch) {
-    auto records = std::make_shared<BatchRecords>(std::move(batches));
-    const auto done = records->read(scan, scratch);
+    auto records = std::make_shared<BatchRecords>(batches.memory);
+    const auto done = records->read(batches.bytes, scan, scratch);
     if (done) return records;
     return std::unexpected(engine::Error{
         .sqlstate = "XX001",

@@ -15,9 +15,9 @@ struct Batches {
     std::shared_ptr<const void> memory;
 };
 
-/// Returns the records of the scan's range that are in `batches`. The error: damage that no
-/// checksum has found.
-[[nodiscard]] engine::Result<engine::RecordsPtr> read_records(Batches batches,
+/// Takes batches off the front, and returns their records that are in the scan's range. It leaves
+/// the rest once it has decompressed some megabytes. The error: damage that no checksum has found.
+[[nodiscard]] engine::Result<engine::RecordsPtr> read_records(Batches& batches,
                                                               const engine::Scan& scan,
                                                               record::ReaderScratch& scratch);
 

@@ -27,20 +27,26 @@ class RemoteCursor final : public engine::Cursor {
     }
 
     engine::Result<engine::RecordsPtr> next() override {
-        while (next_) {
-            DLOG_TRY_ASSIGN(NodeLink::Answer asked, *std::exchange(next_, std::nullopt));
-            DLOG_TRY_ASSIGN(const FromNode answer, asked.take());
-            Batches batches = link_.batches_in(answer);
-            const auto* const told = std::get_if<channel::Batches>(&answer.message);
-            if (told != nullptr && !told->is_end) ask_on();
-            DLOG_TRY_ASSIGN(engine::RecordsPtr records,
-                            read_records(std::move(batches), scan_, scratch_));
+        while (next_ || !unread_.bytes.empty()) {
+            if (unread_.bytes.empty()) DLOG_TRY(take_answer());
+            DLOG_TRY_ASSIGN(engine::RecordsPtr records, read_records(unread_, scan_, scratch_));
+            // The node has few slots of memory to lend.
+            if (unread_.bytes.empty()) unread_.memory.reset();
             if (!records->all().empty()) return records;
         }
         return nullptr;
     }
 
   private:
+    engine::Result<void> take_answer() {
+        DLOG_TRY_ASSIGN(NodeLink::Answer asked, *std::exchange(next_, std::nullopt));
+        DLOG_TRY_ASSIGN(const FromNode answer, asked.take());
+        unread_ = link_.batches_in(answer);
+        const auto* const told = std::get_if<channel::Batches>(&answer.message);
+        if (told != nullptr && !told->is_end) ask_on();
+        return {};
+    }
+
     void ask_on() {
         channel::ReadOn question;
         question.cursor = number_;
@@ -58,6 +64,7 @@ class RemoteCursor final : public engine::Cursor {
     const engine::Scan scan_;
     /// The answer that is on its way; nothing at the end of the range.
     std::optional<engine::Result<NodeLink::Answer>> next_;
+    Batches unread_;  ///< of the last answer
     record::ReaderScratch scratch_;
 };
 
