@@ -1,20 +1,14 @@
 #include "columnar/file_name.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
-#include <cstdio>
+
+#include "base/hex.h"
 
 namespace dlog::columnar {
 namespace {
 
 constexpr std::string_view kSortedBy = "by-";
-
-std::string eight_digits(std::uint32_t number) {
-    std::array<char, 9> digits{};
-    (void)std::snprintf(digits.data(), digits.size(), "%08x", number);
-    return digits.data();
-}
 
 /// Takes a number and the sign behind it. Leaves `number` as it is if there is none.
 template <class Number>
@@ -35,8 +29,7 @@ bool is_topic_id(std::string_view text) {
 std::string FileName::text() const {
     std::string text = topic_id + '.' + std::to_string(partition) + '.' +
                        std::to_string(offsets.first) + '-' + std::to_string(offsets.end) + '.' +
-                       std::to_string(epoch) + '.' + eight_digits(columns) + '.' +
-                       eight_digits(checksum) + '.';
+                       std::to_string(epoch) + '.' + hex(columns, 8) + '.' + hex(checksum, 8) + '.';
     if (sorted_by == 0) return text + "parquet";
     return text + std::string(kSortedBy) + std::to_string(sorted_by) + ".sorted";
 }

@@ -1,6 +1,7 @@
 #include "iceberg/avro.h"
 
 #include "base/assert.h"
+#include "codec/varint.h"
 
 namespace dlog::iceberg {
 namespace {
@@ -12,10 +13,9 @@ static_assert(kSyncMarker.size() == 16);
 }  // namespace
 
 void append_avro_long(std::string& to, std::int64_t number) {
-    auto zigzag = static_cast<std::uint64_t>(number) << 1;
-    if (number < 0) zigzag = ~zigzag;
-    for (; zigzag > 127; zigzag >>= 7) to += static_cast<char>((zigzag & 127) | 128);
-    to += static_cast<char>(zigzag);
+    // Avro writes a long as Kafka writes a varlong.
+    std::uint8_t bytes[codec::varlong_size(INT64_MIN)];
+    to.append(bytes, codec::write_varlong(bytes, number));
 }
 
 void append_avro_bytes(std::string& to, std::string_view bytes) {

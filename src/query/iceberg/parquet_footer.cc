@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/bytes.h"
+#include "codec/varint.h"
+
 namespace dlog::iceberg {
 namespace {
 
@@ -121,35 +124,26 @@ class ThriftReader {
     }
 
     std::uint64_t take_unsigned() {
+        const ByteView bytes = as_bytes(rest_);
         std::uint64_t number = 0;
-        for (int shift = 0; shift < 64; shift += 7) {
-            const std::uint8_t byte = take_byte();
-            number |= std::uint64_t{byte & 127U} << shift;
-            if (byte < 128) return number;
-        }
-        fail();
-        return 0;
+        const std::uint8_t* const after =
+            codec::read_unsigned_varlong(bytes.data(), bytes.data() + bytes.size(), number);
+        if (after == nullptr)
+            fail();
+        else
+            rest_.remove_prefix(static_cast<std::size_t>(after - bytes.data()));
+        return number;
     }
 
-    std::int64_t take_signed() {
-        const std::uint64_t zigzag = take_unsigned();
-        return static_cast<std::int64_t>(zigzag % 2 == 0 ? zigzag / 2 : ~(zigzag / 2));
-    }
+    std::int64_t take_signed() { return codec::un_zig_zag(take_unsigned()); }
 
     std::string_view rest_;
     bool has_failed_ = false;
 };
 
-std::uint64_t little_endian(std::string_view bytes) {
-    std::uint64_t number = 0;
-    for (std::size_t i = 0; i < bytes.size(); ++i)
-        number |= std::uint64_t{static_cast<std::uint8_t>(bytes[i])} << 8 * i;
-    return number;
-}
-
 std::optional<std::int64_t> bound_in(std::string_view bytes) {
-    if (bytes.size() == 4) return static_cast<std::int32_t>(little_endian(bytes));
-    if (bytes.size() == 8) return static_cast<std::int64_t>(little_endian(bytes));
+    if (bytes.size() == 4) return load_little_endian<std::int32_t>(as_bytes(bytes).data());
+    if (bytes.size() == 8) return load_little_endian<std::int64_t>(as_bytes(bytes).data());
     return std::nullopt;
 }
 
@@ -172,7 +166,7 @@ std::optional<Bounds> bounds_of(const std::vector<Node>& row_groups, std::size_t
 
 std::optional<std::uint32_t> footer_bytes(std::string_view trailer) {
     if (trailer.size() != kTrailerBytes || !trailer.ends_with("PAR1")) return std::nullopt;
-    return static_cast<std::uint32_t>(little_endian(trailer.substr(0, 4)));
+    return load_little_endian<std::uint32_t>(as_bytes(trailer).data());
 }
 
 std::optional<Footer> parse_footer(std::string_view bytes) {
