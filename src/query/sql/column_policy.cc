@@ -6,16 +6,11 @@
 #include "metadata/column_settings.h"
 #include "metadata/topic_config.h"
 #include "schema/indexes.h"
+#include "sql/topic_settings.h"
 
 namespace dlog::sql {
 
 namespace {
-
-/// Empty if the topic does not have the setting.
-std::string_view setting_of(const node::TopicView& view, std::string_view name) {
-    const auto found = view.topic->configs.find(name);
-    return found == view.topic->configs.end() ? std::string_view() : trim(found->second);
-}
 
 bool is_table(const node::TopicView& view) {
     return metadata::model_of(view.topic->configs) != "log";
@@ -24,7 +19,7 @@ bool is_table(const node::TopicView& view) {
 }  // namespace
 
 engine::ColumnPolicy column_policy_of(const node::TopicView& view) {
-    const std::string_view setting = setting_of(view, metadata::kColumnsSetting);
+    const std::string_view setting = trim(setting_of(view, metadata::kColumnsSetting));
     // The files of a table have its rows, and are replaced when these change.
     const bool may_have = !view.config.encrypts_values && !view.is_internal &&
                           (is_table(view) || !view.config.cleanup_compact);
@@ -35,13 +30,13 @@ engine::ColumnPolicy column_policy_of(const node::TopicView& view) {
 bool always_has_columns(const node::TopicView& view) {
     const engine::ColumnPolicy policy = column_policy_of(view);
     if (policy != engine::ColumnPolicy::kAuto) return policy == engine::ColumnPolicy::kAlways;
-    return !is_table(view) && (!setting_of(view, schema::kIndexesSetting).empty() ||
-                               !setting_of(view, metadata::kClusteringSetting).empty());
+    return !is_table(view) && (!trim(setting_of(view, schema::kIndexesSetting)).empty() ||
+                               !trim(setting_of(view, metadata::kClusteringSetting)).empty());
 }
 
 bool is_iceberg_table(const node::TopicView& view) {
     return column_policy_of(view) == engine::ColumnPolicy::kAlways &&
-           setting_of(view, "view").empty();
+           setting_of(view, kViewSetting).empty();
 }
 
 }  // namespace dlog::sql

@@ -25,6 +25,7 @@
 #include "sql/column_policy.h"
 #include "sql/errors.h"
 #include "sql/topic_identity.h"
+#include "sql/topic_settings.h"
 
 namespace dlog::sql {
 
@@ -33,16 +34,8 @@ using access::ResourceType;
 
 namespace {
 
-/// The setting with the SELECT of a topic that is a view.
-constexpr std::string_view kViewSetting = "view";
 /// A statement that waits for its quota notices an interrupt within this time.
 constexpr Duration kQuotaInterval = milliseconds(50);
-
-/// Views the setting; empty if the topic has none.
-ByteView setting_of(const node::TopicView& view, std::string_view name) {
-    const auto found = view.topic->configs.find(name);
-    return found == view.topic->configs.end() ? ByteView() : as_bytes(found->second);
-}
 
 std::vector<std::int32_t> partitions_of(const node::TopicView& view) {
     std::vector<std::int32_t> partitions;
@@ -103,16 +96,16 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.name = view.topic->name;
     topic.id = id_text(view.topic->id);
     topic.partition_count = view.partition_count();
-    topic.schema = setting_of(view, schema::kSetting);
+    topic.schema = as_bytes(setting_of(view, schema::kSetting));
     topic.is_internal = view.is_internal;
     topic.is_readable = true;
     topic.model = metadata::model_of(view.topic->configs);
     topic.history_ms = view.config.min_compaction_lag_ms;
     topic.deletions_ms = view.config.delete_retention_ms;
-    topic.view = setting_of(view, kViewSetting);
-    topic.indexes = setting_of(view, schema::kIndexesSetting);
+    topic.view = as_bytes(setting_of(view, kViewSetting));
+    topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
     topic.columns = static_cast<std::int8_t>(column_policy_of(view));
-    topic.clustering = setting_of(view, metadata::kClusteringSetting);
+    topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
     if (view.config.encrypts_values) {
         topic.secrecy = core_.part<keyrings::Keyrings>().version_of(view.topic->id);
     }
