@@ -13,7 +13,6 @@
 #include "duck/column_maker.h"
 #include "duck/errors.h"
 #include "duck/iceberg_tables.h"
-#include "duck/rules.h"
 #include "duck/table_indexes.h"
 
 namespace dlog::duck {
@@ -71,13 +70,12 @@ struct Place {
 
 class Keeper final : public engine::ColumnKeeper {
   public:
-    Keeper(const engine::Options& options, std::shared_ptr<ColumnStore> store,
-           FindDatabase database, Connect connect)
+    Keeper(const engine::Options& options, std::shared_ptr<ColumnStore> store, Connect connect)
         : sizes_{.group = options.column_group_rows},
           serves_always_(options.serves_always),
           store_(std::move(store)),
-          database_(std::move(database)),
-          iceberg_(store_, std::move(connect), sizes_.group) {}
+          connect_(std::move(connect)),
+          iceberg_(store_, connect_, sizes_.group) {}
 
     engine::Result<bool> keep(const Turn& turn) override {
         store_->make_room();
@@ -284,11 +282,9 @@ class Keeper final : public engine::ColumnKeeper {
         if (job && job->kind == Job::Kind::kMake && copy(place, job->offsets.first)) return true;
         if (!job && (files.empty() || sorted_columns(*place.visits.topic).empty())) return false;
 
-        const auto database = database_();
-        duckdb::Connection connection(*database);
-        define_types(*connection.context, TEMP_CATALOG);
-        connection.BeginTransaction();
-        const ColumnMaker maker{.connection = connection,
+        const auto session = connect_(place.turn.log);
+        begin_transaction(*session);
+        const ColumnMaker maker{.context = session->context(),
                                 .store = *store_,
                                 .topic = place.visits.topic,
                                 .partition = place.partition,
@@ -316,7 +312,7 @@ class Keeper final : public engine::ColumnKeeper {
     bool sort_next(const ColumnMaker& maker, const std::vector<ColumnFilePtr>& files) {
         const std::vector<Source> sorted = sorted_columns(*maker.topic);
         const std::uint32_t columns = hash_of_columns(*maker.topic);
-        for (const FileColumn& column : file_columns(*maker.connection.context, *maker.topic)) {
+        for (const FileColumn& column : file_columns(maker.context, *maker.topic)) {
             if (!std::ranges::binary_search(sorted, column.source) || !is_sortable(column.type))
                 continue;
             for (const ColumnFilePtr& file : files) {
@@ -337,7 +333,7 @@ class Keeper final : public engine::ColumnKeeper {
     const columnar::Sizes sizes_;
     const bool serves_always_;
     const std::shared_ptr<ColumnStore> store_;
-    const FindDatabase database_;
+    const Connect connect_;
     IcebergTables iceberg_;
     std::map<std::string, Visits> topics_;  ///< by id
     std::int64_t topics_version_ = -1;
@@ -352,9 +348,8 @@ class Keeper final : public engine::ColumnKeeper {
 
 std::unique_ptr<engine::ColumnKeeper> make_column_keeper(const engine::Options& options,
                                                          std::shared_ptr<ColumnStore> store,
-                                                         FindDatabase database, Connect connect) {
-    return std::make_unique<Keeper>(options, std::move(store), std::move(database),
-                                    std::move(connect));
+                                                         Connect connect) {
+    return std::make_unique<Keeper>(options, std::move(store), std::move(connect));
 }
 
 }  // namespace dlog::duck

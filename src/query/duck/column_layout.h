@@ -50,7 +50,7 @@ inline constexpr std::int64_t kUsualWidth = 16;
 /// `_partition`, `_offset`, `_timestamp`, `_key`, `_headers`, `_error`, `_rest`, then the declared
 /// columns that fit. `_rest` is an object of the members that are in none of these, or NULL. A
 /// topic without declared columns has `_value` in the place of `_error` and `_rest`. Needs a
-/// transaction, and `define_types` before it.
+/// session's transaction.
 [[nodiscard]] std::vector<FileColumn> file_columns(duckdb::ClientContext& context,
                                                    const engine::Topic& topic);
 

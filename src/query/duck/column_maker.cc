@@ -114,7 +114,6 @@ void GroupWriter::finish() {
 }
 
 std::int64_t ColumnMaker::make(engine::Log& log, Stretch offsets) const {
-    duckdb::ClientContext& context = *connection.context;
     const std::vector<FileColumn> columns = file_columns(context, *topic);
     std::vector<Source> sources;
     for (const FileColumn& column : columns) sources.push_back(column.source);
@@ -147,7 +146,6 @@ std::int64_t ColumnMaker::make(engine::Log& log, Stretch offsets) const {
 }
 
 std::int64_t ColumnMaker::merge(const std::vector<ColumnFilePtr>& files, Stretch offsets) const {
-    duckdb::ClientContext& context = *connection.context;
     const std::vector<FileColumn> columns = file_columns(context, *topic);
     std::int64_t replaced_bytes = 0;
     for (const ColumnFilePtr& each : files) replaced_bytes += each->bytes();
@@ -171,7 +169,6 @@ std::int64_t ColumnMaker::merge(const std::vector<ColumnFilePtr>& files, Stretch
 }
 
 std::int64_t ColumnMaker::sort(const ColumnFile& file, const FileColumn& column) const {
-    duckdb::ClientContext& context = *connection.context;
     const std::vector<FileColumn> columns{column,
                                           {.name = "_offset",
                                            .type = duckdb::LogicalType::BIGINT,

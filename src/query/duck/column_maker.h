@@ -50,7 +50,7 @@ class GroupWriter {
 /// `GroupWriter` does, and then leave nothing behind.
 struct ColumnMaker {
     /// It has a transaction.
-    duckdb::Connection& connection;
+    duckdb::ClientContext& context;
     ColumnStore& store;
     engine::TopicPtr topic;
     std::int32_t partition = 0;

@@ -42,8 +42,7 @@ class DuckEngine : public engine::Engine {
         columns_->make_room();
         if (options.columns_bytes == 0) return;
         column_keeper_ = make_column_keeper(
-            options, columns_, [this] { return usable(); },
-            [this](engine::Log& log) { return connect_keeper(log); });
+            options, columns_, [this](engine::Log& log) { return connect_keeper(log); });
     }
 
     std::unique_ptr<engine::Session> connect(std::shared_ptr<engine::Log> log,
@@ -110,12 +109,6 @@ class DuckEngine : public engine::Engine {
         if (!duckdb::ValidChecker::IsInvalidated(*database_->instance)) return;
         database_ = open(options_);
         views_ = make_views();
-    }
-
-    std::shared_ptr<duckdb::DuckDB> usable() {
-        std::lock_guard lock(mutex_);
-        open_again_if_invalid();
-        return database_;
     }
 
     std::unique_ptr<DuckSession> connect_keeper(engine::Log& log) {

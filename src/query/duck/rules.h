@@ -13,7 +13,7 @@ namespace dlog::duck {
 void check_kind(duckdb::SQLStatement& statement);
 
 /// Gives the names of types their meaning in one of DuckDB's catalogs, each of which has its own.
-/// Any connection that reads declared types needs it for TEMP_CATALOG. NUMERIC is as in
+/// Each session needs it for TEMP_CATALOG. NUMERIC is as in
 /// `numeric.h`. VARIANT is refused: to make one of JSON, DuckDB calls itself for each level, until
 /// the stack is full and the process ends.
 void define_types(duckdb::ClientContext& context, const std::string& catalog);

@@ -46,6 +46,11 @@ std::unique_ptr<RunningQuery> select_rows(DuckSession& session, const engine::To
 
 }  // namespace
 
+void begin_transaction(DuckSession& session) {
+    const auto begun = session.context().Query("BEGIN", false);
+    if (begun->HasError()) begun->ThrowError();
+}
+
 std::vector<FileColumn> table_columns(duckdb::ClientContext& context, const engine::Topic& topic) {
     std::vector<FileColumn> columns = file_columns(context, topic);
     std::erase_if(columns, [&](const FileColumn& column) {
@@ -67,7 +72,7 @@ TableFile write_table_file(DuckSession& session, ColumnStore& store, const engin
                            std::int64_t group_rows, const Pause& pause) {
     DLOG_ASSERT(topic.is_keyed() && topic.secrecy.empty(), topic.name);
     duckdb::ClientContext& context = session.context();
-    if (const auto begun = context.Query("BEGIN", false); begun->HasError()) begun->ThrowError();
+    begin_transaction(session);
     engine::OffsetRange range;
     std::vector<FileColumn> columns;
     context.RunFunctionInTransaction([&] {

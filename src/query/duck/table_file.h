@@ -20,6 +20,8 @@ inline constexpr std::int32_t kRowsPartition = INT32_MAX;
 
 /// Opens a session, which must not outlive the log.
 using Connect = std::function<std::unique_ptr<DuckSession>(engine::Log&)>;
+/// The transaction ends with the session. Throws if it cannot begin.
+void begin_transaction(DuckSession& session);
 
 /// `_offset` and `_timestamp` of each row's newest record, then the declared columns that fit
 /// Iceberg. Needs a transaction.
