@@ -93,11 +93,8 @@ bool receive(engine::TableCopy& copy, const Target& target, const FileName& name
 }
 
 std::vector<Stretch> find_gaps(const Target& target, bool wants_all) {
-    const std::uint32_t columns = hash_of_columns(*target.topic);
-    std::vector<columnar::KnownFile> known;
-    for (const ColumnFilePtr& file : target.store.files(target.topic->id, target.partition))
-        if (!file->is_sorted_copy() && file->name().columns == columns)
-            known.push_back({.offsets = file->name().offsets});
+    const auto known = known_files(target.store.files(target.topic->id, target.partition),
+                                   hash_of_columns(*target.topic));
     const std::vector<Stretch> wanted =
         wants_all ? std::vector{target.offsets}
                   : target.store.read_at_least(target.topic->id, target.partition, 1);

@@ -36,9 +36,32 @@ constexpr std::int64_t kPauseLeastMs = 500;
 constexpr std::int64_t kPauseMostMs = 4'000;
 constexpr std::int64_t kFailedPauseMostMs = 300'000;
 
-/// What the keeper remembers of a topic.
+/// Whether all records of the topic should be in files, however seldom they are read.
+bool asks_for_all(const engine::Topic& topic) {
+    return topic.columns == engine::ColumnPolicy::kAlways || !sorted_columns(topic).empty();
+}
+
+/// The files that a topic's settings ask for.
+struct Wanted {
+    Wanted() = default;
+    explicit Wanted(const engine::Topic& topic)
+        : columns(hash_of_columns(topic)),
+          sorted(sorted_columns(topic)),
+          is_all(asks_for_all(topic)) {
+        for (const Source source : sorted) sorted_ids.push_back(field_id(topic, source));
+    }
+
+    std::uint32_t columns = 0;  ///< as `FileName::columns`
+    std::vector<Source> sorted;
+    std::vector<std::int32_t> sorted_ids;
+    bool is_all = false;  ///< as `asks_for_all`
+};
+
+/// The keeper's state for one topic.
 struct Visits {
     TopicPtr topic;
+    /// Follows from `topic`. Each file of each partition is compared with it at each visit.
+    Wanted wanted;
     std::int64_t due_ms = 0;
     std::int64_t pause_ms = kPauseLeastMs;
     std::int64_t read_count = 0;  ///< of the store, when the last visit began
@@ -67,6 +90,21 @@ struct Place {
     [[nodiscard]] Stretch offsets() const { return {range.first, range.end}; }
     [[nodiscard]] bool takes_jobs() const { return turn.now_ms >= visits.jobs_due_ms; }
 };
+
+/// Returns the first current file that has no sorted copy of the column, or null.
+ColumnFilePtr find_unsorted(const std::vector<ColumnFilePtr>& files, const Wanted& wanted,
+                            std::int32_t column_id) {
+    for (const ColumnFilePtr& file : files) {
+        const auto is_its_copy = [&](const ColumnFilePtr& other) {
+            return other->name().offsets == file->name().offsets &&
+                   other->name().sorted_by == column_id;
+        };
+        if (!file->is_sorted_copy() && file->name().columns == wanted.columns &&
+            std::ranges::none_of(files, is_its_copy))
+            return file;
+    }
+    return nullptr;
+}
 
 class Keeper final : public engine::ColumnKeeper {
   public:
@@ -105,11 +143,6 @@ class Keeper final : public engine::ColumnKeeper {
     }
 
   private:
-    /// Whether all records of the topic should be in files, however seldom they are read.
-    static bool asks_for_all(const engine::Topic& topic) {
-        return topic.columns == engine::ColumnPolicy::kAlways || !sorted_columns(topic).empty();
-    }
-
     /// Brings `topics_` up to date, and removes the files of topics that may have none.
     engine::Result<void> find_topics(const Turn& turn) {
         const std::vector<std::string> stored = store_->topic_ids();
@@ -124,12 +157,13 @@ class Keeper final : public engine::ColumnKeeper {
         topics_version_ = turn.topics_version;
         std::map<std::string, Visits> topics;
         for (const TopicPtr& topic : listed) {
-            const bool is_wanted = std::ranges::binary_search(stored, topic->id) ||
-                                   (serves_always_ && asks_for_all(*topic));
-            if (!is_wanted || !topic->is_readable || !may_have_files(*topic)) continue;
+            if (!topic->is_readable || !may_have_files(*topic)) continue;
+            const bool is_stored = std::ranges::binary_search(stored, topic->id);
+            if (!is_stored && !(serves_always_ && asks_for_all(*topic))) continue;
             const auto known = topics_.find(topic->id);
             Visits visits = known == topics_.end() ? Visits() : std::move(known->second);
             visits.topic = topic;
+            visits.wanted = Wanted(*topic);
             topics.emplace(topic->id, std::move(visits));
         }
         topics_ = std::move(topics);
@@ -186,9 +220,7 @@ class Keeper final : public engine::ColumnKeeper {
     /// the others.
     std::vector<ColumnFilePtr> sweep(const Place& place) {
         const TopicPtr& topic = place.visits.topic;
-        std::vector<std::int32_t> sorted_ids;
-        for (const Source source : sorted_columns(*topic))
-            sorted_ids.push_back(field_id(*topic, source));
+        const std::vector<std::int32_t>& sorted_ids = place.visits.wanted.sorted_ids;
         for (const ColumnFilePtr& file : store_->files(topic->id, place.partition)) {
             const columnar::FileName& name = file->name();
             const bool is_wanted =
@@ -201,7 +233,7 @@ class Keeper final : public engine::ColumnKeeper {
                 store_->remove(file);
             else if (value_or_raise(
                          store_->check_records(file, place.turn.log, topic, place.range.epoch)) &&
-                     asks_for_all(*topic))
+                     place.visits.wanted.is_all)
                 file->touch();
         }
         return store_->files(topic->id, place.partition);
@@ -216,15 +248,11 @@ class Keeper final : public engine::ColumnKeeper {
 
     std::optional<Job> choose_job(const Place& place, const std::vector<ColumnFilePtr>& files) {
         const engine::Topic& topic = *place.visits.topic;
-        const std::uint32_t columns = hash_of_columns(topic);
-        std::vector<columnar::KnownFile> known;
-        for (const ColumnFilePtr& file : files)
-            if (!file->is_sorted_copy())
-                known.push_back(
-                    {file->name().offsets, file->bytes(), file->name().columns == columns});
+        const bool wants_all = place.visits.wanted.is_all;
+        const auto known = known_files(files, place.visits.wanted.columns);
         const std::vector<Stretch> wanted =
-            asks_for_all(topic) ? std::vector{place.offsets()}
-                                : store_->read_at_least(topic.id, place.partition, kReadsForFile);
+            wants_all ? std::vector{place.offsets()}
+                      : store_->read_at_least(topic.id, place.partition, kReadsForFile);
         columnar::Partition partition{.log = place.offsets(), .files = known, .wanted = wanted};
 
         auto& waits = place.visits.waits_since_ms;
@@ -233,10 +261,10 @@ class Keeper final : public engine::ColumnKeeper {
         const std::int64_t waited = place.turn.now_ms - since;
         const columnar::Sizes sizes = sizes_for(topic);
         partition.least = waited < kSlowMs ? sizes.group : sizes_.least();
-        if (waited >= kLatestMs && asks_for_all(topic)) partition.least = 1;
+        if (waited >= kLatestMs && wants_all) partition.least = 1;
         const std::optional<Job> job = columnar::next_job(partition, sizes);
         const bool makes = job && job->kind == Job::Kind::kMake;
-        if (makes && is_second(place) && asks_for_all(topic)) {
+        if (makes && is_second(place) && wants_all) {
             const bool trims = !known.empty() && known.front().offsets.first < place.range.first;
             if (waited < kCopyWaitMs && !trims) return std::nullopt;
             // The rest of a long gap does not wait again.
@@ -264,7 +292,7 @@ class Keeper final : public engine::ColumnKeeper {
         ColumnCopies& copies = place.visits.copies[place.partition];
         const bool has_come =
             offset ? copies.fetch(target, *offset)
-                   : copies.fetch_first_gap(target, asks_for_all(*target.topic), place.turn.now_ms);
+                   : copies.fetch_first_gap(target, place.visits.wanted.is_all, place.turn.now_ms);
         if (!has_come) return false;
         ++copied_files_;
         place.visits.waits_since_ms.erase(place.partition);
@@ -280,7 +308,11 @@ class Keeper final : public engine::ColumnKeeper {
         if (is_second(place) && copy(place, std::nullopt)) return true;
         const std::optional<Job> job = choose_job(place, files);
         if (job && job->kind == Job::Kind::kMake && copy(place, job->offsets.first)) return true;
-        if (!job && (files.empty() || sorted_columns(*place.visits.topic).empty())) return false;
+        const Wanted& wanted = place.visits.wanted;
+        const auto is_missing = [&](std::int32_t id) {
+            return find_unsorted(files, wanted, id) != nullptr;
+        };
+        if (!job && std::ranges::none_of(wanted.sorted_ids, is_missing)) return false;
 
         const auto session = connect_(place.turn.log);
         begin_transaction(*session);
@@ -291,7 +323,7 @@ class Keeper final : public engine::ColumnKeeper {
                                 .epoch = place.range.epoch,
                                 .group_rows = sizes_.group,
                                 .pause = place.turn.pause};
-        if (!job) return sort_next(maker, files);
+        if (!job) return sort_next(maker, wanted, files);
         if (job->kind == Job::Kind::kMake) {
             made_rows_ += maker.make(place.turn.log,
                                      place.visits.copies[place.partition].aligned(job->offsets));
@@ -309,23 +341,16 @@ class Keeper final : public engine::ColumnKeeper {
     }
 
     /// Makes one sorted copy that is missing. Returns false if none is.
-    bool sort_next(const ColumnMaker& maker, const std::vector<ColumnFilePtr>& files) {
-        const std::vector<Source> sorted = sorted_columns(*maker.topic);
-        const std::uint32_t columns = hash_of_columns(*maker.topic);
+    bool sort_next(const ColumnMaker& maker, const Wanted& wanted,
+                   const std::vector<ColumnFilePtr>& files) {
         for (const FileColumn& column : file_columns(maker.context, *maker.topic)) {
-            if (!std::ranges::binary_search(sorted, column.source) || !is_sortable(column.type))
+            if (!std::ranges::binary_search(wanted.sorted, column.source) ||
+                !is_sortable(column.type))
                 continue;
-            for (const ColumnFilePtr& file : files) {
-                const auto is_its_copy = [&](const ColumnFilePtr& other) {
-                    return other->name().offsets == file->name().offsets &&
-                           other->name().sorted_by == column.id;
-                };
-                if (file->is_sorted_copy() || file->name().columns != columns ||
-                    std::ranges::any_of(files, is_its_copy))
-                    continue;
-                if (store_->check_bytes(file)) merged_rows_ += maker.sort(*file, column);
-                return true;
-            }
+            const ColumnFilePtr file = find_unsorted(files, wanted, column.id);
+            if (!file) continue;
+            if (store_->check_bytes(file)) merged_rows_ += maker.sort(*file, column);
+            return true;
         }
         return false;
     }

@@ -70,7 +70,7 @@ void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, Stretch
     ParquetFile file(context, stored.path());
     for (const FileColumn& column : columns) {
         const auto place = file.find(column.id);
-        if (!place || file.type(*place) != column.type)
+        if (!place || file.types()[*place] != column.type)
             throw duckdb::IOException("a column file lacks the column %s", column.name);
         file.select(*place);
         if (column.source == Source::kOffset && offsets != stored.name().offsets)

@@ -82,6 +82,15 @@ bool ColumnFile::is_intact() {
     return checked_ == now;
 }
 
+std::vector<columnar::KnownFile> known_files(const std::vector<ColumnFilePtr>& files,
+                                             std::uint32_t columns) {
+    std::vector<columnar::KnownFile> known;
+    for (const ColumnFilePtr& file : files)
+        if (!file->is_sorted_copy())
+            known.push_back({file->name().offsets, file->bytes(), file->name().columns == columns});
+    return known;
+}
+
 ColumnStore::Disk ColumnStore::measure_disk(const std::string& folder) {
     struct statfs found{};
     if (::statfs(folder.c_str(), &found) != 0) return {};

@@ -15,6 +15,7 @@
 
 #include "columnar/demand.h"
 #include "columnar/file_name.h"
+#include "columnar/jobs.h"
 #include "engine/column_keeper.h"
 #include "engine/log.h"
 
@@ -62,6 +63,11 @@ class ColumnFile {
     std::atomic<bool> is_removed_ = false;
 };
 using ColumnFilePtr = std::shared_ptr<ColumnFile>;
+
+/// Describes the files of a partition for `columnar/jobs.h`, without their sorted copies. `columns`
+/// is the hash of the topic's present columns.
+[[nodiscard]] std::vector<columnar::KnownFile> known_files(const std::vector<ColumnFilePtr>& files,
+                                                           std::uint32_t columns);
 
 /// Any thread may call it.
 class ColumnStore {

@@ -23,8 +23,6 @@ using Offsets = std::vector<std::int64_t>;
 constexpr std::size_t kFoundMost = 256;
 /// The record of a row costs less than its row group does, unless several rows share that.
 constexpr std::size_t kFetchedMost = 8;
-/// For the estimate of what one row that was found costs.
-constexpr std::int64_t kRowsOfGroup = 122'880;
 
 void append_offsets(duckdb::DataChunk& rows, Offsets& offsets) {
     duckdb::Vector& vector = rows.data[0];
@@ -73,7 +71,7 @@ std::optional<idx_t> find_column(const ParquetFile& file, const columnar::FileNa
     // Each declared column can be the reason of an error, also one that has been dropped.
     if (source == Source::kError && name.columns != hash_of_columns(topic)) return std::nullopt;
     const auto column = file.find(field_id(topic, source));
-    return column && file.type(*column) == request.types[place] ? column : std::nullopt;
+    return column && file.types()[*column] == request.types[place] ? column : std::nullopt;
 }
 
 /// Whether a column that the file lacks is NULL in all its rows. ADD COLUMN shows members that old
@@ -174,7 +172,7 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
     file.start(context);
 
     std::int64_t rows = offsets.size();
-    if (found) rows = std::min(rows, std::ssize(*found) * kRowsOfGroup);
+    if (found) rows = std::min(rows, std::ssize(*found) * columnar::Sizes().group);
     scan->bytes_ = stored.bytes() / std::max<std::int64_t>(stored.name().offsets.size() / rows, 1) *
                    std::ssize(columns) / std::ssize(file.types());
     return scan;

@@ -22,9 +22,6 @@ class ParquetFile {
     /// The place of the column with this field id.
     [[nodiscard]] std::optional<duckdb::idx_t> find(std::int32_t field_id) const;
     [[nodiscard]] bool has_name(std::string_view name) const;
-    [[nodiscard]] const duckdb::LogicalType& type(duckdb::idx_t column) const {
-        return types_[column];
-    }
     /// By the file's statistics.
     [[nodiscard]] bool is_all_null(duckdb::ClientContext& context, duckdb::idx_t column) const;
 
