@@ -1,5 +1,5 @@
-// What the node does for column files, on the simulator: the engine that runs without sessions, the
-// files of engines that do not run, copies, metrics and quotas.
+// Tests the node's part in column files on the simulator: the engine that runs without sessions,
+// the files of engines that do not run, copies, metrics and quotas.
 #include <doctest/doctest.h>
 
 #include <string>

@@ -28,7 +28,7 @@ using port::Task;
 
 using FromNode = channel::Frame<channel::ToEngine>;
 
-/// Nothing at the end of the stream.
+/// Reads the next frame. Returns nothing at the end of the stream.
 inline Task<std::optional<FromNode>> read_frame(port::Connection* stream) {
     std::uint8_t bytes[channel::kHeadBytes];
     const auto has_head = co_await port::read_exactly(*stream, bytes);
@@ -239,7 +239,7 @@ struct Node {
         const wire::Answer said = co_await session->advance({});
         answer = as_text(said.bytes.view());
     }
-    /// What a new client is told at first, or the error of the connection.
+    /// Connects a client. Returns its first answer, or the connection's error.
     std::string ask() {
         const std::unique_ptr<Session> session = open();
         if (session == nullptr) return answer;

@@ -24,7 +24,7 @@ constexpr std::size_t kMadeBytesMost = 512 << 20;
 /// A sorted copy is written and synced in such pieces.
 constexpr std::size_t kPieceBytes = 2 << 20;
 
-/// What the dictionaries of all columns of a row group share. DuckDB reserves it beforehand.
+/// A row group's columns share these limits, because DuckDB reserves each dictionary beforehand.
 constexpr std::int64_t kDictionaryEntries = 24'576 * kUsualWidth;
 constexpr std::int64_t kDictionaryBytes = 32 << 20;
 

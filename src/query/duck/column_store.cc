@@ -63,7 +63,7 @@ ColumnFile::ColumnFile(const std::string& folder, FileName name)
       confirmed_epoch_(name_.epoch) {}
 
 ColumnFile::~ColumnFile() {
-    // The same records make the same name again, so it may belong to a newer file by now.
+    // A file that is made again gets the same name. If that has happened, the new file stays.
     if (is_removed_ && stamp_of(path_) == stamp_) ::unlink(path_.c_str());
 }
 

@@ -42,7 +42,7 @@ class ColumnFile {
   private:
     friend class ColumnStore;
 
-    /// What the file system says of a file. It changes with each write.
+    /// A file's inode, size and modification time. Each write changes the stamp.
     struct Stamp {
         std::uint64_t inode = 0;
         std::int64_t bytes = 0;

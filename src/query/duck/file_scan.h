@@ -13,7 +13,7 @@
 
 namespace dlog::duck {
 
-/// What a scan has to give. All of it outlives the scan.
+/// The columns and filters of a scan. `data` and `filters` outlive the scan.
 struct ScanRequest {
     const ScanData& data;
     std::vector<Source> sources;

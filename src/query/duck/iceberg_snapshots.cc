@@ -133,7 +133,7 @@ void IcebergSnapshots::withdraw() {
     DLOG_ASSERT(held_.empty(), topic_id_);
 }
 
-/// Nothing is synced: the next process publishes the table anew.
+/// Does not sync the file, because the next process publishes the table again.
 void IcebergSnapshots::write(const std::string& name, std::string_view bytes) const {
     const std::string path = folder_ + '/' + name;
     const std::string unfinished = path + columnar::kUnfinishedMark;

@@ -12,7 +12,7 @@
 
 namespace dlog::duck {
 
-/// What a snapshot shows.
+/// The files of a snapshot, and the offsets at which they end.
 struct SnapshotContents {
     /// As `FileName::columns`.
     std::uint32_t columns = 0;

@@ -35,7 +35,7 @@ class IcebergTables {
         engine::TopicPtr topic;
         IcebergSnapshots snapshots;
         std::int64_t due_ms = 0;
-        /// Of a keyed table: its rows are not written again before.
+        /// The earliest time at which a keyed table's rows are written again.
         std::int64_t rows_due_ms = 0;
     };
     struct Visit;

@@ -65,7 +65,7 @@ void scan(ClientContext& /*context*/, duckdb::TableFunctionInput& input, duckdb:
     input.global_state->Cast<ImportScan>().rows.read(out);
 }
 
-/// Sessions have no VARIANT: `refuse_variants` says why.
+/// Sessions have no VARIANT: `define_types` says why.
 void check_type(const LogicalType& type, const std::string& column) {
     if (duckdb::TypeVisitor::Contains(type, duckdb::LogicalTypeId::VARIANT))
         refuse("the file's column for " + in_quotes(column, '"') + " has the type VARIANT",

@@ -1,4 +1,4 @@
-/// What a topic's settings mean for its column files.
+/// Decides from a topic's settings whether it gets column files.
 #pragma once
 
 #include "engine/log.h"

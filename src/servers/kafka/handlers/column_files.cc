@@ -16,7 +16,7 @@ namespace {
 
 struct Counted {
     protocol::ListRangesResponse::RangesPartitionResponse* answer = nullptr;
-    /// Those of different engines overlap.
+    /// The offsets of each file. Files of different engines may overlap.
     std::vector<columnar::Stretch> stretches = {};
 };
 

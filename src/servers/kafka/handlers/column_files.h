@@ -1,4 +1,4 @@
-/// What ListRanges tells of a node's column files. No engine of SQL has to run for it.
+/// Counts a node's column files for ListRanges, without starting an SQL engine.
 #pragma once
 
 #include "node/core.h"
