@@ -9,6 +9,9 @@
 #include "metadata/value_rules.h"
 #include "schema/columns.h"
 #include "schema/indexes.h"
+#include "schema/constraints.h"
+#include "schema/comments.h"
+#include "schema/sequence.h"
 
 namespace dlog::metadata {
 
@@ -138,6 +141,20 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Topic
     return {};
 }
 
+/// Judges the settings that are written in SQL's words. Takes any value of other settings.
+std::expected<void, std::string> check_sql_setting(std::string_view name, std::string_view value) {
+    const auto verdict = [](const auto& parsed) -> std::expected<void, std::string> {
+        if (!parsed) return std::unexpected(parsed.error());
+        return {};
+    };
+    if (name == schema::kSetting) return verdict(schema::parse_columns(value));
+    if (name == schema::kIndexesSetting) return schema::check_indexes(value);
+    if (name == schema::kConstraintsSetting) return verdict(schema::parse_constraints(value));
+    if (name == schema::kCommentsSetting) return verdict(schema::parse_comments(value));
+    if (name == schema::kSequenceSetting) return verdict(schema::parse_sequence(value));
+    return {};
+}
+
 std::int32_t write_quorum_of(std::string_view text) {
     return static_cast<std::int32_t>(parse_integer(text).value_or(0));
 }
@@ -172,18 +189,9 @@ std::string unknown_topic_config_text(std::string_view name) {
 std::expected<void, std::string> check_topic_config(std::string_view name, std::string_view value) {
     const TopicConfigDefinition* entry = find_topic_config(name);
     if (entry == nullptr) return std::unexpected(unknown_topic_config_text(name));
-    if (name == schema::kSetting) {
-        const auto columns = schema::parse_columns(value);
-        if (!columns) {
-            return std::unexpected("Invalid value for configuration schema: " + columns.error() +
-                                   ".");
-        }
-    }
-    if (name == schema::kIndexesSetting) {
-        if (const auto checked = schema::check_indexes(value); !checked) {
-            return std::unexpected("Invalid value for configuration indexes: " + checked.error() +
-                                   ".");
-        }
+    if (const auto checked = check_sql_setting(name, value); !checked) {
+        return std::unexpected("Invalid value for configuration " + std::string(name) + ": " +
+                               checked.error() + ".");
     }
     return check_config(entry->definition, value);
 }

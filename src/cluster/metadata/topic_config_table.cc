@@ -42,6 +42,10 @@ constexpr TopicConfigDefinition kTable[] = {
                     "then an Iceberg table too.",
                     kNoMinimum, kNoMaximum, "auto|always|never"},
      .synonyms = {}},
+    {.definition = {"comments", kString, "",
+                    "The comments on a table and its parts, one a line, such as column price "
+                    "'in cents'. COMMENT ON changes it."},
+     .synonyms = {}},
     {.definition = {"compression.gzip.level", kInt, "-1",
                     "The level at which the broker compresses with gzip, 1 to 9; -1 is gzip's own "
                     "default. It matters when compression.type is gzip.",
@@ -62,6 +66,10 @@ constexpr TopicConfigDefinition kTable[] = {
                     "when compression.type is zstd.",
                     -131'072, 22},
      .synonyms = {{"compression.zstd.level"}}},
+    {.definition = {"constraints", kString, "",
+                    "The rules that SQL's writes to a table are held to, such as users_email_key "
+                    "UNIQUE (email); CREATE TABLE and ALTER TABLE change it."},
+     .synonyms = {}},
     {.definition = {"delete.retention.ms", kLong, "86400000",
                     "With compaction: how long a record without a value, which deletes its key, is "
                     "kept after it was first cleaned, so that readers see the deletion.",
@@ -233,6 +241,10 @@ constexpr TopicConfigDefinition kTable[] = {
                     "The age at which a segment is closed even when it is not full.", 1},
      .synonyms = {{"log.roll.ms"}, {"log.roll.hours", kMsPerHour}},
      .broker_default = "168"},
+    {.definition = {"sequence", kString, "",
+                    "Makes the topic a sequence of SQL's with these options, such as START 1 "
+                    "INCREMENT 1. CREATE SEQUENCE and ALTER SEQUENCE change it."},
+     .synonyms = {}},
     {.definition = {"unclean.leader.election.enable", kBoolean, "false",
                     "Whether a replica may lead that lacks acknowledged records.", kNoMinimum,
                     kNoMaximum, "", "true=only a replica with all acknowledged records is elected"},

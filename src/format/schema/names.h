@@ -17,4 +17,7 @@ namespace dlog::schema {
     return is_plain ? std::string(name) : in_quotes(name, '"');
 }
 
+/// Like `quoted_if_needed`, for statements: it also quotes the words that SQL reserves.
+[[nodiscard]] std::string quoted_name(std::string_view name);
+
 }  // namespace dlog::schema

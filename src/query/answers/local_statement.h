@@ -22,12 +22,12 @@ class LocalStatement final : public engine::Statement {
     LocalStatement(std::string_view tag, const std::vector<std::string>& columns, Run run);
 
     /// It takes those of another statement.
-    void set_parameters(std::span<const engine::Type> parameters) {
+    void set_parameters(std::span<const engine::Column> parameters) {
         parameters_.assign(parameters.begin(), parameters.end());
     }
 
     [[nodiscard]] std::string_view tag() const override { return tag_; }
-    [[nodiscard]] std::span<const engine::Type> parameters() const override { return parameters_; }
+    [[nodiscard]] std::span<const engine::Column> parameters() const override { return parameters_; }
     [[nodiscard]] std::span<const engine::Column> columns() const override { return columns_; }
     [[nodiscard]] engine::Result<std::unique_ptr<engine::Rows>> run(
         std::span<const std::optional<std::string>> values) override;
@@ -35,7 +35,7 @@ class LocalStatement final : public engine::Statement {
   private:
     const std::string_view tag_;
     std::vector<engine::Column> columns_;
-    std::vector<engine::Type> parameters_;
+    std::vector<engine::Column> parameters_;
     Run run_;
 };
 

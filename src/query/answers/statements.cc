@@ -148,8 +148,8 @@ class ExecuteStatement final : public engine::Statement {
         : statement_(std::move(statement)), values_(std::move(values)) {}
 
     [[nodiscard]] std::string_view tag() const override { return statement_->tag(); }
-    [[nodiscard]] std::span<const engine::Type> parameters() const override {
-        return values_ == nullptr ? std::span<const engine::Type>() : values_->parameters();
+    [[nodiscard]] std::span<const engine::Column> parameters() const override {
+        return values_ == nullptr ? std::span<const engine::Column>() : values_->parameters();
     }
     [[nodiscard]] std::span<const engine::Column> columns() const override {
         return statement_->columns();
@@ -280,10 +280,10 @@ engine::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_vi
     }
     // A cursor got its values when it was declared.
     if (prepared->cursor != nullptr) return prepared;
-    for (const engine::Type type : prepared->statement->parameters()) {
+    for (const engine::Column& parameter : prepared->statement->parameters()) {
         const std::size_t at = prepared->parameters.size();
         const bool is_said = at < types.size() && types[at] != kUnspecifiedOid;
-        prepared->parameters.push_back(is_said ? types[at] : oid_of({.type = type}));
+        prepared->parameters.push_back(is_said ? types[at] : oid_of({.type = parameter.type}));
     }
     return prepared;
 }
@@ -410,8 +410,7 @@ std::shared_ptr<engine::Statement> Backend::set_config_statement(std::string_vie
             DLOG_TRY(change_parameter(name, wanted, is_local));
             return Table{{*settings_.find(name)}};
         });
-    constexpr std::array kText = {engine::Type::kText};
-    if (!value) statement->set_parameters(kText);
+    if (!value) statement->set_parameters(std::array{engine::Column()});
     return statement;
 }
 

@@ -175,12 +175,12 @@ class TestStatement final : public engine::Statement {
         if (is("SELECT sleep") || is("SELECT echo")) columns_ = {{.name = "text"}};
         if (is("SELECT *") || is("SELECT a, b")) columns_ = {{.name = "a"}, {.name = "b"}};
         const auto parameters = std::ranges::count(text_, '$');
-        parameters_.resize(static_cast<std::size_t>(parameters), Type::kText);
+        parameters_.resize(static_cast<std::size_t>(parameters));
     }
     [[nodiscard]] std::string_view tag() const override {
         return std::string_view(text_).substr(0, text_.find(' '));
     }
-    [[nodiscard]] std::span<const Type> parameters() const override { return parameters_; }
+    [[nodiscard]] std::span<const Column> parameters() const override { return parameters_; }
     [[nodiscard]] std::span<const Column> columns() const override { return columns_; }
 
     [[nodiscard]] Result<std::unique_ptr<engine::Rows>> run(
@@ -231,7 +231,7 @@ class TestStatement final : public engine::Statement {
     SharedState& state_;
     const std::string text_;
     std::vector<Column> columns_;
-    std::vector<Type> parameters_;
+    std::vector<Column> parameters_;
 };
 
 class TestSession final : public engine::Session {

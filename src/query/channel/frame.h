@@ -26,7 +26,7 @@ using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, C
 using ToNode =
     std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,
                  FindRanges, FindOffsets, CheckMark, ReadOn, EndRead, CheckWrite, WriteRecords,
-                 EndWrite, CreateTopic, DropTopic, SetSchema, FindCopy, ReadCopy, EndCopy, FreeSlot,
+                 EndWrite, CreateTopic, DropTopic, AlterTopic, FindCopy, ReadCopy, EndCopy, FreeSlot,
                  Returned, TableUsage, ColumnUsage, Charge>;
 
 constexpr std::size_t kHeadBytes = 24;

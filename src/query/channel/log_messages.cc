@@ -87,6 +87,9 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->indexes = text_in(message.indexes);
     topic->columns = static_cast<engine::ColumnPolicy>(message.columns);
     topic->clustering = text_in(message.clustering);
+    topic->constraints = text_in(message.constraints);
+    topic->comments = text_in(message.comments);
+    topic->sequence = text_in(message.sequence);
     if (message.schema.empty()) return topic;
     if (const auto columns = schema::parse_columns(as_text(message.schema))) {
         for (const auto& [name, type, is_key, is_required, default_value] : *columns) {

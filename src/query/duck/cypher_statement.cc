@@ -165,7 +165,7 @@ std::unique_ptr<CypherStatement> CypherStatement::prepare(DuckSession& session,
         plain->SetAlias("");
         statement->given_ = plain->ToString();
     }
-    statement->parameters_.assign(parsed.named_param_map.size(), engine::Type::kText);
+    statement->parameters_.resize(parsed.named_param_map.size());
     statement->describe(query);
     return statement;
 }

@@ -29,7 +29,7 @@ class CypherStatement : public engine::Statement {
                                                     const std::string& text);
 
     std::string_view tag() const override { return columns_.empty() ? "CALL" : "SELECT"; }
-    std::span<const engine::Type> parameters() const override { return parameters_; }
+    std::span<const engine::Column> parameters() const override { return parameters_; }
     std::span<const engine::Column> columns() const override { return columns_; }
     engine::Result<std::unique_ptr<engine::Rows>> run(
         std::span<const std::optional<std::string>> values) override;
@@ -54,7 +54,7 @@ class CypherStatement : public engine::Statement {
     std::string text_;
     /// The parameters as an SQL expression; empty if there are none.
     std::string given_;
-    std::vector<engine::Type> parameters_;
+    std::vector<engine::Column> parameters_;
     std::vector<engine::Column> columns_;
     duckdb::vector<duckdb::LogicalType> column_types_;
     bool is_writing_ = false;

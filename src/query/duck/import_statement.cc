@@ -97,7 +97,7 @@ class ImportStatement final : public engine::Statement {
         : session_(session), table_(table_text(copy)), target_(target_of(session, copy)) {}
 
     std::string_view tag() const override { return "COPY"; }
-    std::span<const engine::Type> parameters() const override { return kParameters; }
+    std::span<const engine::Column> parameters() const override { return kParameters; }
     std::span<const engine::Column> columns() const override { return {}; }
 
     engine::Result<std::unique_ptr<engine::Rows>> run(
@@ -118,7 +118,7 @@ class ImportStatement final : public engine::Statement {
     }
 
   private:
-    static constexpr std::array kParameters = {engine::Type::kBytes};
+    static inline const std::array kParameters = {engine::Column{.name = "", .type = engine::Type::kBytes}};
 
     /// Lets the session call the function while this object lives.
     class Offer {

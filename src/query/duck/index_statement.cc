@@ -132,12 +132,12 @@ class IndexStatement : public engine::Statement {
         : session_(session),
           log_(*session.state().log),
           command_(std::move(command)),
-          parameters_(parameter_count, engine::Type::kText) {}
+          parameters_(parameter_count) {}
 
     std::string_view tag() const override {
         return command_.is_drop ? "DROP INDEX" : "CREATE INDEX";
     }
-    std::span<const engine::Type> parameters() const override { return parameters_; }
+    std::span<const engine::Column> parameters() const override { return parameters_; }
     std::span<const engine::Column> columns() const override { return {}; }
 
     engine::Result<std::unique_ptr<engine::Rows>> run(
@@ -244,7 +244,7 @@ class IndexStatement : public engine::Statement {
     engine::Log& log_;
     const IndexCommand command_;
     /// Clients send the parameters of Cypher with each query. No command uses them.
-    const std::vector<engine::Type> parameters_;
+    const std::vector<engine::Column> parameters_;
 };
 
 bool is_temporary(duckdb::ClientContext& context, const IndexCommand& command) {

@@ -15,8 +15,9 @@ TEST_CASE("a parameter is what the other operand is (PostgreSQL 15 §10.2)") {
     const auto types = [&](std::string_view text) {
         const auto statement = sql.session().prepare(text);
         REQUIRE_MESSAGE(statement.has_value(), statement.error().message);
-        const auto parameters = (*statement)->parameters();
-        return std::vector<Type>(parameters.begin(), parameters.end());
+        std::vector<Type> found;
+        for (const auto& parameter : (*statement)->parameters()) found.push_back(parameter.type);
+        return found;
     };
     const std::vector<Type> numbers = {Type::kInt32, Type::kInt64};
     // The first has a plan, the second needs none.

@@ -39,8 +39,8 @@ TEST_CASE("parameters have types, and take PostgreSQL's texts") {
     const auto statement = sql.session().prepare("SELECT s FROM t WHERE n = $2 AND s = $1");
     REQUIRE(statement.has_value());
     REQUIRE((*statement)->parameters().size() == 2);
-    CHECK((*statement)->parameters()[0] == Type::kText);
-    CHECK((*statement)->parameters()[1] == Type::kInt64);
+    CHECK((*statement)->parameters()[0].type == Type::kText);
+    CHECK((*statement)->parameters()[1].type == Type::kInt64);
     CHECK(sql("SELECT s FROM t WHERE n = $2 AND s = $1", {"two", "2"}) == "two\n");
     CHECK(sql("SELECT s FROM t WHERE n = $1", {std::nullopt}) == "");
     CHECK(sql("SELECT $1", {"x"}) == "x\n");

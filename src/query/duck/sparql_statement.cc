@@ -140,7 +140,7 @@ class SparqlUpdate : public engine::Statement {
           update_(std::move(update)) {}
 
     std::string_view tag() const override { return "UPDATE"; }
-    std::span<const engine::Type> parameters() const override { return {}; }
+    std::span<const engine::Column> parameters() const override { return {}; }
     std::span<const engine::Column> columns() const override { return {}; }
 
     Result<std::unique_ptr<engine::Rows>> run(

@@ -208,7 +208,7 @@ bool DuckStatement::describe_point() {
     if (!point_) return describe_entity();
     is_writing_ = point_->action.has_value();
     parameter_types_ = point_->parameter_types;
-    for (const auto& type : parameter_types_) parameters_.push_back(column_of("", type).type);
+    for (const auto& type : parameter_types_) parameters_.push_back(column_of("", type));
     column_types_ = point_->types;
     for (std::size_t i = 0; i < column_types_.size(); ++i)
         columns_.push_back(column_of(point_->names[i], column_types_[i]));
@@ -218,7 +218,7 @@ bool DuckStatement::describe_point() {
 bool DuckStatement::describe_entity() {
     if (!entity_) return false;
     parameter_types_.assign(parsed_->named_param_map.size(), duckdb::LogicalType::VARCHAR);
-    parameters_.assign(parameter_types_.size(), engine::Type::kText);
+    parameters_.resize(parameter_types_.size());
     column_types_ = entity_->types;
     for (std::size_t i = 0; i < column_types_.size(); ++i)
         columns_.push_back(column_of(entity_->names[i], column_types_[i]));
@@ -277,7 +277,7 @@ void DuckStatement::describe_parameters(const duckdb::Planner& planner) {
             type.IsValid() && type.id() != duckdb::LogicalTypeId::UNKNOWN)
             parameter_types_[number - 1] = type;
     }
-    for (const auto& type : parameter_types_) parameters_.push_back(column_of("", type).type);
+    for (const auto& type : parameter_types_) parameters_.push_back(column_of("", type));
 }
 
 bool DuckStatement::describe_typed(const std::set<std::string>& texts) {

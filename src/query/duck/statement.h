@@ -35,7 +35,7 @@ class DuckStatement : public engine::Statement {
     static std::unique_ptr<DuckStatement> prepare(DuckSession& session, const std::string& text);
 
     std::string_view tag() const override { return tag_; }
-    std::span<const engine::Type> parameters() const override { return parameters_; }
+    std::span<const engine::Column> parameters() const override { return parameters_; }
     std::span<const engine::Column> columns() const override { return columns_; }
     engine::Result<std::unique_ptr<engine::Rows>> run(
         std::span<const std::optional<std::string>> values) override;
@@ -92,7 +92,7 @@ class DuckStatement : public engine::Statement {
     bool is_writing_ = false;
     /// As `SessionState::has_plain_names`.
     bool has_plain_names_ = false;
-    std::vector<engine::Type> parameters_;
+    std::vector<engine::Column> parameters_;
     std::vector<duckdb::LogicalType> parameter_types_;
     std::vector<engine::Column> columns_;
     duckdb::vector<duckdb::LogicalType> column_types_;

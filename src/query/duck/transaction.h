@@ -15,6 +15,7 @@
 #include "duck/duckdb.h"
 #include "duck/kept_tables.h"
 #include "duck/table_views.h"
+#include "engine/engine.h"
 #include "engine/log.h"
 
 namespace dlog::duck {
@@ -24,6 +25,7 @@ class ColumnStore;
 /// The session of a statement, as DuckDB's callbacks need it.
 struct SessionState : duckdb::ClientContextState {
     std::shared_ptr<engine::Log> log;
+    engine::Client* client = nullptr;  ///< null unless it speaks PostgreSQL's protocol
     std::string user;  ///< what `current_user` says
     /// Whether `key` means `_key`, and so on. Statements are first bound without: names that a
     /// statement defines by itself come before these.

@@ -43,6 +43,11 @@ struct Column {
     Type type = Type::kText;
     /// A list of that type: each value is a text in PostgreSQL's form, `{1,2,NULL}`.
     bool is_list = false;
+    /// The number of PostgreSQL's type, or of that of the elements, if it says more than `type`:
+    /// `varchar`, `jsonb`, `oid`. Otherwise 0.
+    std::int32_t oid = 0;
+    /// PostgreSQL's type modifier, such as the digits of a decimal; -1 if there is none.
+    std::int32_t modifier = -1;
 };
 
 /// The values of one column in one chunk.
@@ -90,8 +95,8 @@ class Statement {
     virtual ~Statement() = default;
     /// PostgreSQL's word for what was done: "SELECT", "INSERT", "CREATE TABLE", "BEGIN".
     [[nodiscard]] virtual std::string_view tag() const = 0;
-    /// The types of $1, $2 and so on; kText where any would do.
-    [[nodiscard]] virtual std::span<const Type> parameters() const = 0;
+    /// The types of $1, $2 and so on, without names; kText where any would do.
+    [[nodiscard]] virtual std::span<const Column> parameters() const = 0;
     /// Empty for a statement that returns no rows.
     [[nodiscard]] virtual std::span<const Column> columns() const = 0;
     /// `values`, one for each parameter, are in PostgreSQL's text form. The rows outlive neither
@@ -114,6 +119,8 @@ enum class TransactionState : std::uint8_t {
     kFailed,  ///< Only ROLLBACK helps.
 };
 
+class Client;
+
 /// One client: its transaction and its settings. For one thread at a time, but for `interrupt`.
 class Session {
   public:
@@ -124,6 +131,10 @@ class Session {
     [[nodiscard]] virtual TransactionState transaction() const = 0;
     /// Any thread: the statement that runs fails soon with 57014.
     virtual void interrupt() = 0;
+    /// Lets statements reach the session's client, which outlives them.
+    virtual void set_client(Client* /*client*/) {}
+    /// As `Log::node`.
+    [[nodiscard]] virtual Node* node() { return nullptr; }
 };
 
 struct Options {

@@ -1,5 +1,8 @@
 #include "engine/log.h"
 
+#include <charconv>
+#include <utility>
+
 namespace dlog::engine {
 
 OffsetRange OffsetRange::part(std::int64_t from, std::int64_t to) const {
@@ -8,6 +11,31 @@ OffsetRange OffsetRange::part(std::int64_t from, std::int64_t to) const {
     if (from == first && to == end) range.record_count = record_count;
     if (to == end) range.epoch = epoch;
     return range;
+}
+
+Topic changed_topic(Topic topic, const TopicChange& change) {
+    if (change.fields) topic.fields = *change.fields;
+    for (const auto& [name, value] : change.settings) {
+        if (name == "model") topic.model = value;
+        if (name == "view") topic.view = value;
+        if (name == "indexes") topic.indexes = value;
+        if (name == "constraints") topic.constraints = value;
+        if (name == "comments") topic.comments = value;
+        if (name == "sequence") topic.sequence = value;
+        if (name == "min.compaction.lag.ms") {
+            topic.history_ms = 0;
+            std::from_chars(value.data(), value.data() + value.size(), topic.history_ms);
+        }
+    }
+    return topic;
+}
+
+Result<void> Log::set_fields(const TopicPtr& topic, std::vector<Field> fields) {
+    return alter(topic, {.fields = std::move(fields)});
+}
+
+Result<void> Log::set_indexes(const TopicPtr& topic, std::string indexes) {
+    return alter(topic, {.settings = {{"indexes", std::move(indexes)}}});
 }
 
 }  // namespace dlog::engine

@@ -66,6 +66,10 @@ struct Topic {
     ColumnPolicy columns = ColumnPolicy::kAuto;
     /// The setting `clustering.columns` as it is: names with commas between them.
     std::string clustering = {};
+    /// The settings of these names as they are: schema/constraints.h, comments.h and sequence.h.
+    std::string constraints = {};
+    std::string comments = {};
+    std::string sequence = {};
 
     /// The newest record of each key is a row of the table; else each record is one.
     [[nodiscard]] bool is_keyed() const { return std::ranges::any_of(fields, &Field::is_key); }
@@ -188,6 +192,17 @@ struct NewTopic {
     std::map<std::string, std::string> settings;
 };
 
+/// All that changes in a topic at one moment.
+struct TopicChange {
+    std::optional<std::vector<Field>> fields = {};
+    /// Kafka's topic settings. An empty value removes the setting.
+    std::map<std::string, std::string> settings = {};
+};
+/// Returns the topic as it is after the change.
+[[nodiscard]] Topic changed_topic(Topic topic, const TopicChange& change);
+
+class Node;
+
 /// The log as one user may see it: what the user may not read or write is refused here (42501),
 /// whatever the statement looks like. May be called from any thread; calls wait.
 class Log {
@@ -227,14 +242,16 @@ class Log {
     [[nodiscard]] virtual std::unique_ptr<Writer> write() = 0;
     [[nodiscard]] virtual Result<void> create(NewTopic topic) = 0;
     [[nodiscard]] virtual Result<void> drop(const TopicPtr& topic) = 0;
+    [[nodiscard]] virtual Result<void> alter(const TopicPtr& topic, TopicChange change) = 0;
     /// The topic declares these columns from now on.
-    [[nodiscard]] virtual Result<void> set_fields(const TopicPtr& topic,
-                                                  std::vector<Field> fields) = 0;
+    [[nodiscard]] Result<void> set_fields(const TopicPtr& topic, std::vector<Field> fields);
     /// Replaces `Topic::indexes`.
-    [[nodiscard]] virtual Result<void> set_indexes(const TopicPtr& topic, std::string indexes) = 0;
+    [[nodiscard]] Result<void> set_indexes(const TopicPtr& topic, std::string indexes);
 
     /// Whether the user may know if there is a topic of this name, whether there is one or not.
     [[nodiscard]] virtual Result<bool> may_know(std::string_view /*name*/) { return true; }
+    /// Null if the log is not that of a node.
+    [[nodiscard]] virtual Node* node() { return nullptr; }
 };
 
 }  // namespace dlog::engine

@@ -313,15 +313,9 @@ Result<void> TestingLog::create(NewTopic topic) {
     const std::int32_t count = partitions ? std::stoi(partitions.mapped()) : 1;
     state.partitions.resize(static_cast<std::size_t>(count));
     state.settings = std::move(topic.settings);
-    const auto history = state.settings.find("min.compaction.lag.ms");
-    const auto model = state.settings.find("model");
     state.topic = std::make_shared<const Topic>(
-        Topic{.name = topic.name,
-              .partition_count = count,
-              .fields = std::move(topic.fields),
-              .id = new_id(),
-              .model = model == state.settings.end() ? "" : model->second,
-              .history_ms = history == state.settings.end() ? 0 : std::stoll(history->second)});
+        changed_topic({.name = topic.name, .partition_count = count, .id = new_id()},
+                      {.fields = std::move(topic.fields), .settings = state.settings}));
     topics_.emplace(topic.name, std::move(state));
     return {};
 }
@@ -333,23 +327,11 @@ Result<void> TestingLog::drop(const TopicPtr& topic) {
     return {};
 }
 
-Result<void> TestingLog::set_fields(const TopicPtr& topic, std::vector<Field> fields) {
+Result<void> TestingLog::alter(const TopicPtr& topic, TopicChange change) {
     std::lock_guard lock(mutex_);
     const auto state = state_locked(topic->name);
     if (!state) return std::unexpected(state.error());
-    Topic changed = *(*state)->topic;
-    changed.fields = std::move(fields);
-    (*state)->topic = std::make_shared<const Topic>(std::move(changed));
-    return {};
-}
-
-Result<void> TestingLog::set_indexes(const TopicPtr& topic, std::string indexes) {
-    std::lock_guard lock(mutex_);
-    const auto state = state_locked(topic->name);
-    if (!state) return std::unexpected(state.error());
-    Topic changed = *(*state)->topic;
-    changed.indexes = std::move(indexes);
-    (*state)->topic = std::make_shared<const Topic>(std::move(changed));
+    (*state)->topic = std::make_shared<const Topic>(changed_topic(*(*state)->topic, change));
     return {};
 }
 

@@ -56,8 +56,7 @@ class TestingLog : public Log {
     std::unique_ptr<Writer> write() override;
     Result<void> create(NewTopic topic) override;
     Result<void> drop(const TopicPtr& topic) override;
-    Result<void> set_fields(const TopicPtr& topic, std::vector<Field> fields) override;
-    Result<void> set_indexes(const TopicPtr& topic, std::string indexes) override;
+    Result<void> alter(const TopicPtr& topic, TopicChange change) override;
 
   private:
     friend class TestingWriter;

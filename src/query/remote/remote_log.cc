@@ -210,23 +210,13 @@ engine::Result<void> RemoteLog::drop(const engine::TopicPtr& topic) {
     return {};
 }
 
-engine::Result<void> RemoteLog::set_fields(const engine::TopicPtr& topic,
-                                           std::vector<engine::Field> fields) {
-    const std::string schema = channel::schema_text(fields);
+engine::Result<void> RemoteLog::alter(const engine::TopicPtr& topic, engine::TopicChange change) {
+    if (change.fields) change.settings["schema"] = channel::schema_text(*change.fields);
     forget_topics();
-    channel::SetSchema question;
+    channel::AlterTopic question;
     question.topic = topic->name;
-    question.text = as_bytes(schema);
-    DLOG_TRY(ask<channel::Done>(link_, session_, question));
-    return {};
-}
-
-engine::Result<void> RemoteLog::set_indexes(const engine::TopicPtr& topic, std::string indexes) {
-    forget_topics();
-    channel::SetSchema question;
-    question.topic = topic->name;
-    question.text = as_bytes(indexes);
-    question.is_indexes = true;
+    for (const auto& [name, value] : change.settings)
+        question.settings.push_back({name, as_bytes(value)});
     DLOG_TRY(ask<channel::Done>(link_, session_, question));
     return {};
 }

@@ -46,9 +46,7 @@ class RemoteLog final : public engine::Log {
     std::unique_ptr<engine::Writer> write() override;
     engine::Result<void> create(engine::NewTopic topic) override;
     engine::Result<void> drop(const engine::TopicPtr& topic) override;
-    engine::Result<void> set_fields(const engine::TopicPtr& topic,
-                                    std::vector<engine::Field> fields) override;
-    engine::Result<void> set_indexes(const engine::TopicPtr& topic, std::string indexes) override;
+    engine::Result<void> alter(const engine::TopicPtr& topic, engine::TopicChange change) override;
 
   private:
     NodeLink& link_;

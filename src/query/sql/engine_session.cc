@@ -36,7 +36,7 @@ bool is_lasting(const channel::ToNode& question) {
     return (write != nullptr && write->is_commit) ||
            std::holds_alternative<channel::CreateTopic>(question) ||
            std::holds_alternative<channel::DropTopic>(question) ||
-           std::holds_alternative<channel::SetSchema>(question);
+           std::holds_alternative<channel::AlterTopic>(question);
 }
 
 wire::Error unknown_commit() {

@@ -34,6 +34,15 @@ engine::Error nonsense() {
     return {.message = "the SQL engine has asked what makes no sense"};
 }
 
+std::vector<client::SettingChange> changes_in(const channel::AlterTopic& question) {
+    std::vector<client::SettingChange> changes;
+    for (const auto& [name, value] : question.settings) {
+        changes.push_back({.name = name, .value = std::nullopt});
+        if (!value.empty()) changes.back().value = as_text(value);
+    }
+    return changes;
+}
+
 }  // namespace
 
 LogCalls::LogCalls(node::Core& core, const InnerAccess& access, Rights rights,
@@ -242,9 +251,8 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::DropTopic& q
     tell_done(call, co_await log_.drop(question.name));
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::SetSchema& question) {
-    tell_done(call, co_await log_.set_schema(question.topic, std::string(as_text(question.text)),
-                                             question.is_indexes));
+port::Task<void> LogCalls::answer(std::int64_t call, const channel::AlterTopic& question) {
+    tell_done(call, co_await log_.alter(question.topic, changes_in(question)));
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindCopy& question) {

@@ -26,6 +26,9 @@
 #include "sql/errors.h"
 #include "sql/topic_identity.h"
 #include "sql/topic_settings.h"
+#include "schema/constraints.h"
+#include "schema/comments.h"
+#include "schema/sequence.h"
 
 namespace dlog::sql {
 
@@ -106,6 +109,9 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
     topic.columns = static_cast<std::int8_t>(column_policy_of(view));
     topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
+    topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
+    topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
+    topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
     if (view.config.encrypts_values) {
         topic.secrecy = core_.part<keyrings::Keyrings>().version_of(view.topic->id);
     }
@@ -329,13 +335,8 @@ port::Task<engine::Result<void>> NodeLog::drop(std::string topic) {
                             "delete", topic);
 }
 
-port::Task<engine::Result<void>> NodeLog::set_schema(std::string topic, std::string text,
-                                                     bool is_indexes) {
+port::Task<engine::Result<void>> NodeLog::alter(std::string topic, std::vector<client::SettingChange> changes) {
     DLOG_CO_TRY(check_not_new(Operation::kAlterConfigs, "change", topic));
-    std::vector<client::SettingChange> changes;
-    changes.push_back({.name = std::string(is_indexes ? schema::kIndexesSetting : schema::kSetting),
-                       .value = std::nullopt});
-    if (!is_indexes || !text.empty()) changes.back().value = std::move(text);
     InnerClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     co_return engine_result(

@@ -19,6 +19,7 @@
 #include "port/task.h"
 #include "sql/inner_client.h"
 #include "sql/rights.h"
+#include "client/admin.h"
 
 namespace dlog::sql {
 
@@ -63,8 +64,7 @@ class NodeLog {
     [[nodiscard]] port::Task<void> charge(std::size_t bytes);
     [[nodiscard]] port::Task<engine::Result<void>> create(channel::CreateTopic wanted);
     [[nodiscard]] port::Task<engine::Result<void>> drop(std::string topic);
-    [[nodiscard]] port::Task<engine::Result<void>> set_schema(std::string topic, std::string text,
-                                                              bool is_indexes);
+    [[nodiscard]] port::Task<engine::Result<void>> alter(std::string topic, std::vector<client::SettingChange> changes);
 
     /// The client for the user's questions. Another one replaces it after an interrupt.
     [[nodiscard]] InnerClient& client();

@@ -1,0 +1,61 @@
+/// The setting `sequence`, which makes a topic a sequence of SQL's. It has the options of CREATE
+/// SEQUENCE, such as `AS integer START 1 INCREMENT 1 OWNED BY users.id`.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/sql_reader.h"
+
+namespace dlog::schema {
+
+inline constexpr std::string_view kSequenceSetting = "sequence";
+
+struct Sequence {
+    std::string type = "bigint";  ///< or "integer", "smallint"
+    std::int64_t increment = 1;
+    std::int64_t least = 1;
+    std::int64_t most = INT64_MAX;
+    std::int64_t start = 1;
+    std::int64_t cache = 1;
+    bool is_cycling = false;
+    /// The sequence is dropped with this column. Both are empty if it has no owner.
+    std::string owner_table = {};
+    std::string owner_column = {};
+
+    bool operator==(const Sequence&) const = default;
+};
+
+/// The options of one statement. Those that it leaves out are not set.
+struct SequenceOptions {
+    /// A bound that is set may be empty: NO MINVALUE.
+    using Bound = std::optional<std::optional<std::int64_t>>;
+
+    std::optional<std::string> type = {};
+    std::optional<std::int64_t> increment = {};
+    Bound least = {};
+    Bound most = {};
+    std::optional<std::int64_t> start = {};
+    std::optional<std::int64_t> cache = {};
+    std::optional<bool> is_cycling = {};
+    std::optional<std::string> owner_table = {};
+    std::string owner_column = {};
+    /// RESTART [WITH n]. It changes the sequence's value and not its definition.
+    Bound restart = {};
+    std::string name = {};  ///< SEQUENCE NAME, for an identity column
+};
+
+/// Takes options for as long as there are some. Returns false if one lacks its value.
+[[nodiscard]] bool read_sequence_options(SqlReader& reader, SequenceOptions& options);
+/// Applies the options to `before`, or to PostgreSQL's defaults for a new sequence. The error is a
+/// sentence without a full stop.
+[[nodiscard]] std::expected<Sequence, std::string> make_sequence(
+    const SequenceOptions& options, const std::optional<Sequence>& before = {});
+
+[[nodiscard]] std::expected<Sequence, std::string> parse_sequence(std::string_view text);
+[[nodiscard]] std::string sequence_text(const Sequence& sequence);
+
+}  // namespace dlog::schema

@@ -1,0 +1,126 @@
+#include "schema/sql_parts.h"
+
+#include <charconv>
+
+#include "base/ascii.h"
+#include "schema/names.h"
+
+namespace dlog::schema {
+
+namespace {
+
+const char* end_of(const SqlToken& token) {
+    return token.text.data() + token.text.size();
+}
+
+int depth_change(const SqlToken& token) {
+    if (token.is_sign('(') || token.is_sign('[') || token.is_sign('{')) return 1;
+    return token.is_sign(')') || token.is_sign(']') || token.is_sign('}') ? -1 : 0;
+}
+
+/// The text between the quotes of E'...'.
+std::string without_escapes(std::string_view text) {
+    constexpr std::string_view kLetters = "bfnrt";
+    constexpr std::string_view kMeanings = "\b\f\n\r\t";
+    std::string value;
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        const bool is_escape = text[at] == '\\';
+        if ((is_escape || text[at] == '\'') && at + 1 < text.size()) ++at;
+        const std::size_t letter = is_escape ? kLetters.find(text[at]) : std::string_view::npos;
+        value += letter == std::string_view::npos ? text[at] : kMeanings[letter];
+    }
+    return value;
+}
+
+}  // namespace
+
+std::optional<std::string> take_identifier(SqlReader& reader) {
+    const bool is_word = reader.peek().kind == SqlToken::Kind::kWord;
+    const auto name = reader.take_name();
+    return name && is_word ? lower_ascii(*name) : name;
+}
+
+std::optional<std::string> take_relation(SqlReader& reader) {
+    SqlReader ahead = reader;
+    auto name = take_identifier(ahead);
+    if (name == "dlog" && ahead.take_sign('.')) name = take_identifier(ahead);
+    if ((name == "public" || name == "main") && ahead.take_sign('.')) name = take_identifier(ahead);
+    if (name) reader = ahead;
+    return name;
+}
+
+std::optional<std::vector<std::string>> take_identifiers(SqlReader& reader) {
+    SqlReader ahead = reader;
+    if (!ahead.take_sign('(')) return std::nullopt;
+    std::vector<std::string> names;
+    do {
+        auto name = take_identifier(ahead);
+        if (!name) return std::nullopt;
+        names.push_back(*std::move(name));
+    } while (ahead.take_sign(','));
+    if (!ahead.take_sign(')')) return std::nullopt;
+    reader = ahead;
+    return names;
+}
+
+std::optional<std::int64_t> take_integer(SqlReader& reader) {
+    SqlReader ahead = reader;
+    std::string text = !ahead.take_sign('+') && ahead.take_sign('-') ? "-" : "";
+    text += ahead.peek().text;
+    std::int64_t number = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+    ahead.skip();
+    reader = ahead;
+    return number;
+}
+
+std::optional<std::string> take_string(SqlReader& reader) {
+    const SqlToken token = reader.peek();
+    if (token.kind != SqlToken::Kind::kString) return std::nullopt;
+    reader.skip();
+    if (lower_ascii(token.text[0]) != 'e' || token.text.size() < 3) return token.value();
+    return without_escapes(token.text.substr(2, token.text.size() - 3));
+}
+
+std::optional<std::string_view> take_bracketed(SqlReader& reader) {
+    SqlReader ahead = reader;
+    if (!ahead.take_sign('(')) return std::nullopt;
+    // From token to token: a comment at the end would swallow what is put behind the text.
+    const char* const start = ahead.peek().text.data();
+    const char* end = start;
+    for (int depth = 0; !ahead.is_at_end(); ahead.skip()) {
+        depth += depth_change(ahead.peek());
+        if (depth < 0) break;
+        end = end_of(ahead.peek());
+    }
+    if (!ahead.take_sign(')')) return std::nullopt;
+    reader = ahead;
+    return std::string_view(start, end);
+}
+
+std::string_view take_until(SqlReader& reader, bool (*is_last)(const SqlReader&)) {
+    SqlReader ahead = reader;
+    const char* const start = ahead.peek().text.data();
+    const char* end = start;
+    int depth = 0;
+    for (; !ahead.is_at_end(); ahead.skip()) {
+        const SqlToken& token = ahead.peek();
+        const bool is_sign = token.is_sign(',') || token.is_sign(';') || depth_change(token) < 0;
+        if (depth == 0 && (is_sign || (end != start && is_last != nullptr && is_last(ahead))))
+            break;
+        depth += depth_change(token);
+        end = end_of(token);
+    }
+    if (depth != 0) return {};
+    reader = ahead;
+    return {start, end};
+}
+
+std::string identifiers_text(const std::vector<std::string>& names) {
+    std::string text;
+    for (const std::string& name : names) text += (text.empty() ? "" : ", ") + quoted_name(name);
+    return text;
+}
+
+}  // namespace dlog::schema
