@@ -24,7 +24,7 @@ std::string describe(std::string_view topic) {
         topic = topic.substr(1, topic.size() - 2);
     }
     return "SELECT column_name AS \"column\", data_type AS type FROM information_schema.columns "
-           "WHERE table_name = " +
+           "WHERE table_schema NOT IN ('pg_catalog', 'information_schema') AND table_name = " +
            in_quotes(topic, '\'') + " ORDER BY ordinal_position;";
 }
 

@@ -12,7 +12,6 @@ namespace dlog::answers {
 ///
 /// - Names in `pg_catalog` stand without it: the engine's session has them by themselves.
 /// - `~` finds a pattern anywhere in a text, and `~*` in any case.
-/// - A name that is made a number, `'events'::regclass`, is looked up.
 /// - A parameter has the type that the client said, by its OID. Text, which can be any type, and
 ///   lists of decimals, which would lose digits, are left to the engine.
 ///

@@ -17,25 +17,19 @@ TEST_CASE("what the engine knows stays as it stands") {
 }
 
 TEST_CASE("names of PostgreSQL's catalog are found where the engine has them") {
-    CHECK(in_engine_words("SELECT pg_catalog.version() FROM pg_catalog.pg_class c") ==
-          "SELECT pg_version() FROM pg_class c");
+    CHECK(in_engine_words("SELECT pg_catalog.version() FROM \"pg_catalog\".pg_class c") ==
+          "SELECT version() FROM pg_class c");
     CHECK(in_engine_words("a OPERATOR(pg_catalog.=) 'pg_class'::pg_catalog.regclass") ==
-          "a  =  to_regclass('pg_class')");
-    CHECK(in_engine_words("CAST('t' AS REGCLASS), CAST(c.oid AS REGCLASS)::text") ==
-          "to_regclass('t'), CAST(c.oid AS VARCHAR)::text");
-    CHECK(in_engine_words("c.oid::pg_catalog.regclass::pg_catalog.text") == "c.oid::VARCHAR::text");
+          "a  =  'pg_class'::regclass");
     CHECK(in_engine_words("x <> ALL ('{a,b}')") == "x <> ALL (['a', 'b'])");
     CHECK(in_engine_words("x <> ALL ('{a,\"o''k\"}'::text[])") == "x <> ALL (['a', 'o''k'])");
-    CHECK(in_engine_words("SELECT * FROM information_schema.tables") ==
-          "SELECT * FROM information_tables");
-    CHECK(in_engine_words("x IN (SELECT CASE WHEN trim(s[i]) = 'a' THEN user END FROM f(g()) i, s) "
-                          "AND y") == "x IN (SELECT 'public') AND y");
+    CHECK(in_engine_words("SELECT public.t.*, public.t.a") == "SELECT t.*, public.t.a");
 }
 
-TEST_CASE("drivers read the options of an index as a vector") {
-    CHECK(in_engine_words("tmp.I_INDOPTION[n - 1] & 1") == "tmp.I_INDOPTION[1 + n - 1] & 1");
-    CHECK(in_engine_words("pg_catalog.pg_index.indoption, pg_catalog.pg_class.reloptions") ==
-          "array_to_string(pg_index.indoption, ' ') AS indoption, pg_class.reloptions");
+TEST_CASE("at is a name unless it begins a time zone or a point in time") {
+    CHECK(in_engine_words("CHECK (at > t.AT)") == R"(CHECK ("at" > t."at"))");
+    CHECK(in_engine_words("SELECT at AT TIME ZONE 'UTC' FROM t AT (VERSION => 7)") ==
+          R"(SELECT "at" AT TIME ZONE 'UTC' FROM t AT (VERSION => 7))");
 }
 
 TEST_CASE("a pattern is found anywhere in a text") {

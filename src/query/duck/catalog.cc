@@ -11,8 +11,10 @@
 #include "duck/keyed_table.h"
 #include "duck/keyed_write.h"
 #include "duck/missing_entries.h"
+#include "duck/postgres_names.h"
 #include "duck/schema_changes.h"
 #include "duck/transaction.h"
+#include "pgcatalog/catalog.h"
 
 namespace dlog::duck {
 namespace {
@@ -53,7 +55,8 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         const auto topic = log.find(lookup.GetEntryName());
         if (!topic) return nullptr;
         if (!topic->view.empty() && columns_ == Columns::kDeclared)
-            if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;
+            if (auto* const view = log.view(*topic, [&] { return make_view(context, *topic); }))
+                return view;
         // A connection without a session has found no topic.
         const auto session = SessionState::of(context);
         return &log.keep(session->tables.find(topic, columns_, session->has_plain_names,
@@ -123,13 +126,14 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
 
   private:
     /// Null if the setting is no SELECT: then the topic shows its own records.
-    std::unique_ptr<CatalogEntry> make_view(const engine::Topic& topic) {
+    std::unique_ptr<CatalogEntry> make_view(ClientContext& context, const engine::Topic& topic) {
         duckdb::CreateViewInfo info(*this, topic.name);
         try {
             info.query = duckdb::CreateViewInfo::ParseSelect(topic.view);
         } catch (const std::exception&) {
             return nullptr;
         }
+        resolve_names(context, *info.query);
         return std::make_unique<duckdb::ViewCatalogEntry>(catalog, *this, info);
     }
 
@@ -149,6 +153,11 @@ std::unique_ptr<duckdb::SchemaCatalogEntry> make_schema(duckdb::Catalog& catalog
 }
 
 }  // namespace
+
+bool LogCatalog::is_reserved(const std::string& name) const {
+    return reserved_.contains(name) ||
+           pgcatalog::find_system_relation("pg_catalog", name) != nullptr;
+}
 
 void LogCatalog::Initialize(bool /*load_builtin*/) {
     schema_ = make_schema(*this, DEFAULT_SCHEMA, Columns::kDeclared);
@@ -231,7 +240,7 @@ void reserve_server_names(duckdb::DatabaseInstance& database) {
     context.RunFunctionInTransaction([&] {
         auto& log = duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase).Cast<LogCatalog>();
         for (auto& schema : duckdb::Catalog::GetSystemCatalog(context).GetSchemas(context))
-            if (schema.get().name != "information_schema")
+            if (schema.get().name == DEFAULT_SCHEMA)
                 schema.get().Scan(context, CatalogType::VIEW_ENTRY, [&](const CatalogEntry& view) {
                     log.reserved_.insert(view.name);
                 });

@@ -12,7 +12,7 @@ namespace dlog::duck {
 /// Lets DuckDB open "dlog:NAME".
 void register_log(duckdb::DBConfig& config);
 
-/// Notes which views the server has, such as `pg_class`, for `LogCatalog::is_reserved`. To be
+/// Notes which views the server has, such as `duckdb_tables`, for `LogCatalog::is_reserved`. To be
 /// called once they are there.
 void reserve_server_names(duckdb::DatabaseInstance& database);
 
@@ -27,7 +27,7 @@ class LogCatalog : public duckdb::Catalog {
 
     /// Everybody's tools ask the views of the server by their names: whoever may create topics must
     /// not put one in the place of a view.
-    bool is_reserved(const std::string& name) const { return reserved_.contains(name); }
+    bool is_reserved(const std::string& name) const;
 
     void Initialize(bool load_builtin) override;
     std::string GetCatalogType() override { return "dlog"; }

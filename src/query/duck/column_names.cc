@@ -37,13 +37,9 @@ struct Name {
 using OptionalName = std::optional<Name>;
 
 /// Functions whose name here is not the one that the client wrote or that PostgreSQL gives.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kFunctions = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kFunctions = {{
     {"count_star", "count"},
-    {"pg_version", "version"},
-    {"pg_current_schema", "current_schema"},
-    {"pg_current_schemas", "current_schemas"},
     {"pg_setting", "current_setting"},
-    {"pg_subscripts", "generate_subscripts"},
     {"json_object", "json_build_object"},
     {"list_value", "array"},
     {"trim", "btrim"},

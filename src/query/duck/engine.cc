@@ -26,7 +26,6 @@
 #include "duck/sparql_statement.h"
 #include "duck/spill_cipher.h"
 #include "duck/spill_space.h"
-#include "duck/table_indexes.h"
 #include "duck/tail_scan.h"
 #include "engine/engine.h"
 
@@ -159,7 +158,6 @@ class DuckEngine : public engine::Engine {
             std::make_shared<duckdb::DuckDB>("dlog:" + std::string(LogCatalog::kDatabase), &config);
         encrypt_spill_files(*database->instance);
         remove_other_functions(*database->instance);
-        add_indexes_function(*database->instance);
         add_pg_catalog(*database->instance);
         reserve_server_names(*database->instance);
         add_scan_function(*database->instance);

@@ -101,7 +101,7 @@ TEST_CASE("the catalog lists indexes as PostgreSQL does") {
                    "pg_get_indexdef(indexrelid, 1, true) FROM pg_index JOIN pg_class c "
                    "ON c.oid = indexrelid JOIN pg_am a ON a.oid = relam "
                    "WHERE indrelid = to_regclass('sales') ORDER BY 1") ==
-          "recent|btree|false|[2, 3]|[0, 3]|city\nsales_pkey|btree|true|[1]|[0]|id\n");
+          "recent|btree|false|2 3|0 3|city\nsales_pkey|btree|true|1|0|id\n");
 }
 
 TEST_CASE("lines that name no column, or are of an unknown kind, harm nothing and are kept") {

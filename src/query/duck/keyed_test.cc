@@ -407,12 +407,14 @@ TEST_CASE("the index of a PRIMARY KEY is in the catalog, and no table") {
     TestingSession sql(std::make_shared<TestingLog>());
     CHECK(sql("CREATE TABLE users (id BIGINT PRIMARY KEY, name VARCHAR)") == "");
     CHECK(sql("CREATE TABLE visits (name VARCHAR)") == "");
-    CHECK(sql("SELECT relname, relkind FROM pg_class ORDER BY 1") ==
+    CHECK(sql("SELECT relname, relkind FROM pg_class WHERE relnamespace = 2200 ORDER BY 1") ==
           "users|r\nusers_pkey|i\nvisits|r\n");
-    CHECK(sql("SELECT table_name, table_type FROM information_tables ORDER BY 1") ==
+    CHECK(sql("SELECT table_name, table_type FROM information_schema.tables "
+              "WHERE table_schema = 'public' ORDER BY 1") ==
           "users|BASE TABLE\nvisits|BASE TABLE\n");
-    CHECK(sql("SELECT tablename, hasindexes FROM pg_tables ORDER BY 1") ==
-          "users|true\nvisits|false\n");
+    CHECK(
+        sql("SELECT tablename, hasindexes FROM pg_tables WHERE schemaname = 'public' ORDER BY 1") ==
+        "users|true\nvisits|false\n");
 }
 
 TEST_CASE("views of tables cannot be named") {
@@ -421,7 +423,8 @@ TEST_CASE("views of tables cannot be named") {
     CHECK(sql("CREATE TABLE users (id BIGINT PRIMARY KEY, name VARCHAR)") == "");
     CHECK(sql("INSERT INTO users VALUES (1, 'ann')") == "");
     CHECK(sql("SELECT count(*) FROM users") == "1\n");
-    CHECK(sql("SELECT table_name FROM information_schema.tables") == "users\n");
+    CHECK(sql("SELECT table_name FROM information_schema.tables WHERE table_schema = 'public'") ==
+          "users\n");
     CHECK(sql("SELECT count(*) FROM duckdb_databases() WHERE database_name LIKE 'dlog_view%'") ==
           "0\n");
     CHECK(sql("SELECT * FROM dlog_changes()").substr(0, 5) == "42883");

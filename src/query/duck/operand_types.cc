@@ -92,23 +92,6 @@ void for_compared_fields(ParsedExpression& expression,
     }
 }
 
-/// Returns the list of `x = ANY (list)`, or null. DuckDB's parser has made a subquery of it:
-/// `SELECT unnest(list)`. It writes ALL with NOT and ANY.
-ExpressionPtr* list_of_any(ParsedExpression& expression) {
-    if (expression.GetExpressionClass() != ExpressionClass::SUBQUERY) return nullptr;
-    auto& any = expression.Cast<duckdb::SubqueryExpression>();
-    duckdb::QueryNode& query = *any.subquery->node;
-    if (any.subquery_type != duckdb::SubqueryType::ANY ||
-        query.type != duckdb::QueryNodeType::SELECT_NODE || !query.modifiers.empty())
-        return nullptr;
-    auto& select = query.Cast<duckdb::SelectNode>();
-    if (select.select_list.size() != 1 || select.where_clause || select.having || select.qualify ||
-        select.sample || select.from_table->type != duckdb::TableReferenceType::EMPTY_FROM)
-        return nullptr;
-    auto* const arguments = arguments_of(*select.select_list[0], "unnest");
-    return arguments != nullptr && arguments->size() == 1 ? &arguments->front() : nullptr;
-}
-
 bool is_constant(const ParsedExpression& expression) {
     return expression.GetExpressionClass() == ExpressionClass::CONSTANT;
 }
@@ -239,6 +222,21 @@ class Operands {
 };
 
 }  // namespace
+
+ExpressionPtr* list_of_any(ParsedExpression& expression) {
+    if (expression.GetExpressionClass() != ExpressionClass::SUBQUERY) return nullptr;
+    auto& any = expression.Cast<duckdb::SubqueryExpression>();
+    duckdb::QueryNode& query = *any.subquery->node;
+    if (any.subquery_type != duckdb::SubqueryType::ANY ||
+        query.type != duckdb::QueryNodeType::SELECT_NODE || !query.modifiers.empty())
+        return nullptr;
+    auto& select = query.Cast<duckdb::SelectNode>();
+    if (select.select_list.size() != 1 || select.where_clause || select.having || select.qualify ||
+        select.sample || select.from_table->type != duckdb::TableReferenceType::EMPTY_FROM)
+        return nullptr;
+    auto* const arguments = arguments_of(*select.select_list[0], "unnest");
+    return arguments != nullptr && arguments->size() == 1 ? &arguments->front() : nullptr;
+}
 
 std::set<std::string> give_parameters_types(duckdb::SQLStatement& statement,
                                             const std::set<std::string>& texts) {

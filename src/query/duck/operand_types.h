@@ -21,6 +21,10 @@ std::set<std::string> give_parameters_types(duckdb::SQLStatement& statement,
 /// text in `(day, id) > ('2021-01-01', 5)` and in `id = ANY (['5', '7'])`, so these are rewritten.
 void give_literals_types(duckdb::SQLStatement& statement);
 
+/// Returns the list of `x = ANY (list)`, or null. DuckDB's parser has made a subquery of it:
+/// `SELECT unnest(list)`. It writes ALL with NOT and ANY.
+duckdb::unique_ptr<duckdb::ParsedExpression>* list_of_any(duckdb::ParsedExpression& expression);
+
 /// The parameter in `CAST($1 AS NUMERIC)`, null for any other expression.
 const duckdb::ParsedExpression* numeric_parameter(const duckdb::ParsedExpression& expression);
 

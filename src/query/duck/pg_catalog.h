@@ -1,13 +1,18 @@
-/// Answers the queries on `pg_catalog` that PostgreSQL's clients send when they connect.
+/// The tables and views of `pg_catalog` and `information_schema`, whose rows the room `pgcatalog`
+/// has.
 #pragma once
 
 #include "duck/duckdb.h"
+#include "pgcatalog/catalog.h"
 
 namespace dlog::duck {
 
-/// Adds views and functions to DuckDB's own that all sessions have. They stand outside the schema
-/// `pg_catalog`, in which DuckDB has some of these with other columns: answers/dialect.cc leaves
-/// the schema out.
+/// Puts them in the place of DuckDB's own, with their types and functions. Each is made when a
+/// statement first names it.
 void add_pg_catalog(duckdb::DatabaseInstance& database);
+
+/// The call of the function that scans one of them. Unlike the view of its name, it has `xmin` and
+/// the other system columns. Returns null for one whose rows come from other functions.
+duckdb::unique_ptr<duckdb::TableRef> scan_of(const pgcatalog::Relation& table);
 
 }  // namespace dlog::duck

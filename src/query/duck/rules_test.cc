@@ -179,7 +179,7 @@ TEST_CASE("the engine's own SQL means the same whatever a session has defined") 
                "CREATE TEMP MACRO cypher_key(v) AS 'junk'::BLOB",
                "CREATE TEMP MACRO dlog_changes() AS TABLE SELECT 1",
                "CREATE TEMP MACRO format_type(a, b) AS 'x'", "CREATE TEMP TYPE json AS INTEGER",
-               "CREATE TEMP VIEW pg_class AS SELECT 1", "CREATE TEMP TABLE dlog_types (a INT)",
+               "CREATE TEMP VIEW pg_class AS SELECT 1", "CREATE TEMP TABLE pg_proc (a INT)",
                "CREATE TABLE pg_tables (a INT)"}) {
         const auto answer = sql.run(text);
         REQUIRE_MESSAGE(answer.error, text);

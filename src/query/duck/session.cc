@@ -8,6 +8,7 @@
 #include "duck/index_statement.h"
 #include "duck/literals.h"
 #include "duck/model_statement.h"
+#include "duck/postgres_names.h"
 #include "duck/rules.h"
 #include "duck/sparql_statement.h"
 #include "duck/statement.h"
@@ -26,7 +27,7 @@ duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& cont
     constexpr std::size_t kStartBytes = 256;
     if (!duckdb::StringUtil::Lower(text.substr(0, kStartBytes)).contains("call")) return nullptr;
     duckdb::Parser parser(context.GetParserOptions());
-    parser.ParseQuery(text);
+    parse_with_free_words(parser, text);
     if (parser.statements.size() != 1 ||
         parser.statements[0]->type != duckdb::StatementType::CALL_STATEMENT)
         return nullptr;

@@ -11,6 +11,7 @@
 #include "duck/errors.h"
 #include "duck/numeric.h"
 #include "duck/operand_types.h"
+#include "duck/postgres_names.h"
 #include "duck/retries.h"
 #include "duck/rules.h"
 #include "duck/running_query.h"
@@ -169,7 +170,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session,
                                                       const std::string& text) {
     auto& context = session.context();
     duckdb::Parser parser(context.GetParserOptions());
-    parser.ParseQuery(text);
+    parse_with_free_words(parser, text);
     const auto only = [&]() -> duckdb::SQLStatement& {
         if (parser.statements.size() != 1)
             raise({.sqlstate = "42601", .message = "one statement is prepared at a time"});
@@ -182,6 +183,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session,
     std::unique_ptr<DuckStatement> statement(new DuckStatement(session));
     statement->text_ = text;
     statement->tag_ = tag_of(*parser.statements[0]);
+    resolve_names(context, *parser.statements[0]);
     spread_sets(*parser.statements[0]);
     if (!is_transaction) {
         // Some PRAGMAs become a SELECT.

@@ -34,8 +34,4 @@ struct TableIndex {
 /// The indexes that can serve a statement. The PRIMARY KEY comes first.
 [[nodiscard]] std::vector<TableIndex> usable_indexes(const KeyedTable& table);
 
-/// Adds dlog_topic_indexes(), from which `pg_catalog` has the indexes of all topics that the user
-/// may know of.
-void add_indexes_function(duckdb::DatabaseInstance& database);
-
 }  // namespace dlog::duck

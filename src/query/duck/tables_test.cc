@@ -139,9 +139,10 @@ TEST_CASE("every type that a column can have is read from JSON") {
 
 TEST_CASE("the catalog lists topics, not those of the nodes") {
     TestingSession sql(events_log());
-    CHECK(sql("SELECT table_name FROM information_schema.tables ORDER BY 1") == "events\nplain\n");
+    CHECK(sql("SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' "
+              "ORDER BY 1") == "events\nplain\n");
     CHECK(sql("SELECT table_schema, table_name FROM information_schema.tables WHERE table_name = "
-              "'plain'") == "main|plain\n");
+              "'plain'") == "public|plain\n");
     CHECK(sql("SELECT count(*) FROM __hidden") == "0\n");
     CHECK(sql("SELECT 1 FROM absent").substr(0, 5) == "42P01");
     CHECK(sql("SELECT absent FROM events").substr(0, 5) == "42703");

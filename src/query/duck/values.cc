@@ -3,6 +3,7 @@
 #include <charconv>
 #include <system_error>
 
+#include "duck/catalog_types.h"
 #include "duck/decimals.h"
 #include "duck/errors.h"
 #include "duck/json_values.h"
@@ -25,6 +26,7 @@ struct Shape {
 
 Shape shape_of(const LogicalType& type) {
     if (type.IsJSONType()) return {Type::kJson, type};
+    if (is_shown_as_text(type)) return {};
     switch (type.id()) {
         case LogicalTypeId::BOOLEAN:
             return {Type::kBool, type};
@@ -78,7 +80,8 @@ Shape shape_of(const LogicalType& type) {
 
 /// Lists of what PostgreSQL has an array of.
 bool has_array(const LogicalType& type) {
-    return type.id() == LogicalTypeId::LIST && !duckdb::ListType::GetChildType(type).IsNested();
+    return type.id() == LogicalTypeId::LIST && !duckdb::ListType::GetChildType(type).IsNested() &&
+           !is_shown_as_text(type);
 }
 
 /// Other lists are shown as JSON, and so are lists of JSON.

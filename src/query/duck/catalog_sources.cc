@@ -1,0 +1,303 @@
+#include "duck/catalog_sources.h"
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <set>
+#include <thread>
+#include <utility>
+
+#include <duckdb/catalog/catalog_entry/index_catalog_entry.hpp>
+#include <duckdb/catalog/catalog_entry/sequence_catalog_entry.hpp>
+#include <duckdb/catalog/catalog_entry/view_catalog_entry.hpp>
+#include <duckdb/parser/constraints/list.hpp>
+#include <duckdb/parser/parsed_data/create_view_info.hpp>
+#include <duckdb/planner/binder.hpp>
+
+#include "base/joined.h"
+#include "base/quotes.h"
+#include "duck/rules.h"
+#include "duck/statement_walk.h"
+#include "duck/transaction.h"
+#include "schema/comments.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::CatalogType;
+using duckdb::ConstraintType;
+using pgcatalog::RelationSource;
+using schema::ConstraintKind;
+
+engine::Field field_of(const std::string& name, const duckdb::LogicalType& type) {
+    return {name, type == duckdb::LogicalType::VARCHAR ? "TEXT" : type.ToString()};
+}
+
+std::vector<engine::Field> fields_of(const duckdb::vector<std::string>& names,
+                                     const duckdb::vector<duckdb::LogicalType>& types) {
+    std::vector<engine::Field> fields;
+    for (std::size_t i = 0; i < names.size(); ++i)
+        fields.push_back(field_of(names[i], types.at(i)));
+    return fields;
+}
+
+// ---- Temporary tables
+
+/// DuckDB's constraints have no names, so they get those that PostgreSQL would choose.
+void add_rule(const duckdb::TableCatalogEntry& table, const duckdb::Constraint& constraint,
+              engine::Topic& topic, std::vector<schema::Constraint>& rules) {
+    if (constraint.type == ConstraintType::NOT_NULL) {
+        topic.fields.at(constraint.Cast<duckdb::NotNullConstraint>().index.index).is_required =
+            true;
+    } else if (constraint.type == ConstraintType::CHECK) {
+        const auto count =
+            std::ranges::count(rules, ConstraintKind::kCheck, &schema::Constraint::kind);
+        rules.push_back(
+            {.name = topic.name + "_check" + (count == 0 ? "" : std::to_string(count)),
+             .condition = constraint.Cast<duckdb::CheckConstraint>().expression->ToString()});
+    } else if (constraint.type == ConstraintType::UNIQUE) {
+        const auto& unique = constraint.Cast<duckdb::UniqueConstraint>();
+        std::vector<std::string> columns;
+        for (const duckdb::LogicalIndex column : unique.GetLogicalIndexes(table.GetColumns())) {
+            columns.push_back(topic.fields.at(column.index).name);
+            topic.fields[column.index].is_key |= unique.IsPrimaryKey();
+        }
+        const bool is_key = unique.IsPrimaryKey();
+        rules.push_back(
+            {.name = topic.name + (is_key ? "_pkey" : '_' + joined(columns, "_") + "_key"),
+             .kind = is_key ? ConstraintKind::kPrimaryKey : ConstraintKind::kUnique,
+             .columns = columns});
+    } else if (constraint.type == ConstraintType::FOREIGN_KEY) {
+        const auto& key = constraint.Cast<duckdb::ForeignKeyConstraint>();
+        if (key.info.type == duckdb::ForeignKeyType::FK_TYPE_PRIMARY_KEY_TABLE) return;
+        rules.push_back({.name = topic.name + '_' + joined(key.fk_columns, "_") + "_fkey",
+                         .kind = ConstraintKind::kForeignKey,
+                         .columns = key.fk_columns,
+                         .table = key.info.table.empty() ? topic.name : key.info.table,
+                         .table_columns = key.pk_columns});
+    }
+}
+
+engine::Topic topic_of(const duckdb::TableCatalogEntry& table,
+                       std::vector<schema::Constraint> rules) {
+    engine::Topic topic{.name = table.name};
+    std::vector<schema::Comment> comments;
+    if (!table.comment.IsNull()) comments.push_back({"table", "", table.comment.ToString()});
+    for (const auto& column : table.GetColumns().Logical()) {
+        auto& field = topic.fields.emplace_back(field_of(column.Name(), column.Type()));
+        if (column.HasDefaultValue()) field.default_value = column.DefaultValue().ToString();
+        if (!column.Comment().IsNull())
+            comments.push_back({"column", column.Name(), column.Comment().ToString()});
+    }
+    for (const auto& constraint : table.GetConstraints())
+        add_rule(table, *constraint, topic, rules);
+    topic.constraints = schema::constraints_text(rules);
+    topic.comments = schema::comments_text(comments);
+    return topic;
+}
+
+schema::Constraint rule_of(const duckdb::IndexCatalogEntry& index) {
+    schema::Constraint rule{.name = index.name,
+                            .kind = ConstraintKind::kIndex,
+                            .is_unique = index.IsUnique(),
+                            .method = "btree"};
+    for (const auto& key : index.parsed_expressions) rule.keys.push_back(key->ToString());
+    return rule;
+}
+
+RelationSource temporary_source(engine::Topic topic) {
+    return {.topic = std::make_shared<engine::Topic>(std::move(topic)), .is_temporary = true};
+}
+
+RelationSource source_of(const duckdb::ViewCatalogEntry& view) {
+    RelationSource source = temporary_source({.name = view.name, .view = view.query->ToString()});
+    source.qualified_view = source.topic->view;
+    const auto columns = view.GetColumnInfo();
+    auto& fields = source.view_columns.emplace();
+    if (columns) fields = fields_of(columns->names, columns->types);
+    for (std::size_t i = 0; i < std::min(fields.size(), view.aliases.size()); ++i)
+        fields[i].name = view.aliases[i];
+    return source;
+}
+
+RelationSource source_of(const duckdb::SequenceCatalogEntry& sequence) {
+    const duckdb::SequenceData data = sequence.GetData();
+    return temporary_source({.name = sequence.name,
+                             .sequence = schema::sequence_text({.increment = data.increment,
+                                                                .least = data.min_value,
+                                                                .most = data.max_value,
+                                                                .start = data.start_value,
+                                                                .is_cycling = data.cycle})});
+}
+
+// ---- Views
+
+/// A log that has the definitions of topics, and nothing else.
+class Definitions : public engine::Log {
+    template <class T>
+    using Result = engine::Result<T>;
+    using Ranges = std::vector<std::vector<engine::OffsetRange>>;
+
+    static std::unexpected<engine::Error> refused() {
+        return std::unexpected(
+            engine::Error{.sqlstate = "42501", .message = "views are described"});
+    }
+    struct NoRecords : engine::Cursor, engine::Writer {
+        Result<engine::RecordsPtr> next() override { return refused(); }
+        Result<void> add(std::vector<engine::NewRecord> /*records*/) override { return refused(); }
+        Result<void> commit() override { return refused(); }
+    };
+
+  public:
+    explicit Definitions(std::span<const RelationSource> sources) {
+        for (const RelationSource& source : sources) topics_.push_back(source.topic);
+    }
+
+    Result<std::vector<engine::TopicPtr>> topics() override { return topics_; }
+    Result<engine::TopicPtr> find(std::string_view name) override {
+        const auto found = std::ranges::find(topics_, name, &engine::Topic::name);
+        return found == topics_.end() ? nullptr : *found;
+    }
+    Result<Ranges> ranges(std::span<const engine::TopicPtr>) override { return refused(); }
+    Result<std::vector<std::int64_t>> first_at(const engine::TopicPtr&, std::int64_t) override {
+        return refused();
+    }
+    std::unique_ptr<engine::Cursor> read(engine::Scan) override {
+        return std::make_unique<NoRecords>();
+    }
+    Result<bool> still_has(const engine::TopicPtr&, std::int32_t,
+                           const engine::ReadMark&) override {
+        return refused();
+    }
+    std::unique_ptr<engine::Writer> write() override { return std::make_unique<NoRecords>(); }
+    Result<void> create(engine::NewTopic) override { return refused(); }
+    Result<void> drop(const engine::TopicPtr&) override { return refused(); }
+    Result<void> alter(const engine::TopicPtr&, engine::TopicChange) override { return refused(); }
+
+  private:
+    std::vector<engine::TopicPtr> topics_;
+};
+
+/// Interrupts a session while another one is interrupted, or when it has not moved on for long.
+class Watchdog {
+  public:
+    Watchdog(duckdb::ClientContext& watched, duckdb::ClientContext& asking)
+        : thread_([this, &watched, &asking](const std::stop_token& stop) {
+              constexpr std::chrono::milliseconds kTick(50);
+              constexpr int kTicksMost = 20;
+              std::mutex mutex;
+              std::condition_variable_any stopped;
+              std::unique_lock lock(mutex);
+              while (!stopped.wait_for(lock, stop, kTick, [&] { return stop.stop_requested(); }))
+                  if (++ticks_ > kTicksMost || asking.IsInterrupted()) watched.Interrupt();
+          }) {}
+
+    void note_progress() { ticks_ = 0; }
+
+  private:
+    std::atomic<int> ticks_ = 0;
+    std::jthread thread_;
+};
+
+constexpr const char* kDescribing = "dlog_describes_views";
+
+/// Finds the tables in the view's query. Returns false if it is no SELECT: then it is no view.
+bool read_query(RelationSource& source) {
+    const std::string& text = source.topic->view;
+    std::set<std::size_t, std::greater<>> bare_names;
+    try {
+        const auto query = duckdb::CreateViewInfo::ParseSelect(text);
+        StatementWalk walk;
+        walk.at_table = [&](StatementWalk::TablePtr& ref) {
+            if (ref->type != duckdb::TableReferenceType::BASE_TABLE) return;
+            const auto& table = ref->Cast<duckdb::BaseTableRef>();
+            if (walk.is_of_with(table) ||
+                pgcatalog::find_system_relation("pg_catalog", table.table_name))
+                return;
+            source.reads.push_back(table.table_name);
+            if (table.schema_name.empty() && table.query_location.IsValid())
+                bare_names.insert(
+                    std::min<std::size_t>(table.query_location.GetIndex(), text.size()));
+        };
+        walk.visit(*query);
+    } catch (const std::exception&) {
+        return false;
+    }
+    source.qualified_view = text;
+    for (const std::size_t place : bare_names) source.qualified_view.insert(place, "public.");
+    return true;
+}
+
+/// Returns none if the query has an error.
+std::vector<engine::Field> columns_of(duckdb::ClientContext& context, const std::string& view) {
+    std::vector<engine::Field> fields;
+    // As a statement is bound: first without `key`, `timestamp` and so on.
+    for (const bool has_plain_names : {false, true}) {
+        SessionState::of(context)->has_plain_names = has_plain_names;
+        try {
+            context.RunFunctionInTransaction([&] {
+                const auto select =
+                    duckdb::CreateViewInfo::ParseSelect("FROM public." + in_quotes(view, '"'));
+                const auto bound = duckdb::Binder::CreateBinder(context)->Bind(
+                    static_cast<duckdb::SQLStatement&>(*select));
+                fields = fields_of(bound.names, bound.types);
+            });
+            break;
+        } catch (const std::exception& thrown) {
+            if (duckdb::ErrorData(thrown).Type() != duckdb::ExceptionType::BINDER) break;
+        }
+    }
+    return fields;
+}
+
+}  // namespace
+
+void add_temporary_sources(duckdb::ClientContext& context, std::vector<RelationSource>& sources) {
+    auto& schema = duckdb::Catalog::GetSchema(context, TEMP_CATALOG, DEFAULT_SCHEMA);
+    std::map<std::string, std::vector<schema::Constraint>> indexes;
+    schema.Scan(context, CatalogType::INDEX_ENTRY, [&](duckdb::CatalogEntry& entry) {
+        const auto& index = entry.Cast<duckdb::IndexCatalogEntry>();
+        indexes[index.GetTableName()].push_back(rule_of(index));
+    });
+    // Views are in the same set.
+    schema.Scan(context, CatalogType::TABLE_ENTRY, [&](duckdb::CatalogEntry& entry) {
+        sources.push_back(entry.type == CatalogType::VIEW_ENTRY
+                              ? source_of(entry.Cast<duckdb::ViewCatalogEntry>())
+                              : temporary_source(topic_of(entry.Cast<duckdb::TableCatalogEntry>(),
+                                                          indexes[entry.name])));
+    });
+    schema.Scan(context, CatalogType::SEQUENCE_ENTRY, [&](duckdb::CatalogEntry& entry) {
+        sources.push_back(source_of(entry.Cast<duckdb::SequenceCatalogEntry>()));
+    });
+}
+
+void describe_views(duckdb::ClientContext& context, std::span<RelationSource> topics) {
+    std::vector<RelationSource*> views;
+    for (RelationSource& source : topics)
+        if (!source.topic->view.empty() && read_query(source)) views.push_back(&source);
+    if (views.empty()) return;
+
+    const duckdb::Connection connection(*context.db);
+    duckdb::ClientContext& other = *connection.context;
+    const auto state = duckdb::make_shared_ptr<SessionState>();
+    state->log = std::make_shared<Definitions>(topics);
+    state->views = SessionState::of(context)->views;
+    state->is_describing = true;
+    other.registered_state->Insert(SessionState::kName, state);
+    other.registered_state->Insert(kDescribing,
+                                   duckdb::make_shared_ptr<duckdb::ClientContextState>());
+    define_types(other, TEMP_CATALOG);
+    Watchdog watchdog(other, context);
+    for (RelationSource* view : views) {
+        watchdog.note_progress();
+        other.ClearInterrupt();
+        view->view_columns = columns_of(other, view->topic->name);
+        if (context.IsInterrupted()) throw duckdb::InterruptException();
+    }
+}
+
+bool is_describing_views(duckdb::ClientContext& context) {
+    return context.registered_state->Get<duckdb::ClientContextState>(kDescribing) != nullptr;
+}
+
+}  // namespace dlog::duck

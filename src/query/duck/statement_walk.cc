@@ -1,0 +1,157 @@
+#include "duck/statement_walk.h"
+
+#include <duckdb/parser/expression/function_expression.hpp>
+#include <duckdb/parser/expression/subquery_expression.hpp>
+#include <duckdb/parser/parsed_data/create_view_info.hpp>
+#include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/parser/query_node/recursive_cte_node.hpp>
+#include <duckdb/parser/query_node/select_node.hpp>
+#include <duckdb/parser/query_node/set_operation_node.hpp>
+#include <duckdb/parser/statement/delete_statement.hpp>
+#include <duckdb/parser/statement/merge_into_statement.hpp>
+#include <duckdb/parser/statement/update_statement.hpp>
+#include <duckdb/parser/tableref/expressionlistref.hpp>
+#include <duckdb/parser/tableref/joinref.hpp>
+#include <duckdb/parser/tableref/pivotref.hpp>
+#include <duckdb/parser/tableref/showref.hpp>
+#include <duckdb/parser/tableref/subqueryref.hpp>
+#include <duckdb/parser/tableref/table_function_ref.hpp>
+
+namespace dlog::duck {
+
+using duckdb::StatementType;
+using duckdb::TableReferenceType;
+
+void StatementWalk::visit(duckdb::SQLStatement& statement) {
+    switch (statement.type) {
+        case StatementType::SELECT_STATEMENT:
+            return visit(*statement.Cast<duckdb::SelectStatement>().node);
+        case StatementType::CREATE_STATEMENT:
+            return visit_created(*statement.Cast<duckdb::CreateStatement>().info);
+        case StatementType::EXPLAIN_STATEMENT:
+            return visit(*statement.Cast<duckdb::ExplainStatement>().stmt);
+        case StatementType::PREPARE_STATEMENT:
+            return visit(*statement.Cast<duckdb::PrepareStatement>().statement);
+        default:
+            return visit_change(statement);
+    }
+}
+
+void StatementWalk::visit_created(duckdb::CreateInfo& info) {
+    if (info.type == duckdb::CatalogType::TABLE_ENTRY)
+        if (const auto& query = info.Cast<duckdb::CreateTableInfo>().query) visit(*query->node);
+    if (info.type == duckdb::CatalogType::VIEW_ENTRY)
+        if (const auto& query = info.Cast<duckdb::CreateViewInfo>().query) visit(*query->node);
+}
+
+void StatementWalk::visit_change(duckdb::SQLStatement& statement) {
+    if (statement.type == StatementType::INSERT_STATEMENT) {
+        auto& insert = statement.Cast<duckdb::InsertStatement>();
+        visit(insert.cte_map);
+        if (insert.select_statement) visit(*insert.select_statement->node);
+        if (insert.on_conflict_info) visit(insert.on_conflict_info->set_info.get());
+        visit(insert.returning_list);
+    } else if (statement.type == StatementType::UPDATE_STATEMENT) {
+        auto& update = statement.Cast<duckdb::UpdateStatement>();
+        visit(update.cte_map);
+        visit(update.from_table);
+        visit(update.set_info.get());
+        visit(update.returning_list);
+    } else if (statement.type == StatementType::DELETE_STATEMENT) {
+        auto& remove = statement.Cast<duckdb::DeleteStatement>();
+        visit(remove.cte_map);
+        for (TablePtr& table : remove.using_clauses) visit(table);
+        visit(remove.condition);
+        visit(remove.returning_list);
+    } else if (statement.type == StatementType::MERGE_INTO_STATEMENT) {
+        auto& merge = statement.Cast<duckdb::MergeIntoStatement>();
+        visit(merge.cte_map);
+        visit(merge.source);
+        visit(merge.join_condition);
+        for (auto& [when, actions] : merge.actions)
+            for (auto& action : actions) {
+                visit(action->condition);
+                visit(action->update_info.get());
+                visit(action->expressions);
+            }
+        visit(merge.returning_list);
+    }
+}
+
+void StatementWalk::visit(duckdb::QueryNode& query) {
+    visit(query.cte_map);
+    if (query.type == duckdb::QueryNodeType::SELECT_NODE) {
+        auto& select = query.Cast<duckdb::SelectNode>();
+        visit(select.from_table);
+        visit(select.select_list);
+        visit(select.where_clause);
+        visit(select.groups.group_expressions);
+        visit(select.having);
+        visit(select.qualify);
+    } else if (query.type == duckdb::QueryNodeType::SET_OPERATION_NODE) {
+        for (const auto& part : query.Cast<duckdb::SetOperationNode>().children) visit(*part);
+    } else if (query.type == duckdb::QueryNodeType::RECURSIVE_CTE_NODE) {
+        visit(*query.Cast<duckdb::RecursiveCTENode>().left);
+        visit(*query.Cast<duckdb::RecursiveCTENode>().right);
+    }
+    duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
+        query, [this](ExpressionPtr& expression) { visit(expression); });
+}
+
+void StatementWalk::visit(duckdb::CommonTableExpressionMap& with) {
+    for (const auto& [name, table] : with.map) {
+        // Only a recursive one can read itself.
+        if (table->query->node->type == duckdb::QueryNodeType::RECURSIVE_CTE_NODE)
+            with_names_.insert(name);
+        visit(*table->query->node);
+        with_names_.insert(name);
+    }
+}
+
+void StatementWalk::visit(TablePtr& table) {
+    if (!table) return;
+    if (table->type == TableReferenceType::JOIN) {
+        auto& join = table->Cast<duckdb::JoinRef>();
+        visit(join.left);
+        visit(join.right);
+        visit(join.condition);
+    } else if (table->type == TableReferenceType::SUBQUERY) {
+        visit(*table->Cast<duckdb::SubqueryRef>().subquery->node);
+    } else if (table->type == TableReferenceType::TABLE_FUNCTION) {
+        duckdb::ParsedExpressionIterator::EnumerateChildren(
+            *table->Cast<duckdb::TableFunctionRef>().function,
+            [this](ExpressionPtr& argument) { visit(argument); });
+    } else if (table->type == TableReferenceType::EXPRESSION_LIST) {
+        for (auto& row : table->Cast<duckdb::ExpressionListRef>().values) visit(row);
+    } else if (table->type == TableReferenceType::PIVOT) {
+        visit(table->Cast<duckdb::PivotRef>().source);
+    } else if (table->type == TableReferenceType::SHOW_REF) {
+        if (const auto& query = table->Cast<duckdb::ShowRef>().query) visit(*query);
+    }
+    if (at_table) at_table(table);
+}
+
+void StatementWalk::visit(duckdb::UpdateSetInfo* assigned) {
+    if (assigned == nullptr) return;
+    visit(assigned->expressions);
+    visit(assigned->condition);
+}
+
+void StatementWalk::visit(duckdb::vector<ExpressionPtr>& expressions) {
+    for (ExpressionPtr& expression : expressions) visit(expression);
+}
+
+void StatementWalk::visit(ExpressionPtr& expression) {
+    if (!expression) return;
+    if (expression->GetExpressionClass() == duckdb::ExpressionClass::SUBQUERY)
+        visit(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
+    duckdb::ParsedExpressionIterator::EnumerateChildren(
+        *expression, [this](ExpressionPtr& child) { visit(child); });
+    if (at_expression) at_expression(expression);
+}
+
+bool StatementWalk::is_of_with(const duckdb::BaseTableRef& table) const {
+    return table.schema_name.empty() && with_names_.contains(table.table_name);
+}
+
+}  // namespace dlog::duck
