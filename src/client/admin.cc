@@ -8,6 +8,7 @@
 #include "client/offset_requests.h"
 #include "client/outcome.h"
 #include "client/partition_text.h"
+#include "client/topic_check.h"
 #include "port/clock.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
@@ -25,12 +26,11 @@ std::int32_t timeout_ms(const Cluster& cluster, Instant deadline) {
     return wire_ms(deadline - cluster.ports().clock.now());
 }
 
-}  // namespace
-
-port::Task<Result<std::vector<TopicOutcome>>> create_topics(Cluster& cluster,
-                                                            std::vector<NewTopic> topics,
-                                                            Instant deadline) {
+port::Task<Result<std::vector<TopicOutcome>>> ask_for_topics(Cluster& cluster,
+                                                             std::vector<NewTopic> topics,
+                                                             bool validate_only, Instant deadline) {
     protocol::CreateTopicsRequest request;
+    request.validate_only = validate_only;
     request.timeout_ms = timeout_ms(cluster, deadline);
     for (NewTopic& topic : topics) {
         auto& wanted = request.topics.emplace_back();
@@ -51,6 +51,23 @@ port::Task<Result<std::vector<TopicOutcome>>> create_topics(Cluster& cluster,
             {topic.name, outcome(topic.error_code, topic.error_message, "topic " + topic.name)});
     }
     co_return outcomes;
+}
+
+}  // namespace
+
+port::Task<Result<std::vector<TopicOutcome>>> create_topics(Cluster& cluster,
+                                                            std::vector<NewTopic> topics,
+                                                            Instant deadline) {
+    return ask_for_topics(cluster, std::move(topics), false, deadline);
+}
+
+port::Task<Result<void>> check_new_topic(Cluster& cluster, NewTopic topic, Instant deadline) {
+    std::vector<NewTopic> topics;
+    topics.push_back(std::move(topic));
+    DLOG_CO_TRY_ASSIGN(const auto outcomes,
+                       co_await ask_for_topics(cluster, std::move(topics), true, deadline));
+    if (outcomes.size() == 1) co_return outcomes[0].result;
+    co_return unexpected(Error{.kind = ErrorKind::kBadResponse, .detail = "CreateTopics"});
 }
 
 port::Task<Result<std::vector<TopicOutcome>>> delete_topics(Cluster& cluster,

@@ -26,8 +26,8 @@ using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, C
 using ToNode =
     std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,
                  FindRanges, FindOffsets, CheckMark, ReadOn, EndRead, CheckWrite, WriteRecords,
-                 EndWrite, CreateTopic, DropTopic, AlterTopic, FindCopy, ReadCopy, EndCopy, FreeSlot,
-                 Returned, TableUsage, ColumnUsage, Charge>;
+                 EndWrite, CreateTopic, DropTopic, AlterTopic, TruncateTopic, FindCopy, ReadCopy,
+                 EndCopy, FreeSlot, Returned, TableUsage, ColumnUsage, Charge>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

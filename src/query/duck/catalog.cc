@@ -14,6 +14,7 @@
 #include "duck/postgres_names.h"
 #include "duck/schema_changes.h"
 #include "duck/transaction.h"
+#include "duck/truncation.h"
 #include "pgcatalog/catalog.h"
 
 namespace dlog::duck {
@@ -213,8 +214,9 @@ duckdb::PhysicalOperator& LogCatalog::PlanDelete(ClientContext& /*context*/,
                                                  duckdb::LogicalDelete& op,
                                                  duckdb::PhysicalOperator& plan) {
     if (is_keyed(op.table)) return plan_keyed_delete(planner, op, plan);
-    refuse(std::string(kNeverChange) + ": DELETE is not possible",
-           "The topic's retention deletes old records.");
+    if (auto* const emptying = plan_truncation(planner, op, plan)) return *emptying;
+    refuse(std::string(kNeverChange) + ": DELETE is not possible with WHERE or RETURNING",
+           "Without them it deletes all records. The topic's retention deletes old ones.");
 }
 
 duckdb::PhysicalOperator& LogCatalog::PlanUpdate(ClientContext& /*context*/,

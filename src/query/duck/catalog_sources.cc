@@ -173,6 +173,12 @@ class Definitions : public engine::Log {
     Result<void> create(engine::NewTopic) override { return refused(); }
     Result<void> drop(const engine::TopicPtr&) override { return refused(); }
     Result<void> alter(const engine::TopicPtr&, engine::TopicChange) override { return refused(); }
+    Result<void> delete_before(const engine::TopicEnds&) override { return refused(); }
+    Result<void> check_create(const engine::NewTopic&) override { return refused(); }
+    Result<void> check_drop(const engine::TopicPtr&) override { return refused(); }
+    Result<void> check_alter(const engine::TopicPtr&, engine::TopicChange) override {
+        return refused();
+    }
 
   private:
     std::vector<engine::TopicPtr> topics_;

@@ -17,12 +17,31 @@ bool needs_no_record(const RowChange& change) {
 
 void Changes::add(std::vector<RowChange> changes) {
     DLOG_ASSERT(taken_ == 0, taken_);
+    if (step_ > 0 && (undos_.empty() || undos_.back().step != step_))
+        undos_.push_back({.step = step_, .size = changes_.size()});
     for (RowChange& change : changes) {
         const auto [place, is_new] = places_.try_emplace(change.key, changes_.size());
-        if (is_new)
+        if (is_new) {
             changes_.push_back(std::move(change));
-        else
-            changes_[place->second].value = std::move(change.value);
+            continue;
+        }
+        std::optional<std::string>& value = changes_[place->second].value;
+        if (step_ > 0 && place->second < undos_.back().size)
+            undos_.back().values.try_emplace(place->second, std::move(value));
+        value = std::move(change.value);
+    }
+}
+
+void Changes::set_step(std::uint64_t step) {
+    step_ = step;
+    if (step == 0) undos_.clear();
+}
+
+void Changes::roll_back_to(std::uint64_t step) {
+    for (; !undos_.empty() && undos_.back().step >= step; undos_.pop_back()) {
+        for (auto& [place, value] : undos_.back().values) changes_[place].value = std::move(value);
+        for (; changes_.size() > undos_.back().size; changes_.pop_back())
+            places_.erase(changes_.back().key);
     }
 }
 

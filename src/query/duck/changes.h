@@ -27,6 +27,10 @@ class Changes {
   public:
     /// A key that has changed before keeps the offset that it expects of the log.
     void add(std::vector<RowChange> changes);
+    /// The `engine::Step` of the next changes; 0 if no savepoint can undo them.
+    void set_step(std::uint64_t step);
+    /// Undoes the changes of this step and of later ones.
+    void roll_back_to(std::uint64_t step);
     const RowChange* find(const std::string& key) const;
     const std::vector<RowChange>& all() const { return changes_; }
 
@@ -36,6 +40,16 @@ class Changes {
     std::vector<RowChange> take_written();
 
   private:
+    /// How to undo the changes of one step.
+    struct Undo {
+        std::uint64_t step = 0;
+        std::size_t size = 0;  ///< of `changes_` before the step
+        /// The earlier values of those before `size`, by place.
+        std::unordered_map<std::size_t, std::optional<std::string>> values = {};
+    };
+
+    std::uint64_t step_ = 0;
+    std::vector<Undo> undos_;
     std::vector<RowChange> changes_;
     std::unordered_map<std::string, std::size_t> places_;
     std::size_t taken_ = 0;

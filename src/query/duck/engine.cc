@@ -19,6 +19,7 @@
 #include "duck/numeric.h"
 #include "duck/pg_catalog.h"
 #include "duck/row_function.h"
+#include "duck/row_locks.h"
 #include "duck/rules.h"
 #include "duck/scan_plan.h"
 #include "duck/session.h"
@@ -168,6 +169,7 @@ class DuckEngine : public engine::Engine {
         add_index_scan_function(*database->instance);
         add_import_function(*database->instance);
         add_row_function(*database->instance);
+        add_lock_functions(*database->instance);
         add_sparql_functions(*database->instance);
         add_sparql_function(*database->instance);
         watch_functions(*database->instance);

@@ -82,7 +82,7 @@ std::string table_text(const duckdb::CopyInfo& copy) {
 ImportTarget target_of(DuckSession& session, const duckdb::CopyInfo& copy) {
     ImportTarget target{.table = copy.table, .declared = {}, .listed = copy.select_list};
     const auto all = DuckStatement::prepare(session, "SELECT * FROM " + table_text(copy));
-    const auto topic = value_or_raise(session.state().log->find(copy.table));
+    const auto topic = value_or_raise(log_of(session.context()).find(copy.table));
     if (topic && !topic->is_keyed())
         target.kind = topic->fields.empty() ? ImportTarget::Kind::kTopicOfRawValues
                                             : ImportTarget::Kind::kTopic;
@@ -118,7 +118,8 @@ class ImportStatement final : public engine::Statement {
     }
 
   private:
-    static inline const std::array kParameters = {engine::Column{.name = "", .type = engine::Type::kBytes}};
+    static inline const std::array kParameters = {
+        engine::Column{.name = "", .type = engine::Type::kBytes}};
 
     /// Lets the session call the function while this object lives.
     class Offer {

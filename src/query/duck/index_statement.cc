@@ -12,6 +12,7 @@
 #include "duck/errors.h"
 #include "duck/index_command.h"
 #include "duck/missing_entries.h"
+#include "duck/retries.h"
 #include "duck/session.h"
 #include "duck/statement.h"
 #include "duck/table_indexes.h"
@@ -25,8 +26,6 @@ using engine::TopicPtr;
 /// PostgreSQL cuts the names that it makes to so many bytes.
 constexpr std::size_t kNameBytesMost = 63;
 
-/// The topic as it is now. A transaction keeps the topics that it has read as they were: they may
-/// lack newer lines, which a change must not lose.
 TopicPtr find_table(engine::Log& log, const std::string& name) {
     TopicPtr topic = value_or_raise(log.find(name));
     if (!topic) explain_missing(log, duckdb::EntryLookupInfo(CatalogType::TABLE_ENTRY, name));
@@ -129,10 +128,7 @@ std::string cypher_name(const std::string& name) {
 class IndexStatement : public engine::Statement {
   public:
     IndexStatement(DuckSession& session, IndexCommand command, std::size_t parameter_count)
-        : session_(session),
-          log_(*session.state().log),
-          command_(std::move(command)),
-          parameters_(parameter_count) {}
+        : session_(session), command_(std::move(command)), parameters_(parameter_count) {}
 
     std::string_view tag() const override {
         return command_.is_drop ? "DROP INDEX" : "CREATE INDEX";
@@ -145,7 +141,12 @@ class IndexStatement : public engine::Statement {
         try {
             session_.expect_no_failure();
             session_.expect_writable(std::string(tag()));
-            command_.is_drop ? drop() : create();
+            std::optional<schema::Index> made;
+            run_in_transaction(session_, [&] {
+                if (command_.is_drop) return drop();
+                made = create();
+            });
+            if (made && made->kind == schema::kPropertyIndex) read_properties(*made);
             return std::make_unique<NoRows>(0);
         } catch (const std::exception& thrown) {
             session_.note_failure();
@@ -154,14 +155,17 @@ class IndexStatement : public engine::Statement {
     }
 
   private:
+    engine::Log& log() const { return log_of(session_.context()); }
+
     /// The tables among whose indexes a name is looked for.
     std::vector<TopicPtr> scope() const {
-        if (command_.is_cypher) return {find_table(log_, command_.table)};
-        return value_or_raise(log_.topics());
+        if (command_.is_cypher) return {find_table(log(), command_.table)};
+        return value_or_raise(log().topics());
     }
 
-    void create() {
-        const TopicPtr topic = find_table(log_, command_.table);
+    /// Returns nothing if such an index is there, and the statement says IF NOT EXISTS.
+    std::optional<schema::Index> create() {
+        const TopicPtr topic = find_table(log(), command_.table);
         schema::Index index = command_.index;
         check_index(session_.context(), *topic, index);
         auto indexes = declared_indexes(*topic);
@@ -171,34 +175,35 @@ class IndexStatement : public engine::Statement {
                    other.columns == index.columns;
         });
         if (twin != indexes.end()) {
-            if (command_.is_optional) return;
+            if (command_.is_optional) return std::nullopt;
             raise({.sqlstate = "42P07",
                    .message = "index \"" + twin->name +
                               "\" already covers these properties of :" + index.label,
                    .hint = "Add IF NOT EXISTS, or drop that index first."});
         }
-        const std::set<std::string> taken = names_in(value_or_raise(log_.topics()));
+        const std::set<std::string> taken = names_in(value_or_raise(log().topics()));
         if (index.name.empty()) index.name = choose_name(topic->name, index, taken);
         if (taken.contains(lower_ascii(index.name))) {
             // In Cypher, IF NOT EXISTS asks only about the graph's own indexes.
-            if (command_.is_optional && names_in(scope()).contains(lower_ascii(index.name))) return;
+            if (command_.is_optional && names_in(scope()).contains(lower_ascii(index.name)))
+                return std::nullopt;
             raise({.sqlstate = "42P07",
                    .message = "relation \"" + index.name + "\" already exists",
                    .hint = "Choose another name: all tables, graphs and indexes share the names."});
         }
         indexes.push_back(index);
-        value_or_raise(log_.set_indexes(topic, schema::indexes_text(indexes)));
-        if (index.kind == schema::kPropertyIndex) read_properties(*topic, index);
+        value_or_raise(log().set_indexes(topic, schema::indexes_text(indexes)));
+        return index;
     }
 
     /// The first search for a property makes its index, so this one spares a later one the wait.
     /// It may fail, as for a user who may not read the graph, and that must not end a transaction.
-    void read_properties(const engine::Topic& graph, const schema::Index& index) {
+    void read_properties(const schema::Index& index) {
         if (session_.transaction() != engine::TransactionState::kNone) return;
         for (const schema::IndexColumn& property : index.columns) {
             const std::string query = "MATCH (n:" + cypher_name(index.label) + " {" +
                                       cypher_name(property.name) + ": ''}) RETURN count(n)";
-            const auto search = session_.prepare("CALL cypher(" + in_quotes(graph.name, '\'') +
+            const auto search = session_.prepare("CALL cypher(" + in_quotes(command_.table, '\'') +
                                                  ", " + in_quotes(query, '\'') + ')');
             if (!search || !(*search)->run({})) return;
         }
@@ -235,13 +240,12 @@ class IndexStatement : public engine::Statement {
             names.insert(lower_ascii(name));
         }
         for (const TopicPtr& topic : owners)
-            drop_if(log_, topic, [&](const schema::Index& index) {
+            drop_if(log(), topic, [&](const schema::Index& index) {
                 return names.contains(lower_ascii(index.name));
             });
     }
 
     DuckSession& session_;
-    engine::Log& log_;
     const IndexCommand command_;
     /// Clients send the parameters of Cypher with each query. No command uses them.
     const std::vector<engine::Column> parameters_;

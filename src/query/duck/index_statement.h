@@ -1,5 +1,4 @@
 /// Runs CREATE INDEX and DROP INDEX, which change the topic's setting `indexes` and nothing else.
-/// They take effect at once, whatever becomes of the transaction around them.
 #pragma once
 
 #include <memory>

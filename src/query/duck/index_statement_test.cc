@@ -129,8 +129,8 @@ TEST_CASE("a transaction that makes an index keeps its rows, and the indexes of 
     REQUIRE(other("CREATE INDEX a ON sales (city)") == "");
     REQUIRE(shop.sql("CREATE INDEX b ON sales (id)") == "");
     CHECK(shop.sql("SELECT count(*) FROM sales") == "0\n");
-    REQUIRE(shop.sql("ROLLBACK") == "");
-    CHECK(shop.setting() == "a btree (city)\nb btree (id)");
+    CHECK(shop.sql("COMMIT").starts_with("40001"));
+    CHECK(shop.setting() == "a btree (city)");
 }
 
 TEST_CASE("a temporary table has DuckDB's own indexes") {

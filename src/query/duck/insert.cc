@@ -2,12 +2,15 @@
 /// which shows them at COMMIT.
 #include <algorithm>
 
+#include <duckdb/common/types/column/column_data_collection.hpp>
+
 #include "duck/catalog.h"
 #include "duck/errors.h"
 #include "duck/keyed_write.h"
 #include "duck/row_records.h"
 #include "duck/schema_changes.h"
 #include "duck/transaction.h"
+#include "engine/staged_log.h"
 
 namespace dlog::duck {
 namespace {
@@ -25,14 +28,17 @@ std::size_t size_of(const engine::NewRecord& record) {
     return (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
 }
 
-/// The end of an INSERT's plan: takes all rows, then gives one row with their number.
+/// The end of an INSERT's plan: takes all rows, then gives one row with their number, or the rows
+/// themselves for RETURNING.
 class AppendOperator : public duckdb::PhysicalOperator {
   public:
     AppendOperator(duckdb::PhysicalPlan& plan, duckdb::vector<duckdb::LogicalType> row_types,
-                   idx_t estimate, std::function<LogTable&(ClientContext&)> table)
+                   idx_t estimate, std::function<LogTable&(ClientContext&)> table,
+                   bool is_returning = false)
         : PhysicalOperator(plan, duckdb::PhysicalOperatorType::EXTENSION, std::move(row_types),
                            estimate),
-          table_(std::move(table)) {}
+          table_(std::move(table)),
+          is_returning_(is_returning) {}
 
     std::string GetName() const override { return "DLOG_APPEND"; }
     bool IsSink() const override { return true; }
@@ -40,12 +46,15 @@ class AppendOperator : public duckdb::PhysicalOperator {
 
     duckdb::unique_ptr<duckdb::GlobalSinkState> GetGlobalSinkState(
         ClientContext& context) const override {
-        return duckdb::make_uniq<State>(table_(context));
+        auto state = duckdb::make_uniq<State>(table_(context));
+        if (is_returning_) state->returned.emplace(context, types);
+        return state;
     }
 
     duckdb::SinkResultType Sink(duckdb::ExecutionContext& context, DataChunk& rows,
                                 duckdb::OperatorSinkInput& input) const override {
         auto& state = input.global_state.Cast<State>();
+        if (state.returned) state.returned->Append(rows);
         state.rows.read(context.client, rows);
         for (idx_t row = 0; row < rows.size(); ++row) {
             state.records.push_back(state.rows.record(row));
@@ -60,7 +69,10 @@ class AppendOperator : public duckdb::PhysicalOperator {
     duckdb::SinkFinalizeType Finalize(duckdb::Pipeline& /*pipeline*/, duckdb::Event& /*event*/,
                                       ClientContext& context,
                                       duckdb::OperatorSinkFinalizeInput& input) const override {
-        flush(context, input.global_state.Cast<State>());
+        auto& state = input.global_state.Cast<State>();
+        flush(context, state);
+        LogTransaction::of(context, state.table.ParentCatalog()).staged().show_added();
+        if (state.returned) state.returned->InitializeScan(state.returning);
         return duckdb::SinkFinalizeType::READY;
     }
 
@@ -68,8 +80,12 @@ class AppendOperator : public duckdb::PhysicalOperator {
     duckdb::SourceResultType GetDataInternal(
         duckdb::ExecutionContext& /*context*/, DataChunk& out,
         duckdb::OperatorSourceInput& /*input*/) const override {
-        out.SetValue(0, 0,
-                     Value::BIGINT(static_cast<std::int64_t>(sink_state->Cast<State>().count)));
+        auto& state = sink_state->Cast<State>();
+        if (state.returned)
+            return state.returned->Scan(state.returning, out)
+                       ? duckdb::SourceResultType::HAVE_MORE_OUTPUT
+                       : duckdb::SourceResultType::FINISHED;
+        out.SetValue(0, 0, Value::BIGINT(static_cast<std::int64_t>(state.count)));
         out.SetCardinality(1);
         return duckdb::SourceResultType::FINISHED;
     }
@@ -82,16 +98,20 @@ class AppendOperator : public duckdb::PhysicalOperator {
         std::vector<engine::NewRecord> records;
         std::size_t bytes = 0;
         std::size_t count = 0;
+        std::optional<duckdb::ColumnDataCollection> returned;
+        duckdb::ColumnDataScanState returning;
     };
 
     static void flush(ClientContext& context, State& state) {
         if (state.records.empty()) return;
-        LogTransaction::of(context, state.table.ParentCatalog())
-            .write(std::exchange(state.records, {}));
+        auto& log = LogTransaction::of(context, state.table.ParentCatalog()).staged();
+        value_or_raise(
+            log.add(std::exchange(state.records, {}), !context.transaction.IsAutoCommit()));
         state.bytes = 0;
     }
 
     std::function<LogTable&(ClientContext&)> table_;
+    const bool is_returning_;
 };
 
 /// Rows that give their whole value have no columns to fill.
@@ -112,17 +132,18 @@ duckdb::PhysicalOperator& LogCatalog::PlanInsert(
     ClientContext& /*context*/, duckdb::PhysicalPlanGenerator& planner, duckdb::LogicalInsert& op,
     duckdb::optional_ptr<duckdb::PhysicalOperator> plan) {
     const bool has_key = is_keyed(op.table);
-    if (op.return_chunk && !has_key)
-        refuse("INSERT ... RETURNING is not possible: records get their offsets at COMMIT");
+    auto& table = op.table.Cast<LogTable>();
+    if (op.return_chunk && std::ranges::count(table.sources(), Source::kOffset) > 0)
+        refuse("INSERT ... RETURNING is not possible: records get their offsets at COMMIT",
+               "It is possible if the INSERT names only columns that the table declares.");
     if (!op.column_index_map.empty()) {
         drop_defaults(op);
         plan = planner.ResolveDefaultsProjection(op, *plan);
     }
     if (has_key) return plan_keyed_insert(planner, op, *plan);
-    auto& table = op.table.Cast<LogTable>();
-    auto& append =
-        planner.Make<AppendOperator>(op.types, op.estimated_cardinality,
-                                     [&table](ClientContext&) -> LogTable& { return table; });
+    auto& append = planner.Make<AppendOperator>(
+        op.types, op.estimated_cardinality, [&table](ClientContext&) -> LogTable& { return table; },
+        op.return_chunk);
     append.children.push_back(*plan);
     return append;
 }
@@ -139,7 +160,6 @@ duckdb::PhysicalOperator& LogCatalog::PlanCreateTableAs(ClientContext& /*context
                 create_topic(context, schema, info->Cast<duckdb::CreateTableInfo>());
             if (table == nullptr)
                 raise({.sqlstate = "42P07", .message = "there is such a topic already"});
-            LogTransaction::of(context, schema.ParentCatalog()).drop_if_rolled_back(table->topic());
             return *table;
         });
     append.children.push_back(plan);

@@ -26,9 +26,12 @@
 #include "duck/ordered_lookup.h"
 #include "duck/plan_copies.h"
 #include "duck/plan_rules.h"
+#include "duck/read_checks.h"
 #include "duck/row_comparisons.h"
+#include "duck/row_locks.h"
 #include "duck/scan_plan.h"
 #include "duck/table_views.h"
+#include "duck/temporary_savepoints.h"
 #include "duck/transaction.h"
 #include "duck/upserts.h"
 
@@ -101,8 +104,8 @@ void scan_changes(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
 
 /// The session keeps it until the statement has ended: an error may tell that it is damaged.
 std::shared_ptr<TableView> view_of(ClientContext& context, const KeyedTable& table) {
-    const auto session = SessionState::of(context);
-    return session->read_views.emplace_back(session->views->of(context, table));
+    auto view = LogTransaction::of(context, table.catalog).rows_of(context, table);
+    return SessionState::of(context)->read_views.emplace_back(std::move(view));
 }
 
 /// Calls `look` with the state that the transaction sees the table in.
@@ -113,14 +116,14 @@ void see(ClientContext& context, KeyedTable& table,
         view_of(context, table);
         return look(*state);
     }
-    const engine::OffsetRange range = transaction.ranges(table.topic()).at(0);
+    const engine::OffsetRange range = transaction.snapshot(table.topic()).at(0);
     const TableView::Reader reader{.context = context,
                                    .log = transaction.log(),
                                    .topic = table.topic(),
                                    .is_unwanted = context.interrupted};
     const auto remember = [&](const ViewState& state) {
         duckdb::Transaction::Get(context, duckdb::Catalog::GetCatalog(context, state.database));
-        transaction.remember(*table.topic(), state);
+        transaction.remember(table.topic(), state);
     };
     // A view that has other records than the log is broken, and so another one comes next.
     while (!view_of(context, table)->read(reader, range, remember)) {
@@ -139,7 +142,7 @@ void check_history(const KeyedTable& table, const ViewState& state, std::int64_t
 std::int64_t end_of(ClientContext& context, const KeyedScanData& scan) {
     auto& transaction = LogTransaction::of(context, scan.table.ParentCatalog());
     const auto& topic = scan.table.topic();
-    const std::int64_t newest = transaction.ranges(topic).at(0).end;
+    const std::int64_t newest = transaction.snapshot(topic).at(0).end;
     if (!scan.at) return newest;
     std::int64_t end = scan.at->value;
     if (!scan.at->is_offset) end = transaction.first_at(topic, milliseconds_before(end) + 1).at(0);
@@ -324,6 +327,7 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
                                                      duckdb::LogicalGet& get,
                                                      std::span<LogicalOperator* const> above) {
     auto& scan = get.bind_data->Cast<KeyedScanData>();
+    LogTransaction::of(input.context, scan.table.catalog).checks().note_read(scan.table.topic());
     const bool has_filter =
         !above.empty() && above.back()->type == duckdb::LogicalOperatorType::LOGICAL_FILTER;
     auto* const filter = has_filter ? &above.back()->Cast<duckdb::LogicalFilter>() : nullptr;
@@ -370,6 +374,8 @@ void return_deleted(duckdb::LogicalDelete& remove) {
 
 void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOperator>& plan,
               std::vector<LogicalOperator*>& above) {
+    place_row_locks(plan);
+    note_temporary_change(input.context, *plan);
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_DELETE) {
         auto& remove = plan->Cast<duckdb::LogicalDelete>();
         if (remove.return_chunk && is_keyed(remove.table)) return_deleted(remove);
@@ -443,6 +449,17 @@ std::string key_text(const KeyedTable& table, const std::vector<duckdb::Value>& 
     return RowKeys(table).read(row).at(0).value();
 }
 
+/// Like `open_lookup`, but the table does not count as read.
+RowLookup lookup_in(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
+                    std::optional<PointInTime> at = {}) {
+    const ViewState& view = seen_view(context, table);
+    KeyedScanData scan(table);
+    scan.at = at;
+    const std::int64_t end = end_of(context, scan);
+    check_history(table, view, end);
+    return {context, table, view, end, std::move(columns)};
+}
+
 }  // namespace
 
 KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
@@ -469,12 +486,8 @@ KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
 
 RowLookup open_lookup(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
                       std::optional<PointInTime> at) {
-    const ViewState& view = seen_view(context, table);
-    KeyedScanData scan(table);
-    scan.at = at;
-    const std::int64_t end = end_of(context, scan);
-    check_history(table, view, end);
-    return {context, table, view, end, std::move(columns)};
+    LogTransaction::of(context, table.catalog).checks().note_read(table.topic());
+    return lookup_in(context, table, std::move(columns), at);
 }
 
 FoundRow look_up_row(ClientContext& context, KeyedTable& table,
@@ -482,9 +495,12 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::idx_t>& columns) {
     // Needed even for a row that the transaction has written itself: its first look at a table
     // decides as of when it sees all of them.
-    RowLookup lookup = open_lookup(context, table, columns);
+    RowLookup lookup = lookup_in(context, table, columns);
     auto& transaction = LogTransaction::of(context, table.ParentCatalog());
     const std::string text = key_text(table, key);
+    // A statement by itself reads only the row that it writes, or writes nothing.
+    if (!context.transaction.IsAutoCommit())
+        transaction.checks().note_key_read(table.topic(), text);
     if (const RowChange* const change = transaction.changes(table.topic()).find(text)) {
         if (!change->value) return {};
         KeyedRows rows(context, table, 1);
@@ -509,7 +525,10 @@ std::optional<std::string> find_row(ClientContext& context, KeyedTable& table,
     const auto take = [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
         if (!found) found.emplace(bytes_at(rows.data[0], row));
     };
-    open_lookup(context, table, {key}).search_keys({keys.begin(), keys.end()}, take);
+    lookup_in(context, table, {key}).search_keys({keys.begin(), keys.end()}, take);
+    // COMMIT checks the keys that are written. One that is refused is only read.
+    if (found)
+        LogTransaction::of(context, table.catalog).checks().note_key_read(table.topic(), *found);
     return found;
 }
 

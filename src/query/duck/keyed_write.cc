@@ -23,6 +23,7 @@
 #include "duck/row_records.h"
 #include "duck/transaction.h"
 #include "duck/vectors.h"
+#include "engine/staged_log.h"
 #include "sparql/fact_record.h"
 #include "sparql/term.h"
 
@@ -135,22 +136,11 @@ void check_terms(const KeyedTable& table, DataChunk& rows) {
     }
 }
 
-/// The topics that the session was allowed to write to when it was last asked.
-struct WritableTopics : duckdb::ClientContextState {
-    std::unordered_set<std::string> ids;
-};
-
 /// Throws 42501 if the user may not write to the table. The log refuses the changes only when
 /// COMMIT sends them, but users look for the mistake in the statement that fails.
 void check_right(ClientContext& context, KeyedTable& table) {
     if (context.transaction.IsAutoCommit()) return;
-    const auto known =
-        context.registered_state->GetOrCreate<WritableTopics>("dlog_writable_topics");
-    if (known->ids.contains(table.topic()->id)) return;
-    // Nothing is written without a commit.
-    const auto writer = LogTransaction::of(context, table.ParentCatalog()).log().write();
-    value_or_raise(writer->add({{.topic = table.topic()}}));
-    known->ids.insert(table.topic()->id);
+    value_or_raise(LogTransaction::of(context, table.catalog).staged().check_write(table.topic()));
 }
 
 /// Turns chunks of rows into changes of the transaction.

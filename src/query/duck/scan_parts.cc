@@ -8,6 +8,7 @@
 #include "duck/errors.h"
 #include "duck/found_records.h"
 #include "duck/transaction.h"
+#include "engine/staged_log.h"
 
 namespace dlog::duck {
 namespace {
@@ -52,9 +53,13 @@ ScanParts::ScanParts(duckdb::ClientContext& context, ScanRequest request)
       log_(LogTransaction::of(context, request_.data.table.ParentCatalog()).log()),
       // This is also where the log refuses a user who may not read the topic.
       ranges_(LogTransaction::of(context, request_.data.table.ParentCatalog())
-                  .ranges(request_.data.table.topic())) {
+                  .ranges(request_.data.table.topic())),
+      committed_ends_(LogTransaction::of(context, request_.data.table.ParentCatalog())
+                          .staged()
+                          .committed_ends(*request_.data.table.topic())) {
     const engine::Topic& topic = *request_.data.table.topic();
-    if (may_have_files(topic) && !request_.data.ends && request_.gains_by_files())
+    if (may_have_files(topic) && !engine::StagedTopic::is_new(topic) && !request_.data.ends &&
+        request_.gains_by_files())
         store_ = SessionState::of(context)->columns;
     for (const Piece& partition : ranges_to_read(context, request_.data)) add_partition(partition);
 }
@@ -75,12 +80,13 @@ void ScanParts::add_partition(const Piece& partition) {
     Stretch left{partition.range.first, partition.range.end};
     if (!store_ || is_known_unread(request_.data, partition, needs_))
         return add_part(partition, left);
+    const Stretch committed{0, committed_ends_.at(static_cast<std::size_t>(partition.partition))};
     const auto files = store_->files(request_.data.table.topic()->id, partition.partition);
     for (auto file = files.begin(); file != files.end();) {
         const auto next = std::find_if_not(std::next(file), files.end(),
                                            [](const auto& each) { return each->is_sorted_copy(); });
         const Stretch in_file = (*file)->name().offsets;
-        const Stretch covered = left.within(in_file);
+        const Stretch covered = left.within(in_file).within(committed);
         if (covered == in_file || covered.size() >= kCutLeast) {
             add_part(partition, {left.first, covered.first});
             add_part(partition, covered, {file, next});
@@ -118,6 +124,7 @@ std::shared_ptr<FileScan> ScanParts::open_file(duckdb::ClientContext& context, c
 }
 
 void ScanParts::note_read(std::int32_t partition, Stretch offsets) {
+    offsets = offsets.within({0, committed_ends_.at(static_cast<std::size_t>(partition))});
     if (store_ && !offsets.is_empty())
         store_->note_read(request_.data.table.topic()->id, partition, offsets);
 }

@@ -94,6 +94,8 @@ class ScanParts {
     engine::Log& log_;
     /// The topic's ranges as the statement sees them.
     const std::vector<engine::OffsetRange> ranges_;
+    /// The offsets from these on are the transaction's own records, which no file has.
+    const std::vector<std::int64_t> committed_ends_;
     /// Null if the scan has no use for files.
     std::shared_ptr<ColumnStore> store_;
     std::deque<Part> parts_;

@@ -8,6 +8,7 @@
 #include <duckdb/planner/binder.hpp>
 #include <duckdb/planner/expression_binder/constant_binder.hpp>
 
+#include "base/assert.h"
 #include "duck/column_defaults.h"
 #include "duck/errors.h"
 #include "duck/index_statement.h"
@@ -108,9 +109,7 @@ LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntr
     value_or_raise(transaction.log().create(std::move(topic)));
 
     const auto created = transaction.find(info.table);
-    if (!created)
-        raise({.sqlstate = "55000",
-               .message = "topic \"" + info.table + "\" was created but is not yet to be seen"});
+    DLOG_ASSERT(created != nullptr, info.table);
     return &transaction.keep(
         LogTable::make(context, schema.ParentCatalog(), schema, created, Columns::kDeclared));
 }
@@ -120,8 +119,6 @@ void drop_topic(duckdb::ClientContext& context, duckdb::Catalog& catalog, duckdb
     const auto topic = transaction.find(info.name);
     if (!topic) return;  // DuckDB has judged IF EXISTS.
     value_or_raise(transaction.log().drop(topic));
-    transaction.forget(topic->name);
-    if (topic->is_keyed()) SessionState::of(context)->views->forget(*topic);
 }
 
 void change_topic(duckdb::ClientContext& context, duckdb::Catalog& catalog,
@@ -166,7 +163,6 @@ void change_topic(duckdb::ClientContext& context, duckdb::Catalog& catalog,
                "Change its settings with: dlog topic alter TOPIC --config NAME=VALUE");
     }
     value_or_raise(transaction.log().set_fields(topic, std::move(fields)));
-    transaction.forget(topic->name);
     if (change.alter_table_type == duckdb::AlterTableType::REMOVE_COLUMN)
         drop_indexes_of(transaction.log(), topic->name,
                         change.Cast<duckdb::RemoveColumnInfo>().removed_column);

@@ -2,6 +2,7 @@
 
 #include <duckdb/main/valid_checker.hpp>
 
+#include "base/result.h"
 #include "duck/cypher_statement.h"
 #include "duck/errors.h"
 #include "duck/import_statement.h"
@@ -9,9 +10,11 @@
 #include "duck/literals.h"
 #include "duck/model_statement.h"
 #include "duck/postgres_names.h"
+#include "duck/row_locks.h"
 #include "duck/rules.h"
 #include "duck/sparql_statement.h"
 #include "duck/statement.h"
+#include "duck/transaction_block.h"
 
 namespace dlog::duck {
 
@@ -45,7 +48,9 @@ DuckSession::DuckSession(std::shared_ptr<duckdb::DuckDB> database,
                          std::string_view user)
     : database_(std::move(database)),
       connection_(*database_),
-      state_(duckdb::make_shared_ptr<SessionState>()) {
+      state_(duckdb::make_shared_ptr<SessionState>()),
+      block_(std::make_unique<TransactionBlock>(*this)) {
+    state_->block = block_.get();
     state_->log = std::move(log);
     state_->views = std::move(views);
     state_->user = user;
@@ -53,10 +58,14 @@ DuckSession::DuckSession(std::shared_ptr<duckdb::DuckDB> database,
     define_types(context(), TEMP_CATALOG);
 }
 
+DuckSession::~DuckSession() {
+    state_->block = nullptr;
+}
+
 Result<std::vector<std::string>> DuckSession::split(std::string_view text) {
     try {
         duckdb::Parser parser(context().GetParserOptions());
-        parser.ParseQuery(expand_models(std::string(text)));
+        parser.ParseQuery(mark_row_locks(expand_models(std::string(text))));
         std::vector<std::string> statements;
         for (const auto& statement : parser.statements) statements.push_back(statement->query);
         return statements;
@@ -70,8 +79,9 @@ Result<std::unique_ptr<engine::Statement>> DuckSession::prepare(std::string_view
     // A client may have cancelled a statement that had ended: this one goes on.
     context().ClearInterrupt();
     try {
+        if (auto control = prepare_transaction_statement(*this, text)) return control;
         // First of all, since DuckDB's parser would refuse the text or read it otherwise.
-        const std::string sql = expand_models(spell_bytes(std::string(text)));
+        const std::string sql = mark_row_locks(expand_models(spell_bytes(std::string(text))));
         refuse_long_numbers(sql);
         if (auto index = prepare_index_statement(*this, sql)) return index;
         if (auto import = prepare_import(*this, sql)) return import;
@@ -88,9 +98,7 @@ Result<std::unique_ptr<engine::Statement>> DuckSession::prepare(std::string_view
 }
 
 TransactionState DuckSession::transaction() const {
-    if (has_failed_) return TransactionState::kFailed;
-    return connection_.context->transaction.IsAutoCommit() ? TransactionState::kNone
-                                                           : TransactionState::kOpen;
+    return block_->state();
 }
 
 duckdb::ErrorData DuckSession::cause_of(const duckdb::ErrorData& thrown) {
@@ -105,46 +113,26 @@ void DuckSession::forget_damaged_views(const duckdb::ErrorData& error) {
 }
 
 void DuckSession::note_failure() {
-    has_failed_ = transaction() != TransactionState::kNone;
+    block_->note_failure();
 }
 
 Result<std::string> DuckSession::run(const duckdb::TransactionStatement& statement) {
-    const auto asked = statement.info->type;
-    const bool is_begin = asked == duckdb::TransactionType::BEGIN_TRANSACTION;
-    const bool is_open = transaction() != TransactionState::kNone;
-    const bool is_rollback =
-        asked == duckdb::TransactionType::ROLLBACK || (!is_begin && has_failed_);
+    using Kind = engine::TransactionCommand::Kind;
     using Mode = duckdb::TransactionModifierType;
-    const Mode mode = statement.info->modifier;
-    // As in PostgreSQL, a second BEGIN changes the mode of the transaction if it names one.
-    if (is_begin && !is_open) is_read_only_ = is_read_only_by_default();
-    if (is_begin && mode != Mode::TRANSACTION_DEFAULT_MODIFIER)
-        is_read_only_ = mode == Mode::TRANSACTION_READ_ONLY;
-    if (is_begin == is_open) return is_begin ? "BEGIN" : is_rollback ? "ROLLBACK" : "COMMIT";
-    has_failed_ = false;
-    // DuckDB looks for an interrupt once more after a commit, and would say that it has failed.
-    hold_interrupts(true);
-    const auto result = connection_.Query(is_begin ? "BEGIN" : is_rollback ? "ROLLBACK" : "COMMIT");
-    hold_interrupts(false);
-    if (result->HasError())
-        return std::unexpected(error_from(cause_of(result->GetErrorObject()), {}));
-    return is_begin ? "BEGIN" : is_rollback ? "ROLLBACK" : "COMMIT";
-}
-
-void DuckSession::hold_interrupts(bool is_held) {
-    const std::lock_guard lock(interrupt_mutex_);
-    holds_interrupts_ = is_held;
+    const auto asked = statement.info->type;
+    engine::TransactionCommand command{.kind = Kind::kBegin, .tag = "BEGIN"};
+    if (asked == duckdb::TransactionType::COMMIT)
+        command = {.kind = Kind::kCommit, .tag = "COMMIT"};
+    if (asked == duckdb::TransactionType::ROLLBACK)
+        command = {.kind = Kind::kRollback, .tag = "ROLLBACK"};
+    if (const Mode mode = statement.info->modifier; mode != Mode::TRANSACTION_DEFAULT_MODIFIER)
+        command.modes.is_read_only = mode == Mode::TRANSACTION_READ_ONLY;
+    DLOG_TRY_ASSIGN(const std::string_view tag, block_->run(command));
+    return std::string(tag);
 }
 
 void DuckSession::interrupt() {
-    const std::lock_guard lock(interrupt_mutex_);
-    if (!holds_interrupts_) connection_.Interrupt();
-}
-
-bool DuckSession::is_read_only_by_default() const {
-    duckdb::Value value;
-    return connection_.context->TryGetCurrentSetting("default_transaction_read_only", value) &&
-           !value.IsNull() && value.GetValue<bool>();
+    block_->interrupt();
 }
 
 void DuckSession::expect_no_failure() const {
@@ -156,10 +144,7 @@ void DuckSession::expect_no_failure() const {
 }
 
 void DuckSession::expect_writable(const std::string& command) const {
-    const bool is_alone = transaction() == TransactionState::kNone;
-    if (is_alone ? is_read_only_by_default() : is_read_only_)
-        raise({.sqlstate = "25006",
-               .message = "cannot execute " + command + " in a read-only transaction"});
+    block_->expect_writable(command);
 }
 
 }  // namespace dlog::duck

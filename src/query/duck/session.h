@@ -17,6 +17,7 @@ class DuckSession : public engine::Session {
   public:
     DuckSession(std::shared_ptr<duckdb::DuckDB> database, std::shared_ptr<TableViews> views,
                 std::shared_ptr<engine::Log> log, std::string_view user);
+    ~DuckSession() override;
 
     engine::Result<std::vector<std::string>> split(std::string_view text) override;
     engine::Result<std::unique_ptr<engine::Statement>> prepare(std::string_view text) override;
@@ -27,6 +28,7 @@ class DuckSession : public engine::Session {
 
     duckdb::ClientContext& context() { return *connection_.context; }
     SessionState& state() { return *state_; }
+    TransactionBlock& block() { return *block_; }
     /// Finds the error behind one that DuckDB gives for a statement.
     duckdb::ErrorData cause_of(const duckdb::ErrorData& thrown);
     /// If a file could not be read, forgets those of the tables that the statement has read: their
@@ -47,17 +49,11 @@ class DuckSession : public engine::Session {
     void expect_writable(const std::string& command) const;
 
   private:
-    bool is_read_only_by_default() const;
-    void hold_interrupts(bool is_held);
-
     std::shared_ptr<duckdb::DuckDB> database_;
     duckdb::Connection connection_;
     duckdb::shared_ptr<SessionState> state_;
     std::uint64_t damage_count_ = 0;
-    std::mutex interrupt_mutex_;
-    bool holds_interrupts_ = false;
-    bool has_failed_ = false;
-    bool is_read_only_ = false;  ///< the transaction that BEGIN has opened
+    std::unique_ptr<TransactionBlock> block_;
 };
 
 }  // namespace dlog::duck

@@ -13,6 +13,7 @@
 #include "duck/operand_types.h"
 #include "duck/postgres_names.h"
 #include "duck/retries.h"
+#include "duck/row_locks.h"
 #include "duck/rules.h"
 #include "duck/running_query.h"
 #include "duck/session.h"
@@ -135,10 +136,10 @@ std::string tag_of(const duckdb::SQLStatement& statement) {
 
 /// For INSERT INTO events (_key, user_id): only a table that has all columns as its own can take
 /// these.
-void name_all_columns(SessionState& session, duckdb::InsertStatement& insert) {
-    const bool is_topic = session.log && (insert.schema.empty() || insert.schema == "main" ||
-                                          insert.schema == "public");
-    const auto topic = is_topic ? value_or_raise(session.log->find(insert.table)) : nullptr;
+void name_all_columns(duckdb::ClientContext& context, duckdb::InsertStatement& insert) {
+    const bool is_topic =
+        insert.schema.empty() || insert.schema == "main" || insert.schema == "public";
+    const auto topic = is_topic ? value_or_raise(log_of(context).find(insert.table)) : nullptr;
     if (!topic || topic->is_keyed() || !topic->view.empty()) return;
     if (insert.on_conflict_info)
         refuse("ON CONFLICT is not possible: the table has no PRIMARY KEY");
@@ -191,10 +192,11 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session,
         check_kind(only());
     }
     statement->parsed_ = std::move(parser.statements[0]);
+    read_row_locks(context, *statement->parsed_);
     if (!is_transaction && statement->describe_point()) return statement;
     if (text.contains('\'')) give_literals_types(*statement->parsed_);
     if (statement->parsed_->type == StatementType::INSERT_STATEMENT)
-        name_all_columns(session.state(), statement->parsed_->Cast<duckdb::InsertStatement>());
+        name_all_columns(context, statement->parsed_->Cast<duckdb::InsertStatement>());
     if (!is_transaction) statement->plan();
     return statement;
 }

@@ -32,6 +32,10 @@ std::string version_of(const engine::Topic& topic) {
 
 }  // namespace
 
+bool have_same_rows(const engine::Topic& one, const engine::Topic& other) {
+    return &one == &other || (one.id == other.id && version_of(one) == version_of(other));
+}
+
 TableViews::TableViews(const engine::Options& options)
     : folder_(options.tables_folder),
       tail_most_(options.table_tail_records),
@@ -68,6 +72,16 @@ std::shared_ptr<TableView> TableViews::of(duckdb::ClientContext& context, const 
     // It may be folding for another statement.
     if (old) old->discard();
     return view;
+}
+
+std::shared_ptr<TableView> TableViews::make_unshared(duckdb::ClientContext& context,
+                                                     const KeyedTable& table) {
+    const std::lock_guard lock(mutex_);
+    return std::make_shared<TableView>(*context.db, table,
+                                       ViewOptions{.version = version_of(*table.topic()),
+                                                   .number = kSpareMark + std::to_string(++made_),
+                                                   .tail_most = tail_most_,
+                                                   .tails = tails_});
 }
 
 void TableViews::forget(const engine::Topic& topic) {

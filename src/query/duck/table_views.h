@@ -19,12 +19,18 @@
 
 namespace dlog::duck {
 
+/// Whether records make the same rows in both, so that one view serves them.
+[[nodiscard]] bool have_same_rows(const engine::Topic& one, const engine::Topic& other);
+
 /// All views of one DuckDB. Any thread may call it.
 class TableViews {
   public:
     explicit TableViews(const engine::Options& options);
 
     std::shared_ptr<TableView> of(duckdb::ClientContext& context, const KeyedTable& table);
+    /// A view in memory that nobody else gets. The caller discards it.
+    std::shared_ptr<TableView> make_unshared(duckdb::ClientContext& context,
+                                             const KeyedTable& table);
     void forget(const engine::Topic& topic);
     /// Null if nobody has asked for the table since the process began, or it has other columns.
     std::shared_ptr<TableView> find(std::string_view topic_id, std::string_view version);

@@ -3,10 +3,15 @@
 #include <algorithm>
 #include <iterator>
 #include <new>
+#include <tuple>
 
 #include "base/assert.h"
+#include "duck/catalog.h"
 #include "duck/errors.h"
+#include "duck/read_checks.h"
 #include "duck/table.h"
+#include "duck/transaction_block.h"
+#include "engine/staged_log.h"
 
 namespace dlog::duck {
 
@@ -31,157 +36,267 @@ KeyedTable& bound_table(duckdb::ClientContext& context, const char* function) {
     return *session->bound_table;
 }
 
-LogTransaction::LogTransaction(duckdb::TransactionManager& manager, duckdb::ClientContext& context)
-    : Transaction(manager, context) {
-    if (const auto session = SessionState::of(context)) log_ = session->log;
+engine::Log& log_of(duckdb::ClientContext& context) {
+    if (context.transaction.IsAutoCommit()) return *SessionState::of(context)->log;
+    return LogTransaction::of(context).log();
 }
+
+struct LogTransaction::State {
+    explicit State(const std::shared_ptr<engine::Log>& from) : shared_log(*from), log(from) {}
+
+    void discard_views() {
+        for (const auto& [topic, view] : std::exchange(own_views, {})) view->discard();
+    }
+
+    engine::Log& shared_log;
+    engine::StagedLog log;
+    ReadChecks checks;
+    std::mutex mutex;
+    /// The topics that statements are going to read, and that may have no snapshot yet.
+    std::vector<TopicPtr> unread;
+    bool has_read = false;
+    /// By the topic, the time and the log's version.
+    std::map<std::tuple<TopicPtr, std::int64_t, std::uint64_t>, std::vector<std::int64_t>> first_at;
+    std::set<std::shared_ptr<LogTable>> tables;
+    /// By the topic's id and its SELECT.
+    std::map<std::pair<std::string, std::string>, std::unique_ptr<duckdb::CatalogEntry>> views;
+    // Used while statements are bound and where their writes end: by one thread at a time.
+    std::vector<std::pair<TopicPtr, std::shared_ptr<TableView>>> own_views;
+    /// Both by the topic's id. A table that is altered has a view for each set of columns.
+    std::multimap<std::string, std::pair<TopicPtr, ViewState>> seen;
+    std::map<std::string, std::pair<TopicPtr, Changes>> changes;
+    bool has_committed = false;
+};
+
+LogTransaction::LogTransaction(duckdb::TransactionManager& manager, duckdb::ClientContext& context)
+    : Transaction(manager, context), state_([&] {
+          const auto session = SessionState::of(context);
+          return session && session->log ? std::make_unique<State>(session->log) : nullptr;
+      }()) {}
 
 LogTransaction::~LogTransaction() = default;
 
+LogTransaction& LogTransaction::of(duckdb::ClientContext& context) {
+    return of(context, duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase));
+}
+
+LogTransaction* LogTransaction::if_begun(duckdb::ClientContext& context) {
+    if (!context.transaction.HasActiveTransaction()) return nullptr;
+    auto& meta = context.ActiveTransaction();
+    const auto database = meta.GetReferencedDatabase(LogCatalog::kDatabase);
+    auto begun = database ? meta.TryGetTransaction(*database.get_mutable()) : nullptr;
+    return begun ? &begun->Cast<LogTransaction>() : nullptr;
+}
+
+engine::Log& LogTransaction::log() const {
+    return staged();
+}
+
+engine::StagedLog& LogTransaction::staged() const {
+    // Connections that DuckDB opens for itself have no log, and `find` returns them no topics.
+    DLOG_ASSERT(state_ != nullptr);
+    return state_->log;
+}
+
+bool LogTransaction::is_staged(const engine::Topic& topic) const {
+    return engine::StagedTopic::is_new(topic);
+}
+
+ReadChecks& LogTransaction::checks() const {
+    return state_->checks;
+}
+
 TopicPtr LogTransaction::find(const std::string& name) {
-    if (!log_) return nullptr;
-    std::lock_guard lock(mutex_);
-    const auto known = topics_.find(name);
-    if (known != topics_.end()) return known->second;
-    const TopicPtr found = value_or_raise(log_->find(name));
-    if (!found) return nullptr;
-    // If the transaction knows the topic by another spelling, its columns stay as they were then:
-    // the rows that `seen_` has are of these.
-    const TopicPtr topic = topics_.try_emplace(found->name, found).first->second;
-    topics_.emplace(name, topic);
-    return topic;
+    return state_ ? value_or_raise(state_->log.find(name)) : nullptr;
 }
 
 void LogTransaction::forget(const std::string& name) {
-    std::lock_guard lock(mutex_);
-    read_.erase(name);
-    std::erase_if(topics_, [&](const auto& known) {
-        if (known.second->name != name) return false;
-        seen_.erase(known.second->id);
-        return true;
-    });
+    staged().forget(name);
 }
 
 void LogTransaction::will_read(const TopicPtr& topic) {
-    std::lock_guard lock(mutex_);
-    read_.try_emplace(topic->name, topic);
+    if (staged().has_snapshot(*topic)) return;
+    const std::lock_guard lock(state_->mutex);
+    const auto is_same = [&](const TopicPtr& other) { return other->id == topic->id; };
+    if (std::ranges::none_of(state_->unread, is_same)) state_->unread.push_back(topic);
 }
 
 /// Between BEGIN and COMMIT: nobody knows yet which of them later statements will name.
 std::vector<TopicPtr> LogTransaction::other_tables() const {
     const auto client = context.lock();
     if (!client || client->transaction.IsAutoCommit()) return {};
-    auto topics = value_or_raise(log_->topics());
+    auto topics = value_or_raise(state_->shared_log.topics());
     std::erase_if(topics, [&](const TopicPtr& topic) {
-        return !topic->is_keyed() || !topic->is_readable || read_.contains(topic->name);
+        const auto is_same = [&](const TopicPtr& other) { return other->name == topic->name; };
+        return !topic->is_keyed() || !topic->is_readable ||
+               std::ranges::any_of(state_->unread, is_same);
     });
     return topics;
 }
 
-const std::vector<engine::OffsetRange>& LogTransaction::ranges(const TopicPtr& topic) {
-    std::lock_guard lock(mutex_);
-    // Connections that DuckDB opens for itself have no log, and `find` returns them no topics.
-    DLOG_ASSERT(log_ != nullptr);
-    auto& found = read_.try_emplace(topic->name, topic).first->second.ranges;
-    if (!found.empty()) return found;
-    std::vector<TopicPtr> wanted;
-    for (const auto& [name, each] : read_)
-        if (each.ranges.empty()) wanted.push_back(each.topic);
-    std::vector<TopicPtr> asked = wanted;
-    if (wanted.size() == read_.size()) std::ranges::copy(other_tables(), std::back_inserter(asked));
-    auto answers = log_->ranges(asked);
-    if (!answers && asked.size() > wanted.size()) {
+const std::vector<engine::OffsetRange>& LogTransaction::snapshot(const TopicPtr& topic) {
+    engine::StagedLog& log = staged();
+    if (!log.has_snapshot(*topic)) {
+        will_read(topic);
+        const std::lock_guard lock(state_->mutex);
+        std::vector<TopicPtr> asked = state_->has_read ? std::vector<TopicPtr>() : other_tables();
+        // A topic that the user may not read must not fail the statements after a savepoint.
+        const std::vector<TopicPtr> wanted = std::exchange(state_->unread, {});
+        std::ranges::copy(wanted, std::back_inserter(asked));
+        auto taken = log.take_snapshot(asked);
         // Another table may have just been dropped.
-        asked = std::move(wanted);
-        answers = log_->ranges(asked);
+        if (!taken && asked.size() > wanted.size()) taken = log.take_snapshot(wanted);
+        value_or_raise(std::move(taken));
+        state_->has_read = true;
     }
-    auto ranges = value_or_raise(std::move(answers));
-    DLOG_ASSERT(ranges.size() == asked.size(), ranges.size(), asked.size());
-    for (std::size_t i = 0; i < asked.size(); ++i)
-        read_.try_emplace(asked[i]->name, asked[i]).first->second.ranges = std::move(ranges.at(i));
+    return *value_or_raise(log.ranges_of(topic));
+}
+
+const std::vector<engine::OffsetRange>& LogTransaction::ranges(const TopicPtr& topic) {
+    const std::vector<engine::OffsetRange>& found = snapshot(topic);
+    state_->checks.note_read(topic);
     return found;
 }
 
 std::vector<std::int64_t> LogTransaction::first_at(const TopicPtr& topic,
                                                    std::int64_t timestamp_ms) {
-    std::lock_guard lock(mutex_);
-    auto& found = first_at_[{topic, timestamp_ms}];
-    if (found.empty()) found = value_or_raise(log_->first_at(topic, timestamp_ms));
+    const std::lock_guard lock(state_->mutex);
+    auto& found = state_->first_at[{topic, timestamp_ms, state_->log.version()}];
+    if (found.empty()) found = value_or_raise(state_->log.first_at(topic, timestamp_ms));
     return found;
 }
 
 LogTable& LogTransaction::keep(std::shared_ptr<LogTable> table) {
-    std::lock_guard lock(mutex_);
-    return **tables_.insert(std::move(table)).first;
+    const std::lock_guard lock(state_->mutex);
+    return **state_->tables.insert(std::move(table)).first;
 }
 
 duckdb::CatalogEntry* LogTransaction::view(
     const engine::Topic& topic,
     const std::function<std::unique_ptr<duckdb::CatalogEntry>()>& make) {
-    std::lock_guard lock(mutex_);
-    const auto [known, is_new] = views_.try_emplace(topic.id);
+    const std::lock_guard lock(state_->mutex);
+    const auto [known, is_new] = state_->views.try_emplace({topic.id, topic.view});
     if (is_new) known->second = make();
     return known->second.get();
 }
 
-void LogTransaction::write(std::vector<engine::NewRecord> records) {
-    std::lock_guard lock(writer_mutex_);
-    if (!writer_) writer_ = log_->write();
-    value_or_raise(writer_->add(std::move(records)));
+std::shared_ptr<TableView> LogTransaction::rows_of(duckdb::ClientContext& client,
+                                                   const KeyedTable& table) {
+    const TopicPtr& topic = table.topic();
+    TableViews& views = *SessionState::of(client)->views;
+    const TopicPtr committed = staged().committed(topic);
+    if (committed && have_same_rows(*committed, *topic)) return views.of(client, table);
+    for (const auto& [known, view] : state_->own_views)
+        if (have_same_rows(*known, *topic) && !view->is_broken()) return view;
+    return state_->own_views.emplace_back(topic, views.make_unshared(client, table)).second;
 }
 
 const ViewState* LogTransaction::seen(const engine::Topic& topic) const {
-    const auto found = seen_.find(topic.id);
-    return found == seen_.end() ? nullptr : &found->second;
+    for (auto [at, end] = state_->seen.equal_range(topic.id); at != end; ++at)
+        if (have_same_rows(*at->second.first, topic)) return &at->second.second;
+    return nullptr;
 }
 
-void LogTransaction::remember(const engine::Topic& topic, const ViewState& state) {
-    seen_.insert_or_assign(topic.id, state);
+void LogTransaction::remember(const TopicPtr& topic, const ViewState& state) {
+    DLOG_ASSERT(seen(*topic) == nullptr, topic->name);
+    state_->seen.emplace(topic->id, std::pair(topic, state));
 }
 
 Changes& LogTransaction::changes(const TopicPtr& topic) {
-    auto& [known, changes] = changes_[topic->id];
+    auto& [known, changes] = state_->changes[topic->id];
     known = topic;
+    changes.set_step(state_->log.step());
     return changes;
 }
 
+void LogTransaction::write(std::vector<engine::NewRecord> records) {
+    value_or_raise(staged().add(std::move(records), !context.lock()->transaction.IsAutoCommit()));
+    staged().show_added();
+}
+
+std::uint64_t LogTransaction::set_savepoint() {
+    return staged().set_savepoint();
+}
+
+void LogTransaction::roll_back_to(std::uint64_t step) {
+    value_or_raise(staged().roll_back_to(step));
+    for (auto& [id, changed] : state_->changes) changed.second.roll_back_to(step);
+    state_->checks.roll_back_to(step);
+    state_->unread.clear();
+}
+
+void LogTransaction::release_savepoints() {
+    staged().release_savepoints();
+}
+
 void LogTransaction::commit() {
-    for (auto& [id, changed] : changes_) {
-        auto& [topic, changes] = changed;
-        for (auto records = changes.take(topic); !records.empty(); records = changes.take(topic)) {
-            if (topic->model == "facts") name_author(records, *context.lock());
-            write(std::move(records));
-        }
+    if (!state_ || std::exchange(state_->has_committed, true)) return;
+    const auto client = context.lock();
+    const bool has_changes =
+        state_->log.has_changes() || std::ranges::any_of(state_->changes, [](const auto& changed) {
+            return !changed.second.second.all().empty();
+        });
+    if (has_changes) {
+        write_changes(*client);
+    } else if (const TransactionBlock* const block = SessionState::of(*client)->block;
+               block != nullptr && block->is_open()) {
+        state_->checks.check_reader(state_->log, state_->shared_log, block->is_serializable());
     }
-    if (!writer_) return;
-    value_or_raise(writer_->commit());
     try {
-        give_to_views();
+        state_->discard_views();
+        if (has_changes) update_views(*SessionState::of(*client)->views);
     } catch (const std::bad_alloc&) {
         // The commit stands, and the views will read its records from the log.
         return;
     }
 }
 
-void LogTransaction::give_to_views() {
-    const auto& views = SessionState::of(*context.lock())->views;
-    for (const engine::Appended& place : writer_->appended()) {
-        const auto changed = changes_.find(place.topic_id);
-        if (changed == changes_.end() || place.partition != 0) continue;
+void LogTransaction::write_changes(duckdb::ClientContext& client) {
+    const TransactionBlock* const block = SessionState::of(client)->block;
+    ReadChecks& checks = state_->checks;
+    const auto is_written = [&](const engine::Topic& topic, const std::string& key) {
+        const auto changed = state_->changes.find(topic.id);
+        const RowChange* const change =
+            changed == state_->changes.end() ? nullptr : changed->second.second.find(key);
+        return change != nullptr && (change->value || change->expected != engine::kNoRecord);
+    };
+    auto locked = checks.rewrite_locked_rows(state_->log, is_written);
+    auto next = state_->changes.begin();
+    const auto more = [&] {
+        for (; next != state_->changes.end(); ++next) {
+            auto& [topic, changes] = next->second;
+            auto records = changes.take(topic);
+            if (topic->model == "facts") name_author(records, client);
+            if (!records.empty()) return records;
+        }
+        if (locked.empty()) return std::vector<engine::NewRecord>();
+        auto records = std::move(locked.back());
+        locked.pop_back();
+        return records;
+    };
+    const bool is_serializable = block != nullptr && checks.has_reads() && block->is_serializable();
+    value_or_raise(state_->log.commit(
+        {.more = std::ref(more),
+         .unchanged = checks.unchanged_topics(is_serializable, is_written),
+         .was_read = [&](const engine::Topic& topic) { return checks.was_read(topic); },
+         .checks_constraints = block != nullptr && block->is_open()}));
+}
+
+void LogTransaction::update_views(TableViews& views) {
+    for (const TopicPtr& topic : state_->log.dropped()) views.forget(*topic);
+    for (const engine::Appended& place : state_->log.appended()) {
+        const auto changed = state_->changes.find(place.topic_id);
+        if (changed == state_->changes.end() || place.partition != 0) continue;
         auto& [topic, changes] = changed->second;
-        if (const auto view = views->find(*topic))
+        if (const auto view = views.find(*topic))
             view->add_written({.place = place, .records = changes.take_written()});
     }
 }
 
-void LogTransaction::drop_if_rolled_back(TopicPtr topic) {
-    created_.push_back(std::move(topic));
-}
-
 void LogTransaction::roll_back() {
-    writer_.reset();
-    // No client is left to be told that a topic could not be dropped: it stays, and is empty.
-    for (const TopicPtr& topic : created_) (void)log_->drop(topic);
+    if (!state_) return;
+    state_->log.roll_back();
+    state_->discard_views();
 }
 
 duckdb::Transaction& LogTransactionManager::StartTransaction(duckdb::ClientContext& context) {

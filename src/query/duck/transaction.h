@@ -18,15 +18,24 @@
 #include "engine/engine.h"
 #include "engine/log.h"
 
+namespace dlog::engine {
+class StagedLog;
+}
+
 namespace dlog::duck {
 
 class ColumnStore;
+class ReadChecks;
+class TransactionBlock;
 
 /// The session of a statement, as DuckDB's callbacks need it.
 struct SessionState : duckdb::ClientContextState {
+    /// The log outside of any transaction. Statements use `log_of`.
     std::shared_ptr<engine::Log> log;
+    /// Null once the session is being closed.
+    TransactionBlock* block = nullptr;
     engine::Client* client = nullptr;  ///< null unless it speaks PostgreSQL's protocol
-    std::string user;  ///< what `current_user` says
+    std::string user;                  ///< what `current_user` says
     /// Whether `key` means `_key`, and so on. Statements are first bound without: names that a
     /// statement defines by itself come before these.
     bool has_plain_names = false;
@@ -61,6 +70,10 @@ struct SessionState : duckdb::ClientContextState {
 /// the function, which is only for the engine's own SQL.
 KeyedTable& bound_table(duckdb::ClientContext& context, const char* function);
 
+/// The log as the session's next statement sees it: with the changes of its transaction, if BEGIN
+/// has opened one.
+engine::Log& log_of(duckdb::ClientContext& context);
+
 /// Lives from BEGIN to COMMIT, or for one statement. The ranges of a topic are asked for at the
 /// first statement that reads it, for all topics of that statement at once, and are the same from
 /// then on. Between BEGIN and COMMIT the first statement asks for all keyed tables, so that they
@@ -73,18 +86,28 @@ class LogTransaction : public duckdb::Transaction {
     static LogTransaction& of(duckdb::ClientContext& context, duckdb::Catalog& catalog) {
         return duckdb::Transaction::Get(context, catalog).Cast<LogTransaction>();
     }
+    static LogTransaction& of(duckdb::ClientContext& context);
+    /// Null if no statement of the transaction has used the log.
+    static LogTransaction* if_begun(duckdb::ClientContext& context);
 
-    engine::Log& log() const { return *log_; }
+    /// Its changes of topics take effect at COMMIT. Until then only this transaction sees them.
+    engine::Log& log() const;
+    engine::StagedLog& staged() const;
+    /// Whether this transaction creates the topic.
+    bool is_staged(const engine::Topic& topic) const;
+    ReadChecks& checks() const;
 
     /// Null if there is no such topic. PostgreSQL's clients write names in small letters.
     engine::TopicPtr find(const std::string& name);
-    /// After a change of the topic: the next statement sees it as it is now.
+    /// After a change of the topic outside of the transaction: `find` asks the log again.
     void forget(const std::string& name);
 
     /// A statement is going to read the topic.
     void will_read(const engine::TopicPtr& topic);
     /// One for each partition. The first call of a statement asks for all topics that it reads.
     const std::vector<engine::OffsetRange>& ranges(const engine::TopicPtr& topic);
+    /// Like `ranges`, for a caller that tells `checks` itself which rows it reads.
+    const std::vector<engine::OffsetRange>& snapshot(const engine::TopicPtr& topic);
     /// As `Log::first_at`, which is asked once for each time.
     std::vector<std::int64_t> first_at(const engine::TopicPtr& topic, std::int64_t timestamp_ms);
 
@@ -95,45 +118,37 @@ class LogTransaction : public duckdb::Transaction {
     duckdb::CatalogEntry* view(const engine::Topic& topic,
                                const std::function<std::unique_ptr<duckdb::CatalogEntry>()>& make);
 
+    /// The rows of a keyed table. If only this transaction has the table with these columns, the
+    /// view is its own, and has no file.
+    std::shared_ptr<TableView> rows_of(duckdb::ClientContext& context, const KeyedTable& table);
     /// As the transaction sees the table from its first look on: DuckDB's transaction on the
     /// view's database began then. Null before.
     const ViewState* seen(const engine::Topic& topic) const;
-    void remember(const engine::Topic& topic, const ViewState& state);
+    void remember(const engine::TopicPtr& topic, const ViewState& state);
     /// The transaction's own changes of a keyed table.
     Changes& changes(const engine::TopicPtr& topic);
 
-    /// From several threads, as `commit` is not. Opened by the first call.
+    /// From several threads, as `commit` is not. Later statements read the records.
     void write(std::vector<engine::NewRecord> records);
+    /// Does nothing if it was called before.
     void commit();
-
-    /// For a topic that a statement creates only to fill it.
-    void drop_if_rolled_back(engine::TopicPtr topic);
     void roll_back();
 
-  private:
-    std::vector<engine::TopicPtr> other_tables() const;
-    /// After a commit: its records go to the tails of their tables.
-    void give_to_views();
+    /// Returns the number by which `roll_back_to` knows the savepoint.
+    std::uint64_t set_savepoint();
+    void roll_back_to(std::uint64_t step);
+    void release_savepoints();
 
-    std::shared_ptr<engine::Log> log_;
-    std::mutex mutex_;
-    std::map<std::string, engine::TopicPtr> topics_;
-    struct Read {
-        engine::TopicPtr topic;
-        std::vector<engine::OffsetRange> ranges = {};  ///< empty until they are asked for
-    };
-    /// Topics that are to be read, by name.
-    std::map<std::string, Read> read_;
-    std::map<std::pair<engine::TopicPtr, std::int64_t>, std::vector<std::int64_t>> first_at_;
-    std::set<std::shared_ptr<LogTable>> tables_;
-    std::mutex writer_mutex_;
-    std::unique_ptr<engine::Writer> writer_;
-    std::vector<engine::TopicPtr> created_;
-    /// Both by the topic's id. Used while statements are bound and where their writes end: by one
-    /// thread at a time.
-    std::map<std::string, ViewState> seen_;
-    std::map<std::string, std::pair<engine::TopicPtr, Changes>> changes_;
-    std::map<std::string, std::unique_ptr<duckdb::CatalogEntry>> views_;  ///< by the topic's id
+  private:
+    struct State;
+
+    std::vector<engine::TopicPtr> other_tables() const;
+    void write_changes(duckdb::ClientContext& client);
+    /// After a commit: its records go to the tails of their tables.
+    void update_views(TableViews& views);
+
+    /// Null for connections that DuckDB opens for itself.
+    const std::unique_ptr<State> state_;
 };
 
 class LogTransactionManager : public duckdb::TransactionManager {

@@ -3,6 +3,8 @@
 #include <charconv>
 #include <utility>
 
+#include "base/result.h"
+
 namespace dlog::engine {
 
 OffsetRange OffsetRange::part(std::int64_t from, std::int64_t to) const {
@@ -28,6 +30,18 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
         }
     }
     return topic;
+}
+
+Result<void> Writer::commit_if_unchanged(std::span<const TopicEnds> /*read*/) {
+    return std::unexpected(
+        Error{.sqlstate = "0A000", .message = "this log cannot tell what others have written"});
+}
+
+Result<void> Log::truncate(const TopicPtr& topic) {
+    DLOG_TRY_ASSIGN(const auto seen, ranges({&topic, 1}));
+    TopicEnds all{.topic = topic, .ends = {}};
+    for (const OffsetRange& range : seen.at(0)) all.ends.push_back(range.end);
+    return delete_before(all);
 }
 
 Result<void> Log::set_fields(const TopicPtr& topic, std::vector<Field> fields) {

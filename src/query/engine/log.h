@@ -172,6 +172,12 @@ struct Appended {
     std::vector<std::int64_t> timestamps_ms = {};  ///< one for each record, as the log has it
 };
 
+/// A topic, and an offset in each of its partitions.
+struct TopicEnds {
+    TopicPtr topic;
+    std::vector<std::int64_t> ends;
+};
+
 /// The writes of one transaction. If it is destroyed without a commit, no reader ever sees them.
 class Writer {
   public:
@@ -180,6 +186,9 @@ class Writer {
     [[nodiscard]] virtual Result<void> add(std::vector<NewRecord> records) = 0;
     /// When it returns, every reader sees all records; after an error, none.
     [[nodiscard]] virtual Result<void> commit() = 0;
+    /// Like `commit`, but fails (40001) if others have written behind these ends, committed or not.
+    /// It looks when its own records are in the log, so of two such commits one sees the other.
+    [[nodiscard]] virtual Result<void> commit_if_unchanged(std::span<const TopicEnds> read);
     /// Where a successful commit has put the records. A topic is missing if its records are not
     /// consecutive, or if the log does not know their place: the caller then has to read them.
     [[nodiscard]] virtual std::span<const Appended> appended() const { return {}; }
@@ -243,6 +252,15 @@ class Log {
     [[nodiscard]] virtual Result<void> create(NewTopic topic) = 0;
     [[nodiscard]] virtual Result<void> drop(const TopicPtr& topic) = 0;
     [[nodiscard]] virtual Result<void> alter(const TopicPtr& topic, TopicChange change) = 0;
+    /// Deletes the records that `ranges` shows of a topic without a key.
+    [[nodiscard]] virtual Result<void> truncate(const TopicPtr& topic);
+    [[nodiscard]] virtual Result<void> delete_before(const TopicEnds& ends) = 0;
+    // These change nothing, and return the error that the change would have now.
+    [[nodiscard]] virtual Result<void> check_create(const NewTopic& topic) = 0;
+    [[nodiscard]] virtual Result<void> check_drop(const TopicPtr& topic) = 0;
+    [[nodiscard]] virtual Result<void> check_alter(const TopicPtr& topic, TopicChange change) = 0;
+    /// Topics may have changed: `find` gives no answer again that it has given before.
+    virtual void forget_topics() {}
     /// The topic declares these columns from now on.
     [[nodiscard]] Result<void> set_fields(const TopicPtr& topic, std::vector<Field> fields);
     /// Replaces `Topic::indexes`.

@@ -15,6 +15,10 @@ Error no_topic(std::string_view name) {
     return {.sqlstate = "42P01", .message = "there is no topic \"" + std::string(name) + "\""};
 }
 
+Error topic_exists(const std::string& name) {
+    return {.sqlstate = "42P07", .message = "topic \"" + name + "\" already exists"};
+}
+
 std::string new_id() {
     static std::atomic<int> made = 0;
     return "testing-" + std::to_string(++made);
@@ -68,8 +72,16 @@ class TestingWriter : public Writer {
         return {};
     }
 
-    Result<void> commit() override {
+    Result<void> commit() override { return commit_if_unchanged({}); }
+
+    Result<void> commit_if_unchanged(std::span<const TopicEnds> read) override {
         std::lock_guard lock(log_.mutex_);
+        for (const auto& [topic, ends] : read) {
+            const auto state = log_.state_locked(topic->name);
+            if (!state || (*state)->topic->id != topic->id ||
+                !std::ranges::equal((*state)->partitions, ends, {}, &TestingLog::Partition::end))
+                return std::unexpected(Error{.sqlstate = "40001", .message = "it has changed"});
+        }
         if (auto checked = log_.check_locked(records_); !checked) return checked;
         std::set<std::string> scattered;
         for (const auto& stored : log_.append_locked(std::exchange(records_, {})))
@@ -251,7 +263,7 @@ Result<std::vector<std::vector<OffsetRange>>> TestingLog::ranges(std::span<const
         auto& ranges = all.emplace_back();
         for (const Partition& partition : (*state)->partitions) {
             const auto count = static_cast<std::int64_t>(partition.records.size());
-            ranges.push_back({.first = 0,
+            ranges.push_back({.first = partition.first,
                               .end = partition.end,
                               .record_count = count,
                               .epoch = count == 0 ? kNoEpoch : partition.records.back()->epoch});
@@ -305,9 +317,7 @@ std::unique_ptr<Writer> TestingLog::write() {
 
 Result<void> TestingLog::create(NewTopic topic) {
     std::lock_guard lock(mutex_);
-    if (topics_.contains(topic.name))
-        return std::unexpected(
-            Error{.sqlstate = "42P07", .message = "topic \"" + topic.name + "\" already exists"});
+    if (topics_.contains(topic.name)) return std::unexpected(topic_exists(topic.name));
     State state;
     const auto partitions = topic.settings.extract("partitions");
     const std::int32_t count = partitions ? std::stoi(partitions.mapped()) : 1;
@@ -333,6 +343,35 @@ Result<void> TestingLog::alter(const TopicPtr& topic, TopicChange change) {
     if (!state) return std::unexpected(state.error());
     (*state)->topic = std::make_shared<const Topic>(changed_topic(*(*state)->topic, change));
     return {};
+}
+
+Result<void> TestingLog::delete_before(const TopicEnds& ends) {
+    std::lock_guard lock(mutex_);
+    const auto state = state_locked(ends.topic->name);
+    if (!state) return std::unexpected(state.error());
+    for (std::size_t i = 0; i < ends.ends.size(); ++i) {
+        Partition& partition = (*state)->partitions.at(i);
+        partition.first = std::max(partition.first, ends.ends[i]);
+        std::erase_if(partition.records,
+                      [&](const StoredPtr& record) { return record->view.offset < ends.ends[i]; });
+    }
+    return {};
+}
+
+Result<void> TestingLog::check_create(const NewTopic& topic) {
+    std::lock_guard lock(mutex_);
+    if (topics_.contains(topic.name)) return std::unexpected(topic_exists(topic.name));
+    return {};
+}
+
+Result<void> TestingLog::check_drop(const TopicPtr& topic) {
+    std::lock_guard lock(mutex_);
+    if (const auto state = state_locked(topic->name); !state) return std::unexpected(state.error());
+    return {};
+}
+
+Result<void> TestingLog::check_alter(const TopicPtr& topic, TopicChange /*change*/) {
+    return TestingLog::check_drop(topic);
 }
 
 }  // namespace dlog::engine

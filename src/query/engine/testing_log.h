@@ -57,6 +57,10 @@ class TestingLog : public Log {
     Result<void> create(NewTopic topic) override;
     Result<void> drop(const TopicPtr& topic) override;
     Result<void> alter(const TopicPtr& topic, TopicChange change) override;
+    Result<void> delete_before(const TopicEnds& ends) override;
+    Result<void> check_create(const NewTopic& topic) override;
+    Result<void> check_drop(const TopicPtr& topic) override;
+    Result<void> check_alter(const TopicPtr& topic, TopicChange change) override;
 
   private:
     friend class TestingWriter;
@@ -72,6 +76,7 @@ class TestingLog : public Log {
     using StoredPtr = std::shared_ptr<const Stored>;
     struct Partition {
         std::vector<StoredPtr> records;
+        std::int64_t first = 0;
         std::int64_t end = 0;
     };
     struct State {

@@ -48,6 +48,40 @@ class RemoteCopy final : public engine::TableCopy {
     Buffer piece_;
 };
 
+engine::Result<void> ask_create(NodeLink& link, std::int64_t session, const engine::NewTopic& topic,
+                                bool is_check) {
+    const std::string schema =
+        topic.fields.empty() ? std::string() : channel::schema_text(topic.fields);
+    channel::CreateTopic question;
+    question.is_check = is_check;
+    question.name = topic.name;
+    question.schema = as_bytes(schema);
+    for (const auto& [name, value] : topic.settings) question.settings.push_back({name, value});
+    DLOG_TRY(ask<channel::Done>(link, session, question));
+    return {};
+}
+
+engine::Result<void> ask_drop(NodeLink& link, std::int64_t session, const engine::Topic& topic,
+                              bool is_check) {
+    channel::DropTopic question;
+    question.is_check = is_check;
+    question.name = topic.name;
+    DLOG_TRY(ask<channel::Done>(link, session, question));
+    return {};
+}
+
+engine::Result<void> ask_alter(NodeLink& link, std::int64_t session, const engine::Topic& topic,
+                               engine::TopicChange change, bool is_check) {
+    if (change.fields) change.settings["schema"] = channel::schema_text(*change.fields);
+    channel::AlterTopic question;
+    question.is_check = is_check;
+    question.topic = topic.name;
+    for (const auto& [name, value] : change.settings)
+        question.settings.push_back({name, as_bytes(value)});
+    DLOG_TRY(ask<channel::Done>(link, session, question));
+    return {};
+}
+
 }  // namespace
 
 engine::Result<std::vector<engine::TopicPtr>> RemoteLog::topics() {
@@ -191,32 +225,40 @@ std::unique_ptr<engine::Writer> RemoteLog::write() {
 }
 
 engine::Result<void> RemoteLog::create(engine::NewTopic topic) {
-    const std::string schema =
-        topic.fields.empty() ? std::string() : channel::schema_text(topic.fields);
     forget_topics();
-    channel::CreateTopic question;
-    question.name = std::move(topic.name);
-    question.schema = as_bytes(schema);
-    for (auto& [name, value] : topic.settings) question.settings.push_back({name, value});
-    DLOG_TRY(ask<channel::Done>(link_, session_, question));
-    return {};
+    return ask_create(link_, session_, topic, false);
+}
+
+engine::Result<void> RemoteLog::check_create(const engine::NewTopic& topic) {
+    return ask_create(link_, session_, topic, true);
 }
 
 engine::Result<void> RemoteLog::drop(const engine::TopicPtr& topic) {
     forget_topics();
-    channel::DropTopic question;
-    question.name = topic->name;
-    DLOG_TRY(ask<channel::Done>(link_, session_, question));
-    return {};
+    return ask_drop(link_, session_, *topic, false);
+}
+
+engine::Result<void> RemoteLog::check_drop(const engine::TopicPtr& topic) {
+    return ask_drop(link_, session_, *topic, true);
 }
 
 engine::Result<void> RemoteLog::alter(const engine::TopicPtr& topic, engine::TopicChange change) {
-    if (change.fields) change.settings["schema"] = channel::schema_text(*change.fields);
     forget_topics();
-    channel::AlterTopic question;
-    question.topic = topic->name;
-    for (const auto& [name, value] : change.settings)
-        question.settings.push_back({name, as_bytes(value)});
+    return ask_alter(link_, session_, *topic, std::move(change), false);
+}
+
+engine::Result<void> RemoteLog::check_alter(const engine::TopicPtr& topic,
+                                            engine::TopicChange change) {
+    return ask_alter(link_, session_, *topic, std::move(change), true);
+}
+
+engine::Result<void> RemoteLog::delete_before(const engine::TopicEnds& ends) {
+    // The next ranges come from the leaders, and not from a page that was written before.
+    forget_topics();
+    channel::TruncateTopic question;
+    question.name = ends.topic->name;
+    question.id = ends.topic->id;
+    question.ends = ends.ends;
     DLOG_TRY(ask<channel::Done>(link_, session_, question));
     return {};
 }

@@ -47,6 +47,12 @@ class RemoteLog final : public engine::Log {
     engine::Result<void> create(engine::NewTopic topic) override;
     engine::Result<void> drop(const engine::TopicPtr& topic) override;
     engine::Result<void> alter(const engine::TopicPtr& topic, engine::TopicChange change) override;
+    engine::Result<void> delete_before(const engine::TopicEnds& ends) override;
+    engine::Result<void> check_create(const engine::NewTopic& topic) override;
+    engine::Result<void> check_drop(const engine::TopicPtr& topic) override;
+    engine::Result<void> check_alter(const engine::TopicPtr& topic,
+                                     engine::TopicChange change) override;
+    void forget_topics() override { trust_topics(-1); }
 
   private:
     NodeLink& link_;
@@ -60,8 +66,6 @@ class RemoteLog final : public engine::Log {
         engine::TopicPtr topic;
         bool is_writable = false;
     };
-    /// Topics have changed, or may have: a statement that runs again asks for them.
-    void forget_topics() { trust_topics(-1); }
     /// What the node has said of the topic, if it still holds.
     [[nodiscard]] std::optional<KnownTopic> known(std::string_view name);
     /// Whether the node has let this session read all of these, and that still holds.

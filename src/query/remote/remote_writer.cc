@@ -59,6 +59,10 @@ class RemoteWriter final : public engine::Writer {
         return send_held(true);
     }
 
+    engine::Result<void> commit_if_unchanged(std::span<const engine::TopicEnds> read) override {
+        return send_held(true, read);
+    }
+
     std::span<const engine::Appended> appended() const override { return appended_; }
 
   private:
@@ -76,10 +80,13 @@ class RemoteWriter final : public engine::Writer {
         return {};
     }
 
-    engine::Result<void> send_held(bool is_commit) {
+    engine::Result<void> send_held(bool is_commit, std::span<const engine::TopicEnds> read = {}) {
         channel::WriteRecords message = channel::to_message(held_);
         message.writer = number_;
         message.is_commit = is_commit;
+        for (const auto& [topic, ends] : read) {
+            message.unchanged.push_back({.name = topic->name, .id = topic->id, .ends = ends});
+        }
         is_open_ = true;
         auto done = send(std::move(message));
         held_.clear();

@@ -30,13 +30,18 @@ std::vector<Buffer> payload_of(Buffer bytes) {
     return payload;
 }
 
+template <class Change>
+bool is_made(const channel::ToNode& question) {
+    const auto* const change = std::get_if<Change>(&question);
+    return change != nullptr && !change->is_check;
+}
+
 /// Whether the question changes something that the end of its session does not take back.
 bool is_lasting(const channel::ToNode& question) {
     const auto* const write = std::get_if<channel::WriteRecords>(&question);
-    return (write != nullptr && write->is_commit) ||
-           std::holds_alternative<channel::CreateTopic>(question) ||
-           std::holds_alternative<channel::DropTopic>(question) ||
-           std::holds_alternative<channel::AlterTopic>(question);
+    return (write != nullptr && write->is_commit) || is_made<channel::CreateTopic>(question) ||
+           is_made<channel::DropTopic>(question) || is_made<channel::AlterTopic>(question) ||
+           std::holds_alternative<channel::TruncateTopic>(question);
 }
 
 wire::Error unknown_commit() {

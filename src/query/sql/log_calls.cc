@@ -200,6 +200,7 @@ engine::Result<void> LogCalls::check_write(const channel::WriteRecords& question
         // Offsets that the records expect would be those of other rows in a later topic.
         if (!is_there(core_, topic.name, topic.id)) return std::unexpected(was_dropped(topic.name));
     }
+    for (const auto& topic : question.unchanged) DLOG_TRY(log_.check_read(topic.name));
     for (const auto& record : question.records) {
         const auto topic = static_cast<std::size_t>(record.topic);
         if (topic >= question.topics.size()) return std::unexpected(nonsense());
@@ -248,11 +249,16 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::CreateTopic&
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::DropTopic& question) {
+    if (question.is_check) co_return tell_done(call, log_.check_drop(question.name));
     tell_done(call, co_await log_.drop(question.name));
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::AlterTopic& question) {
-    tell_done(call, co_await log_.alter(question.topic, changes_in(question)));
+    tell_done(call, co_await log_.alter(question.topic, changes_in(question), question.is_check));
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, const channel::TruncateTopic& question) {
+    tell_done(call, co_await log_.truncate(question));
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindCopy& question) {

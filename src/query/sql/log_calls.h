@@ -80,6 +80,7 @@ class LogCalls {
     port::Task<void> answer(std::int64_t call, const channel::CreateTopic& question);
     port::Task<void> answer(std::int64_t call, const channel::DropTopic& question);
     port::Task<void> answer(std::int64_t call, const channel::AlterTopic& question);
+    port::Task<void> answer(std::int64_t call, const channel::TruncateTopic& question);
     port::Task<void> answer(std::int64_t call, const channel::FindCopy& question);
     port::Task<void> answer(std::int64_t call, const channel::ReadCopy& question);
     port::Task<void> answer(std::int64_t call, const channel::EndCopy& question);

@@ -12,7 +12,9 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "client/admin.h"
+#include "client/delete_records.h"
 #include "client/ranges.h"
+#include "client/topic_check.h"
 #include "engine/topic_name.h"
 #include "keyrings/keyrings.h"
 #include "metadata/client_quotas.h"
@@ -21,14 +23,14 @@
 #include "metadata/topic_name.h"
 #include "port/clock.h"
 #include "schema/columns.h"
+#include "schema/comments.h"
+#include "schema/constraints.h"
 #include "schema/indexes.h"
+#include "schema/sequence.h"
 #include "sql/column_policy.h"
 #include "sql/errors.h"
 #include "sql/topic_identity.h"
 #include "sql/topic_settings.h"
-#include "schema/constraints.h"
-#include "schema/comments.h"
-#include "schema/sequence.h"
 
 namespace dlog::sql {
 
@@ -170,6 +172,20 @@ engine::Result<void> NodeLog::check_write(std::string_view topic) const {
     if (core_.view != nullptr && may(Operation::kWrite, topic)) return {};
     DLOG_TRY(check_not_new(Operation::kWrite, "write to", topic));
     return std::unexpected(not_allowed("write to", std::string(topic)));
+}
+
+/// Kafka's DeleteTopics cannot be sent only to be checked. It has the last word all the same.
+engine::Result<void> NodeLog::check_drop(std::string_view topic) const {
+    DLOG_TRY(check_not_new(Operation::kDelete, "delete", topic));
+    const bool is_allowed =
+        core_.view != nullptr &&
+        (may(Operation::kDelete, topic) ||
+         core_.view->state().rules().may(core_.config.access, rights_.caller(), Operation::kDelete,
+                                         ResourceType::kCluster, access::kClusterName));
+    if (!is_allowed) return std::unexpected(not_allowed("delete", std::string(topic)));
+    if (core_.config.delete_topic_enable) return {};
+    return std::unexpected(
+        engine::Error{.sqlstate = "55000", .message = "delete.topic.enable is false on this node"});
 }
 
 InnerClient& NodeLog::client() {
@@ -315,10 +331,16 @@ port::Task<engine::Result<void>> NodeLog::create(channel::CreateTopic wanted) {
         topic.configs.emplace_back(schema::kSetting, as_text(wanted.schema));
     }
     const std::string name = topic.name;
-    std::vector<client::NewTopic> topics;
-    topics.push_back(std::move(topic));
     InnerClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
+    if (wanted.is_check) {
+        co_return engine_result(
+            co_await client::check_new_topic(client.cluster(), std::move(topic),
+                                             client.cluster().default_deadline()),
+            "create", name);
+    }
+    std::vector<client::NewTopic> topics;
+    topics.push_back(std::move(topic));
     const auto created = co_await client::create_topics(client.cluster(), std::move(topics),
                                                         client.cluster().default_deadline());
     co_return engine_result(created ? created->at(0).result : std::unexpected(created.error()),
@@ -335,15 +357,44 @@ port::Task<engine::Result<void>> NodeLog::drop(std::string topic) {
                             "delete", topic);
 }
 
-port::Task<engine::Result<void>> NodeLog::alter(std::string topic, std::vector<client::SettingChange> changes) {
+port::Task<engine::Result<void>> NodeLog::alter(std::string topic,
+                                                std::vector<client::SettingChange> changes,
+                                                bool is_check) {
     DLOG_CO_TRY(check_not_new(Operation::kAlterConfigs, "change", topic));
     InnerClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     co_return engine_result(
         co_await client::alter_settings(
             client.cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = topic},
-            std::move(changes), false, client.cluster().default_deadline()),
+            std::move(changes), is_check, client.cluster().default_deadline()),
         "change", topic);
+}
+
+port::Task<engine::Result<void>> NodeLog::truncate(channel::TruncateTopic wanted) {
+    const std::string action = "delete records of";
+    DLOG_CO_TRY(check_not_new(Operation::kDelete, action, wanted.name));
+    if (core_.view == nullptr || !may(Operation::kDelete, wanted.name)) {
+        co_return std::unexpected(not_allowed(action, wanted.name));
+    }
+    InnerClient& client = this->client();
+    const port::Gate::Hold hold = client.users().enter();
+    for (std::size_t i = 0; i < wanted.ends.size(); ++i) {
+        // These offsets would be those of other records in a later topic.
+        if (!is_there(core_, wanted.name, wanted.id)) {
+            co_return std::unexpected(was_dropped(wanted.name));
+        }
+        auto done = co_await client::delete_records(
+            client.cluster(), wanted.name, static_cast<std::int32_t>(i),
+            Offset(std::max<std::int64_t>(wanted.ends[i], 0)), client.cluster().default_deadline());
+        if (!done && done.error().code == protocol::ErrorCode::kPolicyViolation) {
+            co_return std::unexpected(
+                engine::Error{.sqlstate = "0A000",
+                              .message = "the records of \"" + wanted.name + "\" cannot be deleted",
+                              .hint = "The topic's cleanup.policy does not include delete."});
+        }
+        DLOG_CO_TRY(engine_result(std::move(done), action, wanted.name));
+    }
+    co_return engine::Result<void>();
 }
 
 void NodeLog::end() {

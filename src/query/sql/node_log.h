@@ -13,13 +13,13 @@
 #include "access/rule.h"
 #include "channel/log_messages.h"
 #include "channel/messages/log.h"
+#include "client/admin.h"
 #include "engine/error.h"
 #include "engine/read_mark.h"
 #include "node/view.h"
 #include "port/task.h"
 #include "sql/inner_client.h"
 #include "sql/rights.h"
-#include "client/admin.h"
 
 namespace dlog::sql {
 
@@ -52,6 +52,7 @@ class NodeLog {
 
     [[nodiscard]] engine::Result<void> check_read(std::string_view topic) const;
     [[nodiscard]] engine::Result<void> check_write(std::string_view topic) const;
+    [[nodiscard]] engine::Result<void> check_drop(std::string_view topic) const;
 
     [[nodiscard]] port::Task<engine::Result<channel::TopicRanges>> find_ranges(
         channel::FindRanges question);
@@ -64,7 +65,10 @@ class NodeLog {
     [[nodiscard]] port::Task<void> charge(std::size_t bytes);
     [[nodiscard]] port::Task<engine::Result<void>> create(channel::CreateTopic wanted);
     [[nodiscard]] port::Task<engine::Result<void>> drop(std::string topic);
-    [[nodiscard]] port::Task<engine::Result<void>> alter(std::string topic, std::vector<client::SettingChange> changes);
+    [[nodiscard]] port::Task<engine::Result<void>> alter(std::string topic,
+                                                         std::vector<client::SettingChange> changes,
+                                                         bool is_check);
+    [[nodiscard]] port::Task<engine::Result<void>> truncate(channel::TruncateTopic wanted);
 
     /// The client for the user's questions. Another one replaces it after an interrupt.
     [[nodiscard]] InnerClient& client();

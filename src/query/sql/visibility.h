@@ -18,6 +18,8 @@ struct WrittenTopic {
     /// The records change the rows of a table.
     bool is_keyed = false;
     std::string id = {};  ///< `engine::Topic::id` of a table
+    /// The number of records, by partition.
+    std::map<std::int32_t, std::int64_t> counts = {};
 };
 using WrittenTopics = std::map<std::string, WrittenTopic>;
 

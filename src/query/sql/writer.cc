@@ -25,6 +25,7 @@
 #include "record/builder.h"
 #include "record/expectation.h"
 #include "sql/errors.h"
+#include "sql/unchanged_topics.h"
 #include "sql/visibility.h"
 
 namespace dlog::sql {
@@ -175,8 +176,10 @@ class TopicWriter::Sender final : public client::DeliveryListener {
     void delivered(const client::Delivery& delivery) override {
         if (delivery.error == nullptr && delivery.base_offset != kNoOffset) {
             const auto count = static_cast<std::int64_t>(delivery.tags.size());
-            std::int64_t& end = written_[std::string(delivery.topic)].ends[delivery.partition];
+            WrittenTopic& topic = written_[std::string(delivery.topic)];
+            std::int64_t& end = topic.ends[delivery.partition];
             end = std::max(end, delivery.base_offset.value + count);
+            topic.counts[delivery.partition] += count;
         }
         if (delivery.error == nullptr || failure_) return;
         failure_ = engine_error(*delivery.error);
@@ -212,7 +215,13 @@ class TopicWriter::Sender final : public client::DeliveryListener {
         co_return {};
     }
 
-    port::Task<engine::Result<void>> finish() {
+    port::Task<engine::Result<void>> finish(const channel::WriteRecords* message) {
+        if (!message->unchanged.empty()) {
+            DLOG_ASSERT(is_transactional_);
+            co_await producer_.flush();
+            if (failure_) co_return std::unexpected(*failure_);
+            DLOG_CO_TRY(co_await check_unchanged(&client_, message, &written_));
+        }
         client::ProducerIdentity writer;
         if (is_transactional_) {
             // The end of a transaction brings the next epoch (KIP-890).
@@ -309,7 +318,15 @@ port::Task<engine::Result<bool>> TopicWriter::append(const channel::WriteRecords
 port::Task<engine::Result<void>> TopicWriter::write(const channel::WriteRecords* message) {
     const std::vector<std::int32_t> partitions = choose_partitions(log_.core(), *message);
     if (sender_ == nullptr) {
-        const bool is_transaction = !message->is_commit || !is_one_batch(*message, partitions);
+        const bool has_reads = !message->unchanged.empty();
+        if (has_reads) {
+            // Records of a commit that cannot succeed would make other such commits fail.
+            const WrittenTopics none;
+            DLOG_CO_TRY(co_await check_unchanged(&client(), message, &none));
+            if (partitions.empty() && message->is_commit) co_return engine::Result<void>();
+        }
+        const bool is_transaction =
+            !message->is_commit || has_reads || !is_one_batch(*message, partitions);
         if (!is_transaction && !partitions.empty()) {
             DLOG_CO_TRY_ASSIGN(const bool is_done, co_await append(message, partitions.front()));
             if (is_done) co_return engine::Result<void>();
@@ -326,7 +343,7 @@ port::Task<engine::Result<void>> TopicWriter::write(const channel::WriteRecords*
     // The call may have written what the producer has not even taken.
     if (!sent && undecided_) sent.error().sqlstate = "08007";
     if (!sent || !message->is_commit) co_return sent;
-    co_return co_await sender_->finish();
+    co_return co_await sender_->finish(message);
 }
 
 void TopicWriter::end() {

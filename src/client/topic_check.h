@@ -1,0 +1,16 @@
+/// Asks whether a topic could be created.
+#pragma once
+
+#include "base/time.h"
+#include "client/admin.h"
+#include "client/cluster.h"
+#include "client/error.h"
+#include "port/task.h"
+
+namespace dlog::client {
+
+/// Creates nothing, and returns the error that `create_topics` would have for the topic.
+[[nodiscard]] port::Task<Result<void>> check_new_topic(Cluster& cluster, NewTopic topic,
+                                                       Instant deadline);
+
+}  // namespace dlog::client

@@ -1,0 +1,153 @@
+#include "duck/read_checks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "duck/errors.h"
+#include "duck/found_records.h"
+
+namespace dlog::duck {
+namespace {
+
+using engine::TopicPtr;
+
+/// With more keys than these, the whole table counts as read.
+constexpr std::size_t kKeysMost = 10'000;
+/// The header in which the log keeps `NewRecord::expected`.
+constexpr std::string_view kExpectHeader = "dlog-expect";
+
+[[noreturn]] void raise_changed_row(const engine::Topic& topic) {
+    raise({.sqlstate = "40001",
+           .message = "could not serialize access due to concurrent update",
+           .detail = "Another transaction has changed a row of " + topic.name +
+                     " that this one has locked.",
+           .hint = "Run the transaction again."});
+}
+
+engine::NewRecord copy_of(const TopicPtr& topic, const engine::Record& record) {
+    engine::NewRecord copy{.topic = topic,
+                           .key = std::string(record.key),
+                           .value = std::string(record.value),
+                           .expected = record.offset};
+    for (const auto& [name, value] : record.headers)
+        if (name != kExpectHeader) copy.headers.emplace_back(name, value);
+    return copy;
+}
+
+}  // namespace
+
+ReadChecks::Use& ReadChecks::use_of(const TopicPtr& topic) {
+    return topics_.try_emplace(topic->id, topic).first->second;
+}
+
+void ReadChecks::note_read(const TopicPtr& topic) {
+    // Sequences change outside of transactions.
+    if (!topic->sequence.empty()) return;
+    const std::lock_guard lock(mutex_);
+    use_of(topic).is_read = true;
+}
+
+void ReadChecks::note_key_read(const TopicPtr& topic, const std::string& key) {
+    if (!topic->sequence.empty()) return;
+    const std::lock_guard lock(mutex_);
+    Use& use = use_of(topic);
+    if (!use.is_read) use.keys.insert(key);
+    if (use.keys.size() > kKeysMost) use.is_read = true;
+}
+
+void ReadChecks::lock_table(const TopicPtr& topic, engine::Step step) {
+    const std::lock_guard lock(mutex_);
+    Use& use = use_of(topic);
+    if (!use.table_lock) use.table_lock = step;
+}
+
+void ReadChecks::lock_rows(const TopicPtr& topic, std::span<const std::int64_t> offsets,
+                           engine::Step step) {
+    const std::lock_guard lock(mutex_);
+    Use& use = use_of(topic);
+    for (const std::int64_t offset : offsets) use.row_locks.try_emplace(offset, step);
+}
+
+void ReadChecks::roll_back_to(engine::Step step) {
+    for (auto& [id, use] : topics_) {
+        if (use.table_lock >= step) use.table_lock.reset();
+        std::erase_if(use.row_locks, [&](const auto& lock) { return lock.second >= step; });
+    }
+}
+
+bool ReadChecks::was_read(const engine::Topic& topic) const {
+    const auto use = topics_.find(topic.id);
+    return use != topics_.end() && (use->second.is_read || !use->second.keys.empty());
+}
+
+std::vector<TopicPtr> ReadChecks::unchanged_topics(bool is_serializable,
+                                                   const IsWritten& is_written) const {
+    std::vector<TopicPtr> topics;
+    for (const auto& [id, use] : topics_) {
+        const auto is_checked = [&](const std::string& key) { return is_written(*use.topic, key); };
+        if (use.table_lock ||
+            (is_serializable && (use.is_read || !std::ranges::all_of(use.keys, is_checked))))
+            topics.push_back(use.topic);
+    }
+    return topics;
+}
+
+void ReadChecks::read_locked_rows(engine::Log& log, const Use& use,
+                                  const std::function<void(const engine::Record&)>& each) {
+    std::vector<std::int64_t> offsets;
+    for (const auto& [offset, step] : use.row_locks) offsets.push_back(offset);
+    const auto cursor = read_found(log, {.topic = use.topic, .range = {}, .needs_headers = true},
+                                   std::move(offsets));
+    std::size_t count = 0;
+    while (const engine::RecordsPtr records = value_or_raise(cursor->next())) {
+        for (const engine::Record& record : records->all()) {
+            if (record.key.data() == nullptr || record.value.data() == nullptr) continue;
+            each(record);
+            ++count;
+        }
+    }
+    // Compaction removes a record only if its key has a newer one.
+    if (count != use.row_locks.size()) raise_changed_row(*use.topic);
+}
+
+std::vector<std::vector<engine::NewRecord>> ReadChecks::rewrite_locked_rows(
+    engine::Log& log, const IsWritten& is_written) const {
+    std::vector<std::vector<engine::NewRecord>> lists;
+    for (const auto& [id, use] : topics_) {
+        if (use.row_locks.empty()) continue;
+        std::vector<engine::NewRecord> records;
+        read_locked_rows(log, use, [&](const engine::Record& record) {
+            if (!is_written(*use.topic, std::string(record.key)))
+                records.push_back(copy_of(use.topic, record));
+        });
+        if (!records.empty()) lists.push_back(std::move(records));
+    }
+    return lists;
+}
+
+void ReadChecks::check_reader(engine::StagedLog& log, engine::Log& present,
+                              bool is_serializable) const {
+    for (const auto& [id, use] : topics_) {
+        if (use.row_locks.empty()) continue;
+        const std::int64_t seen = log.committed_ends(*use.topic).at(0);
+        const std::int64_t end = value_or_raise(present.ranges({&use.topic, 1})).at(0).at(0).end;
+        if (end <= seen) continue;
+        std::set<std::string, std::less<>> keys;
+        read_locked_rows(log, use, [&](const engine::Record& record) { keys.emplace(record.key); });
+        const auto cursor =
+            present.read({.topic = use.topic, .range = {.first = seen, .end = end}});
+        while (const engine::RecordsPtr records = value_or_raise(cursor->next()))
+            for (const engine::Record& record : records->all())
+                if (keys.contains(record.key)) raise_changed_row(*use.topic);
+    }
+    // One partition shows transactions in the order in which they count. Of several, one may show a
+    // later transaction while another does not show an earlier one yet.
+    std::int64_t partition_count = 0;
+    for (const auto& [id, use] : topics_) partition_count += use.topic->partition_count;
+    auto unchanged =
+        unchanged_topics(is_serializable && partition_count > 1,
+                         [](const engine::Topic&, const std::string&) { return false; });
+    if (!unchanged.empty()) value_or_raise(log.commit({.unchanged = std::move(unchanged)}));
+}
+
+}  // namespace dlog::duck

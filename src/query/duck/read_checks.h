@@ -1,0 +1,67 @@
+/// What a transaction has read or locked, and what its COMMIT has to check of that. No lock makes
+/// anybody wait: the transaction that holds one fails (40001) if others have come in between.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "engine/staged_log.h"
+
+namespace dlog::duck {
+
+/// Any thread of a running statement may note and lock. The other functions run between statements,
+/// and throw.
+class ReadChecks {
+  public:
+    /// Whether COMMIT writes a record with this key, and so compares its offset anyway.
+    using IsWritten = std::function<bool(const engine::Topic&, const std::string& key)>;
+
+    void note_read(const engine::TopicPtr& topic);
+    void note_key_read(const engine::TopicPtr& topic, const std::string& key);
+    void lock_table(const engine::TopicPtr& topic, engine::Step step);
+    /// The offsets are those of the rows' records.
+    void lock_rows(const engine::TopicPtr& topic, std::span<const std::int64_t> offsets,
+                   engine::Step step);
+    /// Releases locks. What was read stays read, since the client knows it.
+    void roll_back_to(engine::Step step);
+
+    [[nodiscard]] bool has_reads() const { return !topics_.empty(); }
+    [[nodiscard]] bool was_read(const engine::Topic& topic) const;
+    /// The topics that others must not have written to.
+    [[nodiscard]] std::vector<engine::TopicPtr> unchanged_topics(bool is_serializable,
+                                                                 const IsWritten& is_written) const;
+    /// For a transaction that writes: records that write the locked rows again as they are, if
+    /// they still are so. Then it conflicts with all that have locked or changed one of them. The
+    /// records of each list are of one topic.
+    [[nodiscard]] std::vector<std::vector<engine::NewRecord>> rewrite_locked_rows(
+        engine::Log& log, const IsWritten& is_written) const;
+    /// The whole COMMIT of a transaction that writes nothing. `present` is the log without it.
+    void check_reader(engine::StagedLog& log, engine::Log& present, bool is_serializable) const;
+
+  private:
+    struct Use {
+        engine::TopicPtr topic;
+        /// Any row may have been read, or only those with `keys`.
+        bool is_read = false;
+        std::set<std::string> keys = {};
+        std::optional<engine::Step> table_lock = {};
+        std::map<std::int64_t, engine::Step> row_locks = {};  ///< by offset
+    };
+
+    /// Needs the mutex.
+    Use& use_of(const engine::TopicPtr& topic);
+    static void read_locked_rows(engine::Log& log, const Use& use,
+                                 const std::function<void(const engine::Record&)>& each);
+
+    std::mutex mutex_;
+    std::map<std::string, Use> topics_;  ///< by id
+};
+
+}  // namespace dlog::duck
