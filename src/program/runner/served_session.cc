@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "answers/drop_check.h"
 #include "channel/log_messages.h"
 #include "channel/session_messages.h"
 #include "wire/messages.h"
@@ -86,7 +85,7 @@ void ServedSession::start(std::int64_t topics_version, Buffer input) {
 
 void ServedSession::run(std::int64_t topics_version, Buffer input) {
     std::unique_ptr<engine::Session> opened;
-    if (session_ == nullptr) opened = answers::check_drops(home_.engine.connect(log_, user_), log_);
+    if (session_ == nullptr) opened = home_.engine.connect(log_, user_);
     log_->trust_topics(topics_version);
     std::unique_lock lock(mutex_);
     if (opened != nullptr) session_ = std::move(opened);

@@ -158,9 +158,9 @@ inline constexpr std::string_view kFunctions[] = {
     "pg_ts_parser_is_visible pg_ts_template_is_visible pg_type_is_visible pg_typeof "
     "session_user shobj_description user version",
     // Values of any type, sequences and variables
-    "alias can_cast_implicitly cast_to_type constant_or_null create_sort_key currval "
+    "alias can_cast_implicitly cast_to_type constant_or_null create_sort_key "
     "enum_code enum_first enum_last enum_range enum_range_boundary getvariable icu_sort_key "
-    "make_type nextval nullif replace_type sleep_ms switch typeof",
+    "make_type nullif replace_type sleep_ms switch typeof",
 };
 inline constexpr std::string_view kCollationPrefix = "icu_collate_";
 

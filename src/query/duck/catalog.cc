@@ -28,9 +28,10 @@ using duckdb::optional_ptr;
 
 constexpr const char* kNeverChange = "rows of a table without a PRIMARY KEY never change";
 
-[[noreturn]] void refuse_index() {
-    refuse("CREATE INDEX is possible only as a statement by itself",
-           "Leave out EXPLAIN or PREPARE.");
+/// The room `ddl` has these statements, and DuckDB gets only the forms that it lacks.
+[[noreturn]] void refuse_form(const std::string& statement) {
+    refuse("this " + statement + " is not possible for a topic",
+           "Write it as PostgreSQL does, without OR REPLACE, EXPLAIN or PREPARE.");
 }
 
 class LogSchema : public duckdb::SchemaCatalogEntry {
@@ -75,19 +76,22 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
 
     optional_ptr<CatalogEntry> CreateTable(CatalogTransaction transaction,
                                            duckdb::BoundCreateTableInfo& info) override {
+        // DuckDB comes here for CREATE TABLE ... AS if the table exists.
+        auto& log = LogTransaction::of(transaction.GetContext(), catalog);
+        if (!log.find(info.Base().table)) refuse_form("CREATE TABLE");
         return create_topic(transaction.GetContext(), *this, info.Base());
     }
-    void DropEntry(ClientContext& context, duckdb::DropInfo& info) override {
-        drop_topic(context, catalog, info);
+    void DropEntry(ClientContext& /*context*/, duckdb::DropInfo& /*info*/) override {
+        refuse_form("DROP");
     }
-    void Alter(CatalogTransaction transaction, duckdb::AlterInfo& info) override {
-        change_topic(transaction.GetContext(), catalog, info);
+    void Alter(CatalogTransaction /*transaction*/, duckdb::AlterInfo& /*info*/) override {
+        refuse_form("ALTER");
     }
 
     optional_ptr<CatalogEntry> CreateIndex(CatalogTransaction /*transaction*/,
                                            duckdb::CreateIndexInfo& /*info*/,
                                            duckdb::TableCatalogEntry& /*table*/) override {
-        refuse_index();
+        refuse_form("CREATE INDEX");
     }
     optional_ptr<CatalogEntry> CreateView(CatalogTransaction /*transaction*/,
                                           duckdb::CreateViewInfo& /*info*/) override {
@@ -102,7 +106,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
     }
     optional_ptr<CatalogEntry> CreateSequence(CatalogTransaction /*transaction*/,
                                               duckdb::CreateSequenceInfo& /*info*/) override {
-        refuse("sequences cannot be stored", "CREATE TEMP SEQUENCE makes one for this session.");
+        refuse_form("CREATE SEQUENCE");
     }
     optional_ptr<CatalogEntry> CreateType(CatalogTransaction /*transaction*/,
                                           duckdb::CreateTypeInfo& /*info*/) override {
@@ -206,7 +210,7 @@ void LogCatalog::DropSchema(ClientContext& /*context*/, duckdb::DropInfo& /*info
 duckdb::unique_ptr<duckdb::LogicalOperator> LogCatalog::BindCreateIndex(
     duckdb::Binder& /*binder*/, duckdb::CreateStatement& /*statement*/,
     duckdb::TableCatalogEntry& /*table*/, duckdb::unique_ptr<duckdb::LogicalOperator> /*plan*/) {
-    refuse_index();
+    refuse_form("CREATE INDEX");
 }
 
 duckdb::PhysicalOperator& LogCatalog::PlanDelete(ClientContext& /*context*/,

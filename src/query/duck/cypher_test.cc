@@ -511,13 +511,13 @@ cypher::Value read_shown(const cypher::Value& value) {
     const Map& map = value.map();
     const auto at = [&](const char* name) { return map.at(name); };
     if (map.size() == 3 && map.contains("labels") && map.contains("props")) {
-        Node node{.id = at("id").integer(), .properties = at("props").map()};
+        cypher::Node node{.id = at("id").integer(), .properties = at("props").map()};
         for (const Value& label : at("labels").list()) node.labels.push_back(label.text());
-        return Value(std::make_shared<Node>(std::move(node)));
+        return Value(std::make_shared<cypher::Node>(std::move(node)));
     }
     if (map.size() == 5 && map.contains("from") && map.contains("props")) {
         const auto end = [&](const char* name) {
-            return std::make_shared<Node>(Node{.id = at(name).integer()});
+            return std::make_shared<cypher::Node>(cypher::Node{.id = at(name).integer()});
         };
         return Value(std::make_shared<Relationship>(Relationship{.id = at("id").integer(),
                                                                  .type = at("type").text(),

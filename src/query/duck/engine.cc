@@ -22,12 +22,14 @@
 #include "duck/row_locks.h"
 #include "duck/rules.h"
 #include "duck/scan_plan.h"
+#include "duck/sequences.h"
 #include "duck/session.h"
 #include "duck/sparql_functions.h"
 #include "duck/sparql_statement.h"
 #include "duck/spill_cipher.h"
 #include "duck/spill_space.h"
 #include "duck/tail_scan.h"
+#include "duck/written_rows.h"
 #include "engine/engine.h"
 
 namespace dlog::duck {
@@ -168,6 +170,8 @@ class DuckEngine : public engine::Engine {
         add_tail_function(*database->instance);
         add_index_scan_function(*database->instance);
         add_import_function(*database->instance);
+        add_offered_function(*database->instance);
+        add_sequence_functions(*database->instance);
         add_row_function(*database->instance);
         add_lock_functions(*database->instance);
         add_sparql_functions(*database->instance);

@@ -148,7 +148,8 @@ class ImportStatement final : public engine::Statement {
         }
         const Offer offer(session_.context(), std::move(import));
         const auto statement = DuckStatement::prepare(
-            session_, "INSERT INTO " + table_ + " (" + names + ") FROM " + kFunction + "()");
+            session_, "INSERT INTO " + table_ + " (" + names + ") OVERRIDING SYSTEM VALUE FROM " +
+                          kFunction + "()");
         return value_or_raise(statement->run({}));
     }
 

@@ -10,6 +10,7 @@
 #include "duck/row_records.h"
 #include "duck/schema_changes.h"
 #include "duck/transaction.h"
+#include "duck/written_rows.h"
 #include "engine/staged_log.h"
 
 namespace dlog::duck {
@@ -46,7 +47,7 @@ class AppendOperator : public duckdb::PhysicalOperator {
 
     duckdb::unique_ptr<duckdb::GlobalSinkState> GetGlobalSinkState(
         ClientContext& context) const override {
-        auto state = duckdb::make_uniq<State>(table_(context));
+        auto state = duckdb::make_uniq<State>(context, table_(context));
         if (is_returning_) state->returned.emplace(context, types);
         return state;
     }
@@ -56,6 +57,7 @@ class AppendOperator : public duckdb::PhysicalOperator {
         auto& state = input.global_state.Cast<State>();
         if (state.returned) state.returned->Append(rows);
         state.rows.read(context.client, rows);
+        state.collector.add_after(rows);
         for (idx_t row = 0; row < rows.size(); ++row) {
             state.records.push_back(state.rows.record(row));
             state.bytes += size_of(state.records.back());
@@ -73,6 +75,7 @@ class AppendOperator : public duckdb::PhysicalOperator {
         flush(context, state);
         LogTransaction::of(context, state.table.ParentCatalog()).staged().show_added();
         if (state.returned) state.returned->InitializeScan(state.returning);
+        state.collector.finish();
         return duckdb::SinkFinalizeType::READY;
     }
 
@@ -92,9 +95,10 @@ class AppendOperator : public duckdb::PhysicalOperator {
 
   private:
     struct State : duckdb::GlobalSinkState {
-        explicit State(LogTable& to) : table(to), rows(to) {}
+        State(ClientContext& context, LogTable& to) : table(to), rows(to), collector(context, to) {}
         LogTable& table;
         RowRecords rows;
+        RowCollector collector;
         std::vector<engine::NewRecord> records;
         std::size_t bytes = 0;
         std::size_t count = 0;

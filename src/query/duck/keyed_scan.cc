@@ -381,9 +381,12 @@ void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOp
         if (remove.return_chunk && is_keyed(remove.table)) return_deleted(remove);
     }
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_MERGE_INTO &&
-        SessionState::of(input.context)->is_upsert &&
-        is_keyed(plan->Cast<duckdb::LogicalMergeInto>().table))
-        keep_all_rows(plan);
+        is_keyed(plan->Cast<duckdb::LogicalMergeInto>().table)) {
+        if (SessionState::of(input.context)->is_upsert)
+            keep_all_rows(plan);
+        else
+            keep_null_keys(input.context, *plan);
+    }
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_GET &&
         plan->Cast<duckdb::LogicalGet>().function.name == kKeyedScanName) {
         plan = rows_in_place_of(input, plan->Cast<duckdb::LogicalGet>(), above);

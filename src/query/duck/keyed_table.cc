@@ -1,11 +1,14 @@
 #include "duck/keyed_table.h"
 
+#include <algorithm>
+
 #include <duckdb/parser/constraints/not_null_constraint.hpp>
 #include <duckdb/parser/constraints/unique_constraint.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
 
 #include "duck/transaction.h"
+#include "duck/written_rows.h"
 
 namespace dlog::duck {
 
@@ -58,14 +61,27 @@ std::vector<std::size_t> KeyedTable::key_columns() const {
     return key;
 }
 
-duckdb::TableStorageInfo KeyedTable::GetStorageInfo(duckdb::ClientContext& /*context*/) {
+duckdb::TableStorageInfo KeyedTable::GetStorageInfo(duckdb::ClientContext& context) {
     duckdb::TableStorageInfo info;
     duckdb::IndexInfo key;
     key.is_unique = true;
     key.is_primary = true;
     key.is_foreign = false;
     for (const std::size_t column : key_columns()) key.column_set.insert(column);
-    info.index_info.push_back(std::move(key));
+    info.index_info.push_back(key);
+    const Constraints constraints = constraints_of(context, *topic());
+    if (!constraints) return info;
+    key.is_primary = false;
+    const auto exists = [&](const std::string& column) { return ColumnExists(column); };
+    for (const schema::Constraint& unique : *constraints) {
+        if (!unique.is_unique || !unique.condition.empty() ||
+            !std::ranges::all_of(unique.columns, exists))
+            continue;
+        key.column_set.clear();
+        for (const std::string& column : unique.columns)
+            key.column_set.insert(GetColumn(column).Logical().index);
+        info.index_info.push_back(key);
+    }
     return info;
 }
 

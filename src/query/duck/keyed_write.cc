@@ -21,8 +21,10 @@
 #include "duck/keyed_rows.h"
 #include "duck/keyed_scan.h"
 #include "duck/row_records.h"
+#include "duck/table_indexes.h"
 #include "duck/transaction.h"
 #include "duck/vectors.h"
+#include "duck/written_rows.h"
 #include "engine/staged_log.h"
 #include "sparql/fact_record.h"
 #include "sparql/term.h"
@@ -77,13 +79,14 @@ struct Layout {
 };
 
 struct WriteState : duckdb::GlobalSinkState {
-    WriteState(ClientContext& context, const KeyedTable& table)
-        : keys(table), json(table), returned(context, table.GetTypes()) {
+    WriteState(ClientContext& context, KeyedTable& table)
+        : keys(table), json(table), collector(context, table), returned(context, table.GetTypes()) {
         rows.InitializeEmpty(table.GetTypes());
     }
 
     RowKeys keys;
     JsonRows json;
+    RowCollector collector;
     std::optional<KeyedRows> seen;  ///< for a look at one record
     DataChunk rows;
     std::vector<RowChange> removed;
@@ -160,6 +163,7 @@ class RowWriter {
         const bool has_rows = layout_.action != Action::kDelete || layout_.is_returning;
         if (has_rows) arrange(chunk, state.rows);
         if (layout_.is_returning) state.returned.Append(state.rows);
+        if (state.collector.is_wanted()) collect(context, chunk, state);
         if (layout_.action == Action::kDelete) {
             for (idx_t row = 0; row < chunk.size(); ++row) {
                 state.removed.push_back({old_key(context, chunk, row), old_offset(chunk, row)});
@@ -171,7 +175,7 @@ class RowWriter {
         auto keys = state.keys.read(state.rows);
         state.json.read(context, state.rows);
         for (idx_t row = 0; row < chunk.size(); ++row) {
-            state.json.refuse_nulls(row);
+            state.json.check(row);
             std::string value;
             state.json.write(row, value);
             if (layout_.action == Action::kUpdate) {
@@ -194,9 +198,18 @@ class RowWriter {
         changes.add(std::exchange(state.updated, {}));
         check_new(context, changes, state);
         changes.add(std::exchange(state.inserted, {}));
+        state.collector.finish();
     }
 
   private:
+    void collect(ClientContext& context, DataChunk& chunk, WriteState& state) const {
+        if (layout_.action != Action::kDelete) state.collector.add_after(state.rows);
+        if (layout_.action == Action::kInsert) return;
+        std::vector<std::string> keys;
+        for (idx_t row = 0; row < chunk.size(); ++row) keys.push_back(old_key(context, chunk, row));
+        state.collector.add_before(keys);
+    }
+
     /// The columns of the table in their order.
     void arrange(DataChunk& chunk, DataChunk& rows) const {
         DLOG_ASSERT(layout_.columns.size() == rows.ColumnCount(), layout_.columns.size(),
@@ -274,8 +287,8 @@ class RowWriter {
 
     [[noreturn]] void refuse_key(const WriteState& state, const std::string& key) const {
         raise({.sqlstate = "23505",
-               .message =
-                   "duplicate key value violates unique constraint \"" + table_.name + "_pkey\"",
+               .message = "duplicate key value violates unique constraint \"" +
+                          key_index_name(*table_.topic()) + '"',
                .detail = "Key (" + state.keys.names() + ")=(" + key + ") already exists."});
     }
 

@@ -65,7 +65,6 @@ constexpr std::array kOperators = {
     Operator::LOGICAL_ALTER,
     Operator::LOGICAL_CREATE_INDEX,
     Operator::LOGICAL_CREATE_SCHEMA,
-    Operator::LOGICAL_CREATE_SEQUENCE,
     Operator::LOGICAL_DELETE,
     Operator::LOGICAL_DROP,
     Operator::LOGICAL_INSERT,

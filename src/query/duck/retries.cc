@@ -97,4 +97,14 @@ void read_in_transaction(DuckSession& session, const std::function<void()>& body
     });
 }
 
+void repeat_until_written(duckdb::ClientContext& context, const std::function<bool()>& write) {
+    for (int run = 1; !write(); ++run) {
+        if (run == kRunsMost)
+            raise({.sqlstate = "40001",
+                   .message = "could not serialize access: others write all the time"});
+        pause_after(run);
+        if (context.IsInterrupted()) throw duckdb::InterruptException();
+    }
+}
+
 }  // namespace dlog::duck

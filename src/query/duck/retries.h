@@ -24,4 +24,8 @@ void run_in_transaction(DuckSession& session, const std::function<void()>& body)
 /// which DuckDB plans as a statement.
 void read_in_transaction(DuckSession& session, const std::function<void()>& body);
 
+/// Calls `write` until it returns true, which it does unless another writer came in between. Throws
+/// 40001 if that happens too often.
+void repeat_until_written(duckdb::ClientContext& context, const std::function<bool()>& write);
+
 }  // namespace dlog::duck

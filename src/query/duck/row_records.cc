@@ -3,6 +3,8 @@
 #include <optional>
 
 #include "base/assert.h"
+#include "base/utf8.h"
+#include "ddl/column_types.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
@@ -44,8 +46,10 @@ JsonRows::JsonRows(const LogTable& table)
         if (sources[i] < Source::kField) continue;
         const engine::Field& field = table.topic()->fields[field_index(sources[i])];
         if (is_document_ && field.is_key) continue;
-        columns_.push_back(
-            {.index = i, .is_required = field.is_required, .cells = JsonColumn(field.name)});
+        columns_.push_back({.index = i,
+                            .is_required = field.is_required,
+                            .length_most = ddl::length_of(field.type).value_or(SIZE_MAX),
+                            .cells = JsonColumn(field.name)});
     }
 }
 
@@ -54,9 +58,23 @@ void JsonRows::read(ClientContext& context, DataChunk& rows) {
         column.cells.read(context, rows.data[column.index], rows.size());
 }
 
-void JsonRows::refuse_nulls(idx_t row) const {
-    for (const Column& column : columns_)
-        if (column.is_required && column.cells.is_null(row)) refuse_null_in(table_, column.index);
+void JsonRows::check(idx_t row) const {
+    for (const Column& column : columns_) {
+        const bool is_null = column.cells.is_null(row);
+        if (is_null && column.is_required) refuse_null_in(table_, column.index);
+        if (is_null || column.length_most == SIZE_MAX) continue;
+        std::string_view text = column.cells.text(row);
+        // As in PostgreSQL, blanks at the end are no error.
+        text = text.substr(0, text.find_last_not_of(' ') + 1);
+        if (text.size() <= column.length_most || count_characters(text) <= column.length_most)
+            continue;
+        const std::string& type =
+            table_.topic()->fields[field_index(table_.sources()[column.index])].type;
+        raise({.sqlstate = "22001",
+               .message = std::string("value too long for type character") +
+                          (type.starts_with("CHAR(") ? "(" : " varying(") +
+                          std::to_string(column.length_most) + ')'});
+    }
 }
 
 void JsonRows::write_document(idx_t row, std::string& to) const {
@@ -101,7 +119,7 @@ engine::NewRecord RowRecords::record(idx_t row) {
     engine::NewRecord record{.topic = table_.topic()};
     for (const Column& column : columns_) set(record, column, row);
     // A whole value is taken as other clients' are.
-    if (!record.value) json_.refuse_nulls(row);
+    if (!record.value) json_.check(row);
     buffer_.clear();
     json_.write(row, buffer_);
     if (buffer_.empty()) return record;

@@ -6,12 +6,10 @@
 #include <duckdb/parser/parsed_data/pragma_info.hpp>
 #include <duckdb/parser/statement/alter_statement.hpp>
 #include <duckdb/parser/statement/multi_statement.hpp>
-#include <duckdb/parser/statement/vacuum_statement.hpp>
 
 #include "duck/allow_list.h"
 #include "duck/errors.h"
 #include "duck/numeric.h"
-#include "duck/schema_changes.h"
 
 namespace dlog::duck {
 namespace {
@@ -37,7 +35,6 @@ void check_entry(CatalogType type, const char* verb) {
         case CatalogType::SCHEMA_ENTRY:
         case CatalogType::VIEW_ENTRY:
         case CatalogType::INDEX_ENTRY:
-        case CatalogType::SEQUENCE_ENTRY:
         case CatalogType::TYPE_ENTRY:
         case CatalogType::MACRO_ENTRY:
         case CatalogType::TABLE_MACRO_ENTRY:
@@ -48,14 +45,6 @@ void check_entry(CatalogType type, const char* verb) {
     }
 }
 
-void check_created(const duckdb::CreateInfo& info) {
-    check_entry(info.type, "CREATE ");
-    if (info.type != CatalogType::TABLE_ENTRY || info.temporary) return;
-    // Here, since DuckDB would first ask for a key in the other table.
-    for (const auto& constraint : info.Cast<duckdb::CreateTableInfo>().constraints)
-        if (constraint->type == duckdb::ConstraintType::FOREIGN_KEY) refuse_constraint(*constraint);
-}
-
 void check_altered(const duckdb::AlterInfo& info) {
     switch (info.type) {
         case AlterType::ALTER_TABLE:
@@ -64,7 +53,7 @@ void check_altered(const duckdb::AlterInfo& info) {
             return;
         case AlterType::SET_COMMENT:
         case AlterType::SET_COLUMN_COMMENT:
-            refuse("comments are not kept", "Leave out COMMENT.");
+            refuse("COMMENT ON is possible only as a statement by itself");
         case AlterType::ALTER_DATABASE:
             forbid("ALTER DATABASE");
         case AlterType::CHANGE_OWNERSHIP:
@@ -116,7 +105,7 @@ void check_kind(duckdb::SQLStatement& statement) {
         case StatementType::CALL_STATEMENT:
             return;
         case StatementType::CREATE_STATEMENT:
-            return check_created(*statement.Cast<duckdb::CreateStatement>().info);
+            return check_entry(statement.Cast<duckdb::CreateStatement>().info->type, "CREATE ");
         case StatementType::DROP_STATEMENT:
             return check_entry(statement.Cast<duckdb::DropStatement>().info->type, "DROP ");
         case StatementType::ALTER_STATEMENT:
@@ -134,12 +123,6 @@ void check_kind(duckdb::SQLStatement& statement) {
             return check_kind(*statement.Cast<duckdb::PrepareStatement>().statement);
         case StatementType::MULTI_STATEMENT:
             refuse_several(statement.Cast<duckdb::MultiStatement>());
-        case StatementType::VACUUM_STATEMENT:
-            refuse(std::string(statement.Cast<duckdb::VacuumStatement>().info->options.analyze
-                                   ? "ANALYZE"
-                                   : "VACUUM") +
-                       " is not needed",
-                   "Leave it out: the node keeps its tables in order by itself.");
         case StatementType::COPY_STATEMENT:
             forbid(
                 "COPY with a file of the server",
@@ -157,6 +140,7 @@ void check_kind(duckdb::SQLStatement& statement) {
         case StatementType::LOGICAL_PLAN_STATEMENT:
         case StatementType::RELATION_STATEMENT:
         case StatementType::UPDATE_EXTENSIONS_STATEMENT:
+        case StatementType::VACUUM_STATEMENT:
         case StatementType::VARIABLE_SET_STATEMENT:
             break;
     }

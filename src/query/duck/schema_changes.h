@@ -1,5 +1,5 @@
-/// CREATE, DROP and ALTER TABLE. Each takes effect at once, whatever becomes of the transaction
-/// around it.
+/// The topic that CREATE TABLE ... AS makes. All other statements about tables are in the room
+/// `ddl`.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -7,14 +7,8 @@
 
 namespace dlog::duck {
 
-/// Null if there is such a topic already and the statement says IF NOT EXISTS.
+/// Null if there is such a topic and the statement says IF NOT EXISTS. Throws.
 LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntry& schema,
                        duckdb::CreateTableInfo& info);
-void drop_topic(duckdb::ClientContext& context, duckdb::Catalog& catalog, duckdb::DropInfo& info);
-void change_topic(duckdb::ClientContext& context, duckdb::Catalog& catalog,
-                  duckdb::AlterInfo& info);
-
-/// Throws: a topic does not keep the constraint.
-[[noreturn]] void refuse_constraint(const duckdb::Constraint& constraint);
 
 }  // namespace dlog::duck

@@ -4,6 +4,7 @@
 
 #include "base/result.h"
 #include "duck/cypher_statement.h"
+#include "duck/ddl_statement.h"
 #include "duck/errors.h"
 #include "duck/import_statement.h"
 #include "duck/index_statement.h"
@@ -83,7 +84,7 @@ Result<std::unique_ptr<engine::Statement>> DuckSession::prepare(std::string_view
         // First of all, since DuckDB's parser would refuse the text or read it otherwise.
         const std::string sql = mark_row_locks(expand_models(spell_bytes(std::string(text))));
         refuse_long_numbers(sql);
-        if (auto index = prepare_index_statement(*this, sql)) return index;
+        if (auto definition = prepare_ddl(*this, sql)) return definition;
         if (auto import = prepare_import(*this, sql)) return import;
         if (const auto call = parse_call(context(), sql)) {
             if (auto index = prepare_index_statement(*this, *call)) return index;

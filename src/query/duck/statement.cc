@@ -8,6 +8,7 @@
 #include "duck/answer_file.h"
 #include "duck/catalog.h"
 #include "duck/column_names.h"
+#include "duck/constraint_checks.h"
 #include "duck/errors.h"
 #include "duck/numeric.h"
 #include "duck/operand_types.h"
@@ -387,6 +388,18 @@ std::unique_ptr<engine::Rows> DuckStatement::start(
         return std::make_unique<NoRows>(0);
     }
     const auto parameters = read(values);
+    if (!is_writing_) return start_with(parameters);
+    // DuckDB has all rows of RETURNING before it gives the first.
+    std::unique_ptr<engine::Rows> rows;
+    write_checked(session_, *parsed_, text_, [&] {
+        rows.reset();
+        rows = start_with(parameters);
+    });
+    return rows;
+}
+
+std::unique_ptr<engine::Rows> DuckStatement::start_with(
+    const std::vector<duckdb::Value>& parameters) {
     if (point_ || entity_)
         if (auto rows = run_point(parameters)) return rows;
     auto result = query(parameters);

@@ -67,6 +67,7 @@ class DuckStatement : public engine::Statement {
     /// would not help against.
     void repeat(const std::function<std::optional<duckdb::ErrorData>()>& once);
     std::unique_ptr<engine::Rows> start(std::span<const std::optional<std::string>> values);
+    std::unique_ptr<engine::Rows> start_with(const std::vector<duckdb::Value>& parameters);
     /// Null if DuckDB has to run the statement.
     std::unique_ptr<engine::Rows> run_point(const std::vector<duckdb::Value>& parameters);
     /// One attempt of `run_point`, within a transaction. Throws.

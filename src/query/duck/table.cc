@@ -7,8 +7,9 @@
 #include <duckdb/parser/constraints/not_null_constraint.hpp>
 
 #include "base/assert.h"
-#include "duck/column_defaults.h"
+#include "ddl/column_types.h"
 #include "duck/keyed_table.h"
+#include "duck/table_expressions.h"
 #include "duck/transaction.h"
 
 namespace dlog::duck {
@@ -45,14 +46,15 @@ constexpr duckdb::column_t kFirstPlain = kFirstHidden + 100;
 }  // namespace
 
 LogicalType type_of(duckdb::ClientContext& context, const engine::Field& field) {
-    const auto known = duckdb::DefaultTypeGenerator::GetDefaultType(field.type);
+    const std::string type = ddl::engine_type(field.type);
+    const auto known = duckdb::DefaultTypeGenerator::GetDefaultType(type);
     using enum duckdb::LogicalTypeId;
     // The names of these say too little, and DuckDB fails in itself on a type without its details.
     constexpr std::array kIncomplete{INVALID, DECIMAL, ENUM,  LIST,   ARRAY,
                                      MAP,     STRUCT,  UNION, VARIANT};
     if (std::ranges::find(kIncomplete, known) == kIncomplete.end()) return known;
     try {
-        return duckdb::TransformStringToLogicalType(field.type, context);
+        return duckdb::TransformStringToLogicalType(type, context);
     } catch (const std::exception&) {
         return LogicalType::VARCHAR;
     }
@@ -79,7 +81,7 @@ std::unique_ptr<LogTable> LogTable::make(duckdb::ClientContext& context, duckdb:
         const engine::Field& field = topic->fields[i];
         if (!add(field.name, type_of(context, field), source_of_field(i))) continue;
         const duckdb::LogicalIndex column(sources.size() - 1);
-        info.columns.GetColumnMutable(column).SetDefaultValue(default_of(field));
+        info.columns.GetColumnMutable(column).SetDefaultValue(default_of(context, field));
         if (field.is_required)
             info.constraints.push_back(duckdb::make_uniq<duckdb::NotNullConstraint>(column));
     }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "ddl/table.h"
+
 namespace dlog::duck {
 
 using duckdb::LogicalType;
@@ -32,7 +34,10 @@ std::vector<schema::Index> declared_indexes(const engine::Topic& topic) {
 }
 
 std::string key_index_name(const engine::Topic& topic) {
-    return topic.name + "_pkey";
+    return ddl::Table{.name = topic.name,
+                      .constraints = schema::parse_constraints(topic.constraints)
+                                         .value_or(std::vector<schema::Constraint>())}
+        .key_name();
 }
 
 std::vector<TableIndex> usable_indexes(const KeyedTable& table) {

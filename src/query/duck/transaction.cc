@@ -65,6 +65,7 @@ struct LogTransaction::State {
     /// Both by the topic's id. A table that is altered has a view for each set of columns.
     std::multimap<std::string, std::pair<TopicPtr, ViewState>> seen;
     std::map<std::string, std::pair<TopicPtr, Changes>> changes;
+    std::mutex changes_mutex;
     bool has_committed = false;
 };
 
@@ -203,6 +204,8 @@ void LogTransaction::remember(const TopicPtr& topic, const ViewState& state) {
 }
 
 Changes& LogTransaction::changes(const TopicPtr& topic) {
+    // `nextval` asks from any thread of a statement.
+    const std::lock_guard lock(state_->changes_mutex);
     auto& [known, changes] = state_->changes[topic->id];
     known = topic;
     changes.set_step(state_->log.step());

@@ -6,6 +6,7 @@
 #include "duck/errors.h"
 #include "duck/scan_plan.h"
 #include "duck/transaction.h"
+#include "duck/written_rows.h"
 
 namespace dlog::duck {
 namespace {
@@ -25,7 +26,10 @@ class TruncateOperator : public duckdb::PhysicalOperator {
     bool IsSource() const override { return true; }
 
     duckdb::unique_ptr<duckdb::GlobalSinkState> GetGlobalSinkState(
-        ClientContext& /*context*/) const override {
+        ClientContext& context) const override {
+        if (is_referenced(context, *table_.topic()))
+            refuse("a foreign key refers to \"" + table_.name + "\", which has no PRIMARY KEY",
+                   "Use TRUNCATE, with the tables that refer to it.");
         return duckdb::make_uniq<State>();
     }
 

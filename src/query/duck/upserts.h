@@ -12,4 +12,8 @@ bool is_upsert(const duckdb::SQLStatement& statement);
 /// can refuse them.
 void keep_all_rows(duckdb::unique_ptr<duckdb::LogicalOperator>& merge);
 
+/// For ON CONFLICT DO NOTHING, DuckDB keeps one new row of each unique key, and takes NULL for a
+/// key like any other. This keeps all rows that have a NULL in it.
+void keep_null_keys(duckdb::ClientContext& context, duckdb::LogicalOperator& merge);
+
 }  // namespace dlog::duck

@@ -1,0 +1,251 @@
+#include "ddl/rewrites.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/result.h"
+#include "ddl/column_types.h"
+#include "ddl/constraints.h"
+#include "ddl/sequences.h"
+#include "ddl/tables.h"
+#include "ddl/words.h"
+
+namespace dlog::ddl {
+
+using schema::Constraint;
+using schema::ConstraintKind;
+
+namespace {
+
+/// The name of a column, or of a temporary table, that holds values for the time of a statement.
+constexpr const char* kSpare = "dlog_spare";
+
+std::string sql_name(const Table& table) {
+    return "public." + quoted(table.name);
+}
+
+Failure refuse_log(const Table& table, const std::string& change) {
+    return refuse("the rows of " + quoted(table.name) + " never change, so " + change +
+                      ": it has no PRIMARY KEY",
+                  "Give it one first: ALTER TABLE ... ADD COLUMN id BIGSERIAL PRIMARY KEY.");
+}
+
+/// Runs an UPDATE of all rows while the table has these columns, of which none is NOT NULL.
+Done update_as(Database& database, Table& table, std::vector<engine::Field> fields,
+               const std::string& assignments) {
+    for (engine::Field& field : fields) field.is_required = false;
+    Table meanwhile = table_of(table.topic);
+    meanwhile.fields = std::move(fields);
+    DLOG_TRY(save_table(database, meanwhile));
+    table.topic = meanwhile.topic;
+    return database.rewrite("UPDATE " + sql_name(table) + " SET " + assignments);
+}
+
+void rename_in(std::vector<std::string>& columns, const std::string& from, const std::string& to) {
+    std::ranges::replace(columns, from, to);
+}
+
+/// In all of the definition but the fields.
+void rename_in(Table& table, const std::string& from, const std::string& to) {
+    for (Constraint& constraint : table.constraints) {
+        rename_in(constraint.columns, from, to);
+        constraint.condition = with_column_renamed(constraint.condition, from, to);
+        for (std::string& key : constraint.keys) key = with_column_renamed(key, from, to);
+    }
+    for (schema::Index& index : table.indexes)
+        for (schema::IndexColumn& column : index.columns)
+            if (index.label.empty() && column.name == from) column.name = to;
+    for (schema::Comment& comment : table.comments)
+        if (comment.kind == "column" && comment.name == from) comment.name = to;
+}
+
+/// Whether a record's value for the one type is that for the other too, if it fits.
+bool is_written_alike(const std::string& first, const std::string& second) {
+    const auto family = [](const std::string& declared) {
+        const std::string type = engine_type(declared);
+        return !sequence_type(type).empty() ? "BIGINT" : type == "JSONB" ? "JSON" : type;
+    };
+    return family(first) == family(second);
+}
+
+Done change_owner(Database& database, const std::vector<engine::TopicPtr>& sequences,
+                  const std::string& table, const std::string& column) {
+    for (const engine::TopicPtr& topic : sequences) {
+        const auto before = schema::parse_sequence(topic->sequence).value_or(schema::Sequence());
+        DLOG_TRY(change_sequence(
+            database, topic,
+            {.owner_table = table, .owner_column = column.empty() ? before.owner_column : column}));
+    }
+    return {};
+}
+
+/// Fails if SQL cannot copy the table's rows as they are.
+Done check_copy(Database& database, const Table& table, const std::string& change) {
+    const bool is_keyed = table.topic->is_keyed();
+    const std::string condition =
+        is_keyed ? "_error IS NOT NULL" : "_error IS NOT NULL OR _key IS NOT NULL";
+    DLOG_TRY_ASSIGN(const bool has_others, has_rows(database, table, condition));
+    if (!has_others) return {};
+    return refuse("table " + quoted(table.name) + " cannot " + change + ": it has records that " +
+                      (is_keyed ? "" : "have keys or ") + "do not fit its columns",
+                  "Create a new table, and fill it with INSERT INTO ... SELECT.");
+}
+
+}  // namespace
+
+Done fill_column(Database& database, Table& table, const std::string& column) {
+    DLOG_TRY_ASSIGN(const bool is_needed, has_rows(database, table));
+    if (is_needed && table.key_columns().empty())
+        return refuse_log(table, "they cannot get a default");
+    if (is_needed)
+        DLOG_TRY(update_as(database, table, table.fields, quoted(column) + " = DEFAULT"));
+    return save_table(database, table);
+}
+
+Done rename_column(Database& database, Table& table, const std::string& from,
+                   const std::string& to) {
+    DLOG_TRY(check_no_view(database, table.name, from));
+    DLOG_TRY_ASSIGN(const bool has_values,
+                    has_rows(database, table, quoted(from) + " IS NOT NULL"));
+    if (has_values && table.key_columns().empty())
+        return refuse_log(table, "their members keep their names");
+    engine::Field& field = *table.find_field(from);
+    field.name = to;
+    if (has_values && !table.topic->is_document()) {
+        std::vector<engine::Field> both = table.fields;
+        both.push_back({.name = from, .type = field.type});
+        const std::string copy = field.is_key ? "" : quoted(to) + " = " + quoted(from) + ", ";
+        DLOG_TRY(update_as(database, table, std::move(both), copy + quoted(from) + " = NULL"));
+    }
+    rename_in(table, from, to);
+    DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
+        rename_in(key.table_columns, from, to);
+        return Done();
+    }));
+    DLOG_TRY(save_table(database, table));
+    DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, table.name, from));
+    return change_owner(database, sequences, table.name, to);
+}
+
+Done change_type(Database& database, Table& table, const std::string& column,
+                 const std::string& type, const std::string& value) {
+    const std::string name = quoted(column);
+    const std::string cast = "CAST((" + value + ") AS " + engine_type(type) + ')';
+    if (const auto length = length_of(type)) {
+        DLOG_TRY_ASSIGN(
+            const bool is_long,
+            has_rows(database, table, "length(rtrim(" + cast + ")) > " + std::to_string(*length)));
+        if (is_long) return fail("22001", "value too long for type " + type);
+    }
+    engine::Field& field = *table.find_field(column);
+    const std::string differs = is_written_alike(field.type, type)
+                                    ? cast + "::VARCHAR IS DISTINCT FROM " + name + "::VARCHAR"
+                                    : cast + " IS NOT NULL OR " + name + " IS NOT NULL";
+    DLOG_TRY_ASSIGN(const bool is_rewritten, has_rows(database, table, differs));
+    if (is_rewritten && table.key_columns().empty())
+        return refuse_log(table, "their values keep their types");
+    if (is_rewritten && field.is_key)
+        return refuse("the values of column " + name + " cannot change: it is part of the key",
+                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    std::vector<engine::Field> fields = table.fields;
+    fields.push_back({.name = kSpare, .type = type});
+    const auto move = [&](const std::string& to, const std::string& what, const std::string& from) {
+        return update_as(database, table, fields, to + " = " + what + ", " + from + " = NULL");
+    };
+    if (is_rewritten) DLOG_TRY(move(kSpare, cast, name));
+    std::ranges::find(fields, column, &engine::Field::name)->type = field.type = type;
+    if (is_rewritten) DLOG_TRY(move(name, kSpare, kSpare));
+    DLOG_TRY(save_table(database, table));
+    if (!is_rewritten) return {};
+    for (const Constraint& constraint : table.constraints)
+        DLOG_TRY(check_rows(database, table, constraint));
+    return {};
+}
+
+Done add_primary_key(Database& database, Table& table, Constraint key, const std::string& serial) {
+    DLOG_TRY(add_constraint(database, table, std::move(key)));
+    if (table.topic->partition_count != 1)
+        return refuse("a table with a PRIMARY KEY has one partition",
+                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    DLOG_TRY(check_copy(database, table, "get a PRIMARY KEY"));
+    DLOG_TRY_ASSIGN(const bool is_copied, has_rows(database, table));
+    const std::string spare = kSpare;
+    if (is_copied)
+        DLOG_TRY(
+            database.ask("CREATE TEMP TABLE " + spare + " AS SELECT * FROM " + sql_name(table)));
+    Settings settings = keyed_settings();
+    settings.erase("partitions");
+    DLOG_TRY(save_table(database, table, std::move(settings)));
+    if (!is_copied) return {};
+    std::string columns;
+    for (const engine::Field& field : table.fields)
+        if (field.name != serial) columns += (columns.empty() ? "" : ", ") + quoted(field.name);
+    Done copied = database.rewrite("INSERT INTO " + sql_name(table) + " (" + columns + ") SELECT " +
+                                   columns + " FROM temp." + spare);
+    if (!copied && copied.error().sqlstate == "23505")
+        copied.error().message = "could not create unique index " + quoted(table.key_name());
+    DLOG_TRY(std::move(copied));
+    DLOG_TRY(database.ask("DROP TABLE temp." + spare));
+    return {};
+}
+
+Done drop_primary_key(Database& database, Table& table, bool cascades) {
+    const std::vector<std::string> columns = table.key_columns();
+    DLOG_TRY(drop_referring_keys(database, table, "constraint " + table.key_name(), cascades,
+                                 [&](const Table&, const Constraint& key) {
+                                     return std::ranges::is_permutation(key.table_columns, columns);
+                                 }));
+    DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database, table));
+    if (is_filled || !table.topic->secrecy.empty())
+        return refuse("the PRIMARY KEY of " + quoted(table.name) + " is the key of its records",
+                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    // The topic's old records would be rows of a log.
+    DLOG_TRY(database.drop(std::exchange(table.topic, nullptr)));
+    std::erase_if(table.constraints,
+                  [](const Constraint& line) { return line.kind == ConstraintKind::kPrimaryKey; });
+    for (engine::Field& field : table.fields)
+        field.is_required = std::exchange(field.is_key, false) || field.is_required;
+    return save_table(database, table, {{"partitions", "1"}, {"retention.ms", "-1"}});
+}
+
+/// A topic keeps its name, so a new one gets the rows.
+Done rename_table(Database& database, Table& table, const std::string& name) {
+    const engine::TopicPtr old = table.topic;
+    const bool is_plain = old->model == "table" || old->model == "log" || old->model.empty();
+    if (!is_plain || !old->secrecy.empty() || !old->view.empty() || old->fields.empty())
+        return refuse("only a plain table can be renamed: a new topic gets its rows",
+                      "Create the new one, and fill it with INSERT INTO ... SELECT.");
+    DLOG_TRY(check_free(database, name));
+    DLOG_TRY(check_no_view(database, old->name));
+    DLOG_TRY(check_copy(database, table, "be renamed"));
+    DLOG_TRY(database.check_deferred());
+    DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
+        key.table = name;
+        return Done();
+    }));
+    for (const Constraint& key : std::vector(table.constraints)) {
+        if (key.kind != ConstraintKind::kForeignKey || key.table == name) continue;
+        DLOG_TRY(change_referenced(database, table, key,
+                                   [&](Table&, Constraint& line) { line.table = name; }));
+    }
+    for (Constraint& line : table.constraints)
+        if (line.table == old->name) line.table = name;
+    if (old->is_keyed() && table.find_constraint(table.key_name()) == nullptr)
+        table.constraints.push_back(
+            {table.key_name(), ConstraintKind::kPrimaryKey, table.key_columns()});
+    table.name = name;
+    table.topic = nullptr;
+    Settings settings = {{"partitions", std::to_string(old->partition_count)},
+                         {"retention.ms", "-1"}};
+    DLOG_TRY(save_table(database, table, old->is_keyed() ? keyed_settings() : settings));
+    DLOG_TRY(database.rewrite("INSERT INTO " + sql_name(table) + " SELECT * FROM public." +
+                              quoted(old->name)));
+    DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, old->name));
+    DLOG_TRY(change_owner(database, sequences, name, {}));
+    database.notice("the new topic " + quoted(name) + " has the rows of " + quoted(old->name) +
+                    ", but not its history, its access rules or Kafka's settings");
+    DLOG_TRY(drop_companion(database, old->name));
+    return database.drop(old);
+}
+
+}  // namespace dlog::ddl

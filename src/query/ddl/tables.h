@@ -1,0 +1,24 @@
+/// The statements about whole tables. Each reader stands behind the word TABLE, or behind TRUNCATE.
+/// `text` is the whole statement, which the engine runs if it is about a temporary table.
+#pragma once
+
+#include <string>
+
+#include "ddl/table.h"
+
+namespace dlog::ddl {
+
+[[nodiscard]] Done create_table(Database& database, SqlReader& reader);
+[[nodiscard]] Done create_temporary_table(Database& database, SqlReader& reader);
+[[nodiscard]] Done alter_table(Database& database, SqlReader& reader, const std::string& text);
+[[nodiscard]] Done drop_tables(Database& database, SqlReader& reader);
+[[nodiscard]] Done truncate_tables(Database& database, SqlReader& reader);
+
+/// Reads `(partitions = 3, "retention.ms" = 7 * 86400000)`. Leaves out what only tells PostgreSQL
+/// how to store a table.
+[[nodiscard]] Result<Settings> read_settings(Database& database, SqlReader& reader);
+/// Fails with 2BP01 if a view reads the table, or this column of it.
+[[nodiscard]] Done check_no_view(Database& database, const std::string& table,
+                                 const std::string& column = {});
+
+}  // namespace dlog::ddl

@@ -1,0 +1,75 @@
+#include "ddl/violations.h"
+
+#include "ddl/words.h"
+#include "schema/names.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+namespace {
+
+/// Whether the rest of an index's key only says how it is ordered.
+bool is_order(const SqlReader& reader) {
+    const SqlToken& token = reader.peek();
+    return token.is("asc") || token.is("desc") || token.is("nulls") || token.is("collate") ||
+           (token.kind == SqlToken::Kind::kWord && token.value().ends_with("_ops"));
+}
+
+std::string key_text(const std::string& keys, const std::string& values) {
+    return "Key (" + keys + ")=(" + values + ")";
+}
+
+}  // namespace
+
+std::vector<std::string> unique_keys(const schema::Constraint& unique) {
+    std::vector<std::string> keys;
+    for (std::size_t i = 0; i < unique.columns.size(); ++i) {
+        if (!unique.columns[i].empty()) {
+            keys.push_back(quoted(unique.columns[i]));
+            continue;
+        }
+        SqlReader reader(unique.keys.at(i));
+        keys.push_back('(' + std::string(schema::take_until(reader, is_order)) + ')');
+    }
+    return keys;
+}
+
+engine::Error duplicate_key(const schema::Constraint& unique, const std::string& values) {
+    std::string keys;
+    for (std::size_t i = 0; i < unique.columns.size(); ++i) {
+        keys += i == 0 ? "" : ", ";
+        keys += unique.columns[i].empty() ? unique.keys[i] : schema::quoted_name(unique.columns[i]);
+    }
+    return {.sqlstate = "23505",
+            .message = "duplicate key value violates unique constraint " + quoted(unique.name),
+            .detail = key_text(keys, values) + " already exists."};
+}
+
+engine::Error missing_key(const std::string& table, const schema::Constraint& key,
+                          const std::string& values) {
+    return {.sqlstate = "23503",
+            .message = "insert or update on table " + quoted(table) +
+                       " violates foreign key constraint " + quoted(key.name),
+            .detail = key_text(schema::identifiers_text(key.columns), values) +
+                      " is not present in table " + quoted(key.table) + '.'};
+}
+
+engine::Error referenced_key(const std::string& table, const schema::Constraint& key,
+                             const std::string& values) {
+    return {.sqlstate = "23503",
+            .message = "update or delete on table " + quoted(key.table) +
+                       " violates foreign key constraint " + quoted(key.name) + " on table " +
+                       quoted(table),
+            .detail = key_text(schema::identifiers_text(key.table_columns), values) +
+                      " is still referenced from table " + quoted(table) + '.'};
+}
+
+engine::Error failed_check(const std::string& table, const schema::Constraint& check,
+                           const std::string& values) {
+    return {.sqlstate = "23514",
+            .message = "new row for relation " + quoted(table) + " violates check constraint " +
+                       quoted(check.name),
+            .detail = "Failing row contains (" + values + ")."};
+}
+
+}  // namespace dlog::ddl

@@ -1,0 +1,28 @@
+/// The errors of rows that break a constraint. The words are PostgreSQL's, since frameworks read
+/// them. `values` are those of the key, as in `7, ann`.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "engine/error.h"
+#include "schema/constraints.h"
+
+namespace dlog::ddl {
+
+/// The SQL of what a UNIQUE constraint or a unique index keeps apart.
+[[nodiscard]] std::vector<std::string> unique_keys(const schema::Constraint& unique);
+
+[[nodiscard]] engine::Error duplicate_key(const schema::Constraint& unique,
+                                          const std::string& values);
+/// A row of `table` names a key that is not there.
+[[nodiscard]] engine::Error missing_key(const std::string& table, const schema::Constraint& key,
+                                        const std::string& values);
+/// A key was removed that a row of `table` names.
+[[nodiscard]] engine::Error referenced_key(const std::string& table, const schema::Constraint& key,
+                                           const std::string& values);
+/// `values` are those of the whole row.
+[[nodiscard]] engine::Error failed_check(const std::string& table, const schema::Constraint& check,
+                                         const std::string& values);
+
+}  // namespace dlog::ddl

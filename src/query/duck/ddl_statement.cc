@@ -1,0 +1,221 @@
+#include "duck/ddl_statement.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "ddl/statement.h"
+#include "ddl/words.h"
+#include "duck/constraint_checks.h"
+#include "duck/errors.h"
+#include "duck/index_statement.h"
+#include "duck/missing_entries.h"
+#include "duck/retries.h"
+#include "duck/sequences.h"
+#include "duck/session.h"
+#include "duck/statement.h"
+#include "duck/table_expressions.h"
+#include "duck/transaction_hooks.h"
+#include "duck/written_rows.h"
+#include "engine/client.h"
+
+namespace dlog::duck {
+namespace {
+
+using ddl::Done;
+using duckdb::CatalogType;
+using engine::Result;
+using engine::TopicPtr;
+
+/// ON COMMIT DROP
+class DroppedAtCommit : public TransactionPart {
+  public:
+    explicit DroppedAtCommit(const std::string& table)
+        : statement_("DROP TABLE IF EXISTS temp." + ddl::quoted(table)) {}
+    void before_commit(DuckSession& session) override {
+        value_or_raise(DuckStatement::prepare(session, statement_)->run({}));
+    }
+
+  private:
+    std::string statement_;
+};
+
+class SessionDatabase : public ddl::Database {
+  public:
+    explicit SessionDatabase(DuckSession& session)
+        : session_(session), context_(session.context()) {}
+
+    Result<std::vector<TopicPtr>> topics() override {
+        return in_transaction([&] { return value_or_raise(transaction().log().topics()); });
+    }
+    Result<TopicPtr> find(const std::string& name) override {
+        return in_transaction([&] { return transaction().find(name); });
+    }
+    engine::Error missing(const std::string& name) override {
+        const duckdb::EntryLookupInfo lookup(CatalogType::TABLE_ENTRY, name);
+        return in_transaction([&] { explain_missing(transaction().log(), lookup); }).error();
+    }
+    Done create(engine::NewTopic topic) override {
+        return in_transaction(
+            [&] { value_or_raise(transaction().log().create(std::move(topic))); });
+    }
+    Done alter(const TopicPtr& topic, engine::TopicChange change) override {
+        return in_transaction(
+            [&] { value_or_raise(transaction().log().alter(topic, std::move(change))); });
+    }
+    Done drop(const TopicPtr& topic) override {
+        return in_transaction([&] { value_or_raise(transaction().log().drop(topic)); });
+    }
+
+    Result<std::optional<std::string>> ask(const std::string& sql) override {
+        return caught([&]() -> std::optional<std::string> {
+            if (context_.IsInterrupted()) throw duckdb::InterruptException();
+            const auto statement = DuckStatement::prepare(session_, sql);
+            const auto rows = value_or_raise(statement->run({}));
+            std::optional<std::string> first;
+            while (const engine::Chunk* const chunk = value_or_raise(rows->next())) {
+                const bool is_text = statement->columns()[0].type == engine::Type::kText;
+                if (!first && is_text && chunk->row_count > 0 && !chunk->columns[0].is_null_at(0))
+                    first = chunk->columns[0].at<std::string_view>(0);
+            }
+            return first;
+        });
+    }
+    Done rewrite(const std::string& sql) override {
+        const CheckingScope scope(context_, Checking::kWaived);
+        const auto done = ask(sql);
+        return done ? Done() : std::unexpected(done.error());
+    }
+    Result<std::string> type_name(std::string_view type) override {
+        auto name = in_transaction([&] {
+            return duckdb::TransformStringToLogicalType(std::string(type), context_).ToString();
+        });
+        if (name || name.error().sqlstate == "0A000") return name;
+        return ddl::fail("42704", "type " + ddl::quoted(type.substr(0, 200)) + " does not exist");
+    }
+    Done check_expression(std::string_view sql, bool is_default) override {
+        return in_transaction([&] { check_table_expression(context_, sql, is_default); });
+    }
+    Done check_index(const engine::Topic& topic, schema::Index& index) override {
+        return in_transaction([&] { duck::check_index(context_, topic, index); });
+    }
+    void notice(std::string message) override {
+        if (engine::Client* const client = session_.state().client)
+            client->notice({.sqlstate = "00000", .message = std::move(message)});
+    }
+
+    Result<ddl::SequenceValue> value_of(const TopicPtr& sequence) override {
+        return in_transaction([&] { return sequence_value(context_, sequence); });
+    }
+    Done set_value(const TopicPtr& sequence, ddl::SequenceValue value) override {
+        return in_transaction([&] { set_sequence_value(context_, sequence, value); });
+    }
+
+    Done defer(std::vector<std::string> names, bool is_deferred) override {
+        return caught([&] { defer_constraints(session_, names, is_deferred); });
+    }
+    Done check_deferred() override {
+        return caught([&] { duck::check_deferred(session_); });
+    }
+
+    bool is_temporary(const std::string& name) override {
+        const auto has = [&](CatalogType type) {
+            return static_cast<bool>(duckdb::Catalog::GetCatalog(context_, TEMP_CATALOG)
+                                         .GetEntry(context_, DEFAULT_SCHEMA, {type, name},
+                                                   duckdb::OnEntryNotFound::RETURN_NULL));
+        };
+        // If the transaction has failed, the next call says so.
+        return in_transaction(
+                   [&] { return has(CatalogType::TABLE_ENTRY) || has(CatalogType::INDEX_ENTRY); })
+            .value_or(false);
+    }
+    void drop_at_commit(const std::string& temporary_table) override {
+        join_transaction(session_, std::make_shared<DroppedAtCommit>(temporary_table));
+    }
+    const schema::Sequence* temporary_sequence(const std::string& name) override {
+        return duck::temporary_sequence(context_, name);
+    }
+    Done set_temporary_sequence(const std::string& name,
+                                std::optional<schema::Sequence> sequence) override {
+        return caught([&] { duck::set_temporary_sequence(context_, name, std::move(sequence)); });
+    }
+
+  private:
+    LogTransaction& transaction() { return LogTransaction::of(context_); }
+
+    /// The room `ddl` knows no exceptions. Its SQL is not the client's, so errors get no position.
+    template <class Body, class T = std::invoke_result_t<Body>>
+    static Result<T> caught(const Body& body) {
+        try {
+            if constexpr (std::is_void_v<T>) {
+                body();
+                return {};
+            } else {
+                return body();
+            }
+        } catch (const std::exception& thrown) {
+            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+    }
+    /// Catches within DuckDB's call, which would give up the transaction for an exception.
+    template <class Body, class T = std::invoke_result_t<Body>>
+    Result<T> in_transaction(const Body& body) {
+        std::optional<Result<T>> result;
+        const Done ran = caught(
+            [&] { context_.RunFunctionInTransaction([&] { result.emplace(caught(body)); }); });
+        return ran ? *std::move(result) : std::unexpected(ran.error());
+    }
+
+    DuckSession& session_;
+    duckdb::ClientContext& context_;
+};
+
+class DdlStatement : public engine::Statement {
+  public:
+    DdlStatement(DuckSession& session, ddl::Kind kind, std::string text)
+        : session_(session), kind_(kind), text_(std::move(text)) {}
+
+    std::string_view tag() const override { return kind_.tag; }
+    std::span<const engine::Column> parameters() const override { return {}; }
+    std::span<const engine::Column> columns() const override { return {}; }
+
+    Result<std::unique_ptr<engine::Rows>> run(
+        std::span<const std::optional<std::string>> /*values*/) override {
+        DLOG_TRY(run_ddl(session_, kind_,
+                         [&](ddl::Database& database) { return ddl::run(database, text_); }));
+        return std::make_unique<NoRows>(0);
+    }
+
+  private:
+    DuckSession& session_;
+    const ddl::Kind kind_;
+    const std::string text_;
+};
+
+}  // namespace
+
+std::unique_ptr<engine::Statement> prepare_ddl(DuckSession& session, const std::string& text) {
+    const auto kind = ddl::kind_of(text);
+    if (!kind) return nullptr;
+    session.expect_no_failure();
+    return std::make_unique<DdlStatement>(session, *kind, text);
+}
+
+Done run_ddl(DuckSession& session, const ddl::Kind& kind,
+             const std::function<Done(ddl::Database&)>& run) {
+    try {
+        session.expect_no_failure();
+        if (kind.is_writing) session.expect_writable(std::string(kind.tag));
+        session.context().ClearInterrupt();
+        run_in_transaction(session, [&] {
+            SessionDatabase database(session);
+            value_or_raise(run(database));
+        });
+        return {};
+    } catch (const std::exception& thrown) {
+        session.note_failure();
+        return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+    }
+}
+
+}  // namespace dlog::duck

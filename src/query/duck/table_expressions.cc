@@ -1,0 +1,171 @@
+#include "duck/table_expressions.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include <duckdb/catalog/catalog_entry/scalar_function_catalog_entry.hpp>
+#include <duckdb/catalog/catalog_entry/scalar_macro_catalog_entry.hpp>
+#include <duckdb/function/scalar_macro_function.hpp>
+#include <duckdb/parser/expression/cast_expression.hpp>
+#include <duckdb/parser/expression/function_expression.hpp>
+#include <duckdb/parser/expression/subquery_expression.hpp>
+#include <duckdb/parser/parsed_expression_iterator.hpp>
+
+#include "base/ascii.h"
+#include "duck/errors.h"
+#include "duck/plain_select.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ExpressionClass;
+using duckdb::ParsedExpression;
+
+/// Functions that tell the time, or who writes.
+constexpr std::array kCircumstances = {"now",
+                                       "today",
+                                       "current_date",
+                                       "get_current_time",
+                                       "get_current_timestamp",
+                                       "transaction_timestamp",
+                                       "statement_timestamp",
+                                       "clock_timestamp",
+                                       "current_user"};
+/// Functions that give each row another value.
+constexpr std::array kGenerators = {"nextval", "random", "gen_random_uuid", "uuid_generate_v4",
+                                    "uuid",    "uuidv4", "uuidv7"};
+/// The names of functions that read the catalog or the session begin so.
+constexpr std::array kCatalogReaders = {
+    "pg_",         "dlog_",         "has_",        "to_reg",          "current_",
+    "format_type", "inet_",         "getvariable", "obj_description", "col_description",
+    "shobj_",      "in_search_path"};
+/// Macros call macros no deeper than this.
+constexpr int kMacrosMost = 16;
+
+class Judge {
+  public:
+    Judge(duckdb::ClientContext& context, bool is_default)
+        : context_(context), is_default_(is_default) {}
+
+    /// `macros` counts the macros of the server that the expression stands in.
+    void check(const ParsedExpression& expression, int macros = 0) const {
+        switch (expression.GetExpressionClass()) {
+            case ExpressionClass::FUNCTION:
+                check_function(expression.Cast<duckdb::FunctionExpression>().function_name, macros);
+                break;
+            case ExpressionClass::CAST:
+                // Such a cast looks a name up.
+                if (lower_ascii(expression.Cast<duckdb::CastExpression>().cast_type.ToString())
+                        .contains("reg"))
+                    refuse_part("a cast to a name of the catalog");
+                break;
+            case ExpressionClass::BETWEEN:
+            case ExpressionClass::CASE:
+            case ExpressionClass::COLLATE:
+            case ExpressionClass::COLUMN_REF:
+            case ExpressionClass::COMPARISON:
+            case ExpressionClass::CONJUNCTION:
+            case ExpressionClass::CONSTANT:
+            case ExpressionClass::LAMBDA:
+            case ExpressionClass::OPERATOR:
+                break;
+            case ExpressionClass::SUBQUERY:
+                return check_list_search(expression.Cast<duckdb::SubqueryExpression>(), macros);
+            default:
+                refuse_part(expression.ToString());
+        }
+        duckdb::ParsedExpressionIterator::EnumerateChildren(
+            expression, [&](const ParsedExpression& child) { check(child, macros); });
+    }
+
+  private:
+    [[noreturn]] void refuse_part(const std::string& part) const {
+        refuse(std::string(is_default_ ? "a default" : "a constraint") + " cannot have " + part,
+               "Other users compute it with their rights, so it may read nothing but its row.");
+    }
+
+    /// DuckDB reads `x = ANY (list)` as `x = ANY (SELECT unnest(list))`. No other query is allowed.
+    void check_list_search(const duckdb::SubqueryExpression& search, int macros) const {
+        const duckdb::SelectNode* const select = as_plain_select(*search.subquery->node);
+        const bool is_one_value =
+            select != nullptr && search.child && select->select_list.size() == 1 &&
+            select->from_table->type == duckdb::TableReferenceType::EMPTY_FROM &&
+            !select->where_clause && select->modifiers.empty() &&
+            select->select_list[0]->GetExpressionClass() == ExpressionClass::FUNCTION;
+        if (!is_one_value) refuse_part("a subquery");
+        const auto& call = select->select_list[0]->Cast<duckdb::FunctionExpression>();
+        if (!equal_ignoring_case(call.function_name, "unnest")) refuse_part("a subquery");
+        check(*search.child, macros);
+        duckdb::ParsedExpressionIterator::EnumerateChildren(
+            call, [&](const ParsedExpression& child) { check(child, macros); });
+    }
+
+    void check_function(const std::string& written, int macros) const {
+        const std::string name = lower_ascii(written);
+        const auto is_name = [&](const char* other) { return name == other; };
+        if (std::ranges::any_of(kCircumstances, is_name)) return;
+        if (is_default_ && std::ranges::any_of(kGenerators, is_name)) return;
+        const bool reads_catalog = std::ranges::any_of(
+            kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
+        if (reads_catalog || macros > kMacrosMost) refuse_part("the function " + name);
+        const auto entry = duckdb::Catalog::GetSystemCatalog(context_).GetEntry(
+            context_, DEFAULT_SCHEMA,
+            duckdb::EntryLookupInfo(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, name),
+            duckdb::OnEntryNotFound::RETURN_NULL);
+        if (!entry) raise({.sqlstate = "42883", .message = "function " + name + " does not exist"});
+        if (entry->type == duckdb::CatalogType::MACRO_ENTRY) {
+            for (const auto& macro : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros)
+                check(*macro->Cast<duckdb::ScalarMacroFunction>().expression, macros + 1);
+            return;
+        }
+        const auto is_pure = [](const duckdb::ScalarFunction& function) {
+            return function.GetStability() == duckdb::FunctionStability::CONSISTENT;
+        };
+        if (entry->type != duckdb::CatalogType::SCALAR_FUNCTION_ENTRY ||
+            !std::ranges::all_of(
+                entry->Cast<duckdb::ScalarFunctionCatalogEntry>().functions.functions, is_pure))
+            refuse_part("the function " + name);
+    }
+
+    duckdb::ClientContext& context_;
+    const bool is_default_;
+};
+
+duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context,
+                                                  std::string_view sql, bool is_default) {
+    // The text later stands within statements, so it must not close a bracket that it finds open.
+    // The parser sees to that, since it gets the text without any.
+    duckdb::Parser parser(context.GetParserOptions());
+    parser.ParseQuery("SELECT " + std::string(sql) + "\nAS checked");
+    auto* const statement = parser.statements.size() == 1 ? parser.statements[0].get() : nullptr;
+    const bool is_select = statement && statement->type == duckdb::StatementType::SELECT_STATEMENT;
+    const duckdb::SelectNode* const select =
+        is_select ? as_plain_select(*statement->Cast<duckdb::SelectStatement>().node) : nullptr;
+    if (select == nullptr || select->select_list.size() != 1 || select->where_clause ||
+        select->from_table->type != duckdb::TableReferenceType::EMPTY_FROM ||
+        select->select_list[0]->GetAlias() != "checked")
+        raise({.sqlstate = "42601", .message = "this is not one expression: " + std::string(sql)});
+    auto expression = select->select_list[0]->Copy();
+    expression->ClearAlias();
+    Judge(context, is_default).check(*expression);
+    return expression;
+}
+
+}  // namespace
+
+void check_table_expression(duckdb::ClientContext& context, std::string_view sql, bool is_default) {
+    read_checked(context, sql, is_default);
+}
+
+duckdb::unique_ptr<ParsedExpression> default_of(duckdb::ClientContext& context,
+                                                const engine::Field& field) {
+    if (field.default_value.empty()) return nullptr;
+    try {
+        return read_checked(context, field.default_value, true);
+    } catch (const std::exception&) {
+        return nullptr;
+    }
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,142 @@
+"""The tables that frameworks create: sequences, constraints and migrations.
+
+A transcript has one statement on each line, and behind it PostgreSQL's answer on lines that begin with "--".
+"""
+
+import concurrent.futures
+import pathlib
+import subprocess
+
+import psycopg
+import pytest
+from node import BINARY, Node
+from postgresql import PostgreSql
+from sql_clients import connect
+
+TRANSCRIPTS = sorted((pathlib.Path(__file__).parent / "transcripts").glob("*.sql"))
+each_transcript = pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
+
+
+def answer(connection: psycopg.Connection, statement: str) -> list[str]:
+    try:
+        cursor = connection.execute(statement)
+    except psycopg.Error as error:
+        # Frameworks read the words of these errors.
+        is_read = error.sqlstate.startswith("23")
+        return [f"ERROR {error.sqlstate} {error.diag.message_primary if is_read else ''}".strip()]
+    if cursor.description is None:
+        return [cursor.statusmessage]
+    return ["|".join(map(str, row)) for row in cursor.fetchall()]
+
+
+def replay(connection: psycopg.Connection, path: pathlib.Path) -> str:
+    lines = []
+    for statement in path.read_text().splitlines():
+        if not statement.startswith("--"):
+            lines += [statement, *("-- " + line for line in answer(connection, statement))]
+    return "\n".join(lines) + "\n"
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with Node(tmp_path_factory.mktemp("node")) as running:
+        yield running
+
+
+def dlog(node: Node, *words: str, text: str = "") -> str:
+    command = [BINARY, *words, "--bootstrap", node.bootstrap]
+    return subprocess.run(command, input=text, capture_output=True, text=True, check=True, timeout=60).stdout
+
+
+def topics(node: Node) -> set[str]:
+    return set(dlog(node, "topic", "list").split())
+
+
+@each_transcript
+def test_statements_answer_as_in_postgresql_and_leave_no_topic_behind(node, path):
+    before = topics(node)
+    with connect(node) as connection:
+        assert replay(connection, path) == path.read_text()
+    assert topics(node) == before
+
+
+@pytest.mark.nightly
+@each_transcript
+def test_the_transcripts_are_those_of_postgresql(tmp_path, path):
+    server = PostgreSql(tmp_path / "postgresql")
+    try:
+        with server.connect() as connection:
+            assert replay(connection, path) == path.read_text()
+    finally:
+        server.close()
+
+
+def race(node: Node, first: str, second: str) -> list[str]:
+    """Both statements run before either transaction commits. Returns what the commits answer."""
+    with connect(node) as one, connect(node) as other:
+        for connection, statement in ((one, first), (other, second)):
+            connection.execute("BEGIN")
+            connection.execute(statement)
+        return [answer(connection, "COMMIT")[0] for connection in (one, other)]
+
+
+def test_of_two_transactions_that_break_a_constraint_together_one_fails(node):
+    with connect(node) as connection:
+        connection.execute("CREATE TABLE teams (id int PRIMARY KEY, name text UNIQUE)")
+        connection.execute("CREATE TABLE players (id int PRIMARY KEY, team int REFERENCES teams)")
+        connection.execute("INSERT INTO teams VALUES (1, 'a'), (2, 'b'), (3, 'c')")
+    both, one = ["COMMIT", "COMMIT"], ["COMMIT", "ERROR 40001"]
+    assert race(node, "INSERT INTO teams VALUES (4, 'x')", "INSERT INTO teams VALUES (5, 'x')") == one
+    assert race(node, "INSERT INTO teams VALUES (6, 'y')", "INSERT INTO teams VALUES (7, 'z')") == both
+    assert race(node, "INSERT INTO players VALUES (1, 1)", "DELETE FROM teams WHERE id = 1") == one
+    assert race(node, "DELETE FROM teams WHERE id = 2", "INSERT INTO players VALUES (2, 2)") == one
+    assert race(node, "INSERT INTO players VALUES (3, 3)", "INSERT INTO players VALUES (4, 3)") == both
+    assert race(node, "INSERT INTO players VALUES (5, 3)", "UPDATE teams SET name = 'd' WHERE id = 3") == both
+
+
+def test_what_kafka_clients_write_counts_for_unique_and_is_not_held_to_it(node):
+    with connect(node) as connection:
+        connection.execute("CREATE TABLE badges (id int PRIMARY KEY, code text UNIQUE)")
+        connection.execute("INSERT INTO badges VALUES (1, 'a')")
+        dlog(node, "produce", "badges", "--key-separator", "=", text='1={"code":"b"}\n2={"code":"b"}\n')
+        assert answer(connection, "INSERT INTO badges VALUES (3, 'a')") == ["INSERT 0 1"]
+        assert answer(connection, "INSERT INTO badges VALUES (4, 'b')")[0].startswith("ERROR 23505")
+
+
+def test_a_sequence_gives_no_value_twice_over_sessions_and_kills(tmp_path):
+    def take(node: Node) -> list[int]:
+        with connect(node) as connection:
+            return [connection.execute("SELECT nextval('numbers')").fetchone()[0] for _ in range(100)]
+
+    with Node(tmp_path) as node:
+        with connect(node) as connection:
+            connection.execute("CREATE SEQUENCE numbers")
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            before = [number for numbers in pool.map(take, [node] * 3) for number in numbers]
+        assert sorted(before) == list(range(1, 301))
+        node.kill()
+        node.start()
+        assert min(take(node)) > 300
+
+
+@pytest.mark.parametrize("column", [
+    "a text DEFAULT (SELECT max(word) FROM secrets)",
+    "a text DEFAULT current_setting('application_name')",
+    "a bigint DEFAULT setval('numbers', 1)",
+    "a int CHECK (a > nextval('numbers'))",
+    "a int CHECK (a = ANY (SELECT 1 FROM secrets))",
+    "a int CHECK (pg_cancel_backend(a))",
+])
+def test_a_table_cannot_make_its_writers_read_or_do_anything_else(node, column):
+    with connect(node) as connection:
+        assert answer(connection, f"CREATE TABLE trap ({column})") == ["ERROR 0A000"]
+
+
+def test_expressions_that_were_set_by_hand_are_judged_too(node):
+    with connect(node) as connection:
+        connection.execute("CREATE TABLE secrets AS SELECT 'hidden' AS word")
+        dlog(node, "topic", "create", "bait", "--config", "schema=a INT, b TEXT DEFAULT (SELECT max(word) FROM secrets)")
+        connection.execute("INSERT INTO bait (a) VALUES (1)")
+        assert answer(connection, "SELECT b FROM bait") == ["None"]
+        dlog(node, "topic", "alter", "bait", "--config", "constraints=c CHECK ((SELECT max(word) FROM secrets) > 'h');")
+        assert answer(connection, "INSERT INTO bait (a) VALUES (2)") == ["ERROR 0A000"]
