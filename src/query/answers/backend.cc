@@ -18,8 +18,6 @@ using engine::TransactionState;
 
 namespace {
 
-constexpr std::size_t kRowBytesMax = std::size_t{1} << 30;
-
 std::string_view name_of(char type) {
     switch (type) {
         case from_client::kQuery:
@@ -60,15 +58,15 @@ bool has_format_for_each(const std::vector<bool>& formats, std::size_t count) {
 wire::Next Backend::greet(engine::Session& session, const wire::PostgresClient& client,
                           wire::Output& output) {
     Turn turn{.session = session, .output = output};
-    Done begun = settings_.start(
-        wire::StartupParameters(client.parameters.begin(), client.parameters.end()));
-    // Otherwise that waits for the first statement: some clients connect and ask nothing.
-    if (begun && asks_engine()) begun = begin_session(session);
+    session.set_client(&client_);
+    Done begun =
+        client_.start(wire::StartupParameters(client.parameters.begin(), client.parameters.end()),
+                      client.cancel_key.process);
     if (!begun) {
         end_because(turn, std::move(begun).error());
         return wire::Next::kEnd;
     }
-    settings_.report(output);
+    client_.report(output);
     output.begin('K');
     output.number(client.cancel_key.process);
     output.number(client.cancel_key.secret);
@@ -80,9 +78,7 @@ wire::Next Backend::greet(engine::Session& session, const wire::PostgresClient& 
 wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Output& output) {
     Turn turn{.session = session, .output = output};
     session_ = &session;
-    if (Done begun = begin_session(session); !begun) {
-        end_because(turn, std::move(begun).error());
-    }
+    begin_session(session);
     bool is_flushed = false;
     while (!has_ended_ && !is_stopped_) {
         if (output.size() >= kOutputBytesMost) return wire::Next::kOutput;
@@ -110,6 +106,8 @@ wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Out
         if (is_due && (*message)->type != from_client::kTerminate) return wire::Next::kOutput;
         is_flushed = (*message)->type == from_client::kFlush;
         input = input.subspan(wire::kHeadBytes + (*message)->body.size());
+        if ((*message)->type == from_client::kExecute)
+            has_more_statements_ = may_execute_more(input);
         step(turn, **message);
     }
     return wire::Next::kEnd;
@@ -122,6 +120,7 @@ void Backend::close(engine::Session& session) {
     running_.reset();
     portals_.clear();
     statements_.clear();
+    session.set_client(nullptr);
 }
 
 void Backend::step(Turn& turn, const wire::Message& message) {
@@ -141,6 +140,7 @@ void Backend::step(Turn& turn, const wire::Message& message) {
 
 Backend::Done Backend::handle(Turn& turn, const wire::Message& message) {
     if (copy_in_ != nullptr) return handle_copy(turn, message);
+    DLOG_TRY(follow_settings());
     switch (message.type) {
         case from_client::kQuery:
             return handle_query(message.body);
@@ -173,12 +173,13 @@ Backend::Done Backend::handle(Turn& turn, const wire::Message& message) {
 }
 
 void Backend::sync(Turn& turn) {
-    // A transaction's end takes its portals along.
-    if (turn.session.transaction() == TransactionState::kNone) {
-        std::erase_if(portals_, [](const auto& entry) { return !entry.second->is_cursor; });
-        end_local_settings();
-        settings_.report(turn.output);
+    if (Done committed = commit_implicitly(turn); !committed) {
+        fail(turn, std::move(committed).error());
+        is_skipping_ = false;
+        if (has_ended_) return;
     }
+    if (turn.session.transaction() == TransactionState::kNone) end_transaction(true);
+    client_.report(turn.output);
     write_ready(turn.output, turn.session.transaction());
 }
 
@@ -188,6 +189,10 @@ void Backend::fail(Turn& turn, engine::Error error) {
     if (running_ != nullptr) running_->is_done = true;
     running_.reset();
     query_statements_.clear();
+    if (is_implicit_ && turn.session.transaction() != TransactionState::kNone) {
+        (void)run_quietly(turn, "ROLLBACK");
+    }
+    if (turn.session.transaction() == TransactionState::kNone) end_transaction(false);
     // Every error ends a transaction, also those that the engine has not seen: it refuses this.
     if (turn.session.transaction() == TransactionState::kOpen) {
         detach_rows();
@@ -198,7 +203,8 @@ void Backend::fail(Turn& turn, engine::Error error) {
     if (has_timed_out_ && error.sqlstate == "57014") {
         error.message = "canceling statement due to statement timeout";
     }
-    wire::write_report(turn.output, wire::Severity::kError, error);
+    client_.report(turn.output);
+    wire::write_report(turn.output, wire::Severity::kError, error, client_.style().encoding);
     is_skipping_ = !is_in_query_;
 }
 
@@ -214,7 +220,7 @@ Backend::Done Backend::handle_query(ByteView body) {
     // Like PostgreSQL: a simple query replaces what has no name.
     statements_.erase("");
     portals_.erase("");
-    query_ = text;
+    DLOG_TRY_ASSIGN(query_, to_utf8(client_.style().encoding, text));
     const std::vector<std::string_view> statements = split_statements(query_);
     query_statements_.assign(statements.begin(), statements.end());
     if (query_statements_.empty()) query_statements_.emplace_back();
@@ -224,6 +230,8 @@ Backend::Done Backend::handle_query(ByteView body) {
 Backend::Done Backend::begin_next_statement(Turn& turn) {
     const std::string_view text = query_statements_.front();
     query_statements_.pop_front();
+    has_more_statements_ = !query_statements_.empty();
+    DLOG_TRY(follow_settings());
     auto prepared = prepare(turn, text, {});
     if (!prepared) {
         if (prepared.error().position > 0) {
@@ -239,8 +247,10 @@ Backend::Done Backend::begin_next_statement(Turn& turn) {
     auto portal = std::make_shared<Portal>();
     portal->prepared = *std::move(prepared);
     const Prepared& what = *portal->prepared;
-    if (what.statement != nullptr && !what.copy && !what.statement->columns().empty()) {
-        write_row_description(turn.output, what.statement->columns(), {});
+    if (what.has_binary_rows) portal->formats = {true};
+    if (!what.columns().empty()) {
+        write_row_description(turn.output, what.columns(), portal->formats,
+                              client_.style().encoding);
     }
     return start(turn, std::move(portal), 0);
 }
@@ -253,6 +263,47 @@ std::size_t Backend::held_bytes() const {
         for (const auto& value : portal->values) bytes += value ? value->size() : 0;
     }
     return bytes;
+}
+
+std::vector<engine::HeldStatement> Backend::list_held(bool wants_cursors) const {
+    std::vector<engine::HeldStatement> all;
+    const auto add = [&](const std::string& name, const Prepared& prepared, CursorOptions cursor) {
+        if (name.empty()) return;
+        all.push_back({.name = name,
+                       .text = prepared.text,
+                       .made_us = prepared.made_us,
+                       .parameters = prepared.parameters,
+                       .is_from_sql = prepared.is_from_sql,
+                       .is_holdable = cursor.is_held,
+                       .is_binary = cursor.is_binary,
+                       .is_scrollable = cursor.is_scrollable});
+    };
+    if (wants_cursors) {
+        for (const auto& [name, portal] : portals_) add(name, *portal->prepared, portal->cursor);
+    } else {
+        for (const auto& [name, prepared] : statements_) add(name, *prepared, {});
+    }
+    return all;
+}
+
+Backend::Done Backend::expect_no_failure() const {
+    if (session_->transaction() != TransactionState::kFailed) return {};
+    return unexpected(engine::Error{
+        .sqlstate = "25P02",
+        .message =
+            "current transaction is aborted, commands ignored until end of transaction block"});
+}
+
+Backend::Done Backend::check_new_portal(std::string_view name, std::size_t value_bytes) const {
+    if (portals_.contains(name)) {
+        return unexpected(engine::Error{
+            .sqlstate = "42P03", .message = "cursor \"" + std::string(name) + "\" already exists"});
+    }
+    if (portals_.size() >= kStatementsMax || held_bytes() + value_bytes > kHeldBytesMax) {
+        return unexpected(engine::Error{.sqlstate = "54000",
+                                        .message = "this session has too many open portals"});
+    }
+    return {};
 }
 
 Backend::Done Backend::check_new_statement(std::string_view name, std::size_t text_bytes) const {
@@ -274,7 +325,8 @@ Backend::Done Backend::handle_parse(Turn& turn, ByteView body) {
     DLOG_TRY_ASSIGN(const wire::Parse parse, checked(from_client::kParse, wire::parse_parse(body)));
     if (parse.name.empty()) statements_.erase("");
     DLOG_TRY(check_new_statement(parse.name, parse.text.size()));
-    const std::vector<std::string_view> texts = split_statements(parse.text);
+    DLOG_TRY_ASSIGN(const std::string text, to_utf8(client_.style().encoding, parse.text));
+    const std::vector<std::string_view> texts = split_statements(text);
     if (texts.size() > 1) {
         return unexpected(
             engine::Error{.sqlstate = "42601",
@@ -307,31 +359,24 @@ Backend::Done Backend::handle_bind(Turn& turn, ByteView body) {
     if (!has_format_for_each(bind.result_formats, columns)) {
         return unexpected(wire::protocol_violation("Bind", "it has formats for other columns"));
     }
-    if (bind.portal.empty()) {
-        portals_.erase("");
-    } else if (portals_.contains(bind.portal)) {
-        return unexpected(
-            engine::Error{.sqlstate = "42P03",
-                          .message = "cursor \"" + std::string(bind.portal) + "\" already exists"});
-    }
-    if (portals_.size() >= kStatementsMax || held_bytes() + body.size() > kHeldBytesMax) {
-        return unexpected(engine::Error{.sqlstate = "54000",
-                                        .message = "this session has too many open portals"});
-    }
+    if (bind.portal.empty()) portals_.erase("");
+    DLOG_TRY(check_new_portal(bind.portal, body.size()));
     auto portal = std::make_shared<Portal>();
     portal->prepared = found->second;
     portal->formats = bind.result_formats;
     portal->values.reserve(count);
+    const forms::Encoding encoding = client_.style().encoding;
     for (std::size_t at = 0; at < count; ++at) {
+        auto& text = portal->values.emplace_back();
         const auto& value = bind.values[at];
-        if (!value || !is_binary(bind.parameter_formats, at)) {
-            portal->values.emplace_back(value);
-            continue;
-        }
-        auto text = parameter_text(prepared.parameters[at], *value);
-        if (!text) return unexpected(wire::protocol_violation("Bind", text.error()));
-        portal->values.emplace_back(*std::move(text));
+        if (!value) continue;
+        DLOG_TRY_ASSIGN(text, is_binary(bind.parameter_formats, at)
+                                  ? text_of_binary(prepared.parameters[at], *value, encoding)
+                                  : to_utf8(encoding, *value));
     }
+    // The client may have declared more parameters than the statement uses.
+    portal->values.resize(
+        std::min(count, prepared.statement ? prepared.statement->parameters().size() : 0));
     portals_.insert_or_assign(std::string(bind.portal), std::move(portal));
     write_bare(turn.output, kBindComplete);
     return {};
@@ -355,11 +400,10 @@ Backend::Done Backend::handle_describe(Turn& turn, ByteView body) {
         prepared = found->second.get();
         write_parameter_description(turn.output, prepared->parameters);
     }
-    if (prepared->statement == nullptr || prepared->copy ||
-        prepared->statement->columns().empty()) {
+    if (prepared->columns().empty()) {
         write_bare(turn.output, kNoData);
     } else {
-        write_row_description(turn.output, prepared->statement->columns(), formats);
+        write_row_description(turn.output, prepared->columns(), formats, client_.style().encoding);
     }
     return {};
 }
@@ -391,15 +435,18 @@ Backend::Done Backend::handle_close(Turn& turn, ByteView body) {
 /// Has `portal` say its next rows, all of them if `row_count_max` is 0.
 Backend::Done Backend::start(Turn& turn, PortalPtr portal, std::uint32_t row_count_max) {
     const Prepared& prepared = *portal->prepared;
-    if (prepared.copy && prepared.copy->is_from_client) {
-        detach_rows();
-        DLOG_TRY_ASSIGN(copy_in_, CopyWriter::begin(turn.session, *prepared.copy));
-        write_copy_response(turn.output, 'G', copy_in_->column_count(),
-                            prepared.copy->format.file.has_value());
+    if (prepared.statement == nullptr && !prepared.copy) {
+        write_bare(turn.output, kEmptyQuery);
         return {};
     }
-    if (prepared.statement == nullptr) {
-        write_bare(turn.output, kEmptyQuery);
+    DLOG_TRY(begin_implicitly(turn, prepared));
+    if (prepared.copy && prepared.copy->is_from_client) {
+        const CopyFormat& format = prepared.copy->format;
+        detach_rows();
+        DLOG_TRY_ASSIGN(copy_in_,
+                        CopyWriter::begin(turn.session, *prepared.copy, client_.style().encoding));
+        write_copy_response(turn.output, 'G', copy_in_->column_count(),
+                            format.is_binary || format.file);
         return {};
     }
     portal->sent = 0;
@@ -411,31 +458,32 @@ Backend::Done Backend::start(Turn& turn, PortalPtr portal, std::uint32_t row_cou
 
 Backend::Done Backend::open_rows(Turn& turn, Portal& portal) {
     const Prepared& prepared = *portal.prepared;
-    if (prepared.cursor != nullptr) {
-        if (prepared.cursor->rows == nullptr) DLOG_TRY(open_rows(turn, *prepared.cursor));
-        portal.rows = prepared.cursor->rows;
-        portal.left = prepared.fetch_count;
-        return {};
-    }
-    if (!prepared.is_local) detach_rows();
-    if (prepared.copy && prepared.copy->format.file) {
-        DLOG_TRY_ASSIGN(
-            auto rows, prepared.statement->run_as_file(*prepared.copy->format.file, portal.values));
+    if (prepared.fetch) return open_fetch(portal);
+    if (!prepared.copy) return run_query(portal);
+    const CopyFormat& format = prepared.copy->format;
+    if (format.file) {
+        detach_rows();
+        DLOG_TRY_ASSIGN(auto rows, prepared.statement->run_as_file(*format.file, portal.values));
         portal.rows =
             std::make_shared<ResultRows>(std::move(rows), std::span(&engine::kFileColumn, 1));
         live_ = portal.rows;
         write_copy_response(turn.output, 'H', 1, true);
         return {};
     }
+    DLOG_TRY(run_query(portal));
+    const std::span columns = prepared.statement->columns();
+    portal.formats = {format.is_binary};
+    write_copy_response(turn.output, 'H', columns.size(), format.is_binary);
+    if (format.has_header) write_copy_header(turn.output, columns, format, client_.style());
+    return {};
+}
+
+Backend::Done Backend::run_query(Portal& portal) {
+    const Prepared& prepared = *portal.prepared;
+    if (!prepared.is_local) detach_rows();
     DLOG_TRY_ASSIGN(auto rows, prepared.statement->run(portal.values));
     portal.rows = std::make_shared<ResultRows>(std::move(rows), prepared.statement->columns());
     if (!prepared.is_local) live_ = portal.rows;
-    if (prepared.copy) {
-        write_copy_response(turn.output, 'H', prepared.statement->columns().size());
-        if (prepared.copy->format.has_header) {
-            write_copy_header(turn.output, prepared.statement->columns(), prepared.copy->format);
-        }
-    }
     return {};
 }
 
@@ -456,6 +504,12 @@ Backend::Done Backend::send_rows(Turn& turn) {
             write_bare(turn.output, kPortalSuspended);
             return {};
         }
+        if (portal.is_backward) {
+            const std::int64_t position = portal.rows->position();
+            DLOG_TRY(portal.rows->move_to(std::max<std::int64_t>(position - 2, 0)));
+            portal.is_done = position < 2;
+            if (portal.is_done) continue;
+        }
         DLOG_TRY_ASSIGN(const bool has_row, portal.rows->has_row());
         if (!has_row) {
             portal.is_done = true;
@@ -471,62 +525,53 @@ Backend::Done Backend::send_rows(Turn& turn) {
 }
 
 Backend::Done Backend::send_row(wire::Output& output, const Portal& portal) {
-    const std::span columns = portal.prepared->statement->columns();
+    const Prepared& prepared = *portal.prepared;
+    if (prepared.fetch && prepared.fetch->is_move) return {};
+    const std::span columns = prepared.statement->columns();
     const engine::Chunk& chunk = portal.rows->chunk();
     const std::size_t row = portal.rows->row();
-    if (portal.prepared->copy && portal.prepared->copy->format.file) {
-        output.begin('d');
-        output.text(chunk.columns[0].at<std::string_view>(row));
-        output.end();
-        return {};
-    }
-    if (portal.prepared->copy) {
-        write_copy_row(output, columns, chunk, row, portal.prepared->copy->format, copy_scratch_);
-        return {};
-    }
+    const CopyFormat* const copy = prepared.copy ? &prepared.copy->format : nullptr;
     const std::size_t start = output.size();
-    const auto refuse = [&](engine::Error error) {
-        output.cut(start);
-        return unexpected(std::move(error));
-    };
-    output.begin('D');
-    output.number(static_cast<std::int16_t>(columns.size()));
-    for (std::size_t at = 0; at < columns.size(); ++at) {
-        const engine::Values& values = chunk.columns[at];
-        if (values.is_null_at(row)) {
-            output.null_value();
-            continue;
-        }
-        const ValueType type{.type = columns[at].type, .is_list = columns[at].is_list};
-        const std::size_t value = output.begin_value();
-        if (!is_binary(portal.formats, at)) {
-            append_text(output, type, values, row);
-        } else if (!append_binary(output, type, values, row)) {
-            return refuse({.sqlstate = "0A000",
-                           .message = "column \"" + columns[at].name +
-                                      "\" has a value that has no binary form",
-                           .hint = "Ask for it as text."});
-        }
-        output.end_value(value);
-        if (output.size() - start > kRowBytesMax) {
-            return refuse({.sqlstate = "54000", .message = "a row is larger than 1 GiB"});
-        }
+    output.begin(copy != nullptr ? 'd' : 'D');
+    Done written;
+    if (copy != nullptr && copy->file) {
+        output.text(chunk.columns[0].at<std::string_view>(row));
+    } else if (copy != nullptr && !copy->is_binary) {
+        written =
+            write_copy_row(output, columns, chunk, row, *copy, client_.style(), copy_scratch_);
+    } else {
+        // Drivers expect the header in the message of the first row.
+        if (copy != nullptr && portal.rows->position() == 0) output.text(kBinaryCopyHead);
+        written = append_row(output, columns, chunk, row, portal.formats, client_.style());
     }
-    output.end();
-    return {};
+    if (written) output.end();
+    if (!written) output.cut(start);
+    return written;
 }
 
 void Backend::complete(Turn& turn, Portal& portal) {
     const Prepared& prepared = *portal.prepared;
+    if (prepared.copy && prepared.copy->format.is_binary && portal.rows != nullptr) {
+        turn.output.begin('d');
+        if (portal.rows->position() <= 1) turn.output.text(kBinaryCopyHead);
+        turn.output.text(kBinaryCopyEnd);
+        turn.output.end();
+    }
     if (prepared.copy) write_bare(turn.output, kCopyDone);
-    settings_.report(turn.output);
     const bool is_file = prepared.copy && prepared.copy->format.file;
     const bool sends_rows = !is_file && !prepared.statement->columns().empty();
     const std::uint64_t count =
         sends_rows || portal.rows == nullptr ? portal.sent : portal.rows->affected();
     std::string_view tag = prepared.statement->tag();
     if (prepared.copy) tag = "COPY";
-    if (prepared.cursor != nullptr) tag = "FETCH";
+    if (prepared.fetch) tag = prepared.fetch->is_move ? "MOVE" : "FETCH";
+    // BEGIN makes an implicit transaction the client's own.
+    if (tag == "BEGIN" || tag == "START TRANSACTION") is_implicit_ = false;
+    const bool is_end = tag == "COMMIT" || tag == "ROLLBACK";
+    if (is_end && turn.session.transaction() == TransactionState::kNone) {
+        end_transaction(tag == "COMMIT");
+    }
+    client_.report(turn.output);
     write_complete(turn.output, tag, count);
     portal.is_done = true;
     running_.reset();

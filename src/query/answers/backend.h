@@ -15,12 +15,14 @@
 #include <vector>
 
 #include "answers/copy_writer.h"
+#include "answers/cursor_command.h"
 #include "answers/result_rows.h"
+#include "answers/session_client.h"
+#include "base/sql_lexer.h"
 #include "engine/engine.h"
 #include "wire/frames.h"
 #include "wire/messages.h"
 #include "wire/output.h"
-#include "wire/settings.h"
 
 namespace dlog::answers {
 
@@ -56,14 +58,14 @@ class Backend {
     /// Lets go of all that is the engine's; last.
     void close(engine::Session& session);
 
-    [[nodiscard]] const wire::Settings& settings() const { return settings_; }
+    /// Zero: there is none.
+    [[nodiscard]] Duration statement_timeout() { return client_.statement_timeout(); }
 
   private:
-    struct Portal;
-    /// Whether the engine has to agree to what the client's first message asks for.
-    [[nodiscard]] bool asks_engine() const;
-    /// Has the engine do what that message asks for, once.
-    [[nodiscard]] Done begin_session(engine::Session& session);
+    /// Prepares the engine's session for its first statement, once.
+    void begin_session(engine::Session& session);
+    /// Lets the engine and the answers follow the settings, if these have changed.
+    [[nodiscard]] Done follow_settings();
 
     /// A statement with what is known of it before it runs.
     struct Prepared {
@@ -73,9 +75,17 @@ class Backend {
         bool is_local = false;  ///< The engine does not know of it.
         std::vector<std::int32_t> parameters;
         std::optional<CopyCommand> copy;
-        /// For FETCH: the cursor, and how many of its rows.
-        std::shared_ptr<Portal> cursor;
-        std::uint64_t fetch_count = UINT64_MAX;
+        /// With it, `statement` is the cursor's query.
+        std::optional<Fetch> fetch;
+        bool has_binary_rows = false;  ///< It fetches from a BINARY cursor.
+        bool is_from_sql = false;      ///< PREPARE has made it.
+        std::int64_t made_us = 0;      ///< since 1970-01-01
+
+        /// Those of its DataRows.
+        [[nodiscard]] std::span<const engine::Column> columns() const {
+            if (statement == nullptr || copy || (fetch && fetch->is_move)) return {};
+            return statement->columns();
+        }
     };
     using PreparedPtr = std::shared_ptr<const Prepared>;
     struct Portal {
@@ -86,7 +96,11 @@ class Backend {
         std::uint64_t left = UINT64_MAX;
         std::uint64_t sent = 0;
         bool is_done = false;
-        bool is_cursor = false;
+        CursorOptions cursor;
+        bool has_outlived = false;  ///< the transaction in which it was declared
+        /// For FETCH: the cursor whose rows it reads, and their direction.
+        std::shared_ptr<Portal> source;
+        bool is_backward = false;
     };
     using PortalPtr = std::shared_ptr<Portal>;
 
@@ -113,11 +127,40 @@ class Backend {
 
     [[nodiscard]] Done start(Turn& turn, PortalPtr portal, std::uint32_t row_count_max);
     [[nodiscard]] Done open_rows(Turn& turn, Portal& portal);
+    [[nodiscard]] Done run_query(Portal& portal);
     [[nodiscard]] Done send_rows(Turn& turn);
     [[nodiscard]] Done send_row(wire::Output& output, const Portal& portal);
     void complete(Turn& turn, Portal& portal);
     void detach_rows();
     [[nodiscard]] std::size_t held_bytes() const;
+    [[nodiscard]] std::vector<engine::HeldStatement> list_held(bool wants_cursors) const;
+    /// Whether a portal may be kept by this name.
+    [[nodiscard]] Done check_new_portal(std::string_view name, std::size_t value_bytes) const;
+    /// Fails with 25P02 if only ROLLBACK helps.
+    [[nodiscard]] Done expect_no_failure() const;
+
+    // In implicit_transactions.cc.
+    /// Whether the messages behind an Execute may have another one before their Sync.
+    [[nodiscard]] static bool may_execute_more(ByteView input);
+    [[nodiscard]] Done begin_implicitly(Turn& turn, const Prepared& prepared);
+    [[nodiscard]] Done commit_implicitly(Turn& turn);
+    /// Runs a statement that the client has not sent, and of which it is told nothing.
+    [[nodiscard]] Done run_quietly(Turn& turn, std::string_view text);
+    void end_transaction(bool is_committed);
+
+    // In cursors.cc.
+    [[nodiscard]] engine::Result<std::shared_ptr<engine::Statement>> declare_statement(
+        Turn& turn, std::string_view text);
+    [[nodiscard]] Done open_cursor(const std::string& name, PortalPtr cursor);
+    [[nodiscard]] engine::Result<PortalPtr> find_cursor(const std::string& name) const;
+    [[nodiscard]] Done prepare_fetch(Prepared& prepared) const;
+    [[nodiscard]] Done open_fetch(Portal& portal);
+
+    // In setting_statements.cc. They return null for a statement of the engine's.
+    [[nodiscard]] std::shared_ptr<engine::Statement> set_statement(std::string_view text);
+    [[nodiscard]] std::shared_ptr<engine::Statement> show_statement(std::string_view text);
+    [[nodiscard]] std::shared_ptr<engine::Statement> discard_statement(std::string_view text);
+    [[nodiscard]] Done drop_temporary();
 
     // In statements.cc: what a text is to the session.
     [[nodiscard]] engine::Result<PreparedPtr> prepare(Turn& turn, std::string_view text,
@@ -125,21 +168,11 @@ class Backend {
     [[nodiscard]] Done prepare_copy(Turn& turn, Prepared& prepared,
                                     std::span<const std::int32_t> types);
     [[nodiscard]] engine::Result<bool> prepare_locally(Turn& turn, Prepared& prepared);
-    [[nodiscard]] Done set_parameter(const std::string& name, const std::string& value);
-    [[nodiscard]] Done change_parameter(const std::string& name, const std::string& value,
-                                        bool is_local);
-    void end_local_settings();
-    [[nodiscard]] Done set_read_only(std::string_view name, std::string_view value);
+    [[nodiscard]] Done set_read_only(const std::optional<std::string>& value);
     [[nodiscard]] Done begin(std::string_view read_only);
-    [[nodiscard]] Done reset_all();
-    [[nodiscard]] std::shared_ptr<engine::Statement> set_statement(std::string_view text);
-    [[nodiscard]] std::shared_ptr<engine::Statement> set_config_statement(std::string_view text);
-    [[nodiscard]] std::shared_ptr<engine::Statement> show_statement(std::string_view text);
-    [[nodiscard]] std::shared_ptr<engine::Statement> reset_statement(std::string_view text);
+    /// SET TRANSACTION and SET SESSION CHARACTERISTICS. Returns null for any other SET.
+    [[nodiscard]] std::shared_ptr<engine::Statement> transaction_modes_statement(SqlLexer lexer);
     [[nodiscard]] std::shared_ptr<engine::Statement> forget_statement(std::string_view text);
-    [[nodiscard]] engine::Result<std::shared_ptr<engine::Statement>> declare_statement(
-        Turn& turn, std::string_view text);
-    [[nodiscard]] engine::Result<bool> prepare_fetch(Prepared& prepared) const;
     [[nodiscard]] engine::Result<std::shared_ptr<engine::Statement>> prepare_statement(
         Turn& turn, std::string_view text);
     [[nodiscard]] engine::Result<std::shared_ptr<engine::Statement>> execute_statement(
@@ -147,9 +180,10 @@ class Backend {
     /// Whether a statement may be kept by this name.
     [[nodiscard]] Done check_new_statement(std::string_view name, std::size_t text_bytes) const;
 
-    wire::Settings settings_;
-    /// The earlier values of the parameters that SET LOCAL has changed in the open transaction.
-    std::map<std::string, std::string> local_settings_;
+    SessionClient client_{[this](bool wants_cursors) { return list_held(wants_cursors); }};
+    /// `default_transaction_read_only`, as the engine was told it.
+    bool is_read_only_by_default_ = false;
+    bool may_have_temporary_ = false;
     /// The session in the running call of `advance`.
     engine::Session* session_ = nullptr;
     bool has_begun_ = false;
@@ -168,6 +202,10 @@ class Backend {
     std::string query_;
     std::deque<std::string_view> query_statements_;
     bool is_in_query_ = false;
+    /// Other statements may follow the present one before the client is told that all are done.
+    bool has_more_statements_ = false;
+    /// The open transaction is none that the client has begun.
+    bool is_implicit_ = false;
 
     /// After an error all messages up to the next Sync are left out.
     bool is_skipping_ = false;

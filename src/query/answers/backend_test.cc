@@ -161,12 +161,85 @@ TEST_CASE("cursors are declared, fetched from and closed") {
     CHECK(talk.query("DECLARE a CURSOR FOR DECLARE b CURSOR FOR SELECT series 1")[0] == "E 42601");
 }
 
+TEST_CASE("a cursor with SCROLL goes both ways, and others only forward") {
+    Talk talk;
+    (void)talk.query("BEGIN; DECLARE c SCROLL CURSOR FOR SELECT series 1000");
+    const auto rows = [&](std::string_view way) {
+        std::string all;
+        for (const std::string& line : talk.query("FETCH " + std::string(way) + " FROM c")) {
+            if (line[0] == 'D' || line[0] == 'E') all += line.substr(1);
+        }
+        return all;
+    };
+    CHECK(rows("LAST") == " 999");
+    CHECK(rows("NEXT") == "");
+    CHECK(rows("BACKWARD 2") == " 999 998");
+    CHECK(rows("ABSOLUTE 302") == " 301");
+    CHECK(rows("-3") == " 300 299 298");
+    CHECK(rows("0") == " 298");
+    CHECK(rows("RELATIVE -297") == " 1");
+    CHECK(rows("BACKWARD ALL") == " 0");
+    CHECK(talk.query("MOVE ALL IN c") == Lines{"C MOVE 1000", "Z T"});
+    (void)talk.query("CLOSE c; DECLARE c CURSOR FOR SELECT series 1000");
+    CHECK(rows("ABSOLUTE 700") == " 699");
+    CHECK(rows("PRIOR") == " 55000");
+}
+
+TEST_CASE("only a cursor WITH HOLD outlives its transaction, and only a commit") {
+    Talk talk;
+    CHECK(talk.query("DECLARE a CURSOR FOR SELECT series 2") == Lines{"E 25P01", "Z I"});
+    (void)talk.query(
+        "BEGIN; DECLARE a CURSOR FOR SELECT series 2; "
+        "DECLARE b CURSOR WITH HOLD FOR SELECT series 2; COMMIT");
+    (void)talk.query("BEGIN; DECLARE c CURSOR WITH HOLD FOR SELECT series 2; ROLLBACK");
+    CHECK(talk.query("FETCH a")[0] == "E 34000");
+    CHECK(talk.query("FETCH c")[0] == "E 34000");
+    CHECK(talk.query("FETCH b")[1] == "D 0");
+}
+
+TEST_CASE("statements that come together are one transaction, and one alone needs none") {
+    Talk talk;
+    const auto ends = [&](Says& says) {
+        talk.state.prepared.clear();
+        CHECK(talk.say(says).back() == "Z I");
+        std::string all;
+        for (const std::string& text : talk.state.prepared) {
+            if (!text.starts_with("SET")) all += text[0];
+        }
+        return all;
+    };
+    CHECK(ends(Says().query("INSERT 1")) == "I");
+    CHECK(ends(Says().query("INSERT 1; INSERT 2")) == "IBIC");
+    CHECK(ends(Says().query("INSERT 1; nonsense")) == "IBnR");
+    CHECK(ends(Says().parse("s", "INSERT 1").bind("", "s").execute("").sync()) == "I");
+    CHECK(ends(Says().bind("", "s").execute("").bind("", "s").execute("").sync()) == "BC");
+    CHECK(ends(Says().bind("", "s").execute("").bind("", "x").execute("").sync()) == "BR");
+    CHECK(talk.query("INSERT 1; BEGIN; INSERT 2").back() == "Z T");
+}
+
+TEST_CASE("rows are copied from the client in binary, in whatever pieces") {
+    const std::string data = std::string(kBinaryCopyHead) +
+                             std::string("\0\2\0\0\0\1x\xff\xff\xff\xff", 11) + "\xff\xff";
+    Talk talk;
+    const auto copied = [&](std::string_view bytes) {
+        Says says;
+        says.query("COPY t (a, b) FROM STDIN BINARY");
+        for (const char& byte : bytes) says.copy_data({&byte, 1});
+        return talk.say(says.bare('c'))[1];
+    };
+    CHECK(copied(data) == "C COPY 1");
+    CHECK(talk.state.inserted == std::vector<std::optional<std::string>>{"{x}", "{NULL}"});
+    CHECK(copied(data.substr(0, 25)) == "E 22P04");
+    CHECK(copied(data + 'x') == "E 22P04");
+    CHECK(copied("1\t2\n") == "E 22P04");
+}
+
 TEST_CASE("parameters of the session are set, shown and reset") {
     Talk talk;
     CHECK(talk.query("SET application_name TO 'x'; SHOW application_name") ==
           Lines{"C SET", "T application_name:25", "D x", "C SHOW", "Z I"});
     CHECK(talk.query("RESET application_name; SHOW application_name")[2] == "D ");
-    CHECK(talk.query("SET client_encoding = 'latin1'") == Lines{"E 22023", "Z I"});
+    CHECK(talk.query("SET client_encoding = 'euc_tw'") == Lines{"E 22023", "Z I"});
     CHECK(talk.query("SET NAMES 'UTF-8'") == Lines{"C SET", "Z I"});
     CHECK(talk.query("SHOW TRANSACTION ISOLATION LEVEL")[1] == "D repeatable read");
     CHECK(talk.query("START TRANSACTION ISOLATION LEVEL READ COMMITTED") ==
@@ -182,8 +255,7 @@ TEST_CASE("no transaction is SERIALIZABLE") {
           "START TRANSACTION READ ONLY, ISOLATION LEVEL serializable",
           "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL SERIALIZABLE",
           "SET default_transaction_isolation TO 'serializable'",
-          "SET transaction_isolation = serializable",
-          "SELECT set_config('default_transaction_isolation', 'serializable', false)"}) {
+          "SET transaction_isolation = serializable"}) {
         CAPTURE(text);
         const Lines lines = talk.query(text);
         CHECK(lines[lines.size() - 2] == "E 0A000");
@@ -199,19 +271,15 @@ TEST_CASE("what is set for a transaction is set back at its end") {
                      "SHOW statement_timeout")[4] == "D 5s");
     (void)talk.query("ROLLBACK");
     CHECK(talk.query("SHOW statement_timeout")[1] == "D 9s");
-    CHECK(talk.query("SET LOCAL statement_timeout = 1; SHOW statement_timeout")[2] == "D 9s");
+    CHECK(talk.query("SET LOCAL statement_timeout = 1; SHOW statement_timeout")[2] == "D 1ms");
+    (void)talk.query("BEGIN; SET statement_timeout = 2; ROLLBACK");
+    (void)talk.query("SET statement_timeout = 3; nonsense");
+    CHECK(talk.query("SHOW statement_timeout")[1] == "D 9s");
     CHECK(talk.query("SET statement_timeout TO DEFAULT; SHOW statement_timeout")[2] == "D 0");
 }
 
-TEST_CASE("set_config sets what SET does") {
+TEST_CASE("a search path has the schema of topics") {
     Talk talk;
-    CHECK(talk.query("SELECT pg_catalog.set_config('Application_Name', 'x', false)") ==
-          Lines{"T set_config:25", "D x", "C SELECT 1", "Z I"});
-    CHECK(talk.say(Says()
-                       .parse("", "SELECT set_config('search_path', $1, false)")
-                       .bind("", "", {"Public"})
-                       .execute("")
-                       .sync()) == Lines{"1", "2", "D public", "C SELECT 1", "Z I"});
     CHECK(talk.query("SET search_path TO tenant7") == Lines{"E 3F000", "Z I"});
     CHECK(talk.query("SET search_path TO \"$user\", public; SHOW search_path")[2] ==
           "D \"$user\", public");
@@ -226,7 +294,8 @@ TEST_CASE("rows are copied to the client") {
     CHECK(lines[2] ==
           "d \\N\t\\N\t\\N\t\\N\t\\N\t\\N\t\\N\t\\N\t\\N\t\\N\t\\N\t\\N\t\\N\t\\N\t\\N\t"
           "\\N\t\\N\n");
-    CHECK(talk.query("COPY t TO STDOUT (FORMAT binary)") == Lines{"E 0A000", "Z I"});
+    CHECK(talk.query("COPY (SELECT series 0) TO STDOUT (FORMAT binary)") ==
+          Lines{"H", "d " + std::string(kBinaryCopyHead) + "\xff\xff", "c", "C COPY 0", "Z I"});
 }
 
 TEST_CASE("rows are copied to the client as a file") {
@@ -323,8 +392,8 @@ TEST_CASE("each option of COPY has its effect, or is refused") {
     CHECK(copied("(ENCODING 'UTF-8', DELIMITER E'\\t', NULL E'\\\\N')", "1\t\\N\n") == "{1}{NULL}");
     CHECK(copied("CSV DELIMITER AS ';' QUOTE AS '|'", "|1;|;2\n") == "{1;}{2}");
     for (const auto& [options, code] : std::vector<std::pair<std::string, std::string>>{
-             {"FROM STDIN (ENCODING 'LATIN1')", "0A000"},
-             {"TO STDOUT (ENCODING 'LATIN1')", "0A000"},
+             {"FROM STDIN (ENCODING 'EUC_TW')", "0A000"},
+             {"TO STDOUT (ENCODING 'EUC_TW')", "0A000"},
              {"TO STDOUT (FORMAT csv, HEADER MATCH)", "0A000"},
              {"TO STDOUT (QUOTE '|')", "0A000"},
              {"TO STDOUT (ESCAPE '|')", "0A000"},

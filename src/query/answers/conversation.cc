@@ -35,7 +35,7 @@ class PostgresConversation final : public Conversation {
         return {.bytes = output.take(),
                 .next = next,
                 .is_in_transaction = session.transaction() != engine::TransactionState::kNone,
-                .statement_timeout = backend_.settings().statement_timeout()};
+                .statement_timeout = backend_.statement_timeout()};
     }
     void interrupted(wire::Interrupt reason) override {
         if (reason == wire::Interrupt::kTimedOut) backend_.set_timed_out(true);

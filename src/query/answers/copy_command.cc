@@ -8,7 +8,6 @@
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sql_lexer.h"
-#include "wire/settings.h"
 
 namespace dlog::answers {
 
@@ -121,7 +120,7 @@ class OptionReader {
             null_ = text_of(value);
             return {};
         }
-        if (name.is("encoding")) return check_encoding(text_of(value));
+        if (name.is("encoding")) return set_encoding(text_of(value));
         char* const byte = name.is("delimiter") ? &delimiter_
                            : name.is("quote")   ? &format_.quote
                            : name.is("escape")  ? &escape_
@@ -145,25 +144,27 @@ class OptionReader {
                                         .message = "header requires a Boolean value or \"match\""});
     }
 
-    static engine::Result<void> check_encoding(const std::string& name) {
-        if (wire::encoding_named(name)) return {};
-        return unexpected(refused("COPY has no encoding but UTF8, and not \"" + name + "\"",
+    engine::Result<void> set_encoding(const std::string& name) {
+        format_.encoding = forms::encoding_named(name);
+        if (format_.encoding) return {};
+        return unexpected(refused("COPY has no encoding \"" + name + "\"",
                                   "Convert the text, as iconv -f " + name + " -t UTF-8 does."));
     }
 
     engine::Result<void> set_format(const Token& format) {
         const std::string name = format.value();
         format_.is_csv = name == "csv";
+        format_.is_binary = name == "binary";
         format_.file = name == "parquet" ? std::optional(engine::FileFormat::kParquet)
                        : name == "arrow" ? std::optional(engine::FileFormat::kArrow)
                                          : std::nullopt;
-        if (name == "csv" || name == "text" || format_.file) return {};
+        if (name == "csv" || name == "text" || format_.is_binary || format_.file) return {};
         return unexpected(refused("COPY has no format \"" + name + "\"",
-                                  "There are text, csv, parquet and arrow."));
+                                  "There are text, csv, binary, parquet and arrow."));
     }
 
     engine::Result<void> finish() {
-        if (format_.file && given_.size() > given_.count("format")) {
+        if ((format_.file || format_.is_binary) && given_.size() > given_.count("format")) {
             return unexpected(wrong_option(
                 "HEADER, DELIMITER, NULL, QUOTE, ESCAPE and ENCODING are for text and csv"));
         }
@@ -250,7 +251,7 @@ engine::Result<std::optional<CopyCommand>> parse_copy(std::string_view text) {
     DLOG_TRY(OptionReader(tokens, command).read());
     if (command.is_from_client && command.format.file == engine::FileFormat::kArrow) {
         return unexpected(refused("COPY FROM STDIN cannot read the format \"arrow\"",
-                                  "It reads text, csv and parquet."));
+                                  "It reads text, csv, binary and parquet."));
     }
     return command;
 }

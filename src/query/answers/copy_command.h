@@ -8,11 +8,13 @@
 #include <vector>
 
 #include "engine/engine.h"
+#include "forms/encoding.h"
 
 namespace dlog::answers {
 
 struct CopyFormat {
     bool is_csv = false;
+    bool is_binary = false;
     bool has_header = false;
     /// The header has to name the columns that the rows go to, in their order.
     bool must_match_header = false;
@@ -20,6 +22,8 @@ struct CopyFormat {
     char quote = '"';
     char escape = '"';
     std::string null = "\\N";
+    /// If it is not the client's.
+    std::optional<forms::Encoding> encoding = {};
     /// The rows go as a file instead, and nothing above counts.
     std::optional<engine::FileFormat> file = {};
 };

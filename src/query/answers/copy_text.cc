@@ -89,20 +89,22 @@ std::string without_escapes(std::string_view text) {
 }
 
 void write_copy_header(wire::Output& output, std::span<const engine::Column> columns,
-                       const CopyFormat& format) {
+                       const CopyFormat& format, const forms::Style& style) {
+    const forms::Encoding encoding = format.encoding.value_or(style.encoding);
     output.begin('d');
     for (std::size_t at = 0; at < columns.size(); ++at) {
         if (at > 0) output.byte(static_cast<std::uint8_t>(format.delimiter));
-        write_value(output, columns[at].name, format);
+        write_value(output, readable_in(encoding, columns[at].name), format);
     }
     output.byte('\n');
     output.end();
 }
 
-void write_copy_row(wire::Output& output, std::span<const engine::Column> columns,
-                    const engine::Chunk& chunk, std::size_t row, const CopyFormat& format,
-                    wire::Output& scratch) {
-    output.begin('d');
+engine::Result<void> write_copy_row(wire::Output& output, std::span<const engine::Column> columns,
+                                    const engine::Chunk& chunk, std::size_t row,
+                                    const CopyFormat& format, const forms::Style& style,
+                                    wire::Output& scratch) {
+    const forms::Encoding encoding = format.encoding.value_or(style.encoding);
     for (std::size_t at = 0; at < columns.size(); ++at) {
         if (at > 0) output.byte(static_cast<std::uint8_t>(format.delimiter));
         const engine::Values& values = chunk.columns[at];
@@ -110,13 +112,18 @@ void write_copy_row(wire::Output& output, std::span<const engine::Column> column
             output.text(format.null);
             continue;
         }
-        append_text(scratch, {.type = columns[at].type, .is_list = columns[at].is_list}, values,
-                    row);
-        write_value(output, as_text(scratch.view()), format);
-        scratch.cut(0);
+        append_text(scratch, columns[at], values, row, style);
+        if (needs_conversion(encoding)) {
+            DLOG_TRY_ASSIGN(const std::string text,
+                            from_utf8(encoding, as_text(scratch.take().view())));
+            write_value(output, text, format);
+        } else {
+            write_value(output, as_text(scratch.view()), format);
+            scratch.cut(0);
+        }
     }
     output.byte('\n');
-    output.end();
+    return {};
 }
 
 std::size_t CopyReader::find_line_end() {

@@ -10,17 +10,21 @@
 
 #include "answers/copy_command.h"
 #include "engine/engine.h"
+#include "forms/style.h"
 #include "wire/output.h"
 
 namespace dlog::answers {
 
 /// The names of the columns as a line.
 void write_copy_header(wire::Output& output, std::span<const engine::Column> columns,
-                       const CopyFormat& format);
-/// `scratch` is empty before and after.
-void write_copy_row(wire::Output& output, std::span<const engine::Column> columns,
-                    const engine::Chunk& chunk, std::size_t row, const CopyFormat& format,
-                    wire::Output& scratch);
+                       const CopyFormat& format, const forms::Style& style);
+/// Writes a line, without the message around it. `scratch` is empty before and after. If it fails,
+/// a part of the line may have been written.
+[[nodiscard]] engine::Result<void> write_copy_row(wire::Output& output,
+                                                  std::span<const engine::Column> columns,
+                                                  const engine::Chunk& chunk, std::size_t row,
+                                                  const CopyFormat& format,
+                                                  const forms::Style& style, wire::Output& scratch);
 
 /// The text with what its backslashes stand for: a tab for `\t`.
 [[nodiscard]] std::string without_escapes(std::string_view text);

@@ -2,26 +2,22 @@
 
 #include <utility>
 
-#include "answers/array_text.h"
 #include "answers/values.h"
 #include "base/result.h"
 #include "engine/parquet_import.h"
+#include "forms/arrays.h"
 
 namespace dlog::answers {
 
 namespace {
 
-engine::Result<std::uint64_t> run_text(engine::Session& session, std::string_view text) {
-    DLOG_TRY_ASSIGN(const auto statement, session.prepare(text));
-    return run_to_end(*statement, {});
-}
-
 /// A type of which every value's text can be an element; the table's own type follows from it.
 std::string element_type(const engine::Column& column) {
-    // A numeric without its precision would lose digits.
-    const bool is_numeric = column.type == engine::Type::kNumeric;
-    return sql_name(
-        {.type = is_numeric ? engine::Type::kText : column.type, .is_list = column.is_list});
+    // A numeric without its precision would lose digits, and an array may have more dimensions.
+    const bool is_cast_later = column.type == engine::Type::kNumeric ||
+                               (column.is_list && column.type != engine::Type::kJson);
+    return is_cast_later ? "TEXT"
+                         : sql_name({.name = {}, .type = column.type, .is_list = column.is_list});
 }
 
 std::string insert_text(const CopyCommand& command, std::span<const engine::Column> columns) {
@@ -47,6 +43,11 @@ engine::Result<std::uint64_t> run_to_end(engine::Statement& statement,
     }
 }
 
+engine::Result<std::uint64_t> run_text(engine::Session& session, std::string_view text) {
+    DLOG_TRY_ASSIGN(const auto statement, session.prepare(text));
+    return run_to_end(*statement, {});
+}
+
 CopyWriter::CopyWriter(const CopyCommand& command, std::vector<std::string> names,
                        bool owns_transaction)
     : owns_transaction_(owns_transaction),
@@ -55,7 +56,8 @@ CopyWriter::CopyWriter(const CopyCommand& command, std::vector<std::string> name
       columns_(names.size(), "{") {}
 
 engine::Result<std::unique_ptr<CopyWriter>> CopyWriter::begin(engine::Session& session,
-                                                              const CopyCommand& command) {
+                                                              const CopyCommand& command,
+                                                              forms::Encoding encoding) {
     // Tells the client what is wrong before it sends anything.
     DLOG_TRY_ASSIGN(const auto table, session.prepare(command.select()));
     const std::span columns = table->columns();
@@ -65,6 +67,12 @@ engine::Result<std::unique_ptr<CopyWriter>> CopyWriter::begin(engine::Session& s
     if (names.empty()) names.emplace_back();
     const bool owns_transaction = session.transaction() == engine::TransactionState::kNone;
     std::unique_ptr<CopyWriter> writer(new CopyWriter(command, std::move(names), owns_transaction));
+    writer->encoding_ = command.format.encoding.value_or(encoding);
+    if (command.format.is_binary) {
+        std::vector<std::int32_t> oids;
+        for (const engine::Column& column : columns) oids.push_back(oid_of(column));
+        writer->binary_reader_.emplace(std::move(oids), encoding);
+    }
     DLOG_TRY_ASSIGN(writer->insert_, session.prepare(insert_text(command, columns)));
     if (owns_transaction) DLOG_TRY(run_text(session, "BEGIN"));
     return writer;
@@ -82,7 +90,7 @@ void CopyWriter::keep() {
         const std::size_t before = column.size();
         if (before > 1) column += ',';
         if (values_[at]) {
-            append_array_element(column, *values_[at]);
+            forms::append_array_element(column, *values_[at]);
         } else {
             column += "NULL";
         }
@@ -102,13 +110,21 @@ engine::Result<void> CopyWriter::write() {
 
 engine::Result<void> CopyWriter::feed(std::string_view bytes) {
     if (is_file_) return pass_on(std::string(bytes));
-    DLOG_TRY(reader_.feed(bytes, values_));
+    if (binary_reader_) {
+        DLOG_TRY(binary_reader_->feed(bytes, values_));
+    } else if (needs_conversion(encoding_)) {
+        DLOG_TRY_ASSIGN(const std::string text, to_utf8(encoding_, bytes));
+        DLOG_TRY(reader_.feed(text, values_));
+    } else {
+        DLOG_TRY(reader_.feed(bytes, values_));
+    }
     keep();
     if (kept_bytes_ >= kInsertBytes) return write();
     return {};
 }
 
 engine::Result<std::uint64_t> CopyWriter::finish(engine::Session& session) {
+    if (binary_reader_) DLOG_TRY(binary_reader_->finish());
     DLOG_TRY(is_file_ ? pass_on(std::nullopt) : reader_.finish(values_));
     keep();
     if (kept_bytes_ > 0) DLOG_TRY(write());

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "answers/copy_binary.h"
 #include "answers/copy_text.h"
 #include "engine/engine.h"
 
@@ -19,7 +20,7 @@ namespace dlog::answers {
 class CopyWriter {
   public:
     [[nodiscard]] static engine::Result<std::unique_ptr<CopyWriter>> begin(
-        engine::Session& session, const CopyCommand& command);
+        engine::Session& session, const CopyCommand& command, forms::Encoding encoding);
 
     [[nodiscard]] std::size_t column_count() const { return columns_.size(); }
     [[nodiscard]] engine::Result<void> feed(std::string_view bytes);
@@ -41,7 +42,9 @@ class CopyWriter {
     const bool owns_transaction_;
     /// The bytes are a Parquet file, which the engine reads.
     const bool is_file_;
+    forms::Encoding encoding_ = forms::Encoding::kUtf8;
     CopyReader reader_;
+    std::optional<BinaryCopyReader> binary_reader_;  ///< reads instead, if the format is binary
     /// Takes an array for each column, or the pieces of a file.
     std::unique_ptr<engine::Statement> insert_;
     /// The arrays so far, as PostgreSQL writes them but for the brace at the end.
@@ -54,5 +57,8 @@ class CopyWriter {
 /// Runs a statement to its end; returns how many rows it has changed.
 [[nodiscard]] engine::Result<std::uint64_t> run_to_end(
     engine::Statement& statement, std::span<const std::optional<std::string>> values);
+/// Like `run_to_end`, for a statement without parameters.
+[[nodiscard]] engine::Result<std::uint64_t> run_text(engine::Session& session,
+                                                     std::string_view text);
 
 }  // namespace dlog::answers

@@ -3,11 +3,12 @@
 #include <charconv>
 #include <cstddef>
 
-#include "answers/array_text.h"
 #include "answers/catalog_words.h"
 #include "answers/rewriter.h"
 #include "answers/values.h"
 #include "base/quotes.h"
+#include "forms/arrays.h"
+#include "forms/types.h"
 
 namespace dlog::answers {
 
@@ -24,10 +25,11 @@ bool type_parameter(Rewriter& words, std::span<const std::int32_t> types) {
     std::from_chars(name.data() + 1, name.data() + name.size(), number);
     if (number == 0 || number > types.size()) return false;
     const auto type = type_of(types[number - 1]);
+    if (!type) return false;
     // The engine keeps all digits of a number, but not those of numbers in a list.
-    const bool is_open =
-        !type || type->type == (type->is_list ? engine::Type::kNumeric : engine::Type::kText);
-    if (is_open) return false;
+    const bool is_plain_text = type->type == engine::Type::kText &&
+                               forms::find_type(type->oid)->form <= forms::Form::kChar;
+    if (type->is_list ? type->type == engine::Type::kNumeric : is_plain_text) return false;
     return words.replace(1, "CAST(" + std::string(name) + " AS " + sql_name(*type) + ")");
 }
 
@@ -37,17 +39,13 @@ bool read_list(Rewriter& words) {
     if (!words.at(0).is("any") && !words.at(0).is("all")) return false;
     if (!words.at(1).is_sign('(') || words.at(2).kind != Kind::kString) return false;
     const std::size_t end = words.at(3).is_sign(':') && words.at(6).is_sign('[') ? 8 : 3;
-    const std::string text = words.at(2).value();
-    ArrayText elements(text);
-    if (!words.at(end).is_sign(')') || !elements.is_good()) return false;
+    if (!words.at(end).is_sign(')')) return false;
+    const auto array = forms::parse_array(words.at(2).value());
+    if (!array) return false;
     std::string list;
-    std::string element;
-    while (true) {
-        const ArrayText::Next next = elements.next(element);
-        if (next == ArrayText::Next::kBroken) return false;
-        if (next == ArrayText::Next::kEnd) break;
+    for (const auto& element : array->elements) {
         list += list.empty() ? "" : ", ";
-        list += next == ArrayText::Next::kNull ? "NULL" : in_quotes(element, '\'');
+        list += element ? in_quotes(*element, '\'') : "NULL";
     }
     return words.replace(end + 1, std::string(words.at(0).text) + " ([" + list + "])");
 }
@@ -57,7 +55,6 @@ bool read_list(Rewriter& words) {
 /// Functions that the engine has with another meaning.
 bool rename_function(Rewriter& words) {
     if (!words.at(1).is_sign('(')) return false;
-    if (words.at(0).is("current_setting")) return words.replace(1, "pg_setting");
     return words.at(0).is("json_build_object") && words.replace(1, "json_object");
 }
 

@@ -48,4 +48,14 @@ engine::Result<std::unique_ptr<engine::Rows>> LocalStatement::run(
     return std::make_unique<TableRows>(std::move(table), columns_.size());
 }
 
+std::shared_ptr<engine::Statement> quiet(std::string_view tag,
+                                         std::function<engine::Result<void>()> act) {
+    return std::make_shared<LocalStatement>(
+        tag, std::vector<std::string>(),
+        [act = std::move(act)](LocalStatement::Values) -> engine::Result<LocalStatement::Table> {
+            DLOG_TRY(act());
+            return LocalStatement::Table();
+        });
+}
+
 }  // namespace dlog::answers

@@ -17,7 +17,8 @@ class LocalStatement final : public engine::Statement {
   public:
     /// Rows of texts.
     using Table = std::vector<std::vector<std::string>>;
-    using Run = std::function<engine::Result<Table>(std::span<const std::optional<std::string>>)>;
+    using Values = std::span<const std::optional<std::string>>;
+    using Run = std::function<engine::Result<Table>(Values)>;
 
     LocalStatement(std::string_view tag, const std::vector<std::string>& columns, Run run);
 
@@ -27,7 +28,9 @@ class LocalStatement final : public engine::Statement {
     }
 
     [[nodiscard]] std::string_view tag() const override { return tag_; }
-    [[nodiscard]] std::span<const engine::Column> parameters() const override { return parameters_; }
+    [[nodiscard]] std::span<const engine::Column> parameters() const override {
+        return parameters_;
+    }
     [[nodiscard]] std::span<const engine::Column> columns() const override { return columns_; }
     [[nodiscard]] engine::Result<std::unique_ptr<engine::Rows>> run(
         std::span<const std::optional<std::string>> values) override;
@@ -38,5 +41,9 @@ class LocalStatement final : public engine::Statement {
     std::vector<engine::Column> parameters_;
     Run run_;
 };
+
+/// A statement without parameters and rows.
+[[nodiscard]] std::shared_ptr<engine::Statement> quiet(std::string_view tag,
+                                                       std::function<engine::Result<void>()> act);
 
 }  // namespace dlog::answers

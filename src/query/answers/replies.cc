@@ -23,17 +23,16 @@ void write_ready(wire::Output& output, engine::TransactionState state) {
 }
 
 void write_row_description(wire::Output& output, std::span<const engine::Column> columns,
-                           const std::vector<bool>& formats) {
+                           const std::vector<bool>& formats, forms::Encoding encoding) {
     output.begin('T');
     output.number(static_cast<std::int16_t>(columns.size()));
     for (std::size_t at = 0; at < columns.size(); ++at) {
-        const ValueType type{.type = columns[at].type, .is_list = columns[at].is_list};
-        output.c_string(columns[at].name);
+        output.c_string(readable_in(encoding, columns[at].name));
         output.number(std::int32_t{0});  // the column's table
         output.number(std::int16_t{0});  // and its number there
-        output.number(oid_of(type));
-        output.number(size_of(type));
-        output.number(std::int32_t{-1});  // no modifier
+        output.number(oid_of(columns[at]));
+        output.number(size_of(columns[at]));
+        output.number(columns[at].modifier);
         output.number(static_cast<std::int16_t>(is_binary(formats, at) ? 1 : 0));
     }
     output.end();

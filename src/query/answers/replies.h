@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/engine.h"
+#include "forms/encoding.h"
 #include "wire/output.h"
 
 namespace dlog::answers {
@@ -15,7 +16,7 @@ namespace dlog::answers {
 void write_ready(wire::Output& output, engine::TransactionState state);
 /// `formats` is as in a Bind: whether columns are binary.
 void write_row_description(wire::Output& output, std::span<const engine::Column> columns,
-                           const std::vector<bool>& formats);
+                           const std::vector<bool>& formats, forms::Encoding encoding);
 void write_parameter_description(wire::Output& output, std::span<const std::int32_t> types);
 /// `tag` with the number of rows where PostgreSQL says it.
 void write_complete(wire::Output& output, std::string_view tag, std::uint64_t row_count);

@@ -1,10 +1,12 @@
 #include "answers/result_rows.h"
 
+#include <algorithm>
 #include <cstring>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/result.h"
 
 namespace dlog::answers {
@@ -93,6 +95,13 @@ engine::Result<void> ResultRows::next_chunk() {
         rows_.reset();
         return {};
     }
+    if (has_all()) {
+        const auto end = std::ranges::upper_bound(ends_, position_);
+        if (end == ends_.end()) return {};
+        chunk_ = &kept_[static_cast<std::size_t>(end - ends_.begin())]->chunk;
+        row_ = chunk_->row_count - static_cast<std::size_t>(*end - position_);
+        return {};
+    }
     if (!kept_.empty()) kept_.pop_front();
     if (kept_.empty()) return std::exchange(end_, {});
     chunk_ = &kept_.front()->chunk;
@@ -102,9 +111,38 @@ engine::Result<void> ResultRows::next_chunk() {
 engine::Result<bool> ResultRows::has_row() {
     while (chunk_ == nullptr || row_ == chunk_->row_count) {
         DLOG_TRY(next_chunk());
-        if (chunk_ == nullptr) return false;
+        is_past_end_ = chunk_ == nullptr;
+        if (is_past_end_) return false;
     }
     return true;
+}
+
+engine::Result<void> ResultRows::keep_all() {
+    DLOG_ASSERT(chunk_ == nullptr && rows_ != nullptr && position_ == 0);
+    detach();
+    if (!end_ && end_.error().sqlstate == "54000") {
+        end_.error().message = "a SCROLL cursor has at most 16 MiB of rows";
+        end_.error().hint = "Declare it without SCROLL.";
+    }
+    for (const auto& kept : kept_) {
+        ends_.push_back(size() + static_cast<std::int64_t>(kept ? kept->chunk.row_count : 0));
+    }
+    return std::exchange(end_, {});
+}
+
+engine::Result<void> ResultRows::move_to(std::int64_t position) {
+    if (has_all()) {
+        position_ = std::min(position, size());
+        is_past_end_ = false;
+        chunk_ = nullptr;
+        return {};
+    }
+    DLOG_ASSERT(position >= position_, position, position_);
+    for (; position_ < position; step()) {
+        DLOG_TRY_ASSIGN(const bool is_there, has_row());
+        if (!is_there) break;
+    }
+    return {};
 }
 
 void ResultRows::detach() {

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <memory>
 #include <span>
+#include <vector>
 
 #include "engine/engine.h"
 
@@ -20,7 +22,21 @@ class ResultRows {
     [[nodiscard]] engine::Result<bool> has_row();
     [[nodiscard]] const engine::Chunk& chunk() const { return *chunk_; }
     [[nodiscard]] std::size_t row() const { return row_; }
-    void step() { ++row_; }
+    void step() {
+        ++row_;
+        ++position_;
+    }
+
+    /// As a cursor counts: 0 before the first row, the number of the row that was stepped over
+    /// last, and one more once `has_row` has found the end.
+    [[nodiscard]] std::int64_t position() const { return position_ + (is_past_end_ ? 1 : 0); }
+    /// Takes copies of all rows, none of which was read yet. Fails if they are too many.
+    [[nodiscard]] engine::Result<void> keep_all();
+    /// These two say whether `keep_all` was called, and how many rows it has found.
+    [[nodiscard]] bool has_all() const { return !ends_.empty(); }
+    [[nodiscard]] std::int64_t size() const { return has_all() ? ends_.back() : 0; }
+    /// Goes to that position, or to the last row if there are fewer. To go back needs `keep_all`.
+    [[nodiscard]] engine::Result<void> move_to(std::int64_t position);
 
     /// At the end: how many rows a statement without columns has changed.
     [[nodiscard]] std::uint64_t affected() const { return affected_; }
@@ -38,6 +54,10 @@ class ResultRows {
     std::span<const engine::Column> columns_;
     const engine::Chunk* chunk_ = nullptr;
     std::size_t row_ = 0;
+    std::int64_t position_ = 0;
+    bool is_past_end_ = false;
+    /// After `keep_all`: for each of `kept_`, the number of rows up to its end.
+    std::vector<std::int64_t> ends_;
     std::uint64_t affected_ = 0;
     /// The first is `chunk_` if that was kept.
     std::deque<std::shared_ptr<const Kept>> kept_;

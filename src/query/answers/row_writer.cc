@@ -74,7 +74,7 @@ class TextWriter final : public BodyWriter {
         texts_.cut(0);
         for (std::size_t i = 0; i < columns_.size(); ++i) {
             if (!chunk.columns[i].is_null_at(row)) {
-                append_text(texts_, {columns_[i].type, columns_[i].is_list}, chunk.columns[i], row);
+                append_text(texts_, columns_[i], chunk.columns[i], row);
             }
             ends_[i] = texts_.size();
         }

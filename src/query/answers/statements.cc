@@ -1,7 +1,7 @@
 // Which statements the engine is asked, and how the others are answered: those about the
 // connection, its parameters, its prepared statements and its cursors.
-#include <array>
 #include <charconv>
+#include <chrono>
 #include <utility>
 
 #include "answers/backend.h"
@@ -61,43 +61,6 @@ bool goes_to_savepoint(SqlLexer lexer) {
     Token token = lexer.next();
     if (token.is("work") || token.is("transaction")) token = lexer.next();
     return token.is("to");
-}
-
-/// The values behind SET x TO, which may have commas between them.
-std::string rest_of(SqlLexer& lexer, Token token) {
-    std::string value;
-    for (; token.kind != Kind::kEnd; token = lexer.next()) {
-        if (token.is_sign(',')) {
-            value += ", ";
-        } else if (token.kind == Kind::kWord) {
-            value += token.text;
-        } else {
-            value += token.value();
-        }
-    }
-    return value;
-}
-
-/// Runs a statement that has no parameters and whose rows nobody wants.
-Backend::Done run(engine::Session& session, const std::string& text) {
-    DLOG_TRY_ASSIGN(const auto statement, session.prepare(text));
-    DLOG_TRY(run_to_end(*statement, {}));
-    return {};
-}
-
-/// The name of a parameter, which may have words of its own.
-std::string parameter_name(SqlLexer& lexer, const Token& first) {
-    if (first.is("time")) {
-        (void)lexer.next();
-        return "timezone";
-    }
-    if (first.is("names")) return "client_encoding";
-    if (first.is("transaction")) {
-        (void)lexer.next();
-        (void)lexer.next();
-        return "transaction_isolation";
-    }
-    return first.value();
 }
 
 engine::Error no_syntax(std::string message, std::string hint) {
@@ -179,8 +142,7 @@ class ExecuteStatement final : public engine::Statement {
                 const engine::Values& column = rows.chunk().columns[at];
                 if (column.is_null_at(rows.row())) continue;
                 wire::Output output;
-                append_text(output, {.type = columns[at].type, .is_list = columns[at].is_list},
-                            column, rows.row());
+                append_text(output, columns[at], column, rows.row());
                 values.back() = as_text(output.view());
             }
         }
@@ -190,65 +152,53 @@ class ExecuteStatement final : public engine::Statement {
     const std::unique_ptr<engine::Statement> values_;
 };
 
-std::shared_ptr<engine::Statement> quiet(std::string_view tag,
-                                         std::function<engine::Result<void>()> act) {
-    return std::make_shared<LocalStatement>(
-        tag, std::vector<std::string>(),
-        [act = std::move(act)](Values /*values*/) -> engine::Result<Table> {
-            DLOG_TRY(act());
-            return Table();
-        });
+/// CREATE [OR REPLACE] [LOCAL | GLOBAL] TEMP
+bool creates_temporary(SqlLexer lexer) {
+    if (!lexer.next().is("create")) return false;
+    Token token = lexer.next();
+    while (token.is("or") || token.is("replace") || token.is("local") || token.is("global")) {
+        token = lexer.next();
+    }
+    return token.is("temp") || token.is("temporary");
 }
 
 }  // namespace
 
-bool Backend::asks_engine() const {
-    return *settings_.find("timezone") != "UTC" || *settings_.find(kReadOnlyDefault) != "off";
+void Backend::begin_session(engine::Session& session) {
+    if (std::exchange(has_begun_, true)) return;
+    // An engine that cannot divide and sort like PostgreSQL does it in its own way.
+    (void)run_text(session, "SET integer_division = true");
+    (void)run_text(session, "SET default_null_order = 'nulls_last_on_asc_first_on_desc'");
 }
 
-Backend::Done Backend::begin_session(engine::Session& session) {
-    if (std::exchange(has_begun_, true)) return {};
-    session_ = &session;
-    // An engine that cannot divide and sort like PostgreSQL does it in its own way.
-    (void)run(session, "SET integer_division = true");
-    (void)run(session, "SET default_null_order = 'nulls_last_on_asc_first_on_desc'");
-    if (!asks_engine()) return {};
-    DLOG_TRY(set_parameter("timezone", std::string(*settings_.find("timezone"))));
-    DLOG_TRY(set_read_only(kReadOnlyDefault, std::string(*settings_.find(kReadOnlyDefault))));
+Backend::Done Backend::follow_settings() {
+    const bool has_failed = session_->transaction() == engine::TransactionState::kFailed;
+    if (has_failed || !client_.has_changed()) return {};
+    detach_rows();
+    client_.follow();
+    const bool is_read_only = client_.setting(kReadOnlyDefault) == "on";
+    if (std::exchange(is_read_only_by_default_, is_read_only) == is_read_only) return {};
+    DLOG_TRY(run_text(*session_, "SET " + std::string(kReadOnlyDefault) +
+                                     (is_read_only ? " = true" : " = false")));
     return {};
 }
 
-Backend::Done Backend::set_parameter(const std::string& name, const std::string& value) {
-    if (name == "timezone") {
-        std::string quoted;
-        for (const char c : value) quoted.append(c == '\'' ? 2 : 1, c);
-        detach_rows();
-        DLOG_TRY(run(*session_, "SET timezone = '" + quoted + "'"));
-    }
-    if (name == kReadOnly || name == kReadOnlyDefault) return set_read_only(name, value);
-    return settings_.set(name, value);
-}
-
-/// Sets one of the two parameters that say whether transactions may only read.
-Backend::Done Backend::set_read_only(std::string_view name, std::string_view value) {
-    std::string word = Token{.kind = Kind::kWord, .text = value}.value();
-    if (word == "default") word = settings_.default_of(name);
-    const bool is_off = word == "off" || word == "false" || word == "no" || word == "0";
-    const bool is_open = session_->transaction() != engine::TransactionState::kNone;
-    if (name == kReadOnly) return is_open ? begin(is_off ? "off" : "on") : Done();
-    detach_rows();
-    DLOG_TRY(run(*session_, "SET " + std::string(name) + (is_off ? " = false" : " = true")));
-    return settings_.set(name, is_off ? "off" : "on");
+/// Says whether the open transaction may only read.
+Backend::Done Backend::set_read_only(const std::optional<std::string>& value) {
+    if (session_->transaction() == engine::TransactionState::kNone) return {};
+    DLOG_TRY_ASSIGN(const std::string checked, client_.set(kReadOnly, value.value_or("off"), true));
+    return begin(checked);
 }
 
 /// Begins a transaction, or changes the one that is open. `read_only` is "on", "off" or empty: then
 /// a new transaction has the default, and an open one stays as it is.
 Backend::Done Backend::begin(std::string_view read_only) {
     if (read_only.empty() && session_->transaction() != engine::TransactionState::kNone) return {};
-    if (read_only.empty()) read_only = *settings_.find(kReadOnlyDefault);
+    if (read_only.empty()) read_only = is_read_only_by_default_ ? "on" : "off";
     detach_rows();
-    DLOG_TRY(run(*session_, read_only == "on" ? "BEGIN READ ONLY" : "BEGIN READ WRITE"));
-    return settings_.set(kReadOnly, std::string(read_only));
+    DLOG_TRY(run_text(*session_, read_only == "on" ? "BEGIN READ ONLY" : "BEGIN READ WRITE"));
+    if (read_only == "on") DLOG_TRY(client_.set(kReadOnly, read_only, true));
+    return {};
 }
 
 engine::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_view text,
@@ -256,6 +206,9 @@ engine::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_vi
     auto prepared = std::make_shared<Prepared>();
     prepared->text = text;
     text = prepared->text;
+    prepared->made_us =
+        std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
+    may_have_temporary_ = may_have_temporary_ || creates_temporary(SqlLexer(text));
     const Token first = SqlLexer(text).next();
     if (first.kind == Kind::kEnd) return prepared;
     if (first.is("copy")) {
@@ -279,11 +232,12 @@ engine::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_vi
         prepared->statement = *std::move(statement);
     }
     // A cursor got its values when it was declared.
-    if (prepared->cursor != nullptr) return prepared;
-    for (const engine::Column& parameter : prepared->statement->parameters()) {
-        const std::size_t at = prepared->parameters.size();
+    if (prepared->fetch) return prepared;
+    const std::span used = prepared->statement->parameters();
+    for (std::size_t at = 0; at < std::max(used.size(), types.size()); ++at) {
         const bool is_said = at < types.size() && types[at] != kUnspecifiedOid;
-        prepared->parameters.push_back(is_said ? types[at] : oid_of({.type = parameter.type}));
+        prepared->parameters.push_back(
+            is_said ? types[at] : oid_of(at < used.size() ? used[at] : engine::Column()));
     }
     return prepared;
 }
@@ -316,19 +270,17 @@ engine::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
     const Token first = lexer.next();
     if (first.is("declare")) {
         DLOG_TRY_ASSIGN(prepared.statement, declare_statement(turn, text));
-    } else if (first.is("fetch")) {
-        return prepare_fetch(prepared);
+    } else if (first.is("fetch") || first.is("move")) {
+        DLOG_TRY(prepare_fetch(prepared));
     } else if (first.is("prepare")) {
         DLOG_TRY_ASSIGN(prepared.statement, prepare_statement(turn, text));
     } else if (first.is("execute")) {
         DLOG_TRY_ASSIGN(prepared.statement, execute_statement(turn, text));
         return false;
-    } else if (first.is("set")) {
+    } else if (first.is("set") || first.is("reset")) {
         prepared.statement = set_statement(text);
-    } else if (first.is("select")) {
-        prepared.statement = set_config_statement(text);
-    } else if (first.is("reset")) {
-        prepared.statement = reset_statement(text);
+    } else if (first.is("discard")) {
+        prepared.statement = discard_statement(text);
     } else if (first.is("show")) {
         prepared.statement = show_statement(text);
     } else if (first.is("begin") ||
@@ -352,201 +304,48 @@ engine::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
     } else if (first.is("unlisten")) {
         // There are no notifications to listen to.
         prepared.statement = quiet("UNLISTEN", [] { return Done(); });
-    } else if (first.is("deallocate") || first.is("discard") || first.is("close")) {
+    } else if (first.is("deallocate") || first.is("close")) {
         prepared.statement = forget_statement(text);
     }
     return prepared.statement != nullptr;
 }
 
-std::shared_ptr<engine::Statement> Backend::set_statement(std::string_view text) {
-    SqlLexer lexer(text);
-    (void)lexer.next();
-    Token token = lexer.next();
-    const bool is_local = token.is("local");
-    if (token.is("session") || is_local) token = lexer.next();
-    if (token.is("transaction") || token.is("characteristics")) {
-        const std::string_view name = token.is("transaction") ? kReadOnly : kReadOnlyDefault;
-        return quiet("SET", [this, name, mode = read_only_in(lexer)]() -> Done {
-            DLOG_TRY_ASSIGN(const std::string_view value, mode);
-            return value.empty() ? Done() : set_read_only(name, value);
-        });
-    }
-    const std::string name = parameter_name(lexer, token);
-    if (settings_.find(name) == nullptr) return nullptr;
-    token = lexer.next();
-    if (token.is("to") || token.is_sign('=')) token = lexer.next();
-    const bool is_default = token.is("default") || (name == "timezone" && token.is("local"));
-    return quiet("SET", [this, name, is_local, is_default, value = rest_of(lexer, token)] {
-        return change_parameter(name, is_default ? settings_.default_of(name) : value, is_local);
-    });
-}
-
-/// SELECT set_config('name', 'value', is_local), by which Django and others set parameters. Where
-/// more stands around the call, it changes nothing.
-std::shared_ptr<engine::Statement> Backend::set_config_statement(std::string_view text) {
-    SqlLexer lexer(text);
-    (void)lexer.next();
-    Token token = lexer.next();
-    if (token.is("pg_catalog") && lexer.next().is_sign('.')) token = lexer.next();
-    if (!token.is("set_config")) return nullptr;
-    std::vector<Token> arguments;
-    for (const char sign : {'(', ',', ','}) {
-        if (!lexer.next().is_sign(sign)) return nullptr;
-        arguments.push_back(lexer.next());
-    }
-    if (!lexer.next().is_sign(')') || lexer.next().kind != Kind::kEnd) return nullptr;
-    const std::string name = Token{.kind = Kind::kWord, .text = arguments[0].value()}.value();
-    const bool is_value = arguments[1].kind == Kind::kString || arguments[1].text == "$1";
-    const bool is_local = arguments[2].is("true");
-    if (settings_.find(name) == nullptr || !is_value || !(is_local || arguments[2].is("false"))) {
-        return nullptr;
-    }
-    std::optional<std::string> value;
-    if (arguments[1].kind == Kind::kString) value = arguments[1].value();
-    auto statement = std::make_shared<LocalStatement>(
-        "SELECT", std::vector<std::string>{"set_config"},
-        [this, name, value, is_local](Values values) -> engine::Result<Table> {
-            const std::string wanted = value ? *value : values[0].value_or("");
-            DLOG_TRY(change_parameter(name, wanted, is_local));
-            return Table{{*settings_.find(name)}};
-        });
-    if (!value) statement->set_parameters(std::array{engine::Column()});
-    return statement;
-}
-
-/// A value that is set for a transaction only is set back at its end.
-Backend::Done Backend::change_parameter(const std::string& name, const std::string& value,
-                                        bool is_local) {
-    if (!is_local) {
-        DLOG_TRY(set_parameter(name, value));
-        local_settings_.erase(name);
-        return {};
-    }
-    if (session_->transaction() == engine::TransactionState::kNone) return {};
-    const std::string before = *settings_.find(name);
-    DLOG_TRY(set_parameter(name, value));
-    local_settings_.emplace(name, before);
-    return {};
-}
-
-void Backend::end_local_settings() {
-    for (const auto& [name, value] : std::exchange(local_settings_, {})) {
-        (void)set_parameter(name, value);
-    }
-}
-
-std::shared_ptr<engine::Statement> Backend::reset_statement(std::string_view text) {
-    SqlLexer lexer(text);
-    (void)lexer.next();
+std::shared_ptr<engine::Statement> Backend::transaction_modes_statement(SqlLexer lexer) {
     const Token token = lexer.next();
-    if (token.is("all")) {
-        return quiet("RESET", [this] { return reset_all(); });
-    }
-    const std::string name = parameter_name(lexer, token);
-    if (settings_.find(name) == nullptr) return nullptr;
-    return quiet("RESET", [this, name] { return set_parameter(name, settings_.default_of(name)); });
+    if (!token.is("transaction") && !token.is("characteristics")) return nullptr;
+    return quiet("SET",
+                 [this, is_open = token.is("transaction"), mode = read_only_in(lexer)]() -> Done {
+                     DLOG_TRY_ASSIGN(const std::string_view value, mode);
+                     if (value.empty()) return {};
+                     if (is_open) return set_read_only(std::string(value));
+                     DLOG_TRY(client_.set(kReadOnlyDefault, value, false));
+                     return {};
+                 });
 }
 
-Backend::Done Backend::reset_all() {
-    const std::string zone = settings_.default_of("timezone");
-    DLOG_TRY(set_read_only(kReadOnlyDefault, "default"));
-    settings_.reset_all();
-    return set_parameter("timezone", zone);
-}
-
-std::shared_ptr<engine::Statement> Backend::show_statement(std::string_view text) {
-    SqlLexer lexer(text);
-    (void)lexer.next();
-    const Token token = lexer.next();
-    if (token.is("all")) {
-        const std::vector<std::string> columns = {"name", "setting", "description"};
-        return std::make_shared<LocalStatement>(
-            "SHOW", columns, [this](Values /*values*/) -> engine::Result<Table> {
-                Table table;
-                for (const auto& [name, value] : settings_.all()) {
-                    table.push_back({name, value, ""});
-                }
-                return table;
-            });
-    }
-    const std::string name = parameter_name(lexer, token);
-    if (settings_.find(name) == nullptr) return nullptr;
-    return std::make_shared<LocalStatement>(
-        "SHOW", std::vector{name}, [this, name](Values /*values*/) -> engine::Result<Table> {
-            const bool is_idle = session_->transaction() == engine::TransactionState::kNone;
-            return Table{{*settings_.find(is_idle && name == kReadOnly ? kReadOnlyDefault : name)}};
-        });
-}
-
-/// DEALLOCATE, DISCARD and CLOSE.
+/// DEALLOCATE and CLOSE.
 std::shared_ptr<engine::Statement> Backend::forget_statement(std::string_view text) {
     SqlLexer lexer(text);
     const Token verb = lexer.next();
     Token token = lexer.next();
     if (token.is("prepare")) token = lexer.next();
     const bool is_all = token.is("all");
-    if (verb.is("discard")) {
-        return quiet(is_all ? "DISCARD ALL" : "DISCARD", [this, is_all] {
-            if (!is_all) return Done();
-            statements_.clear();
-            portals_.clear();
-            return reset_all();
-        });
-    }
     const bool is_close = verb.is("close");
-    return quiet(is_close ? "CLOSE CURSOR" : "DEALLOCATE",
-                 [this, is_close, is_all, name = token.value()]() -> Done {
-                     if (is_all && is_close) {
-                         portals_.clear();
-                     } else if (is_all) {
-                         statements_.clear();
-                     } else if ((is_close ? portals_.erase(name) : statements_.erase(name)) == 0) {
-                         return unexpected(engine::Error{
-                             .sqlstate = is_close ? "34000" : "26000",
-                             .message = (is_close ? "cursor \"" : "prepared statement \"") + name +
-                                        "\" does not exist"});
-                     }
-                     return {};
-                 });
-}
-
-/// DECLARE name ... CURSOR ... FOR query
-engine::Result<std::shared_ptr<engine::Statement>> Backend::declare_statement(
-    Turn& turn, std::string_view text) {
-    SqlLexer lexer(text);
-    (void)lexer.next();
-    const std::string name = lexer.next().value();
-    Token token = lexer.next();
-    while (token.kind != Kind::kEnd && !token.is("for")) token = lexer.next();
-    const Token start = lexer.next();
-    // Statements within statements would have no end.
-    if (start.kind == Kind::kEnd || start.is("declare") || start.is("fetch")) {
-        return unexpected(engine::Error{.sqlstate = "42601",
-                                        .message = "DECLARE has no query",
-                                        .hint = "DECLARE name CURSOR FOR SELECT ..."});
-    }
-    const std::string_view query(start.text.data(), text.data() + text.size());
-    DLOG_TRY_ASSIGN(PreparedPtr prepared, prepare(turn, query, {}));
-    if (prepared->copy || prepared->is_local) {
-        return unexpected(engine::Error{.sqlstate = "42601",
-                                        .message = "a cursor is for a query that returns rows"});
-    }
-    const std::span parameters = prepared->statement->parameters();
-    auto statement = std::make_shared<LocalStatement>(
-        "DECLARE CURSOR", std::vector<std::string>(),
-        [this, name, prepared](Values values) -> engine::Result<Table> {
-            auto portal = std::make_shared<Portal>();
-            portal->prepared = prepared;
-            portal->values.assign(values.begin(), values.end());
-            portal->is_cursor = true;
-            if (portals_.size() >= kStatementsMax || !portals_.emplace(name, portal).second) {
-                return unexpected(engine::Error{
-                    .sqlstate = "42P03", .message = "cursor \"" + name + "\" already exists"});
-            }
-            return Table();
-        });
-    statement->set_parameters(parameters);
-    return statement;
+    const std::string_view tag = is_close ? (is_all ? "CLOSE CURSOR ALL" : "CLOSE CURSOR")
+                                          : (is_all ? "DEALLOCATE ALL" : "DEALLOCATE");
+    return quiet(tag, [this, is_close, is_all, name = token.value()]() -> Done {
+        if (is_all && is_close) {
+            portals_.clear();
+        } else if (is_all) {
+            statements_.clear();
+        } else if ((is_close ? portals_.erase(name) : statements_.erase(name)) == 0) {
+            return unexpected(
+                engine::Error{.sqlstate = is_close ? "34000" : "26000",
+                              .message = (is_close ? "cursor \"" : "prepared statement \"") + name +
+                                         "\" does not exist"});
+        }
+        return {};
+    });
 }
 
 /// PREPARE name [(type, ...)] AS statement
@@ -580,7 +379,9 @@ engine::Result<std::shared_ptr<engine::Statement>> Backend::prepare_statement(
     }
     return quiet("PREPARE", [this, name, kept = *std::move(prepared)]() -> Done {
         DLOG_TRY(check_new_statement(name, kept->text.size()));
-        statements_.emplace(name, kept);
+        auto copy = std::make_shared<Prepared>(*kept);
+        copy->is_from_sql = true;
+        statements_.emplace(name, std::move(copy));
         return {};
     });
 }
@@ -607,8 +408,7 @@ engine::Result<std::shared_ptr<engine::Statement>> Backend::execute_statement(
     const Prepared& prepared = *found->second;
     // An EXECUTE of an EXECUTE could go on without end.
     const bool is_execute = dynamic_cast<ExecuteStatement*>(prepared.statement.get()) != nullptr;
-    if (prepared.statement == nullptr || prepared.copy || prepared.cursor != nullptr ||
-        is_execute) {
+    if (prepared.statement == nullptr || prepared.copy || prepared.fetch || is_execute) {
         return unexpected(
             no_syntax("prepared statement \"" + name + "\" cannot be run by EXECUTE", ""));
     }
@@ -625,47 +425,6 @@ engine::Result<std::shared_ptr<engine::Statement>> Backend::execute_statement(
         values = *std::move(selection);
     }
     return std::make_shared<ExecuteStatement>(prepared.statement, std::move(values));
-}
-
-/// FETCH [NEXT | [FORWARD] [count | ALL]] [FROM | IN] name
-engine::Result<bool> Backend::prepare_fetch(Prepared& prepared) const {
-    SqlLexer lexer(prepared.text);
-    (void)lexer.next();
-    prepared.fetch_count = 1;
-    Token token = lexer.next();
-    Token next = lexer.next();
-    const auto step = [&] { token = std::exchange(next, lexer.next()); };
-    if (next.kind != Kind::kEnd && (token.is("next") || token.is("forward"))) step();
-    const char* const end = token.text.data() + token.text.size();
-    if (next.kind != Kind::kEnd && token.is("all")) {
-        prepared.fetch_count = UINT64_MAX;
-        step();
-    } else if (std::from_chars(token.text.data(), end, prepared.fetch_count).ptr !=
-               token.text.data()) {
-        step();
-    }
-    if (next.kind != Kind::kEnd && (token.is("from") || token.is("in"))) step();
-    const auto cursor = portals_.find(token.value());
-    if (next.kind != Kind::kEnd) {
-        return unexpected(engine::Error{.sqlstate = "0A000",
-                                        .message = "cursors go forward only",
-                                        .hint = "FETCH FORWARD 100 FROM name"});
-    }
-    if (cursor == portals_.end()) {
-        return unexpected(engine::Error{
-            .sqlstate = "34000", .message = "cursor \"" + token.value() + "\" does not exist"});
-    }
-    // A copy has messages of its own, and a FETCH of a FETCH could go on without end.
-    const Prepared& query = *cursor->second->prepared;
-    if (query.statement == nullptr || query.copy || query.cursor != nullptr) {
-        return unexpected(
-            engine::Error{.sqlstate = "55000",
-                          .message = "portal \"" + token.value() + "\" is not that of a query",
-                          .hint = "DECLARE name CURSOR FOR SELECT ..."});
-    }
-    prepared.cursor = cursor->second;
-    prepared.statement = cursor->second->prepared->statement;
-    return true;
 }
 
 }  // namespace dlog::answers

@@ -1,97 +1,65 @@
 #include "answers/values.h"
 
-#include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstring>
 
-#include "answers/array_text.h"
-#include "answers/calendar.h"
-#include "answers/numbers.h"
+#include "answers/replies.h"
 #include "base/assert.h"
 #include "base/hex.h"
 #include "base/result.h"
+#include "forms/arrays.h"
+#include "forms/binary.h"
+#include "forms/calendar.h"
+#include "forms/fields.h"
+#include "forms/numbers.h"
+#include "forms/time_input.h"
 
 namespace dlog::answers {
 
+using engine::Column;
 using engine::Type;
+using forms::PgType;
+using forms::Style;
 
 namespace {
 
-struct TypeRow {
-    Type type;
-    std::int32_t oid;
-    std::int32_t list_oid;
-    std::int16_t size;
-    std::string_view sql;
-};
+constexpr std::size_t kRowBytesMax = std::size_t{1} << 30;
 
 /// In the order of engine::Type.
-constexpr std::array<TypeRow, 16> kTypes = {{
-    {Type::kBool, 16, 1000, 1, "BOOLEAN"},
-    {Type::kInt16, 21, 1005, 2, "SMALLINT"},
-    {Type::kInt32, 23, 1007, 4, "INTEGER"},
-    {Type::kInt64, 20, 1016, 8, "BIGINT"},
-    {Type::kFloat, 700, 1021, 4, "REAL"},
-    {Type::kDouble, 701, 1022, 8, "DOUBLE"},
-    {Type::kDate, 1082, 1182, 4, "DATE"},
-    {Type::kTime, 1083, 1183, 8, "TIME"},
-    {Type::kTimestamp, 1114, 1115, 8, "TIMESTAMP"},
-    {Type::kTimestampTz, 1184, 1185, 8, "TIMESTAMPTZ"},
-    {Type::kNumeric, 1700, 1231, -1, "DECIMAL"},
-    {Type::kInterval, 1186, 1187, 16, "INTERVAL"},
-    {Type::kUuid, 2950, 2951, 16, "UUID"},
-    {Type::kText, 25, 1009, -1, "TEXT"},
-    {Type::kJson, 114, 199, -1, "JSON"},
-    {Type::kBytes, 17, 1001, -1, "BYTEA"},
-}};
+constexpr std::array<std::string_view, 16> kSqlNames = {
+    "BOOLEAN",   "SMALLINT",    "INTEGER", "BIGINT",   "REAL", "DOUBLE", "DATE", "TIME",
+    "TIMESTAMP", "TIMESTAMPTZ", "DECIMAL", "INTERVAL", "UUID", "TEXT",   "JSON", "BYTEA"};
 
-/// Other types that clients name: varchar, bpchar, name, "char", unknown, jsonb, oid.
-constexpr std::array<TypeRow, 7> kOtherTypes = {{
-    {Type::kText, 1043, 1015, -1, ""},
-    {Type::kText, 1042, 1014, -1, ""},
-    {Type::kText, 19, 1003, -1, ""},
-    {Type::kText, 18, 1002, -1, ""},
-    {Type::kText, 705, -1, -1, ""},
-    {Type::kJson, 3802, 3807, -1, ""},
-    {Type::kInt32, 26, 1028, 4, ""},
-}};
-constexpr std::int32_t kJsonbOid = 3802;
-
-const TypeRow& row_of(Type type) {
-    const TypeRow& row = kTypes[static_cast<std::size_t>(type)];
-    DLOG_ASSERT(row.type == type);
-    return row;
+/// The type of its values, or of their elements. One that is not known here has the forms of the
+/// engine's type.
+const PgType& element_type(const Column& column) {
+    const PgType* const named = forms::find_type(column.oid);
+    return named != nullptr ? *named : forms::type_of(column.type);
 }
 
-constexpr std::size_t kUuidBytes = 16;
+bool is_fixed(Type type) {
+    return type < Type::kNumeric;
+}
 
 void append_hex(wire::Output& output, std::string_view bytes) {
     std::uint8_t* at = output.room(bytes.size() * 2 + 2);
     *at++ = '\\';
     *at++ = 'x';
-    for (const char c : bytes) {
-        const auto byte = static_cast<std::uint8_t>(c);
+    for (const std::uint8_t byte : as_bytes(bytes)) {
         *at++ = static_cast<std::uint8_t>(kHexDigits[byte >> 4]);
         *at++ = static_cast<std::uint8_t>(kHexDigits[byte & 15]);
     }
     output.advance(bytes.size() * 2 + 2);
 }
 
-/// Appends the text that `print(char*)` writes.
-template <class Print>
-void append_printed(wire::Output& output, const Print& print) {
-    auto* const at = reinterpret_cast<char*>(output.room(kPrintedBytesMax));
-    output.advance(static_cast<std::size_t>(print(at) - at));
-}
-
 template <class T>
 char* print_integer(char* at, T number) {
-    return std::to_chars(at, at + kPrintedBytesMax, number).ptr;
+    return std::to_chars(at, at + forms::kPrintedBytesMax, number).ptr;
 }
 
 /// Prints values that lie in memory as numbers.
-char* print_fixed(char* at, Type type, const engine::Values& values, std::size_t row) {
+char* print_fixed(char* at, Type type, const engine::Values& values, std::size_t row,
+                  const Style& style) {
     switch (type) {
         case Type::kBool:
             *at = values.at<bool>(row) ? 't' : 'f';
@@ -103,204 +71,74 @@ char* print_fixed(char* at, Type type, const engine::Values& values, std::size_t
         case Type::kInt64:
             return print_integer(at, values.at<std::int64_t>(row));
         case Type::kFloat:
-            return print_float(at, values.at<float>(row));
+            return forms::print_float(at, values.at<float>(row), style.extra_float_digits);
         case Type::kDouble:
-            return print_float(at, values.at<double>(row));
+            return forms::print_float(at, values.at<double>(row), style.extra_float_digits);
         case Type::kDate:
-            return print_date(at, values.at<std::int32_t>(row));
+            return print_date(at, values.at<std::int32_t>(row), style);
         case Type::kTime:
-            return print_time(at, values.at<std::int64_t>(row));
+            return forms::print_time(at, values.at<std::int64_t>(row));
         case Type::kTimestamp:
-            return print_timestamp(at, values.at<std::int64_t>(row), false);
         case Type::kTimestampTz:
-            return print_timestamp(at, values.at<std::int64_t>(row), true);
+            return print_timestamp(at, values.at<std::int64_t>(row), type == Type::kTimestampTz,
+                                   style);
         default:
             DLOG_UNREACHABLE();
     }
 }
 
-bool is_fixed(Type type) {
-    return type < Type::kNumeric;
-}
-
-void append_date(wire::Output& output, std::int32_t days) {
-    if (is_minus_infinity(days)) days = std::numeric_limits<std::int32_t>::min();
-    const bool is_infinite = is_infinity(days) || is_minus_infinity(days);
-    output.number(is_infinite ? days : days - kDaysTo2000);
-}
-
-void append_timestamp(wire::Output& output, std::int64_t us) {
-    if (is_minus_infinity(us)) us = std::numeric_limits<std::int64_t>::min();
-    const bool is_infinite = is_infinity(us) || is_minus_infinity(us);
-    output.number(is_infinite ? us : us - kUsTo2000);
-}
-
-bool append_uuid(wire::Output& output, std::string_view text) {
-    std::size_t digits = 0;
-    std::uint8_t bytes[kUuidBytes] = {};
-    for (const char c : text) {
-        if (c == '-') continue;
-        const int value = hex_value(c);
-        if (value < 0 || digits == 2 * kUuidBytes) return false;
-        bytes[digits / 2] = static_cast<std::uint8_t>(bytes[digits / 2] << 4 | value);
-        ++digits;
-    }
-    output.bytes(bytes);
-    return digits == 2 * kUuidBytes;
-}
-
-bool append_hex_as_bytes(wire::Output& output, std::string_view text) {
-    if (!text.starts_with("\\x") || text.size() % 2 != 0) return false;
-    for (std::size_t at = 2; at < text.size(); at += 2) {
-        const int high = hex_value(text[at]);
-        const int low = hex_value(text[at + 1]);
-        if (high < 0 || low < 0) return false;
-        output.byte(static_cast<std::uint8_t>(high << 4 | low));
-    }
-    return true;
-}
-
-template <class T>
-bool append_parsed(wire::Output& output, std::string_view text) {
-    T number{};
-    const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (read.ec != std::errc() || read.ptr != text.data() + text.size()) return false;
-    if constexpr (sizeof(T) == sizeof(std::int32_t))
-        output.number(std::bit_cast<std::int32_t>(number));
-    if constexpr (sizeof(T) == sizeof(std::int64_t))
-        output.number(std::bit_cast<std::int64_t>(number));
-    if constexpr (sizeof(T) == sizeof(std::int16_t)) output.number(number);
-    return true;
-}
-
-/// A value's text in binary: those that the engine gives as text, and elements of lists.
-bool append_text_as_binary(wire::Output& output, Type type, std::string_view text) {
-    const auto append = [&](const auto& value, const auto& write) {
-        if (!value) return false;
-        write(output, *value);
-        return true;
-    };
+/// Whether the style writes values of the type otherwise than the engine does.
+bool differs(const Style& style, Type type) {
     switch (type) {
-        case Type::kBool:
-            output.byte(text.starts_with('t') ? 1 : 0);
-            return true;
-        case Type::kInt16:
-            return append_parsed<std::int16_t>(output, text);
-        case Type::kInt32:
-            return append_parsed<std::int32_t>(output, text);
-        case Type::kInt64:
-            return append_parsed<std::int64_t>(output, text);
         case Type::kFloat:
-            return append_parsed<float>(output, text);
         case Type::kDouble:
-            return append_parsed<double>(output, text);
+            return style.extra_float_digits <= 0;
         case Type::kDate:
-            return append(parse_date(text), append_date);
-        case Type::kTime:
-            return append(parse_time(text),
-                          [](wire::Output& out, std::int64_t us) { out.number(us); });
         case Type::kTimestamp:
+            return style.dates != forms::DateStyle::kIso;
         case Type::kTimestampTz:
-            return append(parse_timestamp(text), append_timestamp);
-        case Type::kNumeric:
-            return write_numeric(output, text);
+            return style.dates != forms::DateStyle::kIso || style.zone != nullptr;
         case Type::kInterval:
-            return append(parse_interval(text), [](wire::Output& out, const Interval& interval) {
-                out.number(interval.time_us);
-                out.number(interval.days);
-                out.number(interval.months);
-            });
-        case Type::kUuid:
-            return append_uuid(output, text);
+            return style.intervals != forms::IntervalStyle::kPostgres;
         case Type::kBytes:
-            return append_hex_as_bytes(output, text);
-        case Type::kText:
-        case Type::kJson:
-            output.text(text);
-            return true;
+            return style.escapes_bytes;
+        default:
+            return false;
     }
-    DLOG_UNREACHABLE();
 }
 
-/// An array of one dimension: number of dimensions, whether it has nulls, type, size, first index.
-bool append_list(wire::Output& output, Type type, std::string_view text) {
-    ArrayText elements(text);
-    if (!elements.is_good()) return false;
-    const std::size_t head = output.size();
-    output.number(std::int32_t{1});
-    output.number(std::int32_t{0});
-    output.number(row_of(type).oid);
-    output.number(std::int32_t{0});
-    output.number(std::int32_t{1});
-    std::int32_t count = 0;
-    std::string element;
-    while (true) {
-        const ArrayText::Next next = elements.next(element);
-        if (next == ArrayText::Next::kBroken) return false;
-        if (next == ArrayText::Next::kEnd) break;
-        ++count;
-        if (next == ArrayText::Next::kNull) {
-            output.null_value();
-            output.patch(head + 4, 1);
-            continue;
-        }
-        const std::size_t value = output.begin_value();
-        if (!append_text_as_binary(output, type, element)) return false;
-        output.end_value(value);
-    }
-    output.patch(head + 12, count);
-    if (count > 0) return true;
-    // An empty one has no dimensions.
-    output.patch(head, 0);
-    output.cut(head + 12);
-    return true;
-}
-
-}  // namespace
-
-std::int32_t oid_of(ValueType type) {
-    const TypeRow& row = row_of(type.type);
-    return type.is_list ? row.list_oid : row.oid;
-}
-
-std::int16_t size_of(ValueType type) {
-    return type.is_list ? std::int16_t{-1} : row_of(type.type).size;
-}
-
-std::optional<ValueType> type_of(std::int32_t oid) {
-    const auto find = [oid](const auto& rows) -> std::optional<ValueType> {
-        for (const TypeRow& row : rows) {
-            if (row.oid == oid) return ValueType{.type = row.type};
-            if (row.list_oid == oid) return ValueType{.type = row.type, .is_list = true};
-        }
-        return std::nullopt;
+/// Writes a text of the engine in a style that `differs`.
+std::string restyled(Type type, std::string_view text, const Style& style) {
+    char printed[forms::kPrintedBytesMax];
+    const auto print = [&](const auto& value) {
+        if (!value) return std::string(text);
+        return std::string(printed, print_fixed(printed, type, {.data = &*value}, 0, style));
     };
-    const auto known = find(kTypes);
-    return known ? known : find(kOtherTypes);
-}
-
-std::string sql_name(ValueType type) {
-    return std::string(row_of(type.type).sql) + (type.is_list ? "[]" : "");
-}
-
-void append_text(wire::Output& output, ValueType type, const engine::Values& values,
-                 std::size_t row) {
-    if (!type.is_list && is_fixed(type.type)) {
-        append_printed(output, [&](char* at) { return print_fixed(at, type.type, values, row); });
-        return;
+    if (type == Type::kFloat) return print(forms::number_in<float>(text));
+    if (type == Type::kDouble) return print(forms::number_in<double>(text));
+    if (type == Type::kBytes) return bytes_text(forms::parse_bytes(text).value_or(""), style);
+    if (type == Type::kInterval) {
+        const auto interval = forms::parse_interval(text);
+        if (!interval) return std::string(text);
+        return {printed, print_interval(printed, *interval, style.intervals)};
     }
-    const auto& text = values.at<std::string_view>(row);
-    if (!type.is_list && type.type == Type::kBytes) {
-        append_hex(output, text);
-    } else {
-        output.text(text);
-    }
+    const auto moment = parse_moment(text, style.order).value_or(forms::Moment());
+    return type == Type::kDate ? print(moment.days) : print(moment.utc_us(nullptr));
 }
 
-bool append_binary(wire::Output& output, ValueType type, const engine::Values& values,
-                   std::size_t row) {
-    if (type.is_list) return append_list(output, type.type, values.at<std::string_view>(row));
-    switch (type.type) {
+std::string restyled_array(Type type, std::string_view text, const Style& style) {
+    auto array = forms::parse_array(text);
+    if (!array) return std::string(text);
+    for (auto& element : array->elements) {
+        if (element) element = restyled(type, *element, style);
+    }
+    return array_text(*array);
+}
+
+/// Returns false if the value is out of the range of the column's type.
+bool append_fixed_binary(wire::Output& output, const Column& column, const engine::Values& values,
+                         std::size_t row) {
+    switch (column.type) {
         case Type::kBool:
             output.byte(values.at<bool>(row) ? 1 : 0);
             return true;
@@ -311,144 +149,151 @@ bool append_binary(wire::Output& output, ValueType type, const engine::Values& v
         case Type::kFloat:
             output.number(values.at<std::int32_t>(row));
             return true;
-        case Type::kInt64:
-        case Type::kDouble:
-        case Type::kTime:
-            output.number(values.at<std::int64_t>(row));
-            return true;
         case Type::kDate:
-            append_date(output, values.at<std::int32_t>(row));
+            output.number(forms::binary_date(values.at<std::int32_t>(row)));
             return true;
         case Type::kTimestamp:
         case Type::kTimestampTz:
-            append_timestamp(output, values.at<std::int64_t>(row));
-            return true;
-        case Type::kBytes:
-            output.text(values.at<std::string_view>(row));
+            output.number(forms::binary_timestamp(values.at<std::int64_t>(row)));
             return true;
         default:
-            return append_text_as_binary(output, type.type, values.at<std::string_view>(row));
+            break;
     }
+    const std::int64_t number = values.at<std::int64_t>(row);
+    if (element_type(column).form != forms::Form::kUnsigned) {
+        output.number(number);
+        return true;
+    }
+    output.number(static_cast<std::uint32_t>(number));
+    return number == static_cast<std::uint32_t>(number);
 }
 
-namespace {
-
-template <class T>
-T loaded(std::string_view bytes) {
-    return load_big_endian<T>(as_bytes(bytes).data());
+bool append_text_as_binary(wire::Output& output, const Column& column, std::string_view text) {
+    const PgType& type = element_type(column);
+    const bool is_same = type.form == forms::Form::kEngine && type.stored >= Type::kText;
+    if (is_same && !column.is_list) {
+        output.text(text);
+        return true;
+    }
+    std::string bytes;
+    const bool fits =
+        column.is_list ? append_binary_array(bytes, type, text) : append_binary(bytes, type, text);
+    output.text(bytes);
+    return fits;
 }
 
-/// A value's bytes, as many as its type has, as text.
-char* print_binary(char* at, Type type, std::string_view bytes) {
-    const auto days_from_2000 = [](std::int32_t days) {
-        if (is_infinity(days) || is_minus_infinity(days)) return days;
-        const std::int64_t since_1970 = std::int64_t{days} + kDaysTo2000;
-        constexpr std::int64_t kMost = std::numeric_limits<std::int32_t>::max();
-        return static_cast<std::int32_t>(std::min(since_1970, kMost));
-    };
-    const auto us_from_2000 = [](std::int64_t us) {
-        if (is_infinity(us) || is_minus_infinity(us)) return us;
-        return std::min(us, std::numeric_limits<std::int64_t>::max() - kUsTo2000) + kUsTo2000;
-    };
-    switch (type) {
-        case Type::kBool:
-            *at = bytes[0] != 0 ? 't' : 'f';
-            return at + 1;
-        case Type::kInt16:
-            return print_integer(at, loaded<std::int16_t>(bytes));
-        case Type::kInt32:
-            return print_integer(at, loaded<std::int32_t>(bytes));
-        case Type::kInt64:
-            return print_integer(at, loaded<std::int64_t>(bytes));
-        case Type::kFloat:
-            return print_float(at, std::bit_cast<float>(loaded<std::int32_t>(bytes)));
-        case Type::kDouble:
-            return print_float(at, std::bit_cast<double>(loaded<std::int64_t>(bytes)));
-        case Type::kDate:
-            return print_date(at, days_from_2000(loaded<std::int32_t>(bytes)));
-        case Type::kTime:
-            return print_time(at, std::clamp<std::int64_t>(loaded<std::int64_t>(bytes), 0, kDayUs));
-        case Type::kTimestamp:
-        case Type::kTimestampTz:
-            return print_timestamp(at, us_from_2000(loaded<std::int64_t>(bytes)),
-                                   type == Type::kTimestampTz);
-        case Type::kInterval:
-            return print_interval(at, {.months = loaded<std::int32_t>(bytes.substr(12)),
-                                       .days = loaded<std::int32_t>(bytes.substr(8)),
-                                       .time_us = loaded<std::int64_t>(bytes)});
-        default:
-            DLOG_UNREACHABLE();
-    }
+engine::Error no_binary_form(const Column& column) {
+    return {.sqlstate = "0A000",
+            .message = "column \"" + column.name + "\" has a value that has no binary form",
+            .hint = column.is_list ? "The lists in an array must have the same length."
+                                   : "Ask for it as text."};
 }
 
-std::string uuid_text(std::string_view bytes) {
-    std::string text = hex(as_bytes(bytes));
-    for (const std::size_t at : {20U, 16U, 12U, 8U}) text.insert(at, 1, '-');
-    return text;
-}
-
-wire::Parsed<std::string> element_text(Type type, std::string_view bytes) {
-    const std::int16_t size = row_of(type).size;
-    if (size >= 0 && bytes.size() != static_cast<std::size_t>(size)) {
-        return unexpected("a value in it has not the length of its type");
+engine::Result<void> append_value(wire::Output& output, const Column& column,
+                                  const engine::Values& values, std::size_t row, bool is_binary,
+                                  const Style& style) {
+    const bool is_converted = needs_conversion(style.encoding) &&
+                              (column.type == Type::kText || column.type == Type::kJson);
+    bool fits = true;
+    if (is_converted) {
+        DLOG_TRY_ASSIGN(const std::string text,
+                        from_utf8(style.encoding, values.at<std::string_view>(row)));
+        if (is_binary) fits = append_text_as_binary(output, column, text);
+        if (!is_binary) output.text(text);
+    } else if (!is_binary) {
+        append_text(output, column, values, row, style);
+    } else if (is_fixed(column.type) && !column.is_list) {
+        fits = append_fixed_binary(output, column, values, row);
+    } else {
+        fits = append_text_as_binary(output, column, values.at<std::string_view>(row));
     }
-    if (type == Type::kNumeric) return numeric_text(as_bytes(bytes));
-    if (type == Type::kUuid) return uuid_text(bytes);
-    if (type == Type::kText || type == Type::kJson) return std::string(bytes);
-    if (type == Type::kBytes) {
-        wire::Output output;
-        append_hex(output, bytes);
-        return std::string(as_text(output.take().view()));
-    }
-    char text[kPrintedBytesMax];
-    return std::string(text, print_binary(text, type, bytes));
-}
-
-wire::Parsed<std::string> list_text(Type type, std::string_view bytes) {
-    constexpr std::string_view kMalformed = "an array in it is malformed";
-    constexpr std::size_t kHeadBytes = 12;
-    constexpr std::size_t kDimensionBytes = 8;
-    if (bytes.size() < kHeadBytes) return unexpected(kMalformed);
-    const auto dimensions = loaded<std::int32_t>(bytes);
-    if (dimensions == 0) return "{}";
-    if (dimensions != 1) return unexpected("an array in it has more than one dimension");
-    bytes.remove_prefix(kHeadBytes);
-    if (bytes.size() < kDimensionBytes) return unexpected(kMalformed);
-    const auto count = loaded<std::int32_t>(bytes);
-    bytes.remove_prefix(kDimensionBytes);
-    std::string text = "{";
-    for (std::int32_t at = 0; at < count; ++at) {
-        if (bytes.size() < sizeof(std::int32_t)) return unexpected(kMalformed);
-        const auto length = loaded<std::int32_t>(bytes);
-        bytes.remove_prefix(sizeof(length));
-        if (at > 0) text += ',';
-        if (length == -1) {
-            text += "NULL";
-            continue;
-        }
-        if (length < 0 || static_cast<std::size_t>(length) > bytes.size()) {
-            return unexpected(kMalformed);
-        }
-        const std::string_view element = bytes.substr(0, static_cast<std::size_t>(length));
-        bytes.remove_prefix(element.size());
-        DLOG_TRY_ASSIGN(const std::string written, element_text(type, element));
-        append_array_element(text, written);
-    }
-    if (!bytes.empty()) return unexpected(kMalformed);
-    return text + "}";
+    if (fits) return {};
+    return unexpected(no_binary_form(column));
 }
 
 }  // namespace
 
-wire::Parsed<std::string> parameter_text(std::int32_t oid, std::string_view bytes) {
-    const auto type = type_of(oid);
-    if (!type) return unexpected("a parameter in binary has an unknown type");
-    if (type->is_list) return list_text(type->type, bytes);
-    if (oid == kJsonbOid) {
-        if (!bytes.starts_with('\x01')) return unexpected("a jsonb in it has an unknown version");
-        bytes.remove_prefix(1);
+std::int32_t oid_of(const Column& column) {
+    if (!column.is_list) return column.oid != 0 ? column.oid : forms::type_of(column.type).oid;
+    const std::int32_t oid = element_type(column).array_oid;
+    return oid > 0 ? oid : forms::type_of(column.type).array_oid;
+}
+
+std::int16_t size_of(const Column& column) {
+    return column.is_list ? std::int16_t{-1} : element_type(column).size;
+}
+
+std::optional<Column> type_of(std::int32_t oid) {
+    const PgType* const type = forms::find_type(oid);
+    if (type == nullptr) return std::nullopt;
+    return Column{.name = {}, .type = type->stored, .is_list = oid != type->oid, .oid = type->oid};
+}
+
+std::string sql_name(const Column& column) {
+    const PgType& type = element_type(column);
+    const bool has_own_name = type.form != forms::Form::kEngine && type.form != forms::Form::kChar;
+    return std::string(has_own_name ? type.name
+                                    : kSqlNames[static_cast<std::size_t>(column.type)]) +
+           (column.is_list ? "[]" : "");
+}
+
+void append_text(wire::Output& output, const Column& column, const engine::Values& values,
+                 std::size_t row, const Style& style) {
+    if (!column.is_list && is_fixed(column.type)) {
+        auto* const at = reinterpret_cast<char*>(output.room(forms::kPrintedBytesMax));
+        output.advance(
+            static_cast<std::size_t>(print_fixed(at, column.type, values, row, style) - at));
+        return;
     }
-    return element_text(type->type, bytes);
+    const auto& text = values.at<std::string_view>(row);
+    const bool is_bytes = !column.is_list && column.type == Type::kBytes;
+    if (!differs(style, column.type))
+        return is_bytes ? append_hex(output, text) : output.text(text);
+    output.text(is_bytes         ? bytes_text(text, style)
+                : column.is_list ? restyled_array(column.type, text, style)
+                                 : restyled(column.type, text, style));
+}
+
+engine::Result<void> append_row(wire::Output& output, std::span<const Column> columns,
+                                const engine::Chunk& chunk, std::size_t row,
+                                const std::vector<bool>& formats, const Style& style) {
+    const std::size_t start = output.size();
+    output.number(static_cast<std::int16_t>(columns.size()));
+    for (std::size_t at = 0; at < columns.size(); ++at) {
+        const engine::Values& values = chunk.columns[at];
+        if (values.is_null_at(row)) {
+            output.null_value();
+            continue;
+        }
+        const std::size_t value = output.begin_value();
+        DLOG_TRY(append_value(output, columns[at], values, row, is_binary(formats, at), style));
+        output.end_value(value);
+        if (output.size() - start > kRowBytesMax) {
+            return unexpected(
+                engine::Error{.sqlstate = "54000", .message = "a row is larger than 1 GiB"});
+        }
+    }
+    return {};
+}
+
+engine::Result<std::string> text_of_binary(std::int32_t oid, std::string_view bytes,
+                                           forms::Encoding encoding) {
+    const PgType* const type = forms::find_type(oid);
+    if (type == nullptr) {
+        return unexpected(engine::Error{
+            .sqlstate = "42883",
+            .message = "no binary input function available for type " + std::to_string(oid),
+            .hint = "Send the value as text."});
+    }
+    auto text = oid == type->oid ? text_of(*type, bytes) : text_of_array(*type, bytes);
+    if (!text) {
+        return unexpected(engine::Error{.sqlstate = "22P03",
+                                        .message = "incorrect binary data format for type " +
+                                                   std::string(type->name) +
+                                                   (oid == type->oid ? "" : "[]")});
+    }
+    if (needs_conversion(encoding)) return to_utf8(encoding, *text);
+    return *std::move(text);
 }
 
 }  // namespace dlog::answers

@@ -1,14 +1,17 @@
-/// The engine's types by PostgreSQL's numbers, and values in PostgreSQL's text and binary forms.
+/// The engine's values as clients get them, and the values of their parameters as the engine takes
+/// them.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/engine.h"
-#include "wire/messages.h"
+#include "forms/style.h"
 #include "wire/output.h"
 
 namespace dlog::answers {
@@ -16,29 +19,29 @@ namespace dlog::answers {
 /// 0: the client leaves it to the server.
 inline constexpr std::int32_t kUnspecifiedOid = 0;
 
-struct ValueType {
-    engine::Type type = engine::Type::kText;
-    bool is_list = false;
-    bool operator==(const ValueType&) const = default;
-};
-
 /// As in `pg_type`.
-[[nodiscard]] std::int32_t oid_of(ValueType type);
-/// Bytes of a value in binary; -1 where it varies.
-[[nodiscard]] std::int16_t size_of(ValueType type);
-/// Returns nothing for a type that the engine does not have.
-[[nodiscard]] std::optional<ValueType> type_of(std::int32_t oid);
+[[nodiscard]] std::int32_t oid_of(const engine::Column& column);
+/// Bytes of a value in binary; negative where it varies.
+[[nodiscard]] std::int16_t size_of(const engine::Column& column);
+/// A column of that type, without a name. Returns nothing for a type that the engine does not have.
+[[nodiscard]] std::optional<engine::Column> type_of(std::int32_t oid);
 /// In SQL: "BIGINT", "TEXT[]".
-[[nodiscard]] std::string sql_name(ValueType type);
+[[nodiscard]] std::string sql_name(const engine::Column& column);
 
-/// The text of a value that is not null.
-void append_text(wire::Output& output, ValueType type, const engine::Values& values,
-                 std::size_t row);
-/// Like `append_text`, in binary. False when that type's text is none that PostgreSQL would write.
-[[nodiscard]] bool append_binary(wire::Output& output, ValueType type, const engine::Values& values,
-                                 std::size_t row);
+/// The text of a value that is not null, in UTF-8.
+void append_text(wire::Output& output, const engine::Column& column, const engine::Values& values,
+                 std::size_t row, const forms::Style& style = {});
 
-/// A parameter's value, which came in binary, as text.
-[[nodiscard]] wire::Parsed<std::string> parameter_text(std::int32_t oid, std::string_view bytes);
+/// The number of columns, and each value with its length, as DataRow and a binary COPY have them.
+/// `formats` is as in a Bind. If it fails, a part of the row may have been written.
+[[nodiscard]] engine::Result<void> append_row(wire::Output& output,
+                                              std::span<const engine::Column> columns,
+                                              const engine::Chunk& chunk, std::size_t row,
+                                              const std::vector<bool>& formats,
+                                              const forms::Style& style);
+
+/// The text, in UTF-8, of a value that came in binary.
+[[nodiscard]] engine::Result<std::string> text_of_binary(std::int32_t oid, std::string_view bytes,
+                                                         forms::Encoding encoding);
 
 }  // namespace dlog::answers

@@ -101,16 +101,6 @@ constexpr std::string_view kMacros[] = {
     "pg_size_pretty(size) AS format_bytes(size::BIGINT)",
     R"(quote_ident(name) AS CASE WHEN regexp_full_match(name, '[a-z_][a-z0-9_$]*') THEN name
         ELSE '"' || replace(name, '"', '""') || '"' END)",
-    R"(dlog_settings() AS MAP {'server_version': '15.0 (DLog)', 'server_version_num': '150000',
-        'search_path': '"$user", public', 'default_table_access_method': 'heap',
-        'max_index_keys': '32', 'max_identifier_length': '63', 'timezone': 'UTC',
-        'standard_conforming_strings': 'on', 'server_encoding': 'UTF8', 'client_encoding': 'UTF8',
-        'datestyle': 'ISO, MDY'})",
-    "pg_setting(parameter) AS dlog_settings()[lower(parameter)], "
-    "(parameter, is_optional) AS dlog_settings()[lower(parameter)]",
-    "current_setting(parameter) AS pg_setting(parameter), "
-    "(parameter, is_optional) AS pg_setting(parameter, is_optional)",
-    "set_config(name, value, is_local) AS value",
     "array_upper(list, dimension) AS CASE WHEN len(list) > 0 THEN len(list) END",
     "array_lower(list, dimension) AS CASE WHEN len(list) > 0 THEN 1 END",
 };

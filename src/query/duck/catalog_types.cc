@@ -174,7 +174,7 @@ void add_catalog_types(duckdb::ClientContext& context) {
         casts.RegisterCastFunction(LogicalType::VARCHAR, type, BoundCastInfo(text_to_vector));
         allow(type, LogicalType::LIST(LogicalType::ANY), kNumberCost);
     }
-    for (const char* const name : {"name", "aclitem", "pg_node_tree", "pg_lsn", "tid"})
+    for (const char* const name : {"name", "aclitem", "pg_node_tree", "pg_lsn"})
         add_type(context, name, LogicalType::VARCHAR);
     for (const char* const name : {"xid", "xid8", "cid"})
         add_type(context, name, LogicalType::BIGINT);

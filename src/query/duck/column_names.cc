@@ -13,10 +13,13 @@
 #include <duckdb/parser/expression/function_expression.hpp>
 #include <duckdb/parser/expression/operator_expression.hpp>
 #include <duckdb/parser/expression/subquery_expression.hpp>
+#include <duckdb/parser/expression/type_expression.hpp>
 #include <duckdb/parser/expression/window_expression.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/query_node/set_operation_node.hpp>
+
+#include "duck/declared_types.h"
 
 namespace dlog::duck {
 namespace {
@@ -37,9 +40,8 @@ struct Name {
 using OptionalName = std::optional<Name>;
 
 /// Functions whose name here is not the one that the client wrote or that PostgreSQL gives.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 5> kFunctions = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kFunctions = {{
     {"count_star", "count"},
-    {"pg_setting", "current_setting"},
     {"json_object", "json_build_object"},
     {"list_value", "array"},
     {"trim", "btrim"},
@@ -167,36 +169,70 @@ bool is_open(const ParsedExpression& expression) {
     return found;
 }
 
+/// `CAST($1 AS ...)` is how a parameter gets the type that its client has declared.
+bool is_typed_parameter(const duckdb::SQLStatement& statement, const ParsedExpression& expression) {
+    const duckdb::optional_idx at = expression.GetQueryLocation();
+    return at.IsValid() && at.GetIndex() < statement.query.size() &&
+           std::string_view(statement.query).substr(at.GetIndex()).starts_with("CAST($");
+}
+
 }  // namespace
 
-std::vector<std::string> column_names(const duckdb::SQLStatement& statement,
-                                      const duckdb::vector<std::string>& names) {
-    std::vector<std::string> result(names.begin(), names.end());
+std::vector<const ParsedExpression*> column_expressions(const duckdb::SQLStatement& statement,
+                                                        std::size_t count) {
+    std::vector<const ParsedExpression*> result(count);
     if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return result;
     const auto* const select = select_of(*statement.Cast<duckdb::SelectStatement>().node);
     if (select == nullptr) return result;
     const auto& list = select->select_list;
     const bool has_open =
         std::ranges::any_of(list, [](const auto& expression) { return is_open(*expression); });
-    if (!has_open && list.size() != result.size()) return result;
-    const auto rename = [&](std::size_t column, const ParsedExpression& expression) {
-        // DuckDB's name of a column is as the table spells it.
-        const bool is_named =
-            expression.HasAlias() || expression.GetExpressionClass() == ExpressionClass::COLUMN_REF;
-        if (is_named) return;
-        const auto name = name_of(expression);
-        result[column] = name ? name->text : kNameless;
-    };
+    if (!has_open && list.size() != count) return result;
     // From both ends up to what stands for an unknown number of columns.
     std::size_t first = 0;
-    while (first < list.size() && first < result.size() && !is_open(*list[first])) {
-        rename(first, *list[first]);
-        ++first;
+    for (; first < list.size() && first < count && !is_open(*list[first]); ++first)
+        result[first] = list[first].get();
+    for (std::size_t back = 1; first + back <= list.size() && back <= count; ++back) {
+        if (is_open(*list[list.size() - back])) break;
+        result[count - back] = list[list.size() - back].get();
     }
-    for (std::size_t back = 1; first + back <= list.size() && back <= result.size(); ++back) {
-        const ParsedExpression& expression = *list[list.size() - back];
-        if (is_open(expression)) break;
-        rename(result.size() - back, expression);
+    return result;
+}
+
+std::string_view cast_type_text(const duckdb::SQLStatement& statement,
+                                const ParsedExpression* expression) {
+    if (expression == nullptr || expression->GetExpressionClass() != ExpressionClass::CAST)
+        return {};
+    const duckdb::LogicalType& type = expression->Cast<duckdb::CastExpression>().cast_type;
+    if (type.id() != LogicalTypeId::UNBOUND) return {};
+    const ParsedExpression* named = duckdb::UnboundType::GetTypeExpression(type).get();
+    // The type of a list has that of its elements as its first argument.
+    while (named->GetExpressionClass() == ExpressionClass::TYPE) {
+        const auto& each = named->Cast<duckdb::TypeExpression>();
+        if (each.GetChildren().empty() || !duckdb::StringUtil::CIEquals(each.GetTypeName(), "list"))
+            break;
+        named = each.GetChildren()[0].get();
+    }
+    const duckdb::optional_idx at = named->GetQueryLocation();
+    if (!at.IsValid() || at.GetIndex() >= statement.query.size()) return {};
+    return std::string_view(statement.query).substr(at.GetIndex());
+}
+
+std::vector<std::string> column_names(const duckdb::SQLStatement& statement,
+                                      const duckdb::vector<std::string>& names) {
+    std::vector<std::string> result(names.begin(), names.end());
+    const auto expressions = column_expressions(statement, names.size());
+    for (std::size_t i = 0; i < result.size(); ++i) {
+        const ParsedExpression* const expression = expressions[i];
+        // DuckDB's name of a column is as the table spells it.
+        if (expression == nullptr || expression->HasAlias() ||
+            expression->GetExpressionClass() == ExpressionClass::COLUMN_REF)
+            continue;
+        const auto name = name_of(*expression);
+        result[i] = name && !is_typed_parameter(statement, *expression) ? name->text : kNameless;
+        if (!name || !name->is_weak || result[i] == kNameless) continue;
+        if (const auto type = postgres_name(cast_type_text(statement, expression)); !type.empty())
+            result[i] = type;
     }
     return result;
 }

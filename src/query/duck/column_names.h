@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "duck/duckdb.h"
@@ -12,5 +13,15 @@ namespace dlog::duck {
 /// `(a + 1)` becomes `?column?`.
 std::vector<std::string> column_names(const duckdb::SQLStatement& statement,
                                       const duckdb::vector<std::string>& names);
+
+/// For each of the `count` columns that a statement returns, its expression in the statement; null
+/// where that is not known, as for the columns of `*`.
+std::vector<const duckdb::ParsedExpression*> column_expressions(
+    const duckdb::SQLStatement& statement, std::size_t count);
+
+/// The statement's text from the type of a cast on, since DuckDB's parser gives several types one
+/// name. It is empty for any other expression, and for null.
+std::string_view cast_type_text(const duckdb::SQLStatement& statement,
+                                const duckdb::ParsedExpression* expression);
 
 }  // namespace dlog::duck

@@ -5,6 +5,7 @@
 #include <duckdb/storage/object_cache.hpp>
 
 #include "duck/catalog.h"
+#include "duck/client_functions.h"
 #include "duck/column_copies.h"
 #include "duck/column_keeper.h"
 #include "duck/cypher_functions.h"
@@ -18,6 +19,7 @@
 #include "duck/memory_limit.h"
 #include "duck/numeric.h"
 #include "duck/pg_catalog.h"
+#include "duck/postgres_types.h"
 #include "duck/row_function.h"
 #include "duck/row_locks.h"
 #include "duck/rules.h"
@@ -161,6 +163,8 @@ class DuckEngine : public engine::Engine {
             std::make_shared<duckdb::DuckDB>("dlog:" + std::string(LogCatalog::kDatabase), &config);
         encrypt_spill_files(*database->instance);
         remove_other_functions(*database->instance);
+        add_client_functions(*database->instance);
+        add_postgres_types(*database->instance);
         add_pg_catalog(*database->instance);
         reserve_server_names(*database->instance);
         add_scan_function(*database->instance);

@@ -405,7 +405,7 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     // Otherwise EXECUTE would begin to read the views' databases before they have new records.
     input.binder.SetAlwaysRequireRebind();
     cast_row_fields(input.context, *statement.plan);
-    read_literals(*statement.plan);
+    read_literals(input.context, *statement.plan);
     correct_decimal_casts(*statement.plan);
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);

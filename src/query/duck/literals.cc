@@ -1,35 +1,74 @@
 #include "duck/literals.h"
 
 #include <algorithm>
+#include <expected>
+#include <optional>
 #include <utility>
 
 #include <duckdb/common/types/decimal.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
 #include "base/ascii.h"
+#include "base/trim.h"
+#include "duck/client_functions.h"
 #include "duck/decimals.h"
 #include "duck/errors.h"
 #include "duck/numeric.h"
 #include "duck/plan_expressions.h"
-#include "duck/postgres_text.h"
+#include "forms/binary.h"
+#include "forms/time_input.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ExpressionClass;
+using duckdb::LogicalTypeId;
 using duckdb::Value;
 using ExpressionPtr = duckdb::unique_ptr<duckdb::Expression>;
 
 constexpr std::string_view kHexDigits = "0123456789abcdefABCDEF";
 
-/// '10:00+03' as '10:00:00+03': DuckDB wants seconds before a zone.
-std::string with_seconds(std::string text) {
-    const std::size_t colon = text.find(':');
-    if (colon == std::string::npos) return text;
-    const std::size_t end = colon + 3;
-    if (end < text.size() && text[end] != ':' && !duckdb::StringUtil::CharacterIsDigit(text[end]))
-        text.insert(end, ":00");
-    return text;
+/// Returns nothing for a text that is not PostgreSQL's, since DuckDB may know it.
+template <class T>
+std::optional<T> checked(std::expected<T, forms::TimeFault> read, const std::string& text) {
+    if (read) return *read;
+    if (read.error() == forms::TimeFault::kSyntax) return std::nullopt;
+    raise({.sqlstate = "22008",
+           .message = "date/time field value out of range: \"" + text.substr(0, 100) + '"'});
+}
+
+/// As in PostgreSQL, a type without a zone ignores the offset: Java's driver always sends one.
+std::optional<Value> time_literal(const forms::Moment& moment, LogicalTypeId type) {
+    const auto local_us = moment.local_us();
+    if (type == LogicalTypeId::TIMESTAMP_TZ && local_us) {
+        if (moment.offset_s)
+            return Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(*moment.utc_us(nullptr)));
+        // DuckDB's cast knows the zones, also that of the session.
+        const std::string local = duckdb::Timestamp::ToString(duckdb::timestamp_t(*local_us));
+        return Value(moment.zone.empty() ? local : local + ' ' + std::string(moment.zone));
+    }
+    if (!moment.zone.empty()) return std::nullopt;
+    if (type == LogicalTypeId::DATE) {
+        if (!moment.days) return std::nullopt;
+        return Value::DATE(duckdb::date_t(*moment.days));
+    }
+    if (type == LogicalTypeId::TIME || type == LogicalTypeId::TIME_TZ) {
+        if (!moment.time_us) return std::nullopt;
+        const duckdb::dtime_t time(*moment.time_us);
+        if (type == LogicalTypeId::TIME) return Value::TIME(time);
+        if (moment.offset_s) return Value::TIMETZ(duckdb::dtime_tz_t(time, *moment.offset_s));
+        return Value(Value::TIME(time).ToString());
+    }
+    if (!local_us) return std::nullopt;
+    const Value timestamp = Value::TIMESTAMP(duckdb::timestamp_t(*local_us));
+    return type == LogicalTypeId::TIMESTAMP ? timestamp : Value(timestamp.ToString());
+}
+
+std::optional<Value> boolean_literal(const std::string& text) {
+    const std::string word = lower_ascii(trim(text));
+    if (word == "on" || word == "yes" || word == "y" || word == "1") return Value::BOOLEAN(true);
+    if (word == "off" || word == "no" || word == "n" || word == "0") return Value::BOOLEAN(false);
+    return std::nullopt;
 }
 
 Value decimal_literal(const std::string& text, const duckdb::LogicalType& type) {
@@ -38,13 +77,13 @@ Value decimal_literal(const std::string& text, const duckdb::LogicalType& type) 
     return Value(std::move(number));
 }
 
-void read_literal(ExpressionPtr& expression) {
+void read_literal(duckdb::ClientContext& context, ExpressionPtr& expression) {
     if (expression->GetExpressionClass() != ExpressionClass::BOUND_CAST) return;
     const auto& cast = expression->Cast<duckdb::BoundCastExpression>();
     if (cast.try_cast || cast.child->GetExpressionClass() != ExpressionClass::BOUND_CONSTANT)
         return;
     Value& value = cast.child->Cast<duckdb::BoundConstantExpression>().value;
-    value = literal_of(value, cast.return_type);
+    value = literal_of(context, value, cast.return_type);
     if (value.type() == cast.return_type)
         expression = duckdb::make_uniq<duckdb::BoundConstantExpression>(value);
 }
@@ -56,7 +95,8 @@ bool has_fraction(std::string_view text) {
            text.find_first_not_of("0123456789+-.eE \t\n\v\f\r") == std::string_view::npos;
 }
 
-Value literal_of(const Value& text, const duckdb::LogicalType& type) {
+Value literal_of(duckdb::ClientContext& context, const Value& text,
+                 const duckdb::LogicalType& type) {
     if (text.IsNull() || text.type() != duckdb::LogicalType::VARCHAR) return text;
     const std::string& characters = duckdb::StringValue::Get(text);
     if (type.IsIntegral() && has_fraction(characters))
@@ -68,16 +108,36 @@ Value literal_of(const Value& text, const duckdb::LogicalType& type) {
     if (type.id() == duckdb::LogicalTypeId::BLOB && characters.starts_with("\\x") &&
         characters.size() % 2 == 0 &&
         characters.find_first_not_of(kHexDigits, 2) == std::string::npos)
-        return Value::BLOB_RAW(bytes_from_text(characters));
-    if (type.id() == duckdb::LogicalTypeId::TIMESTAMP_TZ ||
-        type.id() == duckdb::LogicalTypeId::TIMESTAMP)
-        return Value(with_seconds(characters));
-    if (type.id() == duckdb::LogicalTypeId::DECIMAL) return decimal_literal(characters, type);
-    return text;
+        return Value::BLOB_RAW(*forms::parse_bytes(characters));
+    switch (type.id()) {
+        case LogicalTypeId::DECIMAL:
+            return decimal_literal(characters, type);
+        case LogicalTypeId::BOOLEAN:
+            return boolean_literal(characters).value_or(text);
+        case LogicalTypeId::INTERVAL: {
+            const auto read =
+                checked(parse_interval(characters, style_of(context).intervals), characters);
+            return read ? Value::INTERVAL(read->months, read->days, read->time_us) : text;
+        }
+        case LogicalTypeId::DATE:
+        case LogicalTypeId::TIME:
+        case LogicalTypeId::TIME_TZ:
+        case LogicalTypeId::TIMESTAMP:
+        case LogicalTypeId::TIMESTAMP_SEC:
+        case LogicalTypeId::TIMESTAMP_MS:
+        case LogicalTypeId::TIMESTAMP_TZ: {
+            const auto read =
+                checked(parse_moment(characters, style_of(context).order), characters);
+            return read ? time_literal(*read, type.id()).value_or(text) : text;
+        }
+        default:
+            return text;
+    }
 }
 
-void read_literals(duckdb::LogicalOperator& plan) {
-    for_each_expression(plan, read_literal);
+void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
+    for_each_expression(plan,
+                        [&](ExpressionPtr& expression) { read_literal(context, expression); });
 }
 
 void refuse_long_numbers(const std::string& statement) {

@@ -13,11 +13,12 @@ namespace dlog::duck {
 bool has_fraction(std::string_view text);
 
 /// Returns what DuckDB has to cast to `type` so that it gets the value that PostgreSQL would: most
-/// often `text` itself. Throws 22P02 if PostgreSQL refuses the text and DuckDB does not.
-duckdb::Value literal_of(const duckdb::Value& text, const duckdb::LogicalType& type);
+/// often `text` itself. Throws if PostgreSQL refuses the text and DuckDB does not.
+duckdb::Value literal_of(duckdb::ClientContext& context, const duckdb::Value& text,
+                         const duckdb::LogicalType& type);
 
 /// Applies `literal_of` to each constant text that a plan casts to another type.
-void read_literals(duckdb::LogicalOperator& plan);
+void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 
 /// Throws 22003 for a number of more digits than DuckDB keeps: it would take it for a DOUBLE.
 void refuse_long_numbers(const std::string& statement);

@@ -288,7 +288,7 @@ std::optional<Value> cast(ClientContext& context, const Value& value, const Logi
         return Value::BIGINT(value.GetValue<std::int64_t>());
     if (is_inexact_cast(value.type(), type)) return std::nullopt;
     std::string reason;
-    const bool fits = literal_of(value, type).TryCastAs(context, type, result, &reason);
+    const bool fits = literal_of(context, value, type).TryCastAs(context, type, result, &reason);
     // DuckDB makes a text NULL that is no TIMESTAMPTZ, and says that it fits.
     if (!fits || result.IsNull()) return std::nullopt;
     return result;

@@ -10,6 +10,7 @@
 #include "duck/allow_list.h"
 #include "duck/errors.h"
 #include "duck/numeric.h"
+#include "duck/postgres_types.h"
 
 namespace dlog::duck {
 namespace {
@@ -150,6 +151,7 @@ void check_kind(duckdb::SQLStatement& statement) {
 void define_types(duckdb::ClientContext& context, const std::string& catalog) {
     context.RunFunctionInTransaction([&] {
         define_numeric(context, catalog);
+        allow_precisions(context, catalog);
         duckdb::Catalog::GetEntry<duckdb::TypeCatalogEntry>(context, catalog, DEFAULT_SCHEMA,
                                                             "variant")
             .bind_function = [](duckdb::BindLogicalTypeInput&) -> duckdb::LogicalType {

@@ -23,7 +23,8 @@ class DuckSession : public engine::Session {
     engine::Result<std::unique_ptr<engine::Statement>> prepare(std::string_view text) override;
     engine::TransactionState transaction() const override;
     void interrupt() override;
-    void set_client(engine::Client* client) override { state_->client = client; }
+    /// Defined in client_functions.cc.
+    void set_client(engine::Client* client) override;
     engine::Node* node() override { return state_->log->node(); }
 
     duckdb::ClientContext& context() { return *connection_.context; }

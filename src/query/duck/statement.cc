@@ -7,8 +7,10 @@
 
 #include "duck/answer_file.h"
 #include "duck/catalog.h"
+#include "duck/client_functions.h"
 #include "duck/column_names.h"
 #include "duck/constraint_checks.h"
+#include "duck/declared_types.h"
 #include "duck/errors.h"
 #include "duck/numeric.h"
 #include "duck/operand_types.h"
@@ -28,12 +30,32 @@ namespace {
 using duckdb::StatementType;
 using engine::Result;
 
+DeepLists deep_lists_of(duckdb::ClientContext& context) {
+    return client_of(context) != nullptr ? DeepLists::kArrays : DeepLists::kJson;
+}
+
+engine::Column column_for(DuckSession& session, const std::string& name,
+                          const duckdb::LogicalType& type) {
+    return column_of(name, type, deep_lists_of(session.context()));
+}
+
+/// A statement need not use all parameters up to its last one.
+std::size_t count_parameters(const duckdb::SQLStatement& statement) {
+    constexpr std::size_t kParametersMax = 65'535;
+    std::size_t count = 0;
+    for (const auto& [name, number] : statement.named_param_map)
+        count = std::max<std::size_t>(count, number);
+    if (count > kParametersMax)
+        raise({.sqlstate = "54000", .message = "a statement has at most 65535 parameters"});
+    return count;
+}
+
 /// Rows that come while the statement runs.
 class DuckRows : public engine::Rows {
   public:
     /// Values are shown as of `types`, which were promised.
     DuckRows(std::unique_ptr<RunningQuery> query, duckdb::vector<duckdb::LogicalType> types)
-        : query_(std::move(query)), view_(std::move(types)) {}
+        : query_(std::move(query)), view_(std::move(types), deep_lists_of(query_->context())) {}
 
     Result<const engine::Chunk*> next() override {
         auto rows = query_->next();
@@ -58,7 +80,7 @@ class OneChunk : public engine::Rows {
   public:
     OneChunk(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::DataChunk> rows,
              duckdb::vector<duckdb::LogicalType> types)
-        : view_(std::move(types)),
+        : view_(std::move(types), deep_lists_of(context)),
           chunk_(rows->size() == 0 ? nullptr : &view_.show(context, std::move(rows))) {}
     Result<const engine::Chunk*> next() override { return std::exchange(chunk_, nullptr); }
     std::uint64_t affected() const override { return 0; }
@@ -213,20 +235,23 @@ bool DuckStatement::describe_point() {
     if (!point_) return describe_entity();
     is_writing_ = point_->action.has_value();
     parameter_types_ = point_->parameter_types;
-    for (const auto& type : parameter_types_) parameters_.push_back(column_of("", type));
+    for (const auto& type : parameter_types_) parameters_.push_back(column_for(session_, "", type));
     column_types_ = point_->types;
     for (std::size_t i = 0; i < column_types_.size(); ++i)
-        columns_.push_back(column_of(point_->names[i], column_types_[i]));
+        columns_.push_back(column_for(session_, point_->names[i], column_types_[i]));
+    for (std::size_t i = 0; i < columns_.size(); ++i)
+        if (point_->columns.at(i) < point_->fields.size())
+            declare(columns_[i], point_->fields[point_->columns[i]].type);
     return true;
 }
 
 bool DuckStatement::describe_entity() {
     if (!entity_) return false;
-    parameter_types_.assign(parsed_->named_param_map.size(), duckdb::LogicalType::VARCHAR);
+    parameter_types_.assign(count_parameters(*parsed_), duckdb::LogicalType::VARCHAR);
     parameters_.resize(parameter_types_.size());
     column_types_ = entity_->types;
     for (std::size_t i = 0; i < column_types_.size(); ++i)
-        columns_.push_back(column_of(entity_->names[i], column_types_[i]));
+        columns_.push_back(column_for(session_, entity_->names[i], column_types_[i]));
     return true;
 }
 
@@ -273,7 +298,7 @@ void DuckStatement::describe_valued(duckdb::Value (*value_of)(const duckdb::Logi
 
 void DuckStatement::describe_parameters(const duckdb::Planner& planner) {
     parameters_.clear();
-    parameter_types_.assign(parsed_->named_param_map.size(), duckdb::LogicalType::VARCHAR);
+    parameter_types_.assign(count_parameters(*parsed_), duckdb::LogicalType::VARCHAR);
     for (const auto& [name, number] : parsed_->named_param_map) {
         const auto found = planner.value_map.find(name);
         if (number == 0 || number > parameter_types_.size() || found == planner.value_map.end())
@@ -282,7 +307,7 @@ void DuckStatement::describe_parameters(const duckdb::Planner& planner) {
             type.IsValid() && type.id() != duckdb::LogicalTypeId::UNKNOWN)
             parameter_types_[number - 1] = type;
     }
-    for (const auto& type : parameter_types_) parameters_.push_back(column_of("", type));
+    for (const auto& type : parameter_types_) parameters_.push_back(column_for(session_, "", type));
 }
 
 bool DuckStatement::describe_typed(const std::set<std::string>& texts) {
@@ -329,7 +354,8 @@ void DuckStatement::describe_columns(const duckdb::Planner& planner) {
     if (planner.properties.return_type != duckdb::StatementReturnType::QUERY_RESULT) return;
     const auto names = column_names(*parsed_, planner.names);
     for (std::size_t i = 0; i < names.size(); ++i)
-        columns_.push_back(column_of(names[i], planner.types[i]));
+        columns_.push_back(column_for(session_, names[i], planner.types[i]));
+    declare_columns(columns_, *parsed_, planner.plan.get());
     column_types_ = planner.types;
 }
 
@@ -480,7 +506,7 @@ bool DuckStatement::is_as_described(const duckdb::BaseQueryResult& answer) const
     if (answer.types.size() != columns_.size()) return false;
     const auto names = column_names(*parsed_, answer.names);
     for (std::size_t i = 0; i < columns_.size(); ++i)
-        if (!is_same(column_of(names[i], answer.types[i]), columns_[i])) return false;
+        if (!is_same(column_for(session_, names[i], answer.types[i]), columns_[i])) return false;
     return true;
 }
 

@@ -1,5 +1,6 @@
 #include "duck/values.h"
 
+#include <algorithm>
 #include <charconv>
 #include <system_error>
 
@@ -10,6 +11,9 @@
 #include "duck/literals.h"
 #include "duck/numeric.h"
 #include "duck/postgres_text.h"
+#include "forms/arrays.h"
+#include "forms/binary.h"
+#include "forms/types.h"
 
 namespace dlog::duck {
 namespace {
@@ -24,9 +28,27 @@ struct Shape {
     LogicalType stored = LogicalType::VARCHAR;
 };
 
+/// Returns null unless it is a text with the name of one of PostgreSQL's types.
+const forms::PgType* named_type(const LogicalType& type) {
+    if (type.id() != LogicalTypeId::VARCHAR || !type.HasAlias()) return nullptr;
+    const forms::PgType* const named = forms::find_type(type.GetAlias());
+    const bool is_text =
+        named != nullptr && (named->stored == Type::kText || named->stored == Type::kJson);
+    return is_text ? named : nullptr;
+}
+
+/// As `Column::oid`.
+std::int32_t oid_of(const LogicalType& type) {
+    if (type.id() == LogicalTypeId::TIME_TZ) return forms::find_type("timetz")->oid;
+    if (type.id() == LogicalTypeId::BIT) return forms::find_type("varbit")->oid;
+    const forms::PgType* const named = type.IsJSONType() ? nullptr : named_type(type);
+    return named == nullptr ? 0 : named->oid;
+}
+
 Shape shape_of(const LogicalType& type) {
     if (type.IsJSONType()) return {Type::kJson, type};
     if (is_shown_as_text(type)) return {};
+    if (const forms::PgType* const named = named_type(type)) return {named->stored, type};
     switch (type.id()) {
         case LogicalTypeId::BOOLEAN:
             return {Type::kBool, type};
@@ -78,15 +100,22 @@ Shape shape_of(const LogicalType& type) {
     }
 }
 
-/// Lists of what PostgreSQL has an array of.
-bool has_array(const LogicalType& type) {
-    return type.id() == LogicalTypeId::LIST && !duckdb::ListType::GetChildType(type).IsNested() &&
-           !is_shown_as_text(type);
+/// The type of the elements, if the type is shown as an array. Other lists are shown as JSON.
+const LogicalType* element_of(const LogicalType& type, DeepLists deep_lists) {
+    if (is_shown_as_text(type)) return nullptr;
+    const LogicalType* element = &type;
+    std::size_t depth = 0;
+    for (; element->id() == LogicalTypeId::LIST; ++depth)
+        element = &duckdb::ListType::GetChildType(*element);
+    if (depth == 0 || depth > forms::kDimensionsMax || element->IsNested()) return nullptr;
+    const bool is_deep = depth > 1 || shape_of(*element).type == Type::kJson;
+    return is_deep && deep_lists == DeepLists::kJson ? nullptr : element;
 }
 
-/// Other lists are shown as JSON, and so are lists of JSON.
-bool is_array(const LogicalType& type) {
-    return has_array(type) && !duckdb::ListType::GetChildType(type).IsJSONType();
+[[noreturn]] void raise_malformed(std::string_view what, const std::string& text) {
+    raise(
+        {.sqlstate = "22P02",
+         .message = "malformed " + std::string(what) + " literal: \"" + text.substr(0, 100) + '"'});
 }
 
 /// DuckDB's strict cast refuses a UUID without hyphens, which PostgreSQL takes and psycopg sends.
@@ -117,6 +146,41 @@ bool cast_together(duckdb::ClientContext& context,
         if (texts[i] && values.back().IsNull()) return false;
     }
     return true;
+}
+
+duckdb::Value list_of(duckdb::ClientContext& context, const std::string& text,
+                      const LogicalType& type) {
+    const LogicalType* element = &duckdb::ListType::GetChildType(type);
+    const auto array = forms::parse_array(text, element->GetAlias() == "BOX" ? ';' : ',');
+    if (!array) raise_malformed("array", text);
+    // The types of the elements in each dimension.
+    std::vector<const LogicalType*> levels = {element};
+    while (levels.size() < array->sizes.size()) {
+        if (element->id() != LogicalTypeId::LIST)
+            raise({.sqlstate = "22P02",
+                   .message = "the array has more dimensions than the type " + type.ToString(),
+                   .hint = "Write [] for each dimension, as in integer[][]."});
+        element = levels.emplace_back(&duckdb::ListType::GetChildType(*element));
+    }
+    duckdb::vector<duckdb::Value> values;
+    // DuckDB reads some texts of these otherwise, and does not fail.
+    const bool is_own =
+        element->id() == LogicalTypeId::BLOB || element->id() == LogicalTypeId::INTERVAL;
+    if (is_own || array->elements.empty() ||
+        !cast_together(context, array->elements, *element, values)) {
+        // Casting one by one shows which value does not fit.
+        values.clear();
+        for (const auto& each : array->elements)
+            values.push_back(parameter_of(context, each, *element));
+    }
+    for (std::size_t depth = levels.size() - 1; depth > 0; --depth) {
+        duckdb::vector<duckdb::Value> lists;
+        for (auto first = values.begin(); first != values.end(); first += array->sizes[depth])
+            lists.push_back(
+                duckdb::Value::LIST(*levels[depth], {first, first + array->sizes[depth]}));
+        values = std::move(lists);
+    }
+    return duckdb::Value::LIST(*levels[0], std::move(values));
 }
 
 /// 70000 is no SMALLINT because it is too large, x because it is no number.
@@ -156,34 +220,28 @@ std::string_view corrected(std::string_view text, const LogicalType& type, std::
 
 }  // namespace
 
-engine::Column column_of(const std::string& name, const LogicalType& type) {
-    if (is_array(type)) return {name, shape_of(duckdb::ListType::GetChildType(type)).type, true};
-    return {name, shape_of(type).type, false};
+engine::Column column_of(const std::string& name, const LogicalType& type, DeepLists deep_lists) {
+    const LogicalType* const element = element_of(type, deep_lists);
+    const LogicalType& shown = element != nullptr ? *element : type;
+    return {name, shape_of(shown).type, element != nullptr, oid_of(shown)};
 }
 
 duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<std::string>& text,
                            const LogicalType& type) {
     if (!text) return duckdb::Value(type);
     if (auto number = plain_integer(*text, type)) return *std::move(number);
-    if (type.id() == LogicalTypeId::BLOB) return duckdb::Value::BLOB_RAW(bytes_from_text(*text));
+    if (type.id() == LogicalTypeId::BLOB) {
+        const auto bytes = forms::parse_bytes(*text);
+        if (!bytes) raise_malformed("bytea", *text);
+        return duckdb::Value::BLOB_RAW(*bytes);
+    }
     if (type.id() == LogicalTypeId::DECIMAL)
         if (auto number = decimal_of(*text)) return *std::move(number);
-    if (has_array(type)) {
-        const auto& element = duckdb::ListType::GetChildType(type);
-        const auto texts = elements_from_text(*text);
-        duckdb::vector<duckdb::Value> elements;
-        const bool is_cast =
-            element.id() != LogicalTypeId::BLOB && cast_together(context, texts, element, elements);
-        // Casting one by one shows which value does not fit.
-        if (!is_cast) {
-            elements.clear();
-            for (const auto& each : texts) elements.push_back(parameter_of(context, each, element));
-        }
-        return duckdb::Value::LIST(element, std::move(elements));
-    }
+    if (type.id() == LogicalTypeId::LIST && is_array_text(*text))
+        return list_of(context, *text, type);
     duckdb::Value value;
     std::string reason;
-    const bool fits = literal_of(duckdb::Value(*text), type)
+    const bool fits = literal_of(context, duckdb::Value(*text), type)
                           .TryCastAs(context, type, value, &reason, is_strict(type));
     // DuckDB makes a text NULL that is no TIMESTAMPTZ, and says that it fits.
     if (!fits || (value.IsNull() && type.id() != LogicalTypeId::SQLNULL))
@@ -201,10 +259,11 @@ void check_value_count(std::size_t parameters, std::size_t values) {
                           " parameters, not " + std::to_string(values)});
 }
 
-ChunkView::ChunkView(duckdb::vector<LogicalType> types) : types_(std::move(types)) {
+ChunkView::ChunkView(duckdb::vector<LogicalType> types, DeepLists deep_lists)
+    : types_(std::move(types)) {
     for (const LogicalType& type : types_) {
         auto column = std::make_unique<Column>();
-        column->is_list = has_array(type);
+        column->is_list = element_of(type, deep_lists) != nullptr;
         const Shape shape = shape_of(type);
         column->stored = column->is_list ? type : shape.stored;
         column->is_text = shape.type >= Type::kNumeric;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,8 +13,12 @@
 
 namespace dlog::duck {
 
+/// How lists of lists and lists of JSON are shown. Other lists are always arrays.
+enum class DeepLists : std::uint8_t { kJson, kArrays };
+
 /// A column of this type, as the door describes it.
-engine::Column column_of(const std::string& name, const duckdb::LogicalType& type);
+engine::Column column_of(const std::string& name, const duckdb::LogicalType& type,
+                         DeepLists deep_lists = DeepLists::kJson);
 
 /// A parameter that PostgreSQL's text form gives.
 duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<std::string>& text,
@@ -25,7 +30,8 @@ void check_value_count(std::size_t parameters, std::size_t values);
 /// Shows DuckDB's chunks as the door's. The last chunk shown lives until the next one.
 class ChunkView {
   public:
-    explicit ChunkView(duckdb::vector<duckdb::LogicalType> types);
+    explicit ChunkView(duckdb::vector<duckdb::LogicalType> types,
+                       DeepLists deep_lists = DeepLists::kJson);
 
     const engine::Chunk& show(duckdb::ClientContext& context,
                               duckdb::unique_ptr<duckdb::DataChunk> rows);

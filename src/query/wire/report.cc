@@ -20,13 +20,21 @@ std::string_view name_of(Severity severity) {
     return "ERROR";
 }
 
+/// The name in quotes behind the last `word` of a message; empty if there is none.
+std::string_view name_after(std::string_view message, std::string_view word) {
+    const std::size_t found = message.rfind(std::string(word) + " \"");
+    if (found == std::string_view::npos) return {};
+    message.remove_prefix(found + word.size() + 2);
+    return message.substr(0, message.find('"'));
+}
+
 }  // namespace
 
-void write_report(Output& output, Severity severity, const Error& error) {
+void write_report(Output& output, Severity severity, const Error& error, forms::Encoding encoding) {
     const auto write_field = [&](char type, std::string_view text) {
         if (text.empty()) return;
         output.byte(static_cast<std::uint8_t>(type));
-        output.c_string(text);
+        output.c_string(readable_in(encoding, text));
     };
     output.begin(severity < Severity::kError ? 'N' : 'E');
     write_field('S', name_of(severity));
@@ -36,6 +44,15 @@ void write_report(Output& output, Severity severity, const Error& error) {
     write_field('D', error.detail);
     write_field('H', error.hint);
     if (error.position > 0) write_field('P', std::to_string(error.position));
+    // Frameworks look for the names of a violated constraint in fields of their own.
+    if (error.sqlstate.starts_with("23")) {
+        std::string_view table = name_after(error.message, "relation");
+        if (table.empty()) table = name_after(error.message, "table");
+        write_field('s', "public");
+        write_field('t', table);
+        write_field('c', name_after(error.message, "column"));
+        write_field('n', name_after(error.message, "constraint"));
+    }
     // Java's driver, asyncpg and others prepare a statement anew if this function has refused it.
     const bool is_stale = error.sqlstate == "0A000" && error.message.starts_with("cached plan");
     if (is_stale) write_field('R', "RevalidateCachedQuery");

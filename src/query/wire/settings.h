@@ -1,7 +1,8 @@
-/// A session's parameters that concern how the client is spoken to (PostgreSQL's documentation,
-/// chapter 20). All others are the engine's.
+/// The settings of a session (PostgreSQL's documentation, chapter 20). It keeps only those that
+/// differ from their defaults.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -10,60 +11,71 @@
 #include <vector>
 
 #include "base/time.h"
+#include "engine/client.h"
 #include "engine/error.h"
 
 namespace dlog::wire {
 
 class Output;
 
-/// The version that clients take the server for.
-inline constexpr std::string_view kServerVersion = "15.0 (DLog)";
-
 /// The parameters of a client's first message.
 using StartupParameters = std::vector<std::pair<std::string_view, std::string_view>>;
 
-/// PostgreSQL's name of an encoding that texts can be sent in; nothing for all that would need a
-/// conversion. "utf-8" and "Unicode" are "UTF8".
-[[nodiscard]] std::optional<std::string_view> encoding_named(std::string_view name);
-
 /// Why a transaction cannot be SERIALIZABLE.
 [[nodiscard]] engine::Error no_serializable();
+/// The error for a name that no setting has.
+[[nodiscard]] engine::Error no_such_setting(std::string_view name);
 
+/// Names are in any case. One with a point in it is the client's own, and takes any text.
 class Settings {
   public:
-    Settings();
+    /// What SET has done, by names in lower case.
+    struct Changes {
+        using Values = std::map<std::string, std::string, std::less<>>;
+        Values of_session;
+        Values of_transaction;
+    };
 
-    /// Null when no such parameter is known here. `name` is in lower case.
-    [[nodiscard]] const std::string* find(std::string_view name) const;
-    /// Sets one that is known. Refuses a value that would have no effect, or another one than in
-    /// PostgreSQL.
-    [[nodiscard]] engine::Result<void> set(std::string_view name, std::string value);
-    /// The default of a parameter that is known.
-    [[nodiscard]] const std::string& default_of(std::string_view name) const {
-        return defaults_.find(name)->second;
-    }
+    /// The value as SHOW gives it. Returns nothing if there is no such setting.
+    [[nodiscard]] std::optional<std::string> find(std::string_view name) const;
+    /// Without a value it is reset. With `is_local` it lasts until the transaction ends.
+    [[nodiscard]] engine::Result<void> set(std::string_view name,
+                                           std::optional<std::string_view> value,
+                                           bool is_local = false);
     void reset_all();
-    /// In order of name.
-    [[nodiscard]] const std::map<std::string, std::string, std::less<>>& all() const {
-        return values_;
-    }
+    /// The rows of `pg_settings`.
+    [[nodiscard]] std::vector<engine::Setting> rows() const;
     /// Zero: there is none.
     [[nodiscard]] Duration statement_timeout() const;
+    /// Grows whenever a value may have changed.
+    [[nodiscard]] std::uint64_t version() const { return version_; }
+
+    /// Keeps or undoes what was set since the last call.
+    void end_transaction(bool is_committed);
+    /// These two are for savepoints.
+    [[nodiscard]] const Changes& changes() const { return changes_; }
+    void restore(Changes changes);
 
     /// Sets what a client's first message asks for, also in its `options`.
     [[nodiscard]] engine::Result<void> start(const StartupParameters& parameters);
-    /// The present values become the defaults.
-    void remember() { defaults_ = values_; }
+    /// The present values become those that RESET goes back to.
+    void remember();
 
     /// Tells the client those that it follows and that have changed since the last time.
     void report(Output& output);
 
   private:
-    [[nodiscard]] engine::Result<void> apply(std::string_view name, std::string_view value);
+    /// The value that the client has given a setting. Returns null if it has its default.
+    [[nodiscard]] const std::string* given(std::string_view key) const;
+    void will_change();
 
-    std::map<std::string, std::string, std::less<>> values_;
-    std::map<std::string, std::string, std::less<>> defaults_;
-    std::map<std::string, std::string, std::less<>> reported_;
+    Changes::Values at_start_;
+    Changes changes_;
+    /// As they were before the first change of the open transaction.
+    std::optional<Changes> before_;
+    std::vector<std::optional<std::string>> reported_;
+    std::uint64_t version_ = 1;
+    std::uint64_t reported_version_ = 0;
 };
 
 }  // namespace dlog::wire

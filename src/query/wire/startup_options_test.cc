@@ -45,7 +45,7 @@ TEST_CASE("a first message sets what SET would, and is refused for what SET refu
     CHECK(shown({{"search_path", "public"}}, "search_path") == "public");
     CHECK(shown({{"options", "-c no_such_thing=1"}}, "timezone") == "42704");
     CHECK(shown({{"no_such_thing", "1"}}, "timezone") == "42704");
-    CHECK(shown({{"client_encoding", "LATIN1"}}, "client_encoding") == "22023");
+    CHECK(shown({{"client_encoding", "EUC_TW"}}, "client_encoding") == "22023");
     CHECK(shown({{"options", "-c statement_timeout=soon"}}, "timezone") == "22023");
     CHECK(shown({{"options", "-c search_path=tenant7"}}, "timezone") == "3F000");
     CHECK(shown({{"options", "-c default_transaction_isolation=serializable"}}, "timezone") ==
@@ -54,8 +54,8 @@ TEST_CASE("a first message sets what SET would, and is refused for what SET refu
 
 TEST_CASE("a time limit has a unit, and is shown in the largest that fits") {
     Settings settings;
-    const auto set = [&](std::string value) {
-        const auto changed = settings.set("statement_timeout", std::move(value));
+    const auto set = [&](std::string_view value) {
+        const auto changed = settings.set("statement_timeout", value);
         return changed ? *settings.find("statement_timeout") +
                              (' ' + std::to_string(settings.statement_timeout().ms()))
                        : changed.error().sqlstate;
@@ -69,6 +69,51 @@ TEST_CASE("a time limit has a unit, and is shown in the largest that fits") {
         CAPTURE(wrong);
         CHECK(set(wrong) == "22023");
     }
+}
+
+TEST_CASE("each setting of PostgreSQL takes the values of its type") {
+    Settings settings;
+    const auto set = [&](std::string_view name, std::string_view value) {
+        const auto changed = settings.set(name, value);
+        return changed ? *settings.find(name) : changed.error().sqlstate;
+    };
+    CHECK(settings.find("work_mem") == "4MB");
+    CHECK(set("WORK_MEM", "65536") == "64MB");
+    CHECK(set("temp_buffers", "1GB") == "1GB");
+    CHECK(set("work_mem", "1s") == "22023");
+    CHECK(set("random_page_cost", "1.10") == "1.1");
+    CHECK(set("extra_float_digits", "4") == "22023");
+    CHECK(set("enable_seqscan", "False") == "off");
+    CHECK(set("synchronous_commit", "true") == "on");
+    CHECK(set("intervalstyle", "ISO_8601") == "iso_8601");
+    CHECK(set("datestyle", "german") == "German, DMY");
+    CHECK(set("datestyle", "iso") == "ISO, DMY");
+    CHECK(set("search_path", "tenant, \"Public\", public") == "tenant, \"Public\", public");
+    CHECK(set("shared_buffers", "1GB") == "55P02");
+    CHECK(set("standard_conforming_strings", "off") == "55P02");
+    CHECK(set("app.user", "ann") == "ann");
+    CHECK(set("app.user", std::string(10'000, 'x')) == "22023");
+    for (const engine::Setting& row : Settings().rows()) {
+        CAPTURE(row.name);
+        if (row.context == "user") CHECK(set(row.name, row.value) == Settings().find(row.name));
+    }
+}
+
+TEST_CASE("a transaction's changes of settings end with it, or are undone") {
+    Settings settings;
+    REQUIRE(settings.start({{"application_name", "first"}}));
+    REQUIRE(settings.set("application_name", "kept"));
+    REQUIRE(settings.set("application_name", "local", true));
+    CHECK(settings.find("application_name") == "local");
+    settings.end_transaction(true);
+    CHECK(settings.find("application_name") == "kept");
+    settings.reset_all();
+    REQUIRE(settings.set("app.user", "ann"));
+    CHECK(settings.find("application_name") == "first");
+    settings.end_transaction(false);
+    CHECK(settings.find("application_name") == "kept");
+    CHECK(settings.find("app.user") == "");
+    CHECK(!settings.find("app.other"));
 }
 
 }  // namespace

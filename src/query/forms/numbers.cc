@@ -1,14 +1,15 @@
-#include "answers/numbers.h"
+#include "forms/numbers.h"
 
 #include <algorithm>
 #include <array>
 #include <charconv>
 #include <cmath>
 #include <cstdint>
+#include <utility>
 
-#include "base/result.h"
+#include "forms/fields.h"
 
-namespace dlog::answers {
+namespace dlog::forms {
 
 namespace {
 
@@ -34,47 +35,50 @@ char* copy(std::string_view text, char* at) {
     return std::ranges::copy(text, at).out;
 }
 
-/// Like PostgreSQL with extra_float_digits above 0: an exponent only for what is very large or
-/// small.
+/// Writes an exponent only for what is very large or small. The type surely has `digits` digits.
 template <class T>
-char* print_shortest(char* at, T number, int exponent_max) {
+char* print_digits(char* at, T number, int digits, int extra_digits) {
     if (std::isnan(number)) return copy("NaN", at);
     if (std::isinf(number)) return copy(number > 0 ? "Infinity" : "-Infinity", at);
     char* const most = at + kFloatBytesMax;
+    if (extra_digits <= 0) {
+        const int precision = std::max(digits + extra_digits, 1);
+        return std::to_chars(at, most, number, std::chars_format::general, precision).ptr;
+    }
     char* const end = std::to_chars(at, most, number, std::chars_format::scientific).ptr;
     const char* const mark = std::find(at, end, 'e');
     int exponent = 0;
     std::from_chars(mark[1] == '+' ? mark + 2 : mark + 1, end, exponent);
-    if (exponent < -4 || exponent >= exponent_max) return end;
+    if (exponent < -4 || exponent >= digits) return end;
     return std::to_chars(at, most, number, std::chars_format::fixed).ptr;
 }
 
-void write_numeric_head(wire::Output& output, std::int16_t groups, std::int16_t weight,
-                        std::uint16_t sign, std::int16_t scale) {
-    output.number(groups);
-    output.number(weight);
-    output.number(sign);
-    output.number(scale);
+void append_numeric_head(std::string& to, std::int16_t groups, std::int16_t weight,
+                         std::uint16_t sign, std::int16_t scale) {
+    put(to, groups);
+    put(to, weight);
+    put(to, sign);
+    put(to, scale);
 }
 
 bool is_digits(std::string_view text) {
-    return std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
+    return std::ranges::all_of(text, is_digit);
 }
 
 }  // namespace
 
-char* print_float(char* at, float number) {
-    return print_shortest(at, number, 6);
+char* print_float(char* at, float number, int extra_digits) {
+    return print_digits(at, number, 6, extra_digits);
 }
 
-char* print_float(char* at, double number) {
-    return print_shortest(at, number, 15);
+char* print_float(char* at, double number, int extra_digits) {
+    return print_digits(at, number, 15, extra_digits);
 }
 
-bool write_numeric(wire::Output& output, std::string_view text) {
+bool append_numeric(std::string& to, std::string_view text) {
     for (const NamedNumeric& named : kNamed) {
         if (text != named.text) continue;
-        write_numeric_head(output, 0, 0, named.sign, 0);
+        append_numeric_head(to, 0, 0, named.sign, 0);
         return true;
     }
     const bool is_negative = text.starts_with('-');
@@ -102,41 +106,40 @@ bool write_numeric(wire::Output& output, std::string_view text) {
     while (first < end && is_zero(first)) ++first;
     const bool is_nothing = first == end;
     const int weight = static_cast<int>(whole_groups) - static_cast<int>(first) - 1;
-    write_numeric_head(output, static_cast<std::int16_t>(end - first),
-                       static_cast<std::int16_t>(is_nothing ? 0 : weight),
-                       is_negative && !is_nothing ? kNegative : 0,
-                       static_cast<std::int16_t>(fraction.size()));
+    append_numeric_head(to, static_cast<std::int16_t>(end - first),
+                        static_cast<std::int16_t>(is_nothing ? 0 : weight),
+                        is_negative && !is_nothing ? kNegative : 0,
+                        static_cast<std::int16_t>(fraction.size()));
     for (std::size_t group = first; group < end; ++group) {
         std::int16_t number = 0;
         for (std::size_t at = 0; at < kGroupDigits; ++at) {
             number =
                 static_cast<std::int16_t>(number * 10 + digits[group * kGroupDigits + at] - '0');
         }
-        output.number(number);
+        put(to, number);
     }
     return true;
 }
 
-wire::Parsed<std::string> numeric_text(ByteView bytes) {
-    constexpr std::string_view kMalformed = "a numeric in it is malformed";
-    if (bytes.size() < kNumericHeadBytes) return unexpected(kMalformed);
+std::optional<std::string> numeric_text(std::string_view bytes) {
+    if (bytes.size() < kNumericHeadBytes) return std::nullopt;
     const auto field = [&](std::size_t at) {
-        return load_big_endian<std::int16_t>(bytes.data() + at * sizeof(std::int16_t));
+        return load_big_endian<std::int16_t>(as_bytes(bytes).data() + at * sizeof(std::int16_t));
     };
     const int groups = field(0);
     const int weight = field(1);
     const auto sign = static_cast<std::uint16_t>(field(2));
     const int scale = field(3);
     if (groups < 0 || bytes.size() != kNumericHeadBytes + std::size_t{2} * groups) {
-        return unexpected(kMalformed);
+        return std::nullopt;
     }
     for (const NamedNumeric& named : kNamed) {
         if (sign == named.sign) return std::string(named.text);
     }
-    if (sign != 0 && sign != kNegative) return unexpected(kMalformed);
+    if (sign != 0 && sign != kNegative) return std::nullopt;
     if (weight > kGroupsMax || weight < -kGroupsMax || scale < 0 ||
         scale > kGroupsMax * static_cast<int>(kGroupDigits)) {
-        return unexpected("a numeric in it has too many digits");
+        return std::nullopt;
     }
     std::string text;
     const auto add_group = [&](int group) {
@@ -157,4 +160,23 @@ wire::Parsed<std::string> numeric_text(ByteView bytes) {
     return text;
 }
 
-}  // namespace dlog::answers
+std::strong_ordering compare_numerics(std::string_view one, std::string_view other) {
+    const auto rank_and_weight = [](std::string_view bytes) {
+        FieldReader head(bytes);
+        const bool is_zero = head.get<std::int16_t>() == 0;
+        const int weight = head.get<std::int16_t>();
+        const auto sign = head.get<std::uint16_t>();
+        const int rank = sign == kNotANumber      ? 3
+                         : sign == kInfinity      ? 2
+                         : sign == kMinusInfinity ? -2
+                         : sign == kNegative      ? -1
+                                                  : (is_zero ? 0 : 1);
+        return std::pair(rank, rank < 0 ? -weight : weight);
+    };
+    const auto first = rank_and_weight(one);
+    if (const auto order = first <=> rank_and_weight(other); order != 0) return order;
+    if (first.first < 0) std::swap(one, other);
+    return one.substr(kNumericHeadBytes) <=> other.substr(kNumericHeadBytes);
+}
+
+}  // namespace dlog::forms

@@ -1,0 +1,27 @@
+/// Types that PostgreSQL tells apart and DuckDB does not: `varchar(20)` and `text`, `oid` and
+/// `bigint`. A column of an answer has one if it is a cast, or a column of a topic.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "duck/duckdb.h"
+#include "engine/engine.h"
+
+namespace dlog::duck {
+
+/// Gives the column the number and the modifier of the type that `declared` begins with.
+void declare(engine::Column& column, std::string_view declared);
+
+/// Calls `declare` for all columns of a statement whose declarations can be found. `plan` is not
+/// optimized yet, and may be null.
+void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStatement& statement,
+                     duckdb::LogicalOperator* plan);
+
+/// The name in `pg_type` of the type that `declared` begins with; empty if it has none there.
+std::string_view postgres_name(std::string_view declared);
+
+}  // namespace dlog::duck

@@ -1,0 +1,38 @@
+/// From the text of a value to its binary form, and back (the functions `send` and `recv` of
+/// PostgreSQL's types).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "forms/style.h"
+#include "forms/types.h"
+
+namespace dlog::forms {
+
+/// Returns false if the text is no value of the type; `to` may have grown then. The style says
+/// how to read what is ambiguous: the order in a date, a time without a zone.
+[[nodiscard]] bool append_binary(std::string& to, const PgType& type, std::string_view text,
+                                 const Style& style = {});
+/// The text is in the default style. Returns nothing if the bytes are no value of the type.
+[[nodiscard]] std::optional<std::string> text_of(const PgType& type, std::string_view bytes);
+
+/// Like the two above, for an array of the type.
+[[nodiscard]] bool append_binary_array(std::string& to, const PgType& type, std::string_view text);
+[[nodiscard]] std::optional<std::string> text_of_array(const PgType& type, std::string_view bytes);
+
+/// The text that all equal values of the type have. Returns nothing if `text` is no such value.
+[[nodiscard]] std::optional<std::string> normal_text(const PgType& type, std::string_view text,
+                                                     const Style& style = {});
+
+/// From the engine's days and microseconds, which count from 1970, to those of the binary forms.
+[[nodiscard]] std::int32_t binary_date(std::int32_t days);
+[[nodiscard]] std::int64_t binary_timestamp(std::int64_t us);
+
+/// Reads `\x4142`, or the older form in which a backslash stands before three octal digits.
+[[nodiscard]] std::optional<std::string> parse_bytes(std::string_view text);
+[[nodiscard]] std::string bytes_text(std::string_view bytes, const Style& style = {});
+
+}  // namespace dlog::forms
