@@ -133,18 +133,6 @@ def test_statements_are_prepared_in_sql(database):
             connection.execute("EXECUTE look (1)")
 
 
-def test_savepoints_can_be_left_but_not_gone_back_to(database):
-    with database.connect(autocommit=False) as connection:
-        with connection.transaction(), connection.transaction():
-            connection.execute("SELECT 1")
-        connection.execute("SAVEPOINT s")
-        with pytest.raises(psycopg.errors.FeatureNotSupported, match="cannot go back to a savepoint"):
-            connection.execute("ROLLBACK TO SAVEPOINT s")
-        connection.rollback()
-    with database.connect() as connection, pytest.raises(psycopg.errors.NoActiveSqlTransaction):
-        connection.execute("SAVEPOINT s")
-
-
 def test_a_connection_brings_its_settings(database):
     options = r"-c statement_timeout=300 --application-name=two\ words -c TimeZone=Asia/Tokyo"
     with database.connect(options=options) as connection:
@@ -155,16 +143,6 @@ def test_a_connection_brings_its_settings(database):
     for wrong in ("-c no_such_thing=1", "-c client_encoding=LATIN1", "-c timezone=Nowhere/Land", "-x"):
         with pytest.raises(psycopg.OperationalError):
             database.connect(options=wrong)
-
-
-def test_serializable_is_refused(database):
-    with database.connect(autocommit=False) as connection:
-        connection.isolation_level = psycopg.IsolationLevel.SERIALIZABLE
-        with pytest.raises(psycopg.errors.FeatureNotSupported, match="SERIALIZABLE"):
-            connection.execute("SELECT 1")
-        connection.rollback()
-        connection.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
-        assert connection.execute("SELECT 1").fetchone() == (1,)
 
 
 @pytest.mark.parametrize("binary", [False, True])

@@ -20,6 +20,7 @@
 #include "answers/session_client.h"
 #include "base/sql_lexer.h"
 #include "engine/engine.h"
+#include "engine/transaction_command.h"
 #include "wire/frames.h"
 #include "wire/messages.h"
 #include "wire/output.h"
@@ -103,6 +104,12 @@ class Backend {
         bool is_backward = false;
     };
     using PortalPtr = std::shared_ptr<Portal>;
+    struct Savepoint {
+        std::string name;
+        std::shared_ptr<const wire::Settings::Changes> settings = nullptr;
+        std::vector<std::string> portals = {};  ///< the names of those that were open, in order
+        std::size_t bytes = 0;                  ///< of this one and of those around it
+    };
 
     /// The state that one call of `advance` works with.
     struct Turn {
@@ -148,6 +155,23 @@ class Backend {
     [[nodiscard]] Done run_quietly(Turn& turn, std::string_view text);
     void end_transaction(bool is_committed);
 
+    // In transaction_statements.cc.
+    /// Returns null for a statement that neither begins, ends nor steers a transaction.
+    [[nodiscard]] engine::Result<std::shared_ptr<engine::Statement>> transaction_statement(
+        std::string_view text);
+    /// Whether the client has begun the open transaction.
+    [[nodiscard]] bool is_in_block() const;
+    [[nodiscard]] Done begin(const engine::TransactionModes& modes);
+    [[nodiscard]] Done set_modes(const engine::TransactionModes& modes);
+    /// For `transaction_isolation` and its like. Without a value it gets the session's default.
+    [[nodiscard]] static bool is_mode(std::string_view setting);
+    [[nodiscard]] Done set_mode(std::string_view setting, const std::optional<std::string>& value);
+    /// COMMIT or ROLLBACK. Returns which of them it was.
+    [[nodiscard]] engine::Result<std::string_view> finish(
+        const engine::TransactionCommand& command);
+    [[nodiscard]] Done use_savepoint(const engine::TransactionCommand& command);
+    [[nodiscard]] engine::Result<Savepoint> new_savepoint(const std::string& name);
+
     // In cursors.cc.
     [[nodiscard]] engine::Result<std::shared_ptr<engine::Statement>> declare_statement(
         Turn& turn, std::string_view text);
@@ -168,10 +192,6 @@ class Backend {
     [[nodiscard]] Done prepare_copy(Turn& turn, Prepared& prepared,
                                     std::span<const std::int32_t> types);
     [[nodiscard]] engine::Result<bool> prepare_locally(Turn& turn, Prepared& prepared);
-    [[nodiscard]] Done set_read_only(const std::optional<std::string>& value);
-    [[nodiscard]] Done begin(std::string_view read_only);
-    /// SET TRANSACTION and SET SESSION CHARACTERISTICS. Returns null for any other SET.
-    [[nodiscard]] std::shared_ptr<engine::Statement> transaction_modes_statement(SqlLexer lexer);
     [[nodiscard]] std::shared_ptr<engine::Statement> forget_statement(std::string_view text);
     [[nodiscard]] engine::Result<std::shared_ptr<engine::Statement>> prepare_statement(
         Turn& turn, std::string_view text);
@@ -206,6 +226,7 @@ class Backend {
     bool has_more_statements_ = false;
     /// The open transaction is none that the client has begun.
     bool is_implicit_ = false;
+    std::vector<Savepoint> savepoints_;
 
     /// After an error all messages up to the next Sync are left out.
     bool is_skipping_ = false;

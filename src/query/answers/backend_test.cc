@@ -243,26 +243,24 @@ TEST_CASE("parameters of the session are set, shown and reset") {
     CHECK(talk.query("SET NAMES 'UTF-8'") == Lines{"C SET", "Z I"});
     CHECK(talk.query("SHOW TRANSACTION ISOLATION LEVEL")[1] == "D repeatable read");
     CHECK(talk.query("START TRANSACTION ISOLATION LEVEL READ COMMITTED") ==
-          Lines{"C BEGIN", "Z T"});
+          Lines{"C START TRANSACTION", "Z T"});
     CHECK(talk.query("SET TRANSACTION READ ONLY; SHOW transaction_read_only")[2] == "D on");
     CHECK(talk.query("COMMIT; SHOW transaction_read_only")[2] == "D off");
 }
 
-TEST_CASE("no transaction is SERIALIZABLE") {
-    Talk talk;
-    for (const char* const text :
-         {"BEGIN ISOLATION LEVEL SERIALIZABLE",
-          "START TRANSACTION READ ONLY, ISOLATION LEVEL serializable",
-          "SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL SERIALIZABLE",
-          "SET default_transaction_isolation TO 'serializable'",
-          "SET transaction_isolation = serializable"}) {
+TEST_CASE("the engine is told the modes of a transaction, however the client names them") {
+    for (const char* const text : {"BEGIN ISOLATION LEVEL SERIALIZABLE",
+                                   "START TRANSACTION READ ONLY, ISOLATION LEVEL serializable",
+                                   "BEGIN; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE",
+                                   "BEGIN; SET transaction_isolation = serializable"}) {
         CAPTURE(text);
-        const Lines lines = talk.query(text);
-        CHECK(lines[lines.size() - 2] == "E 0A000");
-        CHECK(lines.back() == "Z I");
+        Talk talk;
+        CHECK(talk.query(text).back() == "Z T");
+        CHECK(talk.state.prepared.back().starts_with("BEGIN ISOLATION LEVEL serializable"));
+        CHECK(talk.query("SHOW transaction_isolation")[1] == "D serializable");
+        (void)talk.query("COMMIT");
+        CHECK(talk.query("SHOW transaction_isolation")[1] == "D repeatable read");
     }
-    CHECK(talk.query("BEGIN; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE") ==
-          Lines{"C BEGIN", "E 0A000", "Z E"});
 }
 
 TEST_CASE("what is set for a transaction is set back at its end") {

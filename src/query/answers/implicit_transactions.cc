@@ -52,14 +52,15 @@ Backend::Done Backend::commit_implicitly(Turn& turn) {
 }
 
 Backend::Done Backend::run_quietly(Turn& turn, std::string_view text) {
-    DLOG_TRY_ASSIGN(const PreparedPtr prepared, prepare(turn, text, {}));
-    DLOG_TRY(run_to_end(*prepared->statement, {}));
+    detach_rows();
+    DLOG_TRY(run_text(turn.session, text));
     return {};
 }
 
 /// Ends what lasts as long as a transaction: portals, and the changes of settings.
 void Backend::end_transaction(bool is_committed) {
     is_implicit_ = false;
+    savepoints_.clear();
     std::erase_if(portals_, [&](const auto& entry) {
         Portal& portal = *entry.second;
         portal.has_outlived = portal.has_outlived || (portal.cursor.is_held && is_committed);

@@ -84,14 +84,13 @@ std::shared_ptr<engine::Statement> Backend::set_statement(std::string_view text)
     }
     const bool is_local = scope.is("local");
     if (scope.is("session") || is_local) (void)lexer.next();
-    if (auto statement = transaction_modes_statement(lexer)) return statement;
     std::string name = take_name(lexer);
     if (!is_setting(name)) return nullptr;
     auto value = is_reset ? std::nullopt : take_value(lexer, name);
     return quiet(is_reset ? "RESET" : "SET",
                  [this, is_local, name = std::move(name), value = std::move(value)]() -> Done {
                      DLOG_TRY(expect_no_failure());
-                     if (name == "transaction_read_only") return set_read_only(value);
+                     if (is_mode(name)) return set_mode(name, value);
                      if (!value) return client_.reset(name, is_local);
                      DLOG_TRY(client_.set(name, *value, is_local));
                      return {};

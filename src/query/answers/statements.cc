@@ -22,46 +22,7 @@ namespace {
 
 using Values = std::span<const std::optional<std::string>>;
 
-constexpr std::string_view kReadOnly = "transaction_read_only";
 constexpr std::string_view kReadOnlyDefault = "default_transaction_read_only";
-
-/// Returns "on" if READ ONLY is among a transaction's modes, "off" for READ WRITE, else an empty
-/// text. Refuses what no transaction can be; the isolation that all have is REPEATABLE READ.
-engine::Result<std::string_view> read_only_in(SqlLexer modes) {
-    std::string_view value;
-    for (Token token = modes.next(); token.kind != Kind::kEnd;) {
-        if (token.is("serializable")) return unexpected(wire::no_serializable());
-        if (token.is("snapshot")) {
-            return unexpected(
-                engine::Error{.sqlstate = "0A000",
-                              .message = "a transaction cannot take another one's snapshot"});
-        }
-        const bool is_read = token.is("read");
-        token = modes.next();
-        if (is_read && token.is("only")) value = "on";
-        if (is_read && token.is("write")) value = "off";
-    }
-    return value;
-}
-
-/// The engine does not know the long forms.
-std::string_view plain_transaction_statement(std::string_view text) {
-    SqlLexer lexer(text);
-    const Token first = lexer.next();
-    Token second = lexer.next();
-    if (second.is("work") || second.is("transaction")) second = lexer.next();
-    if (second.kind != Kind::kEnd) return text;
-    if (first.is("end") || first.is("commit")) return "COMMIT";
-    if (first.is("abort") || first.is("rollback")) return "ROLLBACK";
-    return text;
-}
-
-/// ROLLBACK [WORK | TRANSACTION] TO [SAVEPOINT] name
-bool goes_to_savepoint(SqlLexer lexer) {
-    Token token = lexer.next();
-    if (token.is("work") || token.is("transaction")) token = lexer.next();
-    return token.is("to");
-}
 
 engine::Error no_syntax(std::string message, std::string hint) {
     return {.sqlstate = "42601", .message = std::move(message), .hint = std::move(hint)};
@@ -183,24 +144,6 @@ Backend::Done Backend::follow_settings() {
     return {};
 }
 
-/// Says whether the open transaction may only read.
-Backend::Done Backend::set_read_only(const std::optional<std::string>& value) {
-    if (session_->transaction() == engine::TransactionState::kNone) return {};
-    DLOG_TRY_ASSIGN(const std::string checked, client_.set(kReadOnly, value.value_or("off"), true));
-    return begin(checked);
-}
-
-/// Begins a transaction, or changes the one that is open. `read_only` is "on", "off" or empty: then
-/// a new transaction has the default, and an open one stays as it is.
-Backend::Done Backend::begin(std::string_view read_only) {
-    if (read_only.empty() && session_->transaction() != engine::TransactionState::kNone) return {};
-    if (read_only.empty()) read_only = is_read_only_by_default_ ? "on" : "off";
-    detach_rows();
-    DLOG_TRY(run_text(*session_, read_only == "on" ? "BEGIN READ ONLY" : "BEGIN READ WRITE"));
-    if (read_only == "on") DLOG_TRY(client_.set(kReadOnly, read_only, true));
-    return {};
-}
-
 engine::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_view text,
                                                       std::span<const std::int32_t> types) {
     auto prepared = std::make_shared<Prepared>();
@@ -222,7 +165,7 @@ engine::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_vi
     }
     if (prepared->statement == nullptr) {
         detach_rows();
-        const std::string said = in_engine_words(plain_transaction_statement(text), types);
+        const std::string said = in_engine_words(text, types);
         auto statement = turn.session.prepare(said);
         if (!statement) {
             // The position is one in a text that the client has not seen.
@@ -268,6 +211,8 @@ engine::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
     const std::string_view text = prepared.text;
     SqlLexer lexer(text);
     const Token first = lexer.next();
+    DLOG_TRY_ASSIGN(prepared.statement, transaction_statement(text));
+    if (prepared.statement != nullptr) return true;
     if (first.is("declare")) {
         DLOG_TRY_ASSIGN(prepared.statement, declare_statement(turn, text));
     } else if (first.is("fetch") || first.is("move")) {
@@ -283,24 +228,6 @@ engine::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
         prepared.statement = discard_statement(text);
     } else if (first.is("show")) {
         prepared.statement = show_statement(text);
-    } else if (first.is("begin") ||
-               (first.is("start") && SqlLexer(lexer).next().is("transaction"))) {
-        prepared.statement = quiet("BEGIN", [this, mode = read_only_in(lexer)]() -> Done {
-            DLOG_TRY_ASSIGN(const std::string_view read_only, mode);
-            return begin(read_only);
-        });
-    } else if (first.is("savepoint") || first.is("release")) {
-        const std::string_view tag = first.is("release") ? "RELEASE" : "SAVEPOINT";
-        prepared.statement = quiet(tag, [this, tag]() -> Done {
-            if (session_->transaction() != engine::TransactionState::kNone) return {};
-            return unexpected(engine::Error{
-                .sqlstate = "25P01",
-                .message = std::string(tag) + " can only be used in transaction blocks"});
-        });
-    } else if (first.is("rollback") && goes_to_savepoint(lexer)) {
-        return unexpected(engine::Error{.sqlstate = "0A000",
-                                        .message = "a transaction cannot go back to a savepoint",
-                                        .hint = "ROLLBACK takes back all of it."});
     } else if (first.is("unlisten")) {
         // There are no notifications to listen to.
         prepared.statement = quiet("UNLISTEN", [] { return Done(); });
@@ -308,19 +235,6 @@ engine::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
         prepared.statement = forget_statement(text);
     }
     return prepared.statement != nullptr;
-}
-
-std::shared_ptr<engine::Statement> Backend::transaction_modes_statement(SqlLexer lexer) {
-    const Token token = lexer.next();
-    if (!token.is("transaction") && !token.is("characteristics")) return nullptr;
-    return quiet("SET",
-                 [this, is_open = token.is("transaction"), mode = read_only_in(lexer)]() -> Done {
-                     DLOG_TRY_ASSIGN(const std::string_view value, mode);
-                     if (value.empty()) return {};
-                     if (is_open) return set_read_only(std::string(value));
-                     DLOG_TRY(client_.set(kReadOnlyDefault, value, false));
-                     return {};
-                 });
 }
 
 /// DEALLOCATE and CLOSE.

@@ -66,6 +66,13 @@ void check_altered(const duckdb::AlterInfo& info) {
     forbid("this ALTER");
 }
 
+/// EXPLAIN ANALYZE runs the statement, and only a `TransactionBlock` may begin or end one.
+void check_explained(duckdb::SQLStatement& statement) {
+    if (statement.type == StatementType::TRANSACTION_STATEMENT)
+        refuse("BEGIN, COMMIT and ROLLBACK cannot be explained");
+    check_kind(statement);
+}
+
 /// DuckDB makes several statements of some.
 [[noreturn]] void refuse_several(const duckdb::MultiStatement& statement) {
     const bool is_alter = std::ranges::any_of(statement.statements, [](const auto& each) {
@@ -119,7 +126,7 @@ void check_kind(duckdb::SQLStatement& statement) {
                 forbid("PRAGMA " + name);
             return;
         case StatementType::EXPLAIN_STATEMENT:
-            return check_kind(*statement.Cast<duckdb::ExplainStatement>().stmt);
+            return check_explained(*statement.Cast<duckdb::ExplainStatement>().stmt);
         case StatementType::PREPARE_STATEMENT:
             return check_kind(*statement.Cast<duckdb::PrepareStatement>().statement);
         case StatementType::MULTI_STATEMENT:

@@ -119,9 +119,9 @@ void TransactionBlock::expect_open(std::string_view command) const {
 
 // ---- Modes
 
-std::string TransactionBlock::default_isolation() const {
+std::string TransactionBlock::shown_isolation() const {
     engine::Client* const client = session_.state().client;
-    return client == nullptr ? "" : client->setting("default_transaction_isolation").value_or("");
+    return client == nullptr ? "" : client->setting("transaction_isolation").value_or("");
 }
 
 bool TransactionBlock::is_read_only_by_default() const {
@@ -131,7 +131,9 @@ bool TransactionBlock::is_read_only_by_default() const {
 }
 
 bool TransactionBlock::is_serializable() const {
-    return (is_open_ ? isolation_ : default_isolation()) == engine::kSerializable;
+    // set_config() changes the level without a statement of its own.
+    return (is_open_ && isolation_ == engine::kSerializable) ||
+           shown_isolation() == engine::kSerializable;
 }
 
 void TransactionBlock::expect_writable(const std::string& command) const {
@@ -141,7 +143,7 @@ void TransactionBlock::expect_writable(const std::string& command) const {
 }
 
 void TransactionBlock::begin(const engine::TransactionModes& modes) {
-    isolation_ = modes.isolation.empty() ? default_isolation() : modes.isolation;
+    isolation_ = modes.isolation.empty() ? shown_isolation() : modes.isolation;
     is_read_only_ = modes.is_read_only ? *modes.is_read_only : is_read_only_by_default();
     tell_duckdb("BEGIN");
     is_open_ = true;

@@ -68,7 +68,8 @@ class TransactionBlock {
     /// Runs BEGIN, COMMIT or ROLLBACK in DuckDB.
     void tell_duckdb(const char* statement);
     void hold_interrupts(bool is_held);
-    [[nodiscard]] std::string default_isolation() const;
+    /// As the client sees it. Outside of a transaction that is the default.
+    [[nodiscard]] std::string shown_isolation() const;
     [[nodiscard]] bool is_read_only_by_default() const;
 
     DuckSession& session_;

@@ -254,6 +254,7 @@ TEST_CASE_FIXTURE(TwoSessions, "LOCK TABLE fixes the rows, and may exclude write
 
 TEST_CASE_FIXTURE(TwoSessions, "AND CHAIN keeps the modes, which are fixed by the first query") {
     CHECK(state_of(ann, "COMMIT AND CHAIN") == "25P01");
+    CHECK(state_of(ann, "EXPLAIN ANALYZE BEGIN") == "0A000");
     run_all(ann, {"START TRANSACTION READ ONLY, NOT DEFERRABLE", "COMMIT AND CHAIN"});
     CHECK(state_of(ann, "INSERT INTO l VALUES (0)") == "25006");
     run_all(ann, {"ABORT AND CHAIN", "SET TRANSACTION READ WRITE", "SELECT count(*) FROM l"});

@@ -480,16 +480,21 @@ Result<void> StagedLog::send_early(OwnRecords& own) {
     }
     own.has_sent = true;
     own.is_unreadable = own.is_unreadable || own.held.has_shown();
-    for (HeldRecords::Batch& batch : own.held.take()) {
+    std::vector<HeldRecords::Batch> batches = own.held.take();
+    DLOG_ASSERT(!batches.empty(), own.topic->name);
+    SentSteps steps = sent_.value_or(SentSteps{.least = last_step_});
+    for (const HeldRecords::Batch& batch : batches) steps.least = std::min(steps.least, batch.step);
+    // If the writer fails, records may be missing in it: no savepoint may keep any of them.
+    sent_ = SentSteps{.least = steps.least, .most = last_step_};
+    for (HeldRecords::Batch& batch : batches) {
         const bool is_void = is_dropped || batch.number < first_batch(*own.topic);
         // Going back could make rows of void records again.
-        const Step most = is_void ? last_step_ : batch.step;
-        sent_ = SentSteps{.least = sent_ ? std::min(sent_->least, batch.step) : batch.step,
-                          .most = sent_ ? std::max(sent_->most, most) : most};
+        steps.most = std::max(steps.most, is_void ? last_step_ : batch.step);
         if (is_void) continue;
         for (NewRecord& record : batch.records) record.topic = target;
         DLOG_TRY(writer().add(std::move(batch.records)));
     }
+    sent_ = steps;
     return {};
 }
 

@@ -10,7 +10,7 @@
 namespace dlog::engine {
 namespace {
 
-/// Room for about ten small records.
+/// Room for about twenty small records.
 constexpr std::size_t kSmall = 4000;
 
 /// Makes `changes_left` changes, and refuses all later ones, as if its node had died.
@@ -114,6 +114,14 @@ TEST_CASE_FIXTURE(Logs, "a savepoint takes back all records that were sent, or n
     CHECK(values_of(*log, "c") == "absent");
     REQUIRE(staged.commit({}));
     CHECK(values_of(*log, "a") == "ox");
+}
+
+TEST_CASE_FIXTURE(Logs, "no savepoint hides that earlier records have not reached the log") {
+    add(staged, "a", "x", 18);
+    const Step step = staged.set_savepoint();
+    log->forbid("a");
+    REQUIRE(!staged.add(std::vector(10, NewRecord{.topic = *staged.find("b")}), true));
+    CHECK(staged.roll_back_to(step).error().sqlstate == "54000");
 }
 
 TEST_CASE_FIXTURE(Logs, "rows of a table that replaces another wait up to a higher limit") {

@@ -112,7 +112,6 @@ engine::Result<std::string> checked_number(const SettingFacts& setting, std::str
 
 engine::Result<std::string> checked_choice(const SettingFacts& setting, std::string_view value) {
     const std::string word = lower_ascii(value);
-    if (word == "serializable") return unexpected(no_serializable());
     const std::vector<std::string> choices = setting.row().choices;
     const auto has = [&](std::string_view choice) {
         return std::ranges::find(choices, choice) != choices.end();

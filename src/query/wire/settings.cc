@@ -50,14 +50,6 @@ engine::Result<void> check_context(const SettingFacts& setting) {
 
 }  // namespace
 
-engine::Error no_serializable() {
-    return {.sqlstate = "0A000",
-            .message = "there is no isolation level SERIALIZABLE",
-            .hint =
-                "REPEATABLE READ is the strongest. Where two transactions read what the other "
-                "one changes, have both change a row that they share."};
-}
-
 engine::Error no_such_setting(std::string_view name) {
     return {.sqlstate = "42704",
             .message = "unrecognized configuration parameter \"" + std::string(name) + '"'};
@@ -67,7 +59,8 @@ const std::string* Settings::given(std::string_view key) const {
     for (const auto* const values : {&changes_.of_transaction, &changes_.of_session, &at_start_}) {
         if (const auto found = values->find(key); found != values->end()) return &found->second;
     }
-    return nullptr;
+    // A transaction has the session's defaults unless it names its own modes.
+    return key.starts_with("transaction_") ? given("default_" + std::string(key)) : nullptr;
 }
 
 std::optional<std::string> Settings::find(std::string_view name) const {

@@ -21,8 +21,6 @@ class Output;
 /// The parameters of a client's first message.
 using StartupParameters = std::vector<std::pair<std::string_view, std::string_view>>;
 
-/// Why a transaction cannot be SERIALIZABLE.
-[[nodiscard]] engine::Error no_serializable();
 /// The error for a name that no setting has.
 [[nodiscard]] engine::Error no_such_setting(std::string_view name);
 

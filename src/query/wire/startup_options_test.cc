@@ -48,8 +48,8 @@ TEST_CASE("a first message sets what SET would, and is refused for what SET refu
     CHECK(shown({{"client_encoding", "EUC_TW"}}, "client_encoding") == "22023");
     CHECK(shown({{"options", "-c statement_timeout=soon"}}, "timezone") == "22023");
     CHECK(shown({{"options", "-c search_path=tenant7"}}, "timezone") == "3F000");
-    CHECK(shown({{"options", "-c default_transaction_isolation=serializable"}}, "timezone") ==
-          "0A000");
+    CHECK(shown({{"options", "-c default_transaction_isolation=serializable"}},
+                "transaction_isolation") == "serializable");
 }
 
 TEST_CASE("a time limit has a unit, and is shown in the largest that fits") {
