@@ -116,6 +116,7 @@ def test_values_and_their_arrays_come_back_as_they_went(connection, placeholder)
 def test_any_text_is_cast_to_an_array(connection):
     query = "SELECT TRY_CAST(t AS int[]) FROM (VALUES ('{1,2}'), ('[3]'), ('{x}'), (NULL)) v(t)"
     assert connection.execute(query).fetchall() == [([1, 2],), ([3],), (None,), (None,)]
+    assert connection.execute(query.replace("int[]", "text[]")).fetchall()[:3] == [(["1", "2"],), (["3"],), (["x"],)]
     assert texts(connection, "SELECT count(*) FROM range(9) r(i) WHERE i = ANY($1)", b"{1,2,30}") == ["2"]
 
 

@@ -88,10 +88,10 @@ duckdb::BoundCastInfo bind_kept(duckdb::BindCastInput& input, const LogicalType&
 /// DuckDB reads the texts in its own form, `[1, 2]`.
 bool cast_to_list(Vector& source, Vector& result, idx_t count, duckdb::CastParameters& parameters) {
     auto& data = parameters.cast_data->Cast<CastData>();
-    const auto cast_as_duckdb = [&](Vector& texts, idx_t rows) {
+    const auto cast_as_duckdb = [&](Vector& texts, Vector& lists, idx_t rows) {
         duckdb::CastParameters own(parameters, data.duckdbs.cast_data.get(),
                                    parameters.local_state);
-        return data.duckdbs.function(texts, result, rows, own);
+        return data.duckdbs.function(texts, lists, rows, own);
     };
     const bool is_constant = source.GetVectorType() == duckdb::VectorType::CONSTANT_VECTOR;
     const idx_t rows = is_constant ? 1 : count;
@@ -99,11 +99,15 @@ bool cast_to_list(Vector& source, Vector& result, idx_t count, duckdb::CastParam
     std::vector<idx_t> arrays;
     for (idx_t row = 0; row < rows; ++row)
         if (const auto text = texts.at(row); text && is_array_text(*text)) arrays.push_back(row);
-    if (arrays.empty()) return cast_as_duckdb(source, count);
+    if (arrays.empty()) return cast_as_duckdb(source, result, count);
     Vector others(LogicalType::VARCHAR, rows);
     duckdb::VectorOperations::Copy(source, others, rows, 0, 0);
     for (const idx_t row : arrays) duckdb::FlatVector::SetNull(others, row, true);
-    bool all_fit = cast_as_duckdb(others, rows);
+    // No elements can be added to what DuckDB's cast makes: it may have no room behind them.
+    Vector lists(result.GetType(), rows);
+    bool all_fit = cast_as_duckdb(others, lists, rows);
+    result.SetVectorType(duckdb::VectorType::FLAT_VECTOR);
+    for (idx_t row = 0; row < rows; ++row) result.SetValue(row, lists.GetValue(row));
     for (const idx_t row : arrays) {
         try {
             result.SetValue(
