@@ -54,7 +54,7 @@ TYPES = (
     Type("UTINYINT", Kind.WHOLE, ("1", "0", "2", "255"), None, "number"),
     Type("UBIGINT", Kind.OTHER, ("1", "0", "2", "18446744073709551615"), None, "number"),
     Type("HUGEINT", Kind.OTHER, ("1", "0", "170141183460469231731687303715884105727"), None, "number"),
-    Type("FLOAT", Kind.REAL, NUMBERS, "REAL", "number"),
+    Type("REAL", Kind.REAL, NUMBERS, "REAL", "number"),
     Type("DECIMAL(38,20)", Kind.OTHER, LONG_NUMBERS, "NUMERIC(38,20)", "number"),
     Type("TIME", Kind.OTHER, ("12:00:00", "00:00:00", "23:59:59.999999"), "TIME", "text"),
     Type("UUID", Kind.OTHER, IDENTIFIERS, "UUID", "text"),

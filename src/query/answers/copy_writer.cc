@@ -23,7 +23,7 @@ std::string element_type(const engine::Column& column) {
 std::string insert_text(const CopyCommand& command, std::span<const engine::Column> columns) {
     if (command.format.file) return engine::parquet_import_text(command.table, command.columns);
     std::string text = "INSERT INTO " + std::string(command.table) + " " +
-                       std::string(command.columns) + " SELECT ";
+                       std::string(command.columns) + " OVERRIDING SYSTEM VALUE SELECT ";
     for (std::size_t at = 0; at < columns.size(); ++at) {
         if (at > 0) text += ", ";
         text +=

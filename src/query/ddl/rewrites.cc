@@ -200,6 +200,8 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
         return refuse("the PRIMARY KEY of " + quoted(table.name) + " is the key of its records",
                       "Create a new table, and fill it with INSERT INTO ... SELECT.");
     // The topic's old records would be rows of a log.
+    database.notice("the topic " + quoted(table.name) +
+                    " is made anew, without its history and Kafka's settings");
     DLOG_TRY(database.drop(std::exchange(table.topic, nullptr)));
     std::erase_if(table.constraints,
                   [](const Constraint& line) { return line.kind == ConstraintKind::kPrimaryKey; });

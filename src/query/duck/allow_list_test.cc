@@ -12,10 +12,11 @@ namespace dlog::duck {
 namespace {
 
 /// They bind plans, run SQL or read bytes that only DuckDB should write; the rest tells of other
-/// sessions or of the server. `txid_current` knows DuckDB's own tables only. `current_setting` is
-/// the engine's own (`pg_catalog.cc`).
+/// sessions or of the server. `txid_current` knows DuckDB's own tables only. The engine has its own
+/// `current_setting`, `nextval` and `currval`.
 constexpr std::string_view kRefusedFunctions[] = {
-    "combine current_setting finalize get_block_size json_deserialize_sql json_serialize_plan "
+    "combine current_setting currval nextval "
+    "finalize get_block_size json_deserialize_sql json_serialize_plan "
     "json_serialize_sql parse_duckdb_log_message stats txid_current variant_bytes_to_variant "
     "variant_normalize variant_to_parquet_variant vector_type write_log",
 };

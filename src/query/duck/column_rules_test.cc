@@ -67,16 +67,17 @@ TEST_CASE("columns that a statement leaves out get their defaults") {
     CHECK(sql("MERGE INTO hits USING (SELECT '/buy' AS page) s ON hits.page = s.page "
               "WHEN NOT MATCHED THEN INSERT (page) VALUES (s.page)") == "");
     CHECK(sql("SELECT * FROM hits ORDER BY page") == "/|1\n/buy|1\n");
-    CHECK(sql("SELECT column_name, is_nullable, column_default FROM information_columns "
+    CHECK(sql("SELECT column_name, is_nullable, column_default FROM information_schema.columns "
               "WHERE table_name = 'hits' ORDER BY ordinal_position") == "page|NO|NULL\nn|NO|1\n");
 }
 
 TEST_CASE("a topic's settings cannot make an INSERT call any function") {
     const auto log = std::make_shared<TestingLog>();
-    log->add_topic({.name = "t",
-                    .fields = {{.name = "a", .type = "BIGINT", .default_value = "7"},
-                               {.name = "b", .type = "VARCHAR", .default_value = "upper('x')"},
-                               {.name = "c", .type = "VARCHAR"}}});
+    log->add_topic(
+        {.name = "t",
+         .fields = {{.name = "a", .type = "BIGINT", .default_value = "7"},
+                    {.name = "b", .type = "VARCHAR", .default_value = "current_setting('threads')"},
+                    {.name = "c", .type = "VARCHAR"}}});
     TestingSession sql(log);
     CHECK(sql("INSERT INTO t (c) VALUES ('z')") == "");
     CHECK(sql("SELECT * FROM t") == "7|NULL|z\n");

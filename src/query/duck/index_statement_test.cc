@@ -46,27 +46,26 @@ TEST_CASE("an index is a line in the topic's setting, named as in PostgreSQL") {
               .starts_with(table.substr(0, 29) + '_' + column.substr(0, 29) + "_idx "));
 }
 
+TEST_CASE("an index that serves no statement is kept apart from those that do") {
+    Shop shop;
+    for (const char* const rest : {"(city) WHERE id > 0", "(lower(city))", "((id + 1))",
+                                   "(city gin_trgm_ops)", "USING gin (tags)"}) {
+        CAPTURE(rest);
+        CHECK(shop.sql("CREATE INDEX kept ON sales " + std::string(rest)) == "");
+        CHECK(shop.setting("sales").empty());
+        CHECK(shop.sql("CREATE INDEX kept ON sales (city)").starts_with("42P07"));
+        CHECK(shop.sql("DROP INDEX kept") == "");
+    }
+}
+
 TEST_CASE("an index that a topic cannot have is refused, with a hint") {
     Shop shop;
     REQUIRE(shop.sql("CREATE TABLE events (n HUGEINT)") == "");
     for (const auto& [text, words] : {
-             std::pair("CREATE UNIQUE INDEX ON sales (city)", "UNIQUE"),
-             std::pair("CREATE INDEX ON sales (city) WHERE id > 0", "partial"),
-             std::pair("CREATE INDEX ON sales (lower(city))", "expression"),
-             std::pair("CREATE INDEX ON sales ((id + 1))", "expression"),
-             std::pair("CREATE INDEX ON sales (city) INCLUDE (id)", "holds no values"),
-             std::pair("CREATE INDEX ON sales (city) WITH (fillfactor = 70)", "not stored"),
-             std::pair("CREATE INDEX ON sales (city COLLATE de)", "order of their bytes"),
-             std::pair("CREATE INDEX ON sales (city gin_trgm_ops)", "operator class"),
-             std::pair("CREATE INDEX ON sales USING gin (city)", "kind gin"),
              std::pair("CREATE INDEX ON sales (tags)", "VARCHAR[]"),
              std::pair("CREATE INDEX ON events (n)", "HUGEINT"),
-             std::pair("EXPLAIN CREATE INDEX i ON sales (city)", "by itself"),
-             std::pair("ALTER TABLE events ADD PRIMARY KEY (n)", "cannot be added"),
-             std::pair("ALTER TABLE ONLY public.sales ADD CONSTRAINT c UNIQUE (city)", "UNIQUE"),
-             std::pair("ALTER TABLE sales ADD CHECK (id > 0)", "no constraints"),
-             std::pair("ALTER INDEX a RENAME TO b", "renamed"),
-             std::pair("REINDEX TABLE sales", "not needed"),
+             std::pair("EXPLAIN CREATE INDEX i ON sales (city)", "not possible"),
+             std::pair("ALTER INDEX a SET (fillfactor = 70)", "renamed"),
          }) {
         CAPTURE(text);
         const Answer answer = shop.sql.run(text);

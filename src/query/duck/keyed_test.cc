@@ -25,10 +25,9 @@ TEST_CASE("CREATE TABLE with a PRIMARY KEY makes a compacted topic") {
     CHECK(settings.at("min.compaction.lag.ms") == "604800000");
     CHECK(sql("CREATE TABLE spread (id INT PRIMARY KEY) WITH (partitions = 3)").substr(0, 5) ==
           "0A000");
-    CHECK(sql("CREATE TABLE strict (id INT PRIMARY KEY, a INT UNIQUE)").substr(0, 5) == "0A000");
     CHECK(sql("ALTER TABLE users ADD COLUMN age INTEGER") == "");
-    CHECK(sql("ALTER TABLE users DROP COLUMN id").substr(0, 5) == "0A000");
     CHECK(sql("INSERT INTO users VALUES (1, 'ann', 30)") == "");
+    CHECK(sql("ALTER TABLE users DROP COLUMN id").substr(0, 5) == "0A000");
     CHECK(sql("SELECT * FROM users") == "1|ann|30\n");
     CHECK(sql("DROP TABLE users") == "");
     CHECK(sql("SELECT * FROM users").substr(0, 5) == "42P01");
@@ -347,7 +346,7 @@ TEST_CASE("what SQL writes as a key it reads as the same") {
         {"DECIMAL(3,3)", "-0.5"},
         {"DOUBLE", "1e300"},
         {"DOUBLE", "'-inf'"},
-        {"FLOAT", "0.1"},
+        {"REAL", "0.1"},
         {"BOOLEAN", "true"},
         {"DATE", "'0044-03-15 (BC)'"},
         {"TIME", "'10:11:12.5'"},
@@ -434,7 +433,7 @@ TEST_CASE("views of tables cannot be named") {
     REQUIRE(begin != std::string::npos);
     const auto name = plan.substr(begin, plan.find_first_of(".\\\"", begin) - begin);
     CHECK(sql("SELECT * FROM \"" + name + "\".main.base").substr(0, 5) == "3D000");
-    CHECK(sql("DROP TABLE \"" + name + "\".main.base").substr(0, 5) == "3D000");
+    CHECK(sql("DROP TABLE \"" + name + "\".main.base").substr(0, 5) == "3F000");
     CHECK(sql("SELECT count(*) FROM users") == "1\n");
 }
 

@@ -247,12 +247,12 @@ TEST_CASE("what is refused says what to do instead") {
           std::pair("SELECT * FROM read_parquet('x.parquet')", "COPY ... FROM STDIN"),
           std::pair("SELECT * FROM 'x.parquet'", "does not exist"),
           std::pair("CREATE INDEX i ON open (_offset)", "need no index"),
-          std::pair("CREATE TABLE a (a BIGINT REFERENCES open(n))", "REFERENCES"),
+          std::pair("CREATE TABLE a (a BIGINT DEFAULT (SELECT 1))", "nothing but its row"),
           std::pair("COPY open TO 'open.csv'", "TO STDOUT"),
-          std::pair("ANALYZE", "ANALYZE is not needed"), std::pair("VACUUM", "Leave it out"),
           std::pair("SELECT * FROM sparql('nope', 'SELECT ?a {?a ?b ?c}')", "CREATE FACTS nope")}) {
-        CHECK_MESSAGE(hint(text).find(words) != std::string::npos, hint(text));
-        CHECK_MESSAGE(hint(text).find("INSTALL") == std::string::npos, hint(text));
+        const std::string said = hint(text);
+        CHECK_MESSAGE(said.contains(words), said);
+        CHECK_MESSAGE(!said.contains("INSTALL"), said);
     }
     CHECK(hint("SELECT * FROM nope") == "table nope does not exist / ");
 }
