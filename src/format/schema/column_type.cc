@@ -67,6 +67,7 @@ constexpr std::array kTypes{
     NamedType{"char", TypeKind::kText, "VARCHAR"},
     NamedType{"bpchar", TypeKind::kText, "VARCHAR"},
     NamedType{"json", TypeKind::kText, "JSON"},
+    NamedType{"jsonb", TypeKind::kText, "JSON"},
     NamedType{"date", TypeKind::kDate, "DATE"},
     NamedType{"timestamp", TypeKind::kTimestamp, "TIMESTAMP"},
     NamedType{"datetime", TypeKind::kTimestamp, "TIMESTAMP"},

@@ -50,43 +50,7 @@ bool read_list(Rewriter& words) {
     return words.replace(end + 1, std::string(words.at(0).text) + " ([" + list + "])");
 }
 
-// ---- Functions and operators
-
-/// Functions that the engine has with another meaning.
-bool rename_function(Rewriter& words) {
-    if (!words.at(1).is_sign('(')) return false;
-    return words.at(0).is("json_build_object") && words.replace(1, "json_object");
-}
-
-bool is_match(std::string_view sign) {
-    return sign == "~" || sign == "!~" || sign == "~*" || sign == "!~*";
-}
-
-bool is_operand(const SqlToken& token) {
-    return token.kind == Kind::kString || token.kind == Kind::kParameter;
-}
-
-/// The engine's ~ wants the whole text to match.
-std::string matched(std::string_view sign, const SqlToken& pattern) {
-    const bool ignores_case = sign.ends_with('*');
-    std::string text = sign.starts_with('!') ? " !~ ('" : " ~ ('";
-    text += ignores_case ? "(?is)" : "(?s)";
-    return text.append(".*(?:' || ").append(pattern.text).append(" || ').*')");
-}
-
-bool match_anywhere(Rewriter& words) {
-    if (!words.at(0).is_sign('~') && !words.at(0).is_sign('!')) return false;
-    std::size_t next = 1;
-    while (words.at(next).kind == Kind::kSign && words.is_attached(next) &&
-           std::string_view("~*!").contains(words.at(next).text[0])) {
-        ++next;
-    }
-    const std::string_view sign = words.text(0, next);
-    if (is_match(sign) && is_operand(words.at(next)))
-        return words.replace(next + 1, matched(sign, words.at(next)));
-    // Not to be looked at again from within, as in ~~.
-    return words.keep(next);
-}
+// ---- Operators
 
 /// OPERATOR(=)
 bool say_operator(Rewriter& words) {
@@ -95,8 +59,6 @@ bool say_operator(Rewriter& words) {
     while (words.at(next).kind == Kind::kSign && !words.at(next).is_sign(')')) ++next;
     if (next == 2 || !words.at(next).is_sign(')')) return false;
     const std::string_view sign = words.text(2, next);
-    if (is_match(sign) && is_operand(words.at(next + 1)))
-        return words.replace(next + 2, matched(sign, words.at(next + 1)));
     return words.replace(next + 1, " " + std::string(sign) + " ");
 }
 
@@ -105,8 +67,7 @@ bool say_operator(Rewriter& words) {
 std::string in_engine_words(std::string_view text, std::span<const std::int32_t> parameter_types) {
     const std::string plain = without_catalog_schema(text);
     return Rewriter(plain).rewrite([&](Rewriter& words) {
-        return type_parameter(words, parameter_types) || read_list(words) ||
-               rename_function(words) || match_anywhere(words) || say_operator(words) ||
+        return type_parameter(words, parameter_types) || read_list(words) || say_operator(words) ||
                say_name(words);
     });
 }

@@ -11,7 +11,6 @@ namespace dlog::answers {
 /// Says otherwise what the engine does not know, or takes for something else:
 ///
 /// - Names in `pg_catalog` stand without it: the engine's session has them by themselves.
-/// - `~` finds a pattern anywhere in a text, and `~*` in any case.
 /// - A parameter has the type that the client said, by its OID. Text, which can be any type, and
 ///   lists of decimals, which would lose digits, are left to the engine.
 ///

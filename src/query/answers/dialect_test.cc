@@ -32,14 +32,6 @@ TEST_CASE("at is a name unless it begins a time zone or a point in time") {
           R"(SELECT "at" AT TIME ZONE 'UTC' FROM t AT (VERSION => 7))");
 }
 
-TEST_CASE("a pattern is found anywhere in a text") {
-    CHECK(in_engine_words("a !~ '^b'") == "a  !~ ('(?s).*(?:' || '^b' || ').*')");
-    CHECK(in_engine_words("a ~* $1") == "a  ~ ('(?is).*(?:' || $1 || ').*')");
-    CHECK(in_engine_words("a OPERATOR(pg_catalog.~) '^(x)$' COLLATE pg_catalog.default") ==
-          "a  ~ ('(?s).*(?:' || '^(x)$' || ').*') ");
-    CHECK(in_engine_words("a !~~ 'b' AND ~b") == "a !~~ 'b' AND ~b");
-}
-
 TEST_CASE("parameters have the types that the client said") {
     CHECK(in_engine_words("SELECT $2, $1, $3, $9", std::vector{20, 1043, 1007}) ==
           "SELECT $2, CAST($1 AS BIGINT), CAST($3 AS INTEGER[]), $9");

@@ -12,6 +12,7 @@
 
 #include "duck/arrow_stream.h"
 #include "duck/errors.h"
+#include "duck/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -49,13 +50,14 @@ LogicalType plain_type(const LogicalType& type) {
 /// Parquet has no lists of a fixed size, and DuckDB 1.5 miscounts the elements of those that are
 /// NULL.
 LogicalType plain_parquet_type(const LogicalType& type) {
+    if (is_jsonb(type)) return LogicalType::JSON();
     if (type.id() != LogicalTypeId::ARRAY) return plain_type(type);
     return LogicalType::LIST(duckdb::ArrayType::GetChildType(type));
 }
 
 /// Arrow has neither JSON nor UUIDs but as extensions that few readers know.
 LogicalType plain_arrow_type(const LogicalType& type) {
-    const bool is_text = type.IsJSONType() || type.id() == LogicalTypeId::UUID;
+    const bool is_text = holds_json(type) || type.id() == LogicalTypeId::UUID;
     return is_text ? LogicalType::VARCHAR : plain_type(type);
 }
 

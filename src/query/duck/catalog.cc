@@ -12,6 +12,7 @@
 #include "duck/keyed_write.h"
 #include "duck/missing_entries.h"
 #include "duck/postgres_names.h"
+#include "duck/postgres_sql.h"
 #include "duck/schema_changes.h"
 #include "duck/transaction.h"
 #include "duck/truncation.h"
@@ -133,12 +134,14 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
     /// Null if the setting is no SELECT: then the topic shows its own records.
     std::unique_ptr<CatalogEntry> make_view(ClientContext& context, const engine::Topic& topic) {
         duckdb::CreateViewInfo info(*this, topic.name);
+        const PostgresSql sql(topic.view);
         try {
-            info.query = duckdb::CreateViewInfo::ParseSelect(topic.view);
+            info.query = duckdb::CreateViewInfo::ParseSelect(sql.for_parser());
         } catch (const std::exception&) {
             return nullptr;
         }
         resolve_names(context, *info.query);
+        sql.translate(*info.query);
         return std::make_unique<duckdb::ViewCatalogEntry>(catalog, *this, info);
     }
 

@@ -98,11 +98,6 @@ constexpr std::string_view kMacros[] = {
     "pg_client_encoding() AS 'UTF8'",
     "pg_get_userbyid(role) AS 'dlog'",
     "pg_advisory_unlock_all() AS NULL::VARCHAR",
-    "pg_size_pretty(size) AS format_bytes(size::BIGINT)",
-    R"(quote_ident(name) AS CASE WHEN regexp_full_match(name, '[a-z_][a-z0-9_$]*') THEN name
-        ELSE '"' || replace(name, '"', '""') || '"' END)",
-    "array_upper(list, dimension) AS CASE WHEN len(list) > 0 THEN len(list) END",
-    "array_lower(list, dimension) AS CASE WHEN len(list) > 0 THEN 1 END",
 };
 
 void put(duckdb::ClientContext& context, duckdb::CreateFunctionInfo& info, const char* schema) {

@@ -16,6 +16,7 @@
 
 #include "base/joined.h"
 #include "base/quotes.h"
+#include "duck/postgres_sql.h"
 #include "duck/rules.h"
 #include "duck/statement_walk.h"
 #include "duck/transaction.h"
@@ -212,7 +213,7 @@ bool read_query(RelationSource& source) {
     const std::string& text = source.topic->view;
     std::set<std::size_t, std::greater<>> bare_names;
     try {
-        const auto query = duckdb::CreateViewInfo::ParseSelect(text);
+        const auto query = duckdb::CreateViewInfo::ParseSelect(PostgresSql(text).for_parser());
         StatementWalk walk;
         walk.at_table = [&](StatementWalk::TablePtr& ref) {
             if (ref->type != duckdb::TableReferenceType::BASE_TABLE) return;

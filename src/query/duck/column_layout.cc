@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/trim.h"
 #include "codec/crc32c.h"
+#include "duck/jsonb_type.h"
 #include "duck/table_indexes.h"
 
 namespace dlog::duck {
@@ -162,7 +163,8 @@ std::vector<FileColumn> file_columns(duckdb::ClientContext& context, const engin
         const std::int32_t id = field_id(topic, source);
         if (fits_file(type) && !is_reserved(name) && names.insert(lower_ascii(name)).second &&
             take_ids(type, id, ids))
-            columns.push_back({.name = name, .type = type, .id = id, .source = source});
+            columns.push_back(
+                {.name = name, .type = with_plain_json(type), .id = id, .source = source});
     };
     add("_partition", LogicalType::INTEGER, Source::kPartition);
     add("_offset", LogicalType::BIGINT, Source::kOffset);

@@ -40,9 +40,8 @@ struct Name {
 using OptionalName = std::optional<Name>;
 
 /// Functions whose name here is not the one that the client wrote or that PostgreSQL gives.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kFunctions = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kFunctions = {{
     {"count_star", "count"},
-    {"json_object", "json_build_object"},
     {"list_value", "array"},
     {"trim", "btrim"},
 }};
@@ -78,12 +77,6 @@ OptionalName name_of_function(const duckdb::FunctionExpression& function) {
     const std::string& name = function.function_name;
     // The parser names the schema of what has a syntax of its own.
     if (name == "date_part" && !function.schema.empty()) return Name{"extract"};
-    // `spread_sets` has put unnest() around it.
-    const bool is_series =
-        name == "unnest" && function.children.size() == 1 &&
-        function.children[0]->GetExpressionClass() == ExpressionClass::FUNCTION &&
-        function.children[0]->Cast<duckdb::FunctionExpression>().function_name == "generate_series";
-    if (is_series) return Name{"generate_series"};
     return Name{look_up(kFunctions, name).value_or(name)};
 }
 
@@ -177,6 +170,10 @@ bool is_typed_parameter(const duckdb::SQLStatement& statement, const ParsedExpre
 }
 
 }  // namespace
+
+std::string column_name(const ParsedExpression& expression) {
+    return is_open(expression) ? "" : name_of(expression).value_or(Name()).text;
+}
 
 std::vector<const ParsedExpression*> column_expressions(const duckdb::SQLStatement& statement,
                                                         std::size_t count) {

@@ -24,4 +24,7 @@ std::vector<const duckdb::ParsedExpression*> column_expressions(
 std::string_view cast_type_text(const duckdb::SQLStatement& statement,
                                 const duckdb::ParsedExpression* expression);
 
+/// Returns an empty text if nothing in the expression names its column.
+std::string column_name(const duckdb::ParsedExpression& expression);
+
 }  // namespace dlog::duck

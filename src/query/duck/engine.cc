@@ -4,6 +4,7 @@
 #include <duckdb/main/valid_checker.hpp>
 #include <duckdb/storage/object_cache.hpp>
 
+#include "duck/builtin.h"
 #include "duck/catalog.h"
 #include "duck/client_functions.h"
 #include "duck/column_copies.h"
@@ -168,6 +169,7 @@ class DuckEngine : public engine::Engine {
         add_pg_catalog(*database->instance);
         reserve_server_names(*database->instance);
         add_scan_function(*database->instance);
+        add_builtins(*database->instance);
         add_document_functions(*database->instance);
         add_cypher_functions(*database->instance);
         add_changes_function(*database->instance);

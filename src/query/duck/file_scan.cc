@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "duck/column_layout.h"
+#include "duck/jsonb_type.h"
 #include "duck/sorted_copy.h"
 
 namespace dlog::duck {
@@ -71,7 +72,10 @@ std::optional<idx_t> find_column(const ParquetFile& file, const columnar::FileNa
     // Each declared column can be the reason of an error, also one that has been dropped.
     if (source == Source::kError && name.columns != hash_of_columns(topic)) return std::nullopt;
     const auto column = file.find(field_id(topic, source));
-    return column && file.types()[*column] == request.types[place] ? column : std::nullopt;
+    // A file has JSONB as the records have it, so no filter can be asked there.
+    const bool is_json = is_jsonb(request.types[place]) && request.filter_at(place) == nullptr;
+    const duckdb::LogicalType type = is_json ? duckdb::LogicalType::JSON() : request.types[place];
+    return column && file.types()[*column] == type ? column : std::nullopt;
 }
 
 /// Whether a column that the file lacks is NULL in all its rows. ADD COLUMN shows members that old
@@ -181,7 +185,10 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
 void FileScan::show(duckdb::DataChunk& read, duckdb::DataChunk& out) const {
     DLOG_ASSERT(places_.size() == out.ColumnCount(), places_.size(), out.ColumnCount());
     for (std::size_t i = 0; i < places_.size(); ++i) {
-        if (const auto& place = places_[i])
+        const auto& place = places_[i];
+        if (place && is_jsonb(out.data[i].GetType()))
+            read_as_jsonb(read.data[*place], out.data[i], read.size());
+        else if (place)
             out.data[i].Reference(read.data[*place]);
         else
             out.data[i].Reference(Value(out.data[i].GetType()));

@@ -5,6 +5,7 @@
 
 #include "base/json_text.h"
 #include "duck/json_values.h"
+#include "duck/jsonb_type.h"
 #include "duck/numeric.h"
 
 namespace dlog::duck {
@@ -69,7 +70,7 @@ JsonColumn::Form JsonColumn::form_of(const LogicalType& type) {
         case LogicalTypeId::UHUGEINT:
             return Form::kDecimal;
         default:
-            return type.IsJSONType() || type.IsNested() ? Form::kRaw : Form::kText;
+            return holds_json(type) || type.IsNested() ? Form::kRaw : Form::kText;
     }
 }
 

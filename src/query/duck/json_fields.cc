@@ -12,6 +12,7 @@
 
 #include "duck/decimals.h"
 #include "duck/json_values.h"
+#include "duck/jsonb_type.h"
 #include "duck/literals.h"
 #include "duck/numeric.h"
 #include "duck/whole_units.h"
@@ -193,7 +194,7 @@ bool store_number(std::string_view text, const LogicalType& type, Vector& vector
 /// texts of such numbers.
 void quote_numbers(yyjson_val* value, const LogicalType& type) {
     if (yyjson_is_raw(value)) {
-        const bool is_text = type.id() == LogicalTypeId::VARCHAR && !type.IsJSONType();
+        const bool is_text = type.id() == LogicalTypeId::VARCHAR && !holds_json(type);
         const bool is_lossy = is_text || type.id() == LogicalTypeId::DECIMAL ||
                               (type.IsIntegral() && !whole_number(text_of(value)));
         if (is_lossy) yyjson_set_strn(value, text_of(value).data(), text_of(value).size());
@@ -235,6 +236,7 @@ bool store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::
     Vector& vector = *to.vector;
     const bool is_text = to.type.id() == LogicalTypeId::VARCHAR;
     if (to.type.IsNested()) return store_nested(context, value, to.type, vector, row);
+    if (is_text && is_jsonb(to.type)) return store_jsonb(written(value), vector, row);
     if (is_text && (to.type.IsJSONType() || !yyjson_is_str(value))) {
         store_text(written(value), vector, row);
         return true;

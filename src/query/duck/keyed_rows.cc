@@ -8,6 +8,7 @@
 
 #include "base/row_key.h"
 #include "duck/errors.h"
+#include "duck/jsonb_type.h"
 #include "duck/memory_limit.h"
 #include "duck/row_records.h"
 #include "duck/vectors.h"
@@ -167,6 +168,10 @@ void KeyedRows::read_document(std::string_view value, std::size_t row) {
     const auto& column = *std::ranges::find_if(fields_, [&](const JsonFields::Target& field) {
         return std::ranges::find(key_, field.name, &JsonFields::Target::name) == key_.end();
     });
+    if (is_jsonb(column.type) && value.data() != nullptr) {
+        if (store_jsonb(value, *column.vector, row)) return;
+        error_ = column.name + ": the value is no JSON";
+    }
     if (column.type.IsJSONType() && value.data() != nullptr) {
         yyjson_read_err reason{};
         if (!reader_.read(value, reason))
@@ -226,6 +231,7 @@ std::string KeyedRows::fill_list(std::string_view key, std::size_t row) {
 }
 
 bool KeyedRows::store_part(const JsonFields::Target& part, std::string_view text, std::size_t row) {
+    if (is_jsonb(part.type)) return store_jsonb(text, *part.vector, row);
     if (!part.type.IsJSONType()) return store_text_as(part.type, text, *part.vector, row);
     yyjson_read_err reason{};
     // Numbers beyond a double's are none for `schema.validation` either.

@@ -6,6 +6,7 @@
 #include <duckdb/main/extension_entries.hpp>
 #include <duckdb/main/extension_helper.hpp>
 
+#include "builtins/missing.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
@@ -65,6 +66,9 @@ void explain_missing(engine::Log& log, const duckdb::EntryLookupInfo& lookup) {
         raise({.sqlstate = error.sqlstate,
                .message = error.message + ": SQL reads no files of the server",
                .hint = "COPY ... FROM STDIN takes rows from the client."},
+              at);
+    if (const auto hint = builtins::hint_for_missing(StringUtil::Lower(name)); !hint.empty())
+        raise({.sqlstate = error.sqlstate, .message = error.message, .hint = std::string(hint)},
               at);
     if (!duckdb::ExtensionHelper::FindExtensionInFunctionEntries(name, duckdb::EXTENSION_FUNCTIONS)
              .empty())

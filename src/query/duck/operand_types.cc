@@ -11,6 +11,9 @@
 #include <duckdb/parser/statement/delete_statement.hpp>
 #include <duckdb/parser/statement/update_statement.hpp>
 
+#include "duck/builtin.h"
+#include "duck/builtin_operators.h"
+
 namespace dlog::duck {
 namespace {
 
@@ -34,8 +37,8 @@ const duckdb::FunctionExpression* operator_in(const ParsedExpression& expression
 }
 
 bool is_arithmetic(const duckdb::FunctionExpression& function) {
-    constexpr std::string_view kOperators = "+-*/%";
-    return function.function_name.size() == 1 && kOperators.contains(function.function_name[0]);
+    const std::string_view name = plain_name(function.function_name);
+    return name == "+" || name == "-" || name == "*" || is_division(name);
 }
 
 ExpressionPtr text_model() {

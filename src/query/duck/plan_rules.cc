@@ -13,6 +13,7 @@
 
 #include "duck/catalog.h"
 #include "duck/errors.h"
+#include "duck/postgres_sql.h"
 
 namespace dlog::duck {
 namespace {
@@ -177,6 +178,9 @@ void check_plan(duckdb::PlannerExtensionInput& input, const duckdb::BoundStateme
 }
 
 bool is_of_server(duckdb::ClientContext& context, CatalogType type, const std::string& name) {
+    const bool is_macro =
+        type == CatalogType::MACRO_ENTRY || type == CatalogType::TABLE_MACRO_ENTRY;
+    if (is_macro && is_postgres_function(StringUtil::Lower(name))) return true;
     auto& system = duckdb::Catalog::GetSystemCatalog(context);
     const duckdb::EntryLookupInfo lookup(type, name);
     return std::ranges::any_of(std::array{DEFAULT_SCHEMA, "pg_catalog"}, [&](const char* schema) {

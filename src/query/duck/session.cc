@@ -3,6 +3,7 @@
 #include <duckdb/main/valid_checker.hpp>
 
 #include "base/result.h"
+#include "base/sql_lexer.h"
 #include "duck/cypher_statement.h"
 #include "duck/ddl_statement.h"
 #include "duck/errors.h"
@@ -11,6 +12,7 @@
 #include "duck/literals.h"
 #include "duck/model_statement.h"
 #include "duck/postgres_names.h"
+#include "duck/postgres_sql.h"
 #include "duck/row_locks.h"
 #include "duck/rules.h"
 #include "duck/sparql_statement.h"
@@ -24,12 +26,10 @@ using engine::TransactionState;
 
 namespace {
 
-/// Returns null if the statement is no CALL of a function. Most are none, and some are long: only
-/// texts that have the word near their beginning are parsed here.
+/// Returns null if the statement is no CALL of a function.
 duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& context,
                                                      const std::string& text) {
-    constexpr std::size_t kStartBytes = 256;
-    if (!duckdb::StringUtil::Lower(text.substr(0, kStartBytes)).contains("call")) return nullptr;
+    if (!SqlLexer(text).next().is("call")) return nullptr;
     duckdb::Parser parser(context.GetParserOptions());
     parse_with_free_words(parser, text);
     if (parser.statements.size() != 1 ||
@@ -66,10 +66,10 @@ DuckSession::~DuckSession() {
 Result<std::vector<std::string>> DuckSession::split(std::string_view text) {
     try {
         duckdb::Parser parser(context().GetParserOptions());
-        parser.ParseQuery(mark_row_locks(expand_models(std::string(text))));
-        std::vector<std::string> statements;
-        for (const auto& statement : parser.statements) statements.push_back(statement->query);
-        return statements;
+        const std::string expanded = mark_row_locks(expand_models(std::string(text)));
+        const PostgresSql sql(expanded);
+        parser.ParseQuery(sql.for_parser());
+        return sql.texts_of(parser.statements);
     } catch (const std::exception& thrown) {
         note_failure();
         return std::unexpected(error_from(duckdb::ErrorData(thrown), text));

@@ -1,127 +1,185 @@
 #include "duck/set_functions.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include <duckdb/parser/expression/cast_expression.hpp>
-#include <duckdb/parser/expression/function_expression.hpp>
-#include <duckdb/parser/expression/subquery_expression.hpp>
-#include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/parser/expression/columnref_expression.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
-#include <duckdb/parser/query_node/set_operation_node.hpp>
 #include <duckdb/parser/tableref/subqueryref.hpp>
 #include <duckdb/parser/tableref/table_function_ref.hpp>
+
+#include "builtins/spelling.h"
+#include "duck/builtin.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ExpressionClass;
-using duckdb::ParsedExpression;
-using ExpressionPtr = duckdb::unique_ptr<ParsedExpression>;
+using duckdb::FunctionExpression;
+using duckdb::TableFunctionRef;
+using TablePtr = duckdb::unique_ptr<duckdb::TableRef>;
 
 constexpr const char* kSeries = "generate_series";
+constexpr const char* kRow = "dlog_row";
+constexpr const char* kOrdinality = "ordinality";
 
-bool mentions(const std::string& statement, std::string_view word) {
-    return !std::ranges::search(statement, word, {}, duckdb::StringUtil::CharacterToLower).empty();
+const Builtin* find_set(const std::string& name) {
+    const Builtin* const builtin = find_builtin(name);
+    return builtin != nullptr && (builtin->traits & Builtin::kSet) != 0 ? builtin : nullptr;
 }
 
-const duckdb::FunctionExpression* function_in(const ParsedExpression& expression) {
-    return expression.GetExpressionClass() == ExpressionClass::FUNCTION
-               ? &expression.Cast<duckdb::FunctionExpression>()
-               : nullptr;
+/// DuckDB's json_each() also takes a path, and then has other columns.
+bool is_set(const FunctionExpression& call) {
+    return find_set(call.function_name) != nullptr &&
+           (call.function_name != "json_each" || call.children.size() == 1);
 }
 
-/// Spreads a series by itself, or one that a cast or arithmetic makes other values of. As an
-/// argument of a function it stays the list that DuckDB's functions take.
-void spread(ExpressionPtr& expression) {
-    if (expression->GetExpressionClass() == ExpressionClass::CAST)
-        return spread(expression->Cast<duckdb::CastExpression>().child);
-    const auto* const function = function_in(*expression);
-    if (function == nullptr) return;
-    constexpr std::string_view kArithmetic = "+-*/%";
-    if (function->is_operator && function->function_name.size() == 1 &&
-        kArithmetic.contains(function->function_name[0])) {
-        for (ExpressionPtr& operand : expression->Cast<duckdb::FunctionExpression>().children)
-            spread(operand);
-        return;
+ParsedPtr unnested(ParsedPtr list) {
+    list->ClearAlias();
+    return make_call("unnest", std::move(list));
+}
+
+void rename(FunctionExpression& call, const std::string& name) {
+    call.function_name = name;
+    call.schema.clear();
+}
+
+ParsedPtr column(const char* name) {
+    return duckdb::make_uniq<duckdb::ColumnRefExpression>(name);
+}
+
+ParsedPtr named(ParsedPtr expression, const std::string& name) {
+    expression->SetAlias(name);
+    return expression;
+}
+
+/// Puts `(SELECT outputs FROM source)` in the place of the table, under its names.
+void replace_by_select(TablePtr& table, ParsedArguments outputs, TablePtr source) {
+    auto select = duckdb::make_uniq<duckdb::SelectNode>();
+    select->select_list = std::move(outputs);
+    select->from_table = std::move(source);
+    auto statement = duckdb::make_uniq<duckdb::SelectStatement>();
+    statement->node = std::move(select);
+    auto subquery = duckdb::make_uniq<duckdb::SubqueryRef>(std::move(statement), table->alias);
+    subquery->column_name_alias = table->column_name_alias;
+    subquery->sample = std::move(table->sample);
+    table = std::move(subquery);
+}
+
+/// The table's function returns a list. `outputs` make columns of each element, named `kRow`.
+void select_from_list(TablePtr& table, ParsedArguments outputs) {
+    auto& given = table->Cast<TableFunctionRef>();
+    auto rows = duckdb::make_uniq<TableFunctionRef>();
+    rows->function = unnested(std::move(given.function));
+    rows->alias = "dlog_set";
+    rows->column_name_alias = {kRow};
+    rows->with_ordinality = given.with_ordinality;
+    if (given.with_ordinality == duckdb::OrdinalityType::WITH_ORDINALITY)
+        outputs.push_back(column(kOrdinality));
+    replace_by_select(table, std::move(outputs), std::move(rows));
+}
+
+void select_from_list(TablePtr& table, ParsedPtr output) {
+    ParsedArguments outputs;
+    outputs.push_back(std::move(output));
+    select_from_list(table, std::move(outputs));
+}
+
+/// jsonb_to_record(x) AS t(a int, b text), and its like.
+void select_records(TablePtr& table, std::string_view text) {
+    ParsedPtr& function = table->Cast<TableFunctionRef>().function;
+    auto& call = function->Cast<FunctionExpression>();
+    const auto at = call.GetQueryLocation();
+    const auto types =
+        builtins::declared_types_at(text, at.IsValid() ? at.GetIndex() : text.size());
+    if (types.empty() || types.size() != table->column_name_alias.size() ||
+        std::ranges::any_of(types, &std::string_view::empty))
+        raise({.sqlstate = "42601",
+               .message = "a column definition list is required for functions returning \"record\"",
+               .hint = "Write " + call.function_name + "(...) AS t(a int, b text)."},
+              at);
+    ParsedArguments outputs;
+    for (std::size_t i = 0; i < types.size(); ++i) {
+        auto parsed = duckdb::Parser::ParseExpressionList("NULL::" + std::string(types[i]));
+        if (parsed.size() != 1 || parsed[0]->GetExpressionClass() != ExpressionClass::CAST)
+            raise({.sqlstate = "42601", .message = std::string(types[i]) + " is no type"}, at);
+        ParsedPtr model = parsed[0]->Copy();
+        parsed[0]->Cast<duckdb::CastExpression>().child = make_call(
+            builtin_name("json_record_field"), column(kRow),
+            ParsedPtr(duckdb::make_uniq<duckdb::ConstantExpression>(table->column_name_alias[i])),
+            std::move(model));
+        outputs.push_back(std::move(parsed[0]));
     }
-    if (function->function_name != kSeries) return;
-    const std::string alias = expression->GetAlias();
-    expression->ClearAlias();
-    duckdb::vector<ExpressionPtr> list;
-    list.push_back(std::move(expression));
-    expression = duckdb::make_uniq<duckdb::FunctionExpression>("unnest", std::move(list));
-    if (!alias.empty()) expression->SetAlias(alias);
-}
-
-/// Gives the one column of a set the name of its table.
-void name_column(duckdb::TableRef& table) {
-    if (table.type != duckdb::TableReferenceType::TABLE_FUNCTION || table.alias.empty() ||
-        !table.column_name_alias.empty())
-        return;
-    const auto* const function = function_in(*table.Cast<duckdb::TableFunctionRef>().function);
-    if (function != nullptr &&
-        (function->function_name == kSeries || function->function_name == "unnest"))
-        table.column_name_alias.push_back(table.alias);
-}
-
-void visit(duckdb::QueryNode& query);
-
-/// Subqueries are no part of what DuckDB enumerates.
-void visit(ParsedExpression& expression) {
-    if (expression.GetExpressionClass() == ExpressionClass::SUBQUERY)
-        visit(*expression.Cast<duckdb::SubqueryExpression>().subquery->node);
-    duckdb::ParsedExpressionIterator::EnumerateChildren(
-        expression, [](ParsedExpression& child) { visit(child); });
-}
-
-void spread_outputs(duckdb::QueryNode& query) {
-    if (query.type == duckdb::QueryNodeType::SET_OPERATION_NODE)
-        for (const auto& part : query.Cast<duckdb::SetOperationNode>().children)
-            spread_outputs(*part);
-    if (query.type == duckdb::QueryNodeType::SELECT_NODE)
-        for (ExpressionPtr& output : query.Cast<duckdb::SelectNode>().select_list) spread(output);
-    for (const auto& [name, table] : query.cte_map.map) spread_outputs(*table->query->node);
-}
-
-void visit(duckdb::QueryNode& query) {
-    spread_outputs(query);
-    duckdb::ParsedExpressionIterator::EnumerateQueryNodeChildren(
-        query, [](ExpressionPtr& expression) { visit(*expression); },
-        [](duckdb::TableRef& table) {
-            name_column(table);
-            if (table.type == duckdb::TableReferenceType::SUBQUERY)
-                spread_outputs(*table.Cast<duckdb::SubqueryRef>().subquery->node);
-        });
+    const std::string type = call.function_name.substr(0, call.function_name.find('_'));
+    rename(call, call.function_name.ends_with("set") ? builtin_name(type + "_array_elements")
+                                                     : "list_value");
+    select_from_list(table, std::move(outputs));
 }
 
 }  // namespace
 
-void spread_sets(duckdb::SQLStatement& statement) {
-    // Most statements have no such function, and DuckDB cannot enumerate all of their parts.
-    if (!mentions(statement.query, kSeries) && !mentions(statement.query, "unnest")) return;
-    switch (statement.type) {
-        case duckdb::StatementType::SELECT_STATEMENT:
-            return visit(*statement.Cast<duckdb::SelectStatement>().node);
-        case duckdb::StatementType::INSERT_STATEMENT: {
-            const auto& insert = statement.Cast<duckdb::InsertStatement>();
-            if (insert.select_statement) visit(*insert.select_statement->node);
-            return;
-        }
-        case duckdb::StatementType::CREATE_STATEMENT: {
-            auto& info = *statement.Cast<duckdb::CreateStatement>().info;
-            if (info.type != duckdb::CatalogType::TABLE_ENTRY) return;
-            const auto& query = info.Cast<duckdb::CreateTableInfo>().query;
-            if (query) visit(*query->node);
-            return;
-        }
-        case duckdb::StatementType::EXPLAIN_STATEMENT:
-            return spread_sets(*statement.Cast<duckdb::ExplainStatement>().stmt);
-        default:
-            return;
+Place place_within(const duckdb::ParsedExpression& expression, Place place) {
+    const ExpressionClass kind = expression.GetExpressionClass();
+    if (kind == ExpressionClass::CAST || kind == ExpressionClass::COMPARISON) return place;
+    if (kind == ExpressionClass::OPERATOR)
+        return expression.GetExpressionType() == duckdb::ExpressionType::OPERATOR_NOT
+                   ? Place::kElsewhere
+                   : place;
+    if (kind != ExpressionClass::FUNCTION) return Place::kElsewhere;
+    // DuckDB's functions for lists take a series as one.
+    constexpr std::array kOfLists = {"len",   "length", "unnest", "flatten",  "contains",
+                                     "apply", "filter", "reduce", "aggregate"};
+    const std::string& name = expression.Cast<FunctionExpression>().function_name;
+    const bool takes_list =
+        name.starts_with("list") || std::ranges::any_of(kOfLists, [&](const char* each) {
+            return duckdb::StringUtil::CIEquals(name, each);
+        });
+    return takes_list ? Place::kElsewhere : place;
+}
+
+bool spread_set(ParsedPtr& expression, Place place, std::string_view text) {
+    FunctionExpression* const call = as_postgres_call(*expression, text);
+    if (call == nullptr) return false;
+    const std::string name = call->function_name;
+    const bool has_other_meaning = name == kSeries || name == "regexp_matches";
+    if (has_other_meaning ? place != Place::kOutput : !is_set(*call)) return false;
+    if (name != kSeries) rename(*call, builtin_name(name));
+    expression = unnested(std::move(expression));
+    return true;
+}
+
+bool translate_table_function(TablePtr& table, std::string_view text) {
+    ParsedPtr& function = table->Cast<TableFunctionRef>().function;
+    FunctionExpression* const call = as_postgres_call(*function, text);
+    if (call == nullptr) return false;
+    const std::string name = call->function_name;
+    const bool is_unnamed = table->column_name_alias.empty();
+    if (name == kSeries || name == "unnest") {
+        if (is_unnamed && !table->alias.empty()) table->column_name_alias.push_back(table->alias);
+        return false;
     }
+    const bool is_scalar =
+        find_set(name) == nullptr && (find_builtin(name) != nullptr || has_formula(name));
+    if (!is_scalar && !is_set(*call) && !builtins::makes_records(name)) return false;
+    if (table->alias.empty()) table->alias = name;
+    if (builtins::makes_records(name)) {
+        select_records(table, text);
+    } else if (is_scalar) {
+        translate_expression(function, text);
+        function = make_call("list_value", std::move(function));
+        select_from_list(table, named(column(kRow), table->alias));
+    } else {
+        const bool has_value = name.contains("array_elements");
+        rename(*call, builtin_name(name));
+        select_from_list(table, find_set(name)->signature.ends_with("{}")
+                                    ? unnested(column(kRow))
+                                    : named(column(kRow), has_value ? "value" : table->alias));
+        return has_value && is_unnamed;
+    }
+    return false;
 }
 
 }  // namespace dlog::duck

@@ -1,15 +1,27 @@
 /// Functions that return sets of rows, where PostgreSQL allows them (PostgreSQL 15 §7.2.1.4,
-/// §9.25).
+/// §38.5.9). Here they return lists, and `unnest` makes the rows.
 #pragma once
 
-#include "duck/duckdb.h"
+#include <cstdint>
+#include <string_view>
+
+#include "duck/postgres_calls.h"
 
 namespace dlog::duck {
 
-/// DuckDB takes two things otherwise, which this function rewrites in a statement:
-///
-/// - In `SELECT generate_series(1, 3)` the function returns a list. It gets `unnest` around it.
-/// - In `FROM generate_series(1, 3) AS i`, `i` is a row. It becomes the name of its column too.
-void spread_sets(duckdb::SQLStatement& statement);
+/// Where an expression stands. Only among the outputs of a SELECT does a set give rows. Elsewhere
+/// generate_series() is DuckDB's list, and regexp_matches() its condition.
+enum class Place : std::uint8_t { kOutput, kElsewhere };
+
+/// The place of the parts of an expression.
+Place place_within(const duckdb::ParsedExpression& expression, Place place);
+
+/// Puts `unnest` around a function that returns a set. Returns false for any other expression.
+/// `text` is the user's statement.
+bool spread_set(ParsedPtr& expression, Place place, std::string_view text);
+
+/// Translates a function behind FROM. In `FROM generate_series(1, 3) AS i`, the column is named `i`
+/// too. Returns true if the column is named `value`, and the alias is to stand for it.
+bool translate_table_function(duckdb::unique_ptr<duckdb::TableRef>& table, std::string_view text);
 
 }  // namespace dlog::duck

@@ -151,8 +151,10 @@ class SparqlUpdate : public engine::Statement {
             const auto run_all = [&] {
                 changed = 0;
                 for (const std::string& sql : statements)
-                    changed +=
-                        value_or_raise(DuckStatement::prepare(session_, sql)->run({}))->affected();
+                    changed += value_or_raise(DuckStatement::prepare(session_, sql,
+                                                                     DuckStatement::Author::kEngine)
+                                                  ->run({}))
+                                   ->affected();
             };
             // One statement is a transaction by itself.
             if (statements.size() == 1)

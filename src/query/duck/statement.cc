@@ -15,12 +15,12 @@
 #include "duck/numeric.h"
 #include "duck/operand_types.h"
 #include "duck/postgres_names.h"
+#include "duck/postgres_sql.h"
 #include "duck/retries.h"
 #include "duck/row_locks.h"
 #include "duck/rules.h"
 #include "duck/running_query.h"
 #include "duck/session.h"
-#include "duck/set_functions.h"
 #include "duck/upserts.h"
 #include "duck/values.h"
 
@@ -190,11 +190,12 @@ bool is_same(const engine::Column& first, const engine::Column& second) {
 
 }  // namespace
 
-std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session,
-                                                      const std::string& text) {
+std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, const std::string& text,
+                                                      Author author) {
     auto& context = session.context();
     duckdb::Parser parser(context.GetParserOptions());
-    parse_with_free_words(parser, text);
+    const PostgresSql sql(text);
+    parse_with_free_words(parser, author == Author::kUser ? sql.for_parser() : text);
     const auto only = [&]() -> duckdb::SQLStatement& {
         if (parser.statements.size() != 1)
             raise({.sqlstate = "42601", .message = "one statement is prepared at a time"});
@@ -208,7 +209,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session,
     statement->text_ = text;
     statement->tag_ = tag_of(*parser.statements[0]);
     resolve_names(context, *parser.statements[0]);
-    spread_sets(*parser.statements[0]);
+    if (author == Author::kUser) sql.translate(*parser.statements[0]);
     if (!is_transaction) {
         // Some PRAGMAs become a SELECT.
         context.PreprocessStatements(parser.statements);

@@ -31,8 +31,12 @@ class NoRows : public engine::Rows {
 
 class DuckStatement : public engine::Statement {
   public:
+    /// A user's functions and operators are PostgreSQL's, and the engine's are DuckDB's.
+    enum class Author : std::uint8_t { kUser, kEngine };
+
     /// Throws DuckDB's exceptions.
-    static std::unique_ptr<DuckStatement> prepare(DuckSession& session, const std::string& text);
+    static std::unique_ptr<DuckStatement> prepare(DuckSession& session, const std::string& text,
+                                                  Author author = Author::kUser);
 
     std::string_view tag() const override { return tag_; }
     std::span<const engine::Column> parameters() const override { return parameters_; }

@@ -13,8 +13,10 @@
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 
 #include "base/ascii.h"
+#include "duck/builtin.h"
 #include "duck/errors.h"
 #include "duck/plain_select.h"
+#include "duck/postgres_sql.h"
 
 namespace dlog::duck {
 namespace {
@@ -102,7 +104,7 @@ class Judge {
     }
 
     void check_function(const std::string& written, int macros) const {
-        const std::string name = lower_ascii(written);
+        const std::string name = lower_ascii(plain_name(written));
         const auto is_name = [&](const char* other) { return name == other; };
         if (std::ranges::any_of(kCircumstances, is_name)) return;
         if (is_default_ && std::ranges::any_of(kGenerators, is_name)) return;
@@ -111,7 +113,7 @@ class Judge {
         if (reads_catalog || macros > kMacrosMost) refuse_part("the function " + name);
         const auto entry = duckdb::Catalog::GetSystemCatalog(context_).GetEntry(
             context_, DEFAULT_SCHEMA,
-            duckdb::EntryLookupInfo(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, name),
+            duckdb::EntryLookupInfo(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, written),
             duckdb::OnEntryNotFound::RETURN_NULL);
         if (!entry) raise({.sqlstate = "42883", .message = "function " + name + " does not exist"});
         if (entry->type == duckdb::CatalogType::MACRO_ENTRY) {
@@ -137,7 +139,9 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
     // The text later stands within statements, so it must not close a bracket that it finds open.
     // The parser sees to that, since it gets the text without any.
     duckdb::Parser parser(context.GetParserOptions());
-    parser.ParseQuery("SELECT " + std::string(sql) + "\nAS checked");
+    const std::string query = "SELECT " + std::string(sql) + "\nAS checked";
+    const PostgresSql written(query);
+    parser.ParseQuery(written.for_parser());
     auto* const statement = parser.statements.size() == 1 ? parser.statements[0].get() : nullptr;
     const bool is_select = statement && statement->type == duckdb::StatementType::SELECT_STATEMENT;
     const duckdb::SelectNode* const select =
@@ -148,6 +152,7 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
         raise({.sqlstate = "42601", .message = "this is not one expression: " + std::string(sql)});
     auto expression = select->select_list[0]->Copy();
     expression->ClearAlias();
+    written.translate(expression);
     Judge(context, is_default).check(*expression);
     return expression;
 }

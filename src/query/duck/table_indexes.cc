@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "ddl/table.h"
+#include "duck/jsonb_type.h"
 
 namespace dlog::duck {
 
@@ -12,7 +13,7 @@ using duckdb::LogicalTypeId;
 bool is_sortable(const LogicalType& type) {
     switch (type.id()) {
         case LogicalTypeId::VARCHAR:
-            return !type.IsJSONType() && duckdb::StringType::GetCollation(type).empty();
+            return !holds_json(type) && duckdb::StringType::GetCollation(type).empty();
         case LogicalTypeId::BLOB:
         case LogicalTypeId::BOOLEAN:
         case LogicalTypeId::DATE:

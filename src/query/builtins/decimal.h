@@ -1,0 +1,30 @@
+/// Decimal numbers with any number of digits.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace dlog::builtins {
+
+struct Decimal {
+    bool is_negative = false;  ///< never for zero
+    std::string whole;         ///< without leading zeros: empty for a number below 1
+    std::string fraction;      ///< with its trailing zeros
+
+    /// Reads "-1.50" or "15e-1". Returns nothing for other texts, and for a number with more digits
+    /// than PostgreSQL's `numeric` has room for.
+    [[nodiscard]] static std::optional<Decimal> parse(std::string_view text);
+
+    /// Multiplies by ten to this power.
+    void shift(std::int64_t places);
+    /// Rounds half away from zero, or fills with zeros, to so many digits behind the point.
+    void round(std::size_t places);
+    void trim_zeros();
+    [[nodiscard]] bool is_zero() const;
+    [[nodiscard]] std::string text() const;
+};
+
+}  // namespace dlog::builtins

@@ -1,0 +1,65 @@
+/// The parts of a JSON text, found without building a tree. Results are views into the text. If it
+/// is no JSON they mean nothing, but they are still within it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dlog::builtins {
+
+/// In the order in which `jsonb` sorts them.
+enum class JsonKind : std::uint8_t { kNull, kString, kNumber, kBoolean, kArray, kObject };
+
+[[nodiscard]] JsonKind kind_of(std::string_view json);
+[[nodiscard]] std::string_view name_of(JsonKind kind);
+[[nodiscard]] constexpr bool is_scalar(JsonKind kind) {
+    return kind < JsonKind::kArray;
+}
+
+struct JsonChild {
+    std::string_view key;  ///< with its quotes; empty in an array
+    std::string_view value;
+};
+
+/// The elements of an array or the members of an object. A scalar has none.
+class JsonChildren {
+  public:
+    explicit JsonChildren(std::string_view json);
+    [[nodiscard]] std::optional<JsonChild> next();
+
+  private:
+    std::string_view rest_;
+    bool is_object_;
+};
+
+[[nodiscard]] std::vector<JsonChild> children_of(std::string_view json);
+[[nodiscard]] std::size_t count_children(std::string_view json);
+
+/// The characters of a string, which has its quotes. A lone surrogate becomes U+FFFD.
+[[nodiscard]] std::string string_in(std::string_view quoted);
+/// Appends the text as a string, with PostgreSQL's escapes.
+void append_string(std::string& to, std::string_view text);
+/// What `->>` makes of a value: a string loses its quotes, and null is nothing.
+[[nodiscard]] std::optional<std::string> as_text(std::string_view json);
+
+/// A step of a path: a key, or an index as text. Nothing stands for NULL.
+using Step = std::optional<std::string>;
+
+/// Returns nothing if the step is no integer.
+[[nodiscard]] std::optional<std::int32_t> index_in(std::string_view step);
+/// The last member with this key.
+[[nodiscard]] std::optional<std::string_view> member_of(std::string_view json,
+                                                        std::string_view key);
+/// A negative index counts from the end.
+[[nodiscard]] std::optional<std::string_view> element_of(std::string_view json, std::int64_t index);
+[[nodiscard]] std::optional<std::string_view> value_at(std::string_view json,
+                                                       std::span<const Step> path);
+
+/// The value without blanks, and without the members that are null.
+[[nodiscard]] std::string without_nulls(std::string_view json);
+
+}  // namespace dlog::builtins

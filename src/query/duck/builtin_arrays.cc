@@ -1,0 +1,224 @@
+/// The functions and operators of arrays (PostgreSQL 15 §9.19). An array of several dimensions is a
+/// list of lists, and each dimension begins with 1.
+#include <algorithm>
+#include <unordered_set>
+#include <utility>
+
+#include "builtins/texts.h"
+#include "duck/builtin.h"
+#include "duck/memory_limit.h"
+#include "duck/postgres_text.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ListValue;
+using duckdb::LogicalTypeId;
+using duckdb::Value;
+using Values = duckdb::vector<Value>;
+using enum Builtin::Trait;
+
+Value count_value(std::size_t count) {
+    return Value::INTEGER(static_cast<std::int32_t>(count));
+}
+
+bool is_array(const Value& value) {
+    return !value.IsNull() && value.type().id() == LogicalTypeId::LIST;
+}
+
+Values elements(const Call& call, std::size_t i) {
+    return ListValue::GetChildren(call.value(i));
+}
+
+void add_leaves(const Value& array, Values& to) {
+    for (const Value& element : ListValue::GetChildren(array)) {
+        if (is_array(element))
+            add_leaves(element, to);
+        else
+            to.push_back(element);
+    }
+}
+
+/// The elements of all dimensions.
+Values leaves(const Call& call, std::size_t i) {
+    Values all;
+    add_leaves(call.value(i), all);
+    return all;
+}
+
+/// An empty array has no dimensions.
+std::vector<std::size_t> dimensions(const Call& call) {
+    const Value array = call.value(0);
+    std::vector<std::size_t> sizes;
+    for (const Value* part = &array; is_array(*part); part = &ListValue::GetChildren(*part)[0]) {
+        if (ListValue::GetChildren(*part).empty()) return {};
+        sizes.push_back(ListValue::GetChildren(*part).size());
+    }
+    return sizes;
+}
+
+/// The size of the dimension that the second argument names; 0 if there is none.
+std::size_t size_of_dimension(const Call& call) {
+    const auto sizes = dimensions(call);
+    const std::int64_t number = call.integer(1);
+    return number < 1 || number > std::ssize(sizes) ? 0
+                                                    : sizes[static_cast<std::size_t>(number - 1)];
+}
+
+Value count_or_null(std::size_t count) {
+    return count == 0 ? Value() : count_value(count);
+}
+
+Value length(Call& call) {
+    return count_or_null(size_of_dimension(call));
+}
+
+Value dimensions_text(Call& call) {
+    std::string text;
+    for (const std::size_t size : dimensions(call)) text += "[1:" + std::to_string(size) + ']';
+    return text.empty() ? Value() : Value(text);
+}
+
+Value subscripts(Call& call) {
+    Values numbers;
+    for (std::size_t i = size_of_dimension(call); i > 0; --i) numbers.push_back(count_value(i));
+    if (!call.truth_or(2, false)) std::ranges::reverse(numbers);
+    return call.list(std::move(numbers));
+}
+
+Values positions(const Call& call, std::int64_t first) {
+    const Value wanted = call.value(1);
+    Values found;
+    std::int32_t position = 0;
+    for (const Value& element : elements(call, 0))
+        if (++position >= first && Value::NotDistinctFrom(element, wanted))
+            found.push_back(Value::INTEGER(position));
+    return found;
+}
+
+Value position(Call& call) {
+    if (call.is_null(0)) return Value();
+    if (call.size() > 2 && call.is_null(2))
+        raise({.sqlstate = "22004", .message = "initial position must not be null"});
+    const Values found = positions(call, call.optional_integer(2).value_or(1));
+    return found.empty() ? Value() : found.front();
+}
+
+/// array_replace, or array_remove if there is no third argument.
+Value replace(Call& call) {
+    if (call.is_null(0)) return Value();
+    const Value wanted = call.value(1);
+    const std::size_t added_bytes = call.printed(2).value_or("").size();
+    Values kept;
+    std::size_t bytes = 0;
+    for (Value& element : elements(call, 0)) {
+        const bool is_wanted = Value::NotDistinctFrom(element, wanted);
+        if (is_wanted) expect_room_for_value(bytes += added_bytes);
+        if (!is_wanted || call.size() > 2) kept.push_back(is_wanted ? call.value(2) : element);
+    }
+    return call.list(std::move(kept));
+}
+
+Value fill(Call& call) {
+    if (call.is_null(1) || std::ranges::any_of(elements(call, 1), &Value::IsNull))
+        raise({.sqlstate = "22004", .message = "the dimensions of an array cannot be null"});
+    const Values sizes = elements(call, 1);
+    if (sizes.size() > 1)
+        refuse("array_fill() makes arrays of one dimension", "Put one call within another.");
+    const std::int32_t size = sizes.empty() ? 0 : sizes[0].GetValue<std::int32_t>();
+    if (size < 0) raise({.sqlstate = "54000", .message = "array size exceeds the maximum allowed"});
+    const auto count = static_cast<std::size_t>(size);
+    expect_room_for_value(count * (builtins::kElementBytes + call.printed(0).value_or("").size()));
+    return call.list(Values(count, call.value(0)));
+}
+
+Value trim(Call& call) {
+    Values kept = elements(call, 0);
+    if (call.integer(1) < 0 || call.integer(1) > std::ssize(kept))
+        raise({.sqlstate = "2202E",
+               .message = "number of elements to trim must be between 0 and " +
+                          std::to_string(kept.size())});
+    kept.erase(kept.end() - call.integer(1), kept.end());
+    return call.list(std::move(kept));
+}
+
+Value to_string(Call& call) {
+    if (call.is_null(0) || call.is_null(1)) return Value();
+    std::string text;
+    bool is_first = true;
+    for (const Value& element : leaves(call, 0)) {
+        if (element.IsNull() && call.is_null(2)) continue;
+        if (!std::exchange(is_first, false)) text += call.text(1);
+        text += element.IsNull() ? std::string(call.text(2))
+                : element.type().id() == LogicalTypeId::VARCHAR
+                    ? duckdb::StringValue::Get(element)
+                    : postgres_text(call.context(), element);
+        expect_room_for_value(text.size());
+    }
+    return Value(std::move(text));
+}
+
+/// Whether the argument `whole` has all or any of the elements of the other. NULL is in no array.
+template <std::size_t whole, bool wants_all>
+Value has_elements(Call& call) {
+    const auto hash = [](const Value& value) { return value.Hash(); };
+    const Values all = leaves(call, whole);
+    const std::unordered_set<Value, decltype(hash), decltype(&Value::NotDistinctFrom)> known(
+        all.begin(), all.end(), all.size(), hash, &Value::NotDistinctFrom);
+    for (const Value& element : leaves(call, 1 - whole))
+        if ((!element.IsNull() && known.contains(element)) != wants_all)
+            return Value::BOOLEAN(!wants_all);
+    return Value::BOOLEAN(wants_all);
+}
+
+/// Counts the thresholds that the operand has reached.
+Value bucket(Call& call) {
+    const Values thresholds = elements(call, 1);
+    if (std::ranges::any_of(thresholds, &Value::IsNull))
+        raise({.sqlstate = "22004", .message = "thresholds array must not contain NULLs"});
+    const Value operand = call.value(0);
+    return count_value(static_cast<std::size_t>(
+        std::ranges::count_if(thresholds, [&](const Value& each) { return each <= operand; })));
+}
+
+constexpr Builtin kBuiltins[] = {
+    {"array_length", "array int -> int4", length},
+    {"array_upper", "array int -> int4", length},
+    {"array_lower", "array int -> int4",
+     [](Call& call) { return count_or_null(std::min<std::size_t>(size_of_dimension(call), 1)); }},
+    {"array_ndims", "array -> int4",
+     [](Call& call) { return count_or_null(dimensions(call).size()); }},
+    {"array_dims", "array -> text", dimensions_text},
+    {"cardinality", "array -> int4",
+     [](Call& call) { return count_value(leaves(call, 0).size()); }},
+    {"generate_subscripts", "array int bool? -> int4[]", subscripts, kSet},
+    {"array_position", "array element int? -> int4", position, kTakesNull},
+    {"array_positions", "array element -> int4[]",
+     [](Call& call) { return call.is_null(0) ? Value() : call.list(positions(call, 1)); },
+     kTakesNull},
+    {"array_remove", "array element -> array", replace, kTakesNull},
+    {"array_replace", "array element element -> array", replace, kTakesNull},
+    {"array_cat", "array array -> array",
+     [](Call& call) {
+         if (call.is_null(0) || call.is_null(1)) return call.value(call.is_null(0) ? 1 : 0);
+         Values all = elements(call, 0);
+         for (Value& element : elements(call, 1)) all.push_back(std::move(element));
+         return call.list(std::move(all));
+     },
+     kTakesNull},
+    {"array_fill", "element int[] -> array", fill, kTakesNull},
+    {"trim_array", "array int -> array", trim},
+    {"array_to_string", "array text text? -> text", to_string, kTakesNull},
+    {"@>", "array array -> bool", has_elements<0, true>},
+    {"<@", "array array -> bool", has_elements<1, true>},
+    {"&&", "array array -> bool", has_elements<0, false>},
+    {"width_bucket", "element array -> int4", bucket},
+};
+
+}  // namespace
+
+std::span<const Builtin> array_builtins() {
+    return kBuiltins;
+}
+
+}  // namespace dlog::duck

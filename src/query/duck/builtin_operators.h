@@ -1,0 +1,18 @@
+/// PostgreSQL's meaning of `/`, `%` and `||`, whose work DuckDB's own functions do.
+#pragma once
+
+#include <string_view>
+
+#include "duck/duckdb.h"
+
+namespace dlog::duck {
+
+/// Whether it is `/`, `//` or `%`. Each has a `builtin_name` too, under which a divisor of zero is
+/// the error 22012. DuckDB's own give NULL.
+bool is_division(std::string_view name);
+
+/// Adds these, and lets `||` join two values of JSONB, or an array and an element. Within a
+/// transaction.
+void add_builtin_operators(duckdb::ClientContext& context);
+
+}  // namespace dlog::duck

@@ -1,0 +1,149 @@
+#include "duck/jsonb_type.h"
+
+#include <utility>
+
+#include <duckdb/common/type_visitor.hpp>
+#include <duckdb/function/cast/cast_function_set.hpp>
+#include <duckdb/parser/parsed_data/create_type_info.hpp>
+#include <duckdb/planner/collation_binding.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
+
+#include "base/text.h"
+#include "builtins/jsonb.h"
+#include "duck/builtin.h"
+#include "duck/errors.h"
+#include "duck/vectors.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::LogicalType;
+using duckdb::LogicalTypeId;
+using duckdb::Vector;
+
+constexpr const char* kName = "JSONB";
+
+bool cast_text(Vector& source, Vector& result, duckdb::idx_t count,
+               duckdb::CastParameters& parameters) {
+    const bool is_constant = source.GetVectorType() == duckdb::VectorType::CONSTANT_VECTOR;
+    const Texts texts(source, count);
+    bool fits = true;
+    result.SetVectorType(duckdb::VectorType::FLAT_VECTOR);
+    for (std::size_t row = 0; row < (is_constant ? 1 : count); ++row) {
+        const auto text = texts.at(row);
+        const auto jsonb = builtins::to_jsonb(text.value_or("null"));
+        duckdb::FlatVector::SetNull(result, row, !text || !jsonb);
+        if (jsonb) {
+            set_text(result, row, *jsonb);
+            continue;
+        }
+        // Only a cast that is merely tried has room for the reason.
+        if (parameters.error_message == nullptr) raise(jsonb.error(), parameters.query_location);
+        *parameters.error_message = jsonb.error().message;
+        fits = false;
+    }
+    if (is_constant) result.SetVectorType(duckdb::VectorType::CONSTANT_VECTOR);
+    return fits;
+}
+
+/// DuckDB writes the JSON of values that are no texts.
+struct JsonCast : duckdb::BoundCastData {
+    explicit JsonCast(duckdb::BoundCastInfo cast) : to_json(std::move(cast)) {}
+    [[nodiscard]] duckdb::unique_ptr<duckdb::BoundCastData> Copy() const override {
+        return duckdb::make_uniq<JsonCast>(to_json.Copy());
+    }
+    duckdb::BoundCastInfo to_json;
+};
+
+bool cast_other(Vector& source, Vector& result, duckdb::idx_t count,
+                duckdb::CastParameters& parameters) {
+    const auto& to_json = parameters.cast_data->Cast<JsonCast>().to_json;
+    duckdb::CastParameters inner(parameters, to_json.cast_data.get(), parameters.local_state);
+    Vector json(LogicalType::JSON(), count);
+    const bool fits = to_json.function(source, json, count, inner);
+    return cast_text(json, result, count, parameters) && fits;
+}
+
+duckdb::BoundCastInfo bind_other(duckdb::BindCastInput& input, const LogicalType& source,
+                                 const LogicalType& /*target*/) {
+    const auto start = [](duckdb::CastLocalStateParameters& parameters) {
+        const auto& to_json = parameters.cast_data->Cast<JsonCast>().to_json;
+        duckdb::CastLocalStateParameters inner(parameters, to_json.cast_data.get());
+        return to_json.init_local_state == nullptr ? nullptr : to_json.init_local_state(inner);
+    };
+    return {cast_other,
+            duckdb::make_uniq<JsonCast>(input.GetCastFunction(source, LogicalType::JSON())), start};
+}
+
+void add_casts(duckdb::CastFunctionSet& casts) {
+    const LogicalType jsonb = jsonb_type();
+    casts.RegisterCastFunction(LogicalType::VARCHAR, jsonb, cast_text);
+    casts.RegisterCastFunction(LogicalType::JSON(), jsonb, cast_text);
+    // Without a cast that is written, so that DuckDB's functions for JSON take it.
+    casts.RegisterCastFunction(jsonb, LogicalType::JSON(), duckdb::DefaultCasts::ReinterpretCast,
+                               1);
+    // Without a cast of their own, other types would give their text, which is no JSON.
+    for (LogicalType type : LogicalType::AllTypes()) {
+        const LogicalType any = LogicalType::ANY;
+        if (type.id() == LogicalTypeId::VARCHAR || type.id() == LogicalTypeId::SQLNULL) continue;
+        if (type.id() == LogicalTypeId::STRUCT) type = LogicalType::STRUCT({{"any", any}});
+        if (type.id() == LogicalTypeId::UNION) type = LogicalType::UNION({{"any", any}});
+        if (type.id() == LogicalTypeId::LIST) type = LogicalType::LIST(any);
+        if (type.id() == LogicalTypeId::MAP) type = LogicalType::MAP(any, any);
+        if (type.id() == LogicalTypeId::ARRAY) type = LogicalType::ARRAY(any, {});
+        casts.RegisterCastFunction(type, jsonb, bind_other);
+    }
+}
+
+/// DuckDB calls this for each operand of a comparison, and for what it sorts or groups by.
+bool compare_by_key(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::Expression>& operand,
+                    const LogicalType& type, duckdb::CollationType wanted) {
+    if (!is_jsonb(type) || wanted != duckdb::CollationType::ALL_COLLATIONS) return false;
+    BoundArguments arguments;
+    arguments.push_back(
+        duckdb::BoundCastExpression::AddCastToType(context, std::move(operand), type));
+    operand = bind_function(context, builtin_name("jsonb_sort_key"), std::move(arguments));
+    return true;
+}
+
+}  // namespace
+
+LogicalType jsonb_type() {
+    LogicalType type(LogicalTypeId::VARCHAR);
+    type.SetAlias(kName);
+    return type;
+}
+
+bool is_jsonb(const LogicalType& type) {
+    return type.id() == LogicalTypeId::VARCHAR && type.HasAlias() && type.GetAlias() == kName;
+}
+
+LogicalType with_plain_json(const LogicalType& type) {
+    return duckdb::TypeVisitor::VisitReplace(
+        type, [](const LogicalType& part) { return is_jsonb(part) ? LogicalType::JSON() : part; });
+}
+
+bool store_jsonb(std::string_view json, Vector& vector, std::size_t row) {
+    const auto jsonb = builtins::to_jsonb(json);
+    if (!jsonb || !is_utf8(*jsonb)) return false;
+    set_text(vector, row, *jsonb);
+    return true;
+}
+
+void read_as_jsonb(Vector& json, Vector& result, std::size_t count) {
+    std::string reason;
+    duckdb::CastParameters parameters(false, &reason);
+    cast_text(json, result, count, parameters);
+}
+
+void add_jsonb_type(duckdb::ClientContext& context) {
+    duckdb::CreateTypeInfo info(kName, jsonb_type());
+    info.temporary = true;
+    info.internal = true;
+    duckdb::Catalog::GetSystemCatalog(context).CreateType(context, info);
+    add_casts(duckdb::CastFunctionSet::Get(context));
+    duckdb::CollationBinding::Get(context).RegisterCollation(
+        duckdb::CollationCallback(compare_by_key));
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,320 @@
+#include "duck/postgres_calls.h"
+
+#include <algorithm>
+#include <array>
+
+#include <duckdb/parser/expression/list.hpp>
+#include <duckdb/parser/parsed_expression_iterator.hpp>
+
+#include "base/ascii.h"
+#include "builtins/spelling.h"
+#include "duck/builtin.h"
+#include "duck/builtin_operators.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ExpressionClass;
+using duckdb::FunctionExpression;
+using duckdb::ParsedExpression;
+using duckdb::Value;
+
+/// A function that is other SQL, in which $1 is the first argument.
+struct Formula {
+    std::string_view name;
+    std::size_t argument_count;
+    const char* sql;
+};
+
+constexpr Formula kFormulas[] = {
+    {"btrim", 1, "trim($1)"},
+    {"btrim", 2, "trim($1, $2)"},
+    {"lpad", 2, "lpad($1, $2, ' ')"},
+    {"rpad", 2, "rpad($1, $2, ' ')"},
+    {"initcap", 1, R"("pg:initcap"(upper($1), lower($1)))"},
+    {"mod", 2, R"("pg:%"($1, $2))"},
+    {"trim_scale", 1, "$1::NUMERIC"},
+    {"|/", 1, "sqrt($1)"},
+    {"||/", 1, "cbrt($1)"},
+    {"#", 2, "xor($1, $2)"},
+    {"date_trunc", 3, "timezone($3, date_trunc($1, timezone($3, $2::TIMESTAMPTZ)))"},
+    {"timeofday", 0, R"("pg:to_char"("pg:clock_timestamp"(), 'Dy Mon DD HH24:MI:SS.US YYYY TZ'))"},
+    {"jsonb_exists", 2, R"("pg:?"($1, $2))"},
+    {"jsonb_exists_any", 2, R"("pg:?|"($1, $2))"},
+    {"jsonb_exists_all", 2, R"("pg:?&"($1, $2))"},
+    {"jsonb_contains", 2, R"("pg:@>"($1::JSONB, $2::JSONB))"},
+    {"text", 1, "$1::TEXT"},
+    {"bool", 1, "$1::BOOLEAN"},
+    {"int2", 1, "$1::SMALLINT"},
+    {"int4", 1, "$1::INTEGER"},
+    {"int8", 1, "$1::BIGINT"},
+    {"float4", 1, "$1::REAL"},
+    {"float8", 1, "$1::DOUBLE"},
+    {"timestamptz", 1, "$1::TIMESTAMPTZ"},
+    // The end of a period may be an interval.
+    {"overlaps", 4,
+     R"(least($1, "pg:period_end"($1, $2)) = least($3, "pg:period_end"($3, $4)) OR
+        (least($1, "pg:period_end"($1, $2)) < greatest($3, "pg:period_end"($3, $4)) AND
+         least($3, "pg:period_end"($3, $4)) < greatest($1, "pg:period_end"($1, $2))))"},
+};
+
+/// Returns the most times that one argument is used.
+std::size_t apply_formula(ParsedPtr& result, const std::string& sql, ParsedArguments arguments) {
+    std::vector<std::vector<ParsedPtr*>> places(arguments.size());
+    const std::function<void(ParsedPtr&)> find = [&](ParsedPtr& part) {
+        if (part->GetExpressionClass() == ExpressionClass::PARAMETER)
+            places.at(std::stoul(part->Cast<duckdb::ParameterExpression>().identifier) - 1)
+                .push_back(&part);
+        // A position in the formula is none in the user's statement.
+        part->SetQueryLocation({});
+        duckdb::ParsedExpressionIterator::EnumerateChildren(*part, find);
+    };
+    result = std::move(duckdb::Parser::ParseExpressionList(sql).at(0));
+    find(result);
+    std::size_t most = 1;
+    for (std::size_t i = 0; i < arguments.size(); ++i) {
+        most = std::max(most, places[i].size());
+        for (ParsedPtr* const place : places[i])
+            *place = place == places[i].back() ? std::move(arguments[i]) : arguments[i]->Copy();
+    }
+    return most;
+}
+
+const Value* constant_in(const ParsedExpression& expression) {
+    if (expression.GetExpressionClass() != ExpressionClass::CONSTANT) return nullptr;
+    const Value& value = expression.Cast<duckdb::ConstantExpression>().value;
+    return value.IsNull() ? nullptr : &value;
+}
+
+std::size_t location_of(const ParsedExpression& expression) {
+    const auto location = expression.GetQueryLocation();
+    return location.IsValid() ? location.GetIndex() : std::string_view::npos;
+}
+
+void make_builtin(FunctionExpression& call, std::string_view name) {
+    call.function_name = builtin_name(name);
+    call.catalog.clear();
+    call.schema.clear();
+}
+
+ParsedPtr negated(ParsedPtr condition) {
+    return duckdb::make_uniq<duckdb::OperatorExpression>(duckdb::ExpressionType::OPERATOR_NOT,
+                                                         std::move(condition));
+}
+
+// ---- Operators
+
+/// `x LIKE ANY (patterns)`, whose operator is translated already.
+std::size_t quantify(ParsedPtr& expression, std::string_view text) {
+    auto& match = expression->Cast<FunctionExpression>();
+    auto* const stand_in =
+        match.children.size() == 2 ? as_postgres_call(*match.children[1], text) : nullptr;
+    if (stand_in == nullptr || stand_in->function_name != builtins::kQuantifierStandIn ||
+        stand_in->children.size() != 1)
+        return 1;
+    const bool wants_all = builtins::is_word_at(text, location_of(*stand_in), "all");
+    const std::string matches = "list_transform($2::TEXT[], lambda dlog_pattern: \"" +
+                                match.function_name + "\"($1, dlog_pattern))";
+    // One match decides ANY, and one mismatch ALL. Else a NULL among them makes the result NULL.
+    const std::string sql = "list_reduce(" + matches + ", lambda dlog_one, dlog_other: dlog_one " +
+                            (wants_all ? "AND dlog_other, true)" : "OR dlog_other, false)");
+    match.children[1] = std::move(stand_in->children[0]);
+    const std::size_t growth = apply_formula(expression, sql, std::move(match.children));
+    expression->SetAlias("?column?");
+    return growth;
+}
+
+/// DuckDB's parser writes regexp_full_match() for `~`, and NOT around it for `!~`.
+std::size_t translate_match(ParsedPtr& expression, std::string_view text) {
+    const std::string_view sign = builtins::operator_at(text, location_of(*expression));
+    if (sign != "~" && sign != "!~") return 0;
+    if (expression->GetExpressionType() == duckdb::ExpressionType::OPERATOR_NOT) {
+        ParsedPtr& inner = expression->Cast<duckdb::OperatorExpression>().children.at(0);
+        if (inner->GetExpressionClass() != ExpressionClass::FUNCTION) return 0;
+        expression = ParsedPtr(std::move(inner));
+    }
+    auto& call = expression->Cast<FunctionExpression>();
+    make_builtin(call, sign);
+    call.is_operator = true;
+    return quantify(expression, text);
+}
+
+/// LIKE, with or without ESCAPE, or SIMILAR TO in the place of which it stands.
+std::size_t translate_like(ParsedPtr& expression, std::string_view text) {
+    auto& call = expression->Cast<FunctionExpression>();
+    const std::string name = call.function_name;
+    if (builtins::is_word_at(text, location_of(call), "similar")) {
+        ParsedArguments pattern(std::make_move_iterator(call.children.begin() + 1),
+                                std::make_move_iterator(call.children.end()));
+        call.children.resize(1);
+        call.children.push_back(duckdb::make_uniq<FunctionExpression>(
+            builtin_name("similar_to_escape"), std::move(pattern)));
+        make_builtin(call, name.starts_with('!') || name.starts_with("not") ? "!~" : "~");
+        call.is_operator = true;
+        return 1;
+    }
+    if (name.ends_with("escape")) return 0;
+    const Value* const pattern = constant_in(*call.children.back());
+    if (pattern != nullptr && !pattern->ToString().contains('\\')) return 0;
+    make_builtin(call, name);
+    return quantify(expression, text);
+}
+
+std::size_t translate_between(ParsedPtr& expression, std::string_view text) {
+    if (!builtins::is_symmetric_at(text, location_of(*expression))) return 0;
+    const bool is_negated = expression->GetExpressionClass() == ExpressionClass::OPERATOR;
+    ParsedExpression& inner =
+        is_negated ? *expression->Cast<duckdb::OperatorExpression>().children.at(0) : *expression;
+    if (inner.GetExpressionClass() != ExpressionClass::BETWEEN) return 0;
+    auto& between = inner.Cast<duckdb::BetweenExpression>();
+    ParsedArguments operands;
+    for (ParsedPtr* const operand : {&between.input, &between.lower, &between.upper})
+        operands.push_back(std::move(*operand));
+    const std::size_t growth = apply_formula(
+        expression, "$1 BETWEEN $2 AND $3 OR $1 BETWEEN $3 AND $2", std::move(operands));
+    if (is_negated) expression = negated(std::move(expression));
+    return growth;
+}
+
+// ---- Times
+
+/// `extract` gives a numeric and `date_part` a float, and the seconds of both have their fraction.
+std::size_t translate_date_part(ParsedPtr& expression, bool is_extract) {
+    auto& call = expression->Cast<FunctionExpression>();
+    const Value* const given = call.children.size() == 2 ? constant_in(*call.children[0]) : nullptr;
+    if (given == nullptr) return 0;
+    const std::string unit = lower_ascii(given->ToString());
+    std::string sql = "date_part($1, $2)::DECIMAL(18,0)";
+    const char* const micros = "date_part('microseconds', $2)::DECIMAL(9,0)";
+    if (unit == "s" || unit.starts_with("sec")) sql = micros + std::string(" * 0.000001");
+    if (unit == "ms" || unit.starts_with("msec") || unit.starts_with("millis"))
+        sql = micros + std::string(" * 0.001");
+    if (unit == "epoch") sql = "date_part($1, $2)::DECIMAL(24,6)";
+    if (unit == "julian" || (unit == "epoch" && !is_extract)) return 0;
+    return apply_formula(expression, is_extract ? sql : '(' + sql + ")::DOUBLE",
+                         std::move(call.children));
+}
+
+/// A century begins with a year that ends in 01, and in DuckDB with one that ends in 00.
+std::size_t translate_date_trunc(ParsedPtr& expression) {
+    auto& call = expression->Cast<FunctionExpression>();
+    const Value* const given = constant_in(*call.children[0]);
+    const std::string unit = given == nullptr ? "" : lower_ascii(given->ToString());
+    if (!unit.starts_with("cent") && !unit.starts_with("millenn")) return 0;
+    return apply_formula(expression, "date_trunc($1, $2 - INTERVAL 1 YEAR) + INTERVAL 1 YEAR",
+                         std::move(call.children));
+}
+
+/// make_interval(days => 3)
+void order_interval_parts(ParsedArguments& arguments) {
+    constexpr std::array<std::string_view, 7> kNames = {"years", "months", "weeks", "days",
+                                                        "hours", "mins",   "secs"};
+    ParsedArguments ordered(std::max(kNames.size(), arguments.size()));
+    for (std::size_t i = 0; i < arguments.size(); ++i) {
+        const std::string name = lower_ascii(arguments[i]->GetAlias());
+        const auto named =
+            static_cast<std::size_t>(std::ranges::find(kNames, name) - kNames.begin());
+        if (!name.empty() && (named == kNames.size() || ordered[named]))
+            raise({.sqlstate = "42883",
+                   .message = "make_interval() takes years, months, weeks, days, hours, mins and "
+                              "secs, each once"});
+        arguments[i]->ClearAlias();
+        ordered[name.empty() ? i : named] = std::move(arguments[i]);
+    }
+    for (ParsedPtr& part : ordered)
+        if (!part) part = duckdb::make_uniq<duckdb::ConstantExpression>(Value::INTEGER(0));
+    arguments = std::move(ordered);
+}
+
+// ---- Aggregates
+
+/// Those that make JSON collect their rows in a list, of which a function makes the result.
+template <class Aggregate>
+std::size_t translate_aggregate(ParsedPtr& expression) {
+    auto& call = expression->Cast<Aggregate>();
+    const std::string name = call.function_name;
+    if (name == "every") {
+        call.function_name = "bool_and";
+        return 1;
+    }
+    if (!name.starts_with("json") || !name.ends_with("_agg") || find_builtin(name) == nullptr)
+        return 0;
+    if (call.children.size() != (name.contains("object") ? 2 : 1))
+        raise({.sqlstate = "42883", .message = "wrong number of arguments for " + name + "()"},
+              call.GetQueryLocation());
+    if (call.children.size() == 2) {
+        auto pair = duckdb::make_uniq<FunctionExpression>("row", std::exchange(call.children, {}));
+        call.children.push_back(std::move(pair));
+    }
+    call.function_name = "list";
+    call.schema.clear();
+    expression = make_call(builtin_name(name), std::move(expression));
+    return 1;
+}
+
+std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
+    auto& call = expression->Cast<FunctionExpression>();
+    std::string name = call.function_name;
+    const std::size_t count = call.children.size();
+    if (name == builtins::kOperatorStandIn) name = builtins::operator_at(text, location_of(call));
+    if (name == "@?" || name == "@@")
+        raise({.sqlstate = "42883",
+               .message = "operator does not exist: " + name,
+               .hint = "jsonpath_exists(document, path) takes the paths of RFC 9535. There is no "
+                       "full-text search."},
+              call.GetQueryLocation());
+    if (name == "regexp_full_match") return translate_match(expression, text);
+    if (count >= 2 && (name.ends_with("like_escape") || name.contains("~~")) && name != "~~~")
+        return translate_like(expression, text);
+    if (name == "date_part")
+        return translate_date_part(expression,
+                                   builtins::is_word_at(text, location_of(call), "extract"));
+    if (name == "date_trunc" && count == 2) return translate_date_trunc(expression);
+    if (const std::size_t growth = translate_aggregate<FunctionExpression>(expression))
+        return growth;
+    for (const Formula& formula : kFormulas)
+        if (formula.name == name && formula.argument_count == count)
+            return apply_formula(expression, formula.sql, std::move(call.children));
+    if (is_division(name) && count == 2) {
+        const Value* const divisor = constant_in(*call.children[1]);
+        if (divisor != nullptr && divisor->type().IsNumeric() && divisor->GetValue<double>() != 0)
+            return 0;
+    } else if (const Builtin* const builtin = find_builtin(name);
+               builtin == nullptr || (builtin->traits & Builtin::kSet) != 0 ||
+               (name == "~" && count == 1)) {
+        return 0;
+    }
+    if (name == "make_interval") order_interval_parts(call.children);
+    make_builtin(call, name);
+    return name.ends_with("~*") ? quantify(expression, text) : 1;
+}
+
+}  // namespace
+
+FunctionExpression* as_postgres_call(ParsedExpression& expression, std::string_view text) {
+    if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return nullptr;
+    auto& call = expression.Cast<FunctionExpression>();
+    // The parser names DuckDB's schema for what has a syntax of its own, as EXTRACT has.
+    const bool is_by_parser = call.schema == DEFAULT_SCHEMA &&
+                              !builtins::is_word_at(text, location_of(call), DEFAULT_SCHEMA);
+    const bool is_plain = call.schema.empty() || equal_ignoring_case(call.schema, "pg_catalog");
+    return call.catalog.empty() && (is_plain || is_by_parser) ? &call : nullptr;
+}
+
+std::size_t translate_expression(ParsedPtr& expression, std::string_view text) {
+    if (as_postgres_call(*expression, text) != nullptr) return translate_call(expression, text);
+    if (expression->GetExpressionClass() == ExpressionClass::WINDOW)
+        return translate_aggregate<duckdb::WindowExpression>(expression);
+    if (expression->GetExpressionClass() == ExpressionClass::BETWEEN)
+        return translate_between(expression, text);
+    if (expression->GetExpressionType() != duckdb::ExpressionType::OPERATOR_NOT) return 0;
+    const std::size_t growth = translate_between(expression, text);
+    return growth > 0 ? growth : translate_match(expression, text);
+}
+
+bool has_formula(std::string_view name) {
+    return name == "every" ||
+           std::ranges::find(kFormulas, name, &Formula::name) != std::end(kFormulas);
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,40 @@
+/// A user's SQL, with the meaning that its operators and functions have in PostgreSQL. DuckDB's own
+/// function of a name is still there as `main.name(...)`.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "duck/duckdb.h"
+
+namespace dlog::duck {
+
+class PostgresSql {
+  public:
+    /// `text` outlives it.
+    explicit PostgresSql(const std::string& text);
+
+    /// What DuckDB's parser has to read. It is as long as the user's text.
+    [[nodiscard]] const std::string& for_parser() const { return spelt_ ? *spelt_ : text(); }
+    /// Changes what the parser has made of `for_parser`. Throws.
+    void translate(duckdb::SQLStatement& statement) const;
+    void translate(duckdb::unique_ptr<duckdb::ParsedExpression>& expression) const;
+    /// The statements that the parser has found, as the user wrote them.
+    [[nodiscard]] std::vector<std::string> texts_of(
+        const duckdb::vector<duckdb::unique_ptr<duckdb::SQLStatement>>& statements) const;
+
+  private:
+    [[nodiscard]] const std::string& text() const {
+        return with_plain_blanks_ ? *with_plain_blanks_ : text_;
+    }
+
+    const std::string& text_;
+    std::optional<std::string> with_plain_blanks_;
+    std::optional<std::string> spelt_;
+};
+
+/// Whether calls of this name, which is in small letters, are translated.
+bool is_postgres_function(const std::string& name);
+
+}  // namespace dlog::duck

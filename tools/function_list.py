@@ -1,0 +1,114 @@
+"""Writes docs/functions.md: the functions of PostgreSQL and of DuckDB, and what DLog does with each.
+
+    function_list.py POSTGRESQL DLOG > docs/functions.md
+
+Both arguments are connection strings. tests/clients/functions_test.py checks that the page is true.
+"""
+
+import collections
+import re
+import sys
+import textwrap
+
+import duckdb
+import psycopg
+
+# Those that users call: not the code behind operators, casts, aggregates, indexes and triggers.
+OF_POSTGRESQL = """
+    SELECT DISTINCT proname FROM pg_proc p LEFT JOIN pg_description d ON d.objoid = p.oid
+    WHERE pronamespace = 'pg_catalog'::regnamespace AND NOT 'internal'::regtype = ANY (proargtypes::oid[])
+    AND prorettype::regtype::text !~ 'trigger|handler|cstring|internal'
+    AND NOT 'cstring'::regtype = ANY (proargtypes::oid[])
+    AND coalesce(description, '') !~ '^(implementation of|I/O|hash|less-equal|statistics:|for use by|deprecated)'
+    AND coalesce(description, '') !~ 'RANGE support|^aggregate (transition|final|combine|inverse)'
+    AND proname !~ '^(bt[^r]|btrecord|fmgr_)|_validator$|(larger|smaller)$|^numeric_|^d(exp|log|round|trunc)'
+    AND proname !~ '^int.(inc|dec)|_transfn$' AND NOT EXISTS (SELECT FROM pg_type WHERE typname = proname)"""
+# These have a syntax of their own, so they cannot be asked for by a plain call.
+SYNTAX = {
+    "cume_dist", "dense_rank", "extract", "fill", "first_value", "lag", "last_value", "lead", "nth_value", "ntile",
+    "overlaps", "overlay", "percent_rank", "percentile_cont", "percentile_disc", "position", "rank", "rank_dense",
+    "row_number", "unnest",
+}
+DIFFERENCES = {
+    "avg corr ln log log10 exp pow power sqrt stddev stddev_pop stddev_samp var_pop var_samp variance":
+        "The result is a `double precision`, also for a `numeric`.",
+    "round": "A `double precision` is rounded away from zero, as a `numeric` is: quotients are of that type here.",
+    "date_trunc": "Of a `date` it gives a `timestamp` without a zone.",
+    "bit_length char_length character_length generate_series length ntile position strpos": "Integers are `bigint`.",
+    "factorial": "Up to 33.",
+    "lower upper": "They know all letters of Unicode, although texts are sorted by their bytes.",
+    "string_agg": "It takes no `bytea`.",
+    "array_fill": "It makes one dimension.",
+    "array_to_json row_to_json": "There is no second argument for line breaks.",
+    "pg_typeof": "The result is a text. It is `text` for a `varchar` too.",
+}
+NO_HINT = "The error names a function with a similar name, if there is one."
+INTRODUCTION = """\
+# Functions
+
+All functions of PostgreSQL 15 that users call, and all of DuckDB, with what DLog does with each.
+[PostgreSQL's clients](postgres.md#functions) says more about them. `tools/function_list.py` writes this page.
+"""
+
+
+def refusal(dlog: psycopg.Connection, name: str) -> str | None:
+    """None if the function is there. Else the hint of its error, which may be empty."""
+    if name in SYNTAX:
+        return None
+    hint = ""
+    calls = [f'"{name}"({", ".join(["NULL"] * count)})' for count in range(5)]
+    for statement in [f"SELECT {call}" for call in calls] + [f"SELECT * FROM {call}" for call in calls[:2]]:
+        # Only parsed and bound: some functions would change the session.
+        result = dlog.pgconn.prepare(b"", statement.encode())
+        message = (result.error_field(psycopg.pq.DiagnosticField.MESSAGE_PRIMARY) or b"").decode()
+        if not re.search(rf"(?i)function (with name )?{re.escape(name)} does not exist", message):
+            return None
+        hint = hint or (result.error_field(psycopg.pq.DiagnosticField.MESSAGE_HINT) or b"").decode()
+    return "" if hint.startswith("Did you mean") else hint
+
+
+def of_duckdb() -> set[str]:
+    rows = duckdb.sql("SELECT function_name FROM duckdb_functions() WHERE function_type <> 'pragma'").fetchall()
+    return {name for (name,) in rows if re.fullmatch(r"(?!icu_collate_)[a-z]\w*", name)}
+
+
+def listed(names) -> str:
+    return ", ".join(f"`{name}`" for name in sorted(names))
+
+
+def page(postgresql: psycopg.Connection, dlog: psycopg.Connection) -> str:
+    theirs = {name for (name,) in postgresql.execute(OF_POSTGRESQL)}
+    refusals = {name: refusal(dlog, name.lower()) for name in theirs | of_duckdb()}
+    there = {name for name, hint in refusals.items() if hint is None}
+    different = {name for names in DIFFERENCES for name in names.split()}
+    by_hint = collections.defaultdict(list)
+    for name in theirs - there:
+        by_hint[refusals[name] or NO_HINT].append(name)
+
+    def paragraph(names) -> str:
+        return textwrap.fill(listed(names), 150) + "\n"
+
+    def table(title: str, rows) -> str:
+        lines = (f"| {listed(names)} | {text} |\n" for names, text in rows)
+        return f"| functions | {title} |\n| --- | --- |\n" + "".join(lines)
+
+    return "\n".join((
+        INTRODUCTION,
+        "## As in PostgreSQL\n",
+        paragraph((theirs & there) - different),
+        "## As in PostgreSQL, with a difference\n",
+        table("difference", ((names.split(), text) for names, text in DIFFERENCES.items())),
+        "## DuckDB's own\n",
+        paragraph(there - theirs),
+        "## Refused\n",
+        "A call of one of PostgreSQL's functions below is the error 42883.\n",
+        table("hint", sorted((sorted(names), hint) for hint, names in by_hint.items())),
+        "These functions of DuckDB read files, or tell of the server and of other sessions:\n",
+        paragraph(set(refusals) - there - theirs),
+    ))
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    sys.stdout.write(page(*(psycopg.connect(address, autocommit=True) for address in sys.argv[1:])))
