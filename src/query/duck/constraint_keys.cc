@@ -8,6 +8,8 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "duck/errors.h"
+#include "duck/postgres_names.h"
+#include "duck/postgres_sql.h"
 #include "duck/transaction.h"
 
 namespace dlog::duck {
@@ -128,7 +130,14 @@ Keys ask_rows(duckdb::ClientContext& context, const std::string& sql) {
     session->is_describing = false;
     session->is_upsert = false;
     session->has_plain_names = false;
-    const auto result = context.Query(sql, duckdb::QueryParameters(false));
+    // The expressions of constraints are a user's.
+    const PostgresSql written(sql);
+    duckdb::Parser parser(context.GetParserOptions());
+    parse_with_free_words(parser, written.for_parser());
+    DLOG_ASSERT(parser.statements.size() == 1, parser.statements.size());
+    written.translate(*parser.statements[0]);
+    const auto result =
+        context.Query(std::move(parser.statements[0]), duckdb::QueryParameters(false));
     if (result->HasError()) result->GetErrorObject().Throw();
     Keys rows;
     for (const auto& row : result->Cast<duckdb::MaterializedQueryResult>().Collection().Rows()) {

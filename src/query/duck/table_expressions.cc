@@ -16,6 +16,7 @@
 #include "duck/builtin.h"
 #include "duck/errors.h"
 #include "duck/plain_select.h"
+#include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
 
 namespace dlog::duck {
@@ -110,7 +111,9 @@ class Judge {
         if (is_default_ && std::ranges::any_of(kGenerators, is_name)) return;
         const bool reads_catalog = std::ranges::any_of(
             kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
-        if (reads_catalog || macros > kMacrosMost) refuse_part("the function " + name);
+        const Builtin* const builtin = find_builtin(name);
+        const bool acts = builtin != nullptr && (builtin->traits & Builtin::kVolatile) != 0;
+        if (reads_catalog || acts || macros > kMacrosMost) refuse_part("the function " + name);
         const auto entry = duckdb::Catalog::GetSystemCatalog(context_).GetEntry(
             context_, DEFAULT_SCHEMA,
             duckdb::EntryLookupInfo(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, written),
@@ -141,7 +144,7 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
     duckdb::Parser parser(context.GetParserOptions());
     const std::string query = "SELECT " + std::string(sql) + "\nAS checked";
     const PostgresSql written(query);
-    parser.ParseQuery(written.for_parser());
+    parse_with_free_words(parser, written.for_parser());
     auto* const statement = parser.statements.size() == 1 ? parser.statements[0].get() : nullptr;
     const bool is_select = statement && statement->type == duckdb::StatementType::SELECT_STATEMENT;
     const duckdb::SelectNode* const select =

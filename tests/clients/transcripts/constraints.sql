@@ -173,3 +173,15 @@ INSERT INTO posts VALUES (1, 99, 99, 'nobody')
 -- INSERT 0 1
 DROP TABLE posts, notes, tags
 -- DROP TABLE
+CREATE TABLE codes (code text PRIMARY KEY CHECK (code ~ '^[a-z]'), kind varchar(9) DEFAULT 'new' CHECK (kind::text = ANY (ARRAY['new'::character varying, 'old'::character varying]::text[])), doc jsonb DEFAULT '{}'::jsonb CHECK (NOT doc ? 'secret'), at date DEFAULT now())
+-- CREATE TABLE
+INSERT INTO codes (code) VALUES ('a1') RETURNING kind, doc
+-- new|{}
+INSERT INTO codes (code) VALUES ('1a')
+-- ERROR 23514 new row for relation "codes" violates check constraint "codes_code_check"
+INSERT INTO codes (code, kind) VALUES ('b', 'odd')
+-- ERROR 23514 new row for relation "codes" violates check constraint "codes_kind_check"
+INSERT INTO codes (code, doc) VALUES ('b', '{"secret": 1}')
+-- ERROR 23514 new row for relation "codes" violates check constraint "codes_doc_check"
+DROP TABLE codes
+-- DROP TABLE
