@@ -19,6 +19,7 @@
 #include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/query_node/set_operation_node.hpp>
 
+#include "duck/builtin.h"
 #include "duck/declared_types.h"
 
 namespace dlog::duck {
@@ -74,7 +75,7 @@ OptionalName name_of(const ParsedExpression& expression);
 
 OptionalName name_of_function(const duckdb::FunctionExpression& function) {
     if (function.is_operator) return std::nullopt;
-    const std::string& name = function.function_name;
+    const std::string name(plain_name(function.function_name));
     // The parser names the schema of what has a syntax of its own.
     if (name == "date_part" && !function.schema.empty()) return Name{"extract"};
     return Name{look_up(kFunctions, name).value_or(name)};

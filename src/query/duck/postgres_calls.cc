@@ -7,6 +7,7 @@
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 
 #include "base/ascii.h"
+#include "base/sql_reader.h"
 #include "builtins/spelling.h"
 #include "duck/builtin.h"
 #include "duck/builtin_operators.h"
@@ -252,9 +253,27 @@ std::size_t translate_aggregate(ParsedPtr& expression) {
     return 1;
 }
 
+/// In `row_to_json(t.*)` the star is the whole row. DuckDB would make a call for each column.
+void take_whole_rows(FunctionExpression& call, std::string_view text) {
+    // The parser leaves out a star that is the only argument, as it does for count(*).
+    if (call.children.empty()) {
+        SqlReader reader(text.substr(std::min(location_of(call), text.size())));
+        const bool is_call = reader.take_name() && reader.take_sign('(');
+        const auto table = is_call ? reader.take_name() : std::nullopt;
+        if (table && reader.take_sign('.') && reader.take_sign('*'))
+            call.children.push_back(duckdb::make_uniq<duckdb::ColumnRefExpression>(*table));
+    }
+    for (ParsedPtr& argument : call.children) {
+        if (argument->GetExpressionClass() != ExpressionClass::STAR) continue;
+        const std::string table = argument->Cast<duckdb::StarExpression>().relation_name;
+        if (!table.empty()) argument = duckdb::make_uniq<duckdb::ColumnRefExpression>(table);
+    }
+}
+
 std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
     auto& call = expression->Cast<FunctionExpression>();
     std::string name = call.function_name;
+    if (name.contains("json")) take_whole_rows(call, text);
     const std::size_t count = call.children.size();
     if (name == builtins::kOperatorStandIn) name = builtins::operator_at(text, location_of(call));
     if (name == "@?" || name == "@@")
