@@ -3,6 +3,7 @@
 import pathlib
 import re
 import sys
+import tempfile
 import threading
 import time
 
@@ -36,15 +37,17 @@ def dlog(node):
 
 
 @pytest.fixture(scope="module")
-def postgresql(tmp_path_factory):
-    settings = {"timezone": "UTC"}
-    server = PostgreSql(tmp_path_factory.mktemp("postgresql") / "server", settings)
+def postgresql():
+    # The server may run as another user, who cannot enter pytest's folders.
+    folder = tempfile.TemporaryDirectory()
+    server = PostgreSql(pathlib.Path(folder.name) / "server", {"timezone": "UTC"})
     with server.connect() as connection:
         # Texts in jsonb are sorted by the database's collation.
         connection.execute("CREATE DATABASE plain TEMPLATE template0 ENCODING 'UTF8' LOCALE 'C'")
     with psycopg.connect(host="127.0.0.1", port=server.port, user="ann", dbname="plain", autocommit=True) as connection:
         yield connection
     server.close()
+    folder.cleanup()
 
 
 def wrong_answers(connection: psycopg.Connection) -> list[tuple[str, str, str]]:
