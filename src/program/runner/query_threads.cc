@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "channel/start_options.h"
 
 namespace dlog::runner {
 
@@ -37,6 +38,25 @@ void QueryThreads::add(const std::string& user, Job job) {
     if (!is_in_handler) sockets_.wake();
 }
 
+bool QueryThreads::begin_wait(const std::string& user) {
+    std::unique_lock lock(mutex_);
+    if (blocked_ == channel::kWaitingStatementsMost) return false;
+    ++users_[user].blocked;
+    ++blocked_;
+    lock.unlock();
+    sockets_.wake();
+    return true;
+}
+
+void QueryThreads::end_wait(const std::string& user) {
+    const std::lock_guard lock(mutex_);
+    User& jobs = users_.at(user);
+    DLOG_ASSERT(jobs.blocked > 0, blocked_);
+    --jobs.blocked;
+    --blocked_;
+    if (jobs.is_idle()) users_.erase(user);
+}
+
 bool QueryThreads::finish(std::chrono::milliseconds most) {
     std::unique_lock lock(mutex_);
     return finished_.wait_for(lock, most, [this] { return unfinished_ == 0; });
@@ -44,10 +64,13 @@ bool QueryThreads::finish(std::chrono::milliseconds most) {
 
 bool QueryThreads::may_start(const Users::value_type& user) const {
     const auto& [name, jobs] = user;
-    DLOG_ASSERT(jobs.running <= running_ && running_ <= most_, jobs.running, running_, most_);
-    const std::size_t left_by_others = most_ - (running_ - jobs.running);
-    if (jobs.waiting.empty() || running_ == most_) return false;
-    return name.empty() || jobs.running < (left_by_others + 1) / 2;
+    DLOG_ASSERT(jobs.running <= running_ && jobs.blocked <= blocked_, jobs.running, running_);
+    // A wait may outlast its job, if it is on one of DuckDB's threads.
+    const std::size_t working = running_ - std::min(blocked_, running_);
+    const std::size_t own = std::min(working, jobs.running - std::min(jobs.blocked, jobs.running));
+    if (jobs.waiting.empty() || working >= most_) return false;
+    const std::size_t left_by_others = most_ - (working - own);
+    return name.empty() || own < (left_by_others + 1) / 2;
 }
 
 QueryThreads::Users::iterator QueryThreads::next_user() {
@@ -77,7 +100,8 @@ void QueryThreads::run_job(Users::iterator user, std::unique_lock<std::mutex>& l
     DLOG_ASSERT(user->second.running > 0 && unfinished_ > 0, unfinished_);
     --running_;
     if (--unfinished_ == 0) finished_.notify_all();
-    if (--user->second.running == 0 && user->second.waiting.empty()) users_.erase(user);
+    --user->second.running;
+    if (user->second.is_idle()) users_.erase(user);
 }
 
 void QueryThreads::work() {

@@ -36,6 +36,11 @@ class QueryThreads {
     ~QueryThreads() { stop(); }
 
     void add(const std::string& user, Job job);
+    /// A job of the user waits for another session until `end_wait`. It does not count as running
+    /// meanwhile, or the session that it waits for might get no thread. Returns false if
+    /// `channel::kWaitingStatementsMost` jobs wait already.
+    [[nodiscard]] bool begin_wait(const std::string& user);
+    void end_wait(const std::string& user);
     /// Waits until nothing is waiting or under way. Returns false if that takes longer than `most`.
     [[nodiscard]] bool finish(std::chrono::milliseconds most);
     /// Ends the threads. No job is waiting or under way any more, and no handler will add one.
@@ -46,6 +51,9 @@ class QueryThreads {
     struct User {
         std::deque<Job> waiting;
         std::size_t running = 0;
+        std::size_t blocked = 0;  ///< calls of `begin_wait` that have not ended
+
+        [[nodiscard]] bool is_idle() const { return waiting.empty() && running + blocked == 0; }
     };
     using Users = std::map<std::string, User>;
 
@@ -62,6 +70,7 @@ class QueryThreads {
     Users users_;            ///< with jobs that wait or run
     std::string last_user_;  ///< whose job began last
     std::size_t running_ = 0;
+    std::size_t blocked_ = 0;
     std::vector<std::thread> threads_;
     std::size_t unfinished_ = 0;
     std::condition_variable finished_;

@@ -13,7 +13,13 @@ ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::
     : home_(home),
       number_(number),
       user_(std::move(user)),
-      log_(std::make_shared<remote::RemoteLog>(home.log, number, home.pages)),
+      node_(std::make_shared<remote::RemoteNode>(
+          home.log, number,
+          remote::RemoteNode::Hooks{
+              .begin_wait = [this] { return home_.threads.begin_wait(user_); },
+              .end_wait = [this] { home_.threads.end_wait(user_); },
+              .give_connection_back = [this] { recall(); }})),
+      log_(std::make_shared<remote::RemoteLog>(home.log, number, home.pages, node_)),
       conversation_(answers::make_conversation(std::move(kind))) {}
 
 void ServedSession::advance(std::int64_t topics_version, Buffer input) {

@@ -15,6 +15,7 @@
 #include "remote/node_link.h"
 #include "remote/node_pages.h"
 #include "remote/remote_log.h"
+#include "remote/remote_node.h"
 #include "runner/lent_connection.h"
 #include "runner/query_threads.h"
 #include "runner/ticker.h"
@@ -56,6 +57,7 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
     void recall();
     void interrupt(wire::Interrupt reason);
     void close();
+    [[nodiscard]] engine::Activity activity() { return node_->activity(); }
 
   private:
     using Clock = std::chrono::steady_clock;
@@ -79,6 +81,7 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
     const SessionHome& home_;
     const std::int64_t number_;
     const std::string user_;
+    const std::shared_ptr<remote::RemoteNode> node_;
     const std::shared_ptr<remote::RemoteLog> log_;
 
     std::mutex mutex_;

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "channel/node_messages.h"
 #include "channel/session_messages.h"
 
 namespace dlog::runner {
@@ -36,6 +37,16 @@ void Sessions::advance(std::int64_t number, const channel::Advance& message, Buf
                           message.topics_version, std::move(input));
 }
 
+void Sessions::tell_activity(std::int64_t call, const channel::AskActivity& question) {
+    channel::ActivityList list;
+    for (const std::int64_t number : question.sessions) {
+        ServedSession* const session = find(number);
+        if (session != nullptr)
+            list.sessions.push_back(channel::to_message(number, session->activity()));
+    }
+    (void)home_.clients.send({.session = call}, std::move(list));
+}
+
 void Sessions::take(remote::FromNode frame) {
     const std::int64_t number = frame.address.session;
     const auto open = [&](std::string user, wire::SessionKind kind) {
@@ -58,6 +69,9 @@ void Sessions::take(remote::FromNode frame) {
             message.is_refused = !answer;
             (void)clients.send({.session = number}, message, answer.value_or(Buffer()));
         });
+    }
+    if (const auto* const asked = std::get_if<channel::AskActivity>(&frame.message)) {
+        return tell_activity(number, *asked);
     }
     if (const auto* const wanted = std::get_if<channel::Advance>(&frame.message)) {
         return advance(number, *wanted, std::move(frame.payload));

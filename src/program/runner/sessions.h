@@ -29,6 +29,7 @@ class Sessions {
   private:
     void take(remote::FromNode frame);
     void advance(std::int64_t number, const channel::Advance& message, Buffer input);
+    void tell_activity(std::int64_t call, const channel::AskActivity& question);
     /// Null if the session has ended.
     [[nodiscard]] ServedSession* find(std::int64_t number) const;
 

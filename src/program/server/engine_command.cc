@@ -54,7 +54,8 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
     const auto statements_max = static_cast<std::uint32_t>(config.integer("sql.statements.max"));
     // A core has a thread that serves it, and one of DuckDB's. A few more copy tables and keep
     // files up to date.
-    const std::size_t thread_count = statements_max + 2 * core_count + 5;
+    const std::size_t thread_count =
+        statements_max + channel::kWaitingStatementsMost + 2 * core_count + 5;
     const std::string folder = node::engine_folder(config.text("data.dir"), rights);
     channel::StartOptions options{
         .engine = {.memory_bytes = memory_bytes,

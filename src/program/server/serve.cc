@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "broker/broker.h"
+#include "kafka/inner_audit.h"
 #include "kafka/inner_fetch.h"
 #include "port/disk.h"
 #include "port/spawn.h"
@@ -153,6 +154,11 @@ sql::InnerAccess inner_access(broker::Broker& node) {
                 [&node](CoreId core, const access::Caller& caller, std::size_t bytes) {
                     return kafka::charge_inner_fetch(*node.cores().at(core.value), caller,
                                                      sql::kClientId, bytes);
+                },
+            .note_refusal =
+                [&node](CoreId core, const access::Caller& caller, std::string_view action) {
+                    kafka::note_inner_refusal(*node.cores().at(core.value), caller, sql::kClientId,
+                                              action);
                 }};
 }
 

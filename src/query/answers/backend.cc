@@ -71,6 +71,7 @@ wire::Next Backend::greet(engine::Session& session, const wire::PostgresClient& 
     output.number(client.cancel_key.process);
     output.number(client.cancel_key.secret);
     output.end();
+    (void)node_.rest(session);
     write_ready(output, TransactionState::kNone);
     return wire::Next::kInput;
 }
@@ -173,10 +174,13 @@ Backend::Done Backend::handle(Turn& turn, const wire::Message& message) {
 }
 
 void Backend::sync(Turn& turn) {
-    if (Done committed = commit_implicitly(turn); !committed) {
+    Done committed = commit_implicitly(turn);
+    if (committed) committed = node_.rest(turn.session);
+    if (!committed) {
         fail(turn, std::move(committed).error());
         is_skipping_ = false;
         if (has_ended_) return;
+        (void)node_.rest(turn.session);
     }
     if (turn.session.transaction() == TransactionState::kNone) end_transaction(true);
     client_.report(turn.output);
@@ -198,6 +202,7 @@ void Backend::fail(Turn& turn, engine::Error error) {
         detach_rows();
         (void)turn.session.prepare("ROLLBACK TO SAVEPOINT");
     }
+    node_.fail(turn.session);
     // The session can run no more statements, so a pool must not hand it out again.
     if (error.sqlstate == "57P01") return end_because(turn, std::move(error));
     if (has_timed_out_ && error.sqlstate == "57014") {
@@ -232,6 +237,7 @@ Backend::Done Backend::begin_next_statement(Turn& turn) {
     query_statements_.pop_front();
     has_more_statements_ = !query_statements_.empty();
     DLOG_TRY(follow_settings());
+    NodeStatements::begin_statement(turn.session, text);
     auto prepared = prepare(turn, text, {});
     if (!prepared) {
         if (prepared.error().position > 0) {
@@ -413,6 +419,7 @@ Backend::Done Backend::handle_execute(Turn& turn, ByteView body) {
                     checked(from_client::kExecute, wire::parse_execute(body)));
     const auto found = portals_.find(execute.portal);
     if (found == portals_.end()) return unexpected(missing("34000", "portal", execute.portal));
+    NodeStatements::begin_statement(turn.session, found->second->prepared->text);
     return start(turn, found->second, execute.row_count_max);
 }
 
@@ -496,6 +503,8 @@ Backend::Done Backend::send_rows(Turn& turn) {
     Portal& portal = *running_;
     while (turn.output.size() < kOutputBytesMost) {
         if (portal.is_done || portal.left == 0) {
+            const Prepared& prepared = *portal.prepared;
+            DLOG_TRY(node_.end_statement(turn.session, prepared.statement->tag(), prepared.text));
             complete(turn, portal);
             return {};
         }

@@ -16,6 +16,7 @@
 
 #include "answers/copy_writer.h"
 #include "answers/cursor_command.h"
+#include "answers/node_statements.h"
 #include "answers/result_rows.h"
 #include "answers/session_client.h"
 #include "base/sql_lexer.h"
@@ -201,6 +202,7 @@ class Backend {
     [[nodiscard]] Done check_new_statement(std::string_view name, std::size_t text_bytes) const;
 
     SessionClient client_{[this](bool wants_cursors) { return list_held(wants_cursors); }};
+    NodeStatements node_{client_};
     /// `default_transaction_read_only`, as the engine was told it.
     bool is_read_only_by_default_ = false;
     bool may_have_temporary_ = false;

@@ -7,6 +7,7 @@
 
 #include "answers/backend.h"
 #include "answers/body_writer.h"
+#include "answers/node_statements.h"
 #include "base/assert.h"
 #include "base/result.h"
 #include "wire/output.h"
@@ -96,6 +97,7 @@ class HttpConversation final : public Conversation {
         // The statement may have waited for its turn.
         if (is_unwanted_)
             return unexpected(engine::Error{.sqlstate = "57014", .message = "the client has gone"});
+        NodeStatements::begin_statement(session, request_.text);
         DLOG_TRY_ASSIGN(statement_, session.prepare(std::exchange(request_.text, {})));
         const auto file = file_format_of(request_);
         DLOG_TRY_ASSIGN(rows_, file ? statement_->run_as_file(*file, {}) : statement_->run({}));

@@ -213,6 +213,9 @@ engine::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
     const Token first = lexer.next();
     DLOG_TRY_ASSIGN(prepared.statement, transaction_statement(text));
     if (prepared.statement != nullptr) return true;
+    DLOG_TRY_ASSIGN(prepared.statement, node_.prepare(turn.session, first, text));
+    // These belong to transactions, and may run statements of the engine's.
+    if (prepared.statement != nullptr) return false;
     if (first.is("declare")) {
         DLOG_TRY_ASSIGN(prepared.statement, declare_statement(turn, text));
     } else if (first.is("fetch") || first.is("move")) {
@@ -228,9 +231,6 @@ engine::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
         prepared.statement = discard_statement(text);
     } else if (first.is("show")) {
         prepared.statement = show_statement(text);
-    } else if (first.is("unlisten")) {
-        // There are no notifications to listen to.
-        prepared.statement = quiet("UNLISTEN", [] { return Done(); });
     } else if (first.is("deallocate") || first.is("close")) {
         prepared.statement = forget_statement(text);
     }

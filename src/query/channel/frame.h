@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "channel/messages/log.h"
+#include "channel/messages/node.h"
 #include "channel/messages/sessions.h"
 #include "protocol/record_variant.h"
 #include "protocol/writer.h"
@@ -19,15 +20,19 @@
 namespace dlog::channel {
 
 /// The messages from the node to the engine.
-using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession,
-                              AskCopies, Failed, Done, Truth, TopicList, RangeList, OffsetList,
-                              Batches, CopyPiece, Recall, Appended>;
+using ToEngine =
+    std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession, AskCopies, Failed,
+                 Done, Truth, TopicList, RangeList, OffsetList, Batches, CopyPiece, Recall,
+                 Appended, LockList, SessionList, RoleList, RightList, WarningList, AskActivity>;
 /// The messages from the engine to the node.
 using ToNode =
     std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,
                  FindRanges, FindOffsets, CheckMark, ReadOn, EndRead, CheckWrite, WriteRecords,
                  EndWrite, CreateTopic, DropTopic, AlterTopic, TruncateTopic, FindCopy, ReadCopy,
-                 EndCopy, FreeSlot, Returned, TableUsage, ColumnUsage, Charge>;
+                 EndCopy, FreeSlot, Returned, TableUsage, ColumnUsage, Charge, TakeLock,
+                 ReleaseLock, ReleaseLocks, ListLocks, ListSessions, SignalSession, PrepareToNotify,
+                 SetListening, ListRoles, ListGrants, ListRights, StageAccess, CommitAccess,
+                 ActivityList>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "channel/frame.h"
 #include "channel/log_messages.h"
+#include "channel/node_messages.h"
 #include "channel/session_messages.h"
 
 using namespace dlog;
@@ -28,6 +29,11 @@ void check(const Head& head, Buffer bytes, const Buffer& payload) {
     }
     if (const auto* const failed = std::get_if<Failed>(&frame->message)) {
         DLOG_ASSERT(error_in(*failed).sqlstate.size() == 5);
+    }
+    if (const auto* const told = std::get_if<ActivityList>(&frame->message)) {
+        for (const auto& one : told->sessions) {
+            DLOG_ASSERT(activity_in(one).statement.size() <= engine::Activity::kTextBytesMost);
+        }
     }
     const auto sent = encode_frame(frame->address, frame->message, payload.size());
     DLOG_ASSERT(sent.has_value());

@@ -12,6 +12,9 @@
 
 namespace dlog::channel {
 
+/// The statements of an engine that may wait for advisory locks at a time. Each keeps a thread.
+inline constexpr std::size_t kWaitingStatementsMost = 64;
+
 struct StartOptions {
     engine::Options engine;
     /// The memory that the whole process may write to.

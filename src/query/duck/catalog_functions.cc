@@ -96,8 +96,6 @@ constexpr std::string_view kMacros[] = {
     "pg_encoding_max_length(encoding) AS CASE encoding WHEN 6 THEN 4 END",
     "getdatabaseencoding() AS 'UTF8'",
     "pg_client_encoding() AS 'UTF8'",
-    "pg_get_userbyid(role) AS 'dlog'",
-    "pg_advisory_unlock_all() AS NULL::VARCHAR",
 };
 
 void put(duckdb::ClientContext& context, duckdb::CreateFunctionInfo& info, const char* schema) {

@@ -18,6 +18,7 @@
 #include "duck/index_scan.h"
 #include "duck/keyed_scan.h"
 #include "duck/memory_limit.h"
+#include "duck/node_calls.h"
 #include "duck/numeric.h"
 #include "duck/pg_catalog.h"
 #include "duck/postgres_types.h"
@@ -167,6 +168,8 @@ class DuckEngine : public engine::Engine {
         add_client_functions(*database->instance);
         add_postgres_types(*database->instance);
         add_pg_catalog(*database->instance);
+        add_session_functions(*database->instance);
+        add_role_functions(*database->instance);
         reserve_server_names(*database->instance);
         add_scan_function(*database->instance);
         add_builtins(*database->instance);

@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/log.h"
@@ -23,8 +24,9 @@ namespace dlog::remote {
 /// calls wait. `link` outlives it, and all that it returns.
 class RemoteLog final : public engine::Log {
   public:
-    RemoteLog(NodeLink& link, std::int64_t session, NodePages pages)
-        : link_(link), session_(session), pages_(pages) {}
+    RemoteLog(NodeLink& link, std::int64_t session, NodePages pages,
+              std::shared_ptr<engine::Node> node = nullptr)
+        : link_(link), session_(session), pages_(pages), node_(std::move(node)) {}
 
     /// What the node has told of topics in this version still holds, until the next call.
     void trust_topics(std::int64_t version) { trusted_version_ = version; }
@@ -53,11 +55,13 @@ class RemoteLog final : public engine::Log {
     engine::Result<void> check_alter(const engine::TopicPtr& topic,
                                      engine::TopicChange change) override;
     void forget_topics() override { trust_topics(-1); }
+    engine::Node* node() override { return node_.get(); }
 
   private:
     NodeLink& link_;
     const std::int64_t session_;
     const NodePages pages_;
+    const std::shared_ptr<engine::Node> node_;
     /// The number of the last cursor, writer or copy.
     std::atomic<std::int64_t> last_number_ = 0;
 

@@ -24,6 +24,7 @@ port::Task<wire::Answer> ClientSession::advance(Buffer input) {
     const auto old =
         std::exchange(held_->session, open_session(*lane, opening->rights, opening->kind));
     old->watch_end(nullptr);
+    held_->session->set_addresses(old->info().addresses);
     held_->session->watch_end(watcher_);
     co_await old->close();
     co_return co_await held_->session->advance({});
@@ -48,6 +49,10 @@ port::Task<void> ClientSession::close() {
 void ClientSession::watch_end(port::Notifier* changed) {
     watcher_ = changed;
     held_->session->watch_end(changed);
+}
+
+void ClientSession::set_addresses(const port::Endpoint& client, const port::Endpoint& server) {
+    held_->session->set_addresses({client.host, client.port, server.host, server.port});
 }
 
 bool ClientSession::has_ended() const {

@@ -36,6 +36,11 @@ class ClientSession final : public Session {
     [[nodiscard]] port::Task<void> close() override;
     void watch_end(port::Notifier* changed) override;
     [[nodiscard]] bool has_ended() const override;
+    void set_addresses(const port::Endpoint& client, const port::Endpoint& server) override;
+    [[nodiscard]] Buffer take_notifications() override {
+        return held_->session->take_notifications();
+    }
+    [[nodiscard]] bool may_rest() const override { return held_->session->may_rest(); }
 
   private:
     /// Lives as long as interrupts are on their way. Belongs to the core.

@@ -36,6 +36,7 @@ EngineHost::EngineHost(const EngineSettings& settings)
       lanes_(settings.cores.size()),
       home_{.access = settings.access,
             .names = settings.names,
+            .services = settings.services,
             .process = process_,
             .lanes = lanes_,
             .is_stopping = is_stopping_,

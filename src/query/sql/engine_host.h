@@ -51,6 +51,7 @@ struct EngineSettings {
     std::vector<node::Core*> cores;
     InnerAccess access;
     TransactionNames& names;
+    SharedServices& services;
     EngineRunner runner;
     /// The work of the processes that have ended. It belongs to the first core.
     ColumnCounts& ended_counts;

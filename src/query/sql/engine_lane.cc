@@ -120,11 +120,11 @@ bool EngineLane::receive(FromEngine frame) {
         return true;
     }
     if (number <= 0 || number > last_number_) return false;
-    if (const auto* const copies = std::get_if<channel::Copies>(&frame.message)) {
-        const auto asked = copy_calls_.find(number);
-        if (asked == copy_calls_.end()) return true;
-        asked->second.is_answered = true;
-        if (!copies->is_refused) asked->second.answer = std::move(frame.payload);
+    if (std::holds_alternative<channel::Copies>(frame.message) ||
+        std::holds_alternative<channel::ActivityList>(frame.message)) {
+        const auto asked = calls_.find(number);
+        if (asked == calls_.end()) return true;
+        asked->second = std::move(frame);
         changed_.notify_all();
         return true;
     }
@@ -205,18 +205,26 @@ port::Task<void> EngineLane::show_range_at(EngineLane* self, node::Core* owner, 
     });
 }
 
-port::Task<std::optional<Buffer>> EngineLane::ask_copies(Buffer question) {
+port::Task<std::optional<FromEngine>> EngineLane::ask_engine(channel::ToEngine question,
+                                                             Buffer payload, Duration patience) {
     const port::Gate::Hold hold = work_.enter();
     const std::int64_t number = next_number();
-    copy_calls_[number] = {};
-    std::vector<Buffer> payload;
-    payload.push_back(std::move(question));
-    (void)link_.send({.session = number}, channel::AskCopies(), std::move(payload));
-    const Instant deadline = core_.ports.clock.now() + kCopyAnswerMost;
-    while (!has_ended() && !copy_calls_.at(number).is_answered &&
+    calls_[number] = {};
+    std::vector<Buffer> pieces;
+    if (!payload.empty()) pieces.push_back(std::move(payload));
+    (void)link_.send({.session = number}, question, std::move(pieces));
+    const Instant deadline = core_.ports.clock.now() + patience;
+    while (!has_ended() && !calls_.at(number) &&
            co_await changed_.wait_until(core_.ports.clock, deadline)) {
     }
-    co_return std::move(copy_calls_.extract(number).mapped().answer);
+    co_return std::move(calls_.extract(number).mapped());
+}
+
+port::Task<std::optional<Buffer>> EngineLane::ask_copies(Buffer question) {
+    auto answer = co_await ask_engine(channel::AskCopies(), std::move(question), kCopyAnswerMost);
+    const auto* const copies = answer ? std::get_if<channel::Copies>(&answer->message) : nullptr;
+    if (copies == nullptr || copies->is_refused) co_return std::nullopt;
+    co_return std::move(answer->payload);
 }
 
 void EngineLane::add(std::int64_t number, std::shared_ptr<EngineSession> session) {

@@ -33,11 +33,13 @@ namespace dlog::sql {
 
 class EngineLane;
 class EngineSession;
+class SharedServices;
 
 /// The lanes of one engine share this state, which outlives them.
 struct EngineHome {
     const InnerAccess& access;
     TransactionNames& names;
+    SharedServices& services;
     EngineProcess& process;
     /// By core, each of which touches only its own; null without a process.
     const std::vector<std::shared_ptr<EngineLane>>& lanes;
@@ -88,9 +90,16 @@ class EngineLane {
 
     /// Brings another node's question about the files of tables to the engine.
     [[nodiscard]] port::Task<std::optional<Buffer>> ask_copies(Buffer question);
+    /// Asks what is for no session. Returns nothing if the engine has not answered in time.
+    [[nodiscard]] port::Task<std::optional<FromEngine>> ask_engine(channel::ToEngine question,
+                                                                   Buffer payload,
+                                                                   Duration patience);
 
     /// The rights of all callers whose sessions go over it (`Rights::name`).
     [[nodiscard]] const std::string& rights() const { return rights_; }
+    [[nodiscard]] const std::map<std::int64_t, std::shared_ptr<EngineSession>>& sessions() const {
+        return sessions_;
+    }
     [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
     /// As the engine has told it last. It tells the first core only.
     [[nodiscard]] const channel::TableUsage& table_usage() const { return table_usage_; }
@@ -116,17 +125,13 @@ class EngineLane {
     void show_range(const std::string& topic);
     [[nodiscard]] const InnerAccess& access() const { return home_.access; }
     [[nodiscard]] TransactionNames& names() const { return home_.names; }
+    [[nodiscard]] SharedServices& services() const { return home_.services; }
     [[nodiscard]] port::Gate::Hold enter() { return work_.enter(); }
     [[nodiscard]] std::int64_t next_number() { return ++last_number_; }
     void add(std::int64_t number, std::shared_ptr<EngineSession> session);
     void forget(std::int64_t number);
 
   private:
-    struct CopyCall {
-        bool is_answered = false;
-        std::optional<Buffer> answer;
-    };
-
     /// Ends the engine when values of encrypted topics are forgotten that it has read.
     class SecretWatch final : public port::Timer {
       public:
@@ -157,8 +162,8 @@ class EngineLane {
     Instant used_at_;
     bool is_paused_ = false;
     std::map<std::int64_t, std::shared_ptr<EngineSession>> sessions_;
-    std::map<std::int64_t, CopyCall> copy_calls_;
-    std::int64_t last_number_ = 0;            ///< of a session or of a call for copies
+    std::map<std::int64_t, std::optional<FromEngine>> calls_;  ///< of `ask_engine`, with answers
+    std::int64_t last_number_ = 0;                             ///< of a session or of a call
     std::map<TopicId, std::string> secrets_;  ///< the versions of topics whose values it has read
     SecretWatch secret_watch_{*this};
     KeeperCalls keeper_{*this};

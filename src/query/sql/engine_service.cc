@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "channel/messages/copies.h"
+#include "node/on.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "replicas/call_body.h"
@@ -40,9 +41,11 @@ EngineService::EngineService(std::vector<node::Core*> cores, InnerAccess access,
       settings_{.cores = std::move(cores),
                 .access = with_own_engines(std::move(access)),
                 .names = names_,
+                .services = services_,
                 .runner = std::move(runner),
                 .ended_counts = ended_counts_,
                 .on_end = [this] { sweeper_.wake(); }},
+      services_(settings_.cores, settings_.access, [this](CoreId core) { return lanes_of(core); }),
       sweeper_(
           first(), settings_.access,
           {.is_running = [this](const std::string& rights) { return find_host(rights) != nullptr; },
@@ -81,6 +84,14 @@ EngineService::LanePtr EngineService::find_lane(CoreId core, const std::string& 
         if (lane != nullptr && lane->rights() == rights && lane->takes_sessions()) return lane;
     }
     return nullptr;
+}
+
+std::vector<EngineService::LanePtr> EngineService::lanes_of(CoreId core) const {
+    std::vector<LanePtr> lanes;
+    for (const auto& host : hosts_) {
+        if (host->lane(core) != nullptr) lanes.push_back(host->lane(core));
+    }
+    return lanes;
 }
 
 port::Task<wire::Result<EngineService::LanePtr>> EngineService::lane_of(node::Core* core,
@@ -146,6 +157,11 @@ port::Task<bool> EngineService::make_room(std::vector<EngineHost*> hosts) {
 }
 
 port::Task<std::optional<Buffer>> EngineService::answer(port::Spawn& home, Buffer question) {
+    if (const auto claims = replicas::decode_body<channel::LockClaims>(question.view())) {
+        co_return co_await node::on(
+            settings_.cores.at(home.core().value), &first(),
+            [&](node::Core& /*first*/) { return services_.locks().answer(*claims); });
+    }
     const auto wrapped = replicas::decode_body<channel::EngineCall>(question.view());
     if (!wrapped) co_return std::nullopt;
     LanePtr lane = find_lane(home.core(), wrapped->rights);
@@ -280,6 +296,7 @@ port::Task<void> EngineService::stop() {
     interrupt();
     while (work_.held() > 0) co_await work_.left().wait();
     for (const auto& host : hosts_) co_await host->stop();
+    co_await services_.locks().stop();
 }
 
 }  // namespace dlog::sql

@@ -15,6 +15,7 @@
 #include "sql/engine_host.h"
 #include "sql/inner_client.h"
 #include "sql/service.h"
+#include "sql/shared_services.h"
 #include "sql/writer.h"
 
 namespace dlog::sql {
@@ -51,6 +52,8 @@ class EngineService final : public Service {
     [[nodiscard]] node::Core& first() const { return *settings_.cores.front(); }
     /// Runs on the core. Null if no process for these rights takes sessions there.
     [[nodiscard]] LanePtr find_lane(CoreId core, const std::string& rights) const;
+    /// Runs on the core.
+    [[nodiscard]] std::vector<LanePtr> lanes_of(CoreId core) const;
     /// Adds the way to this node's own engines.
     [[nodiscard]] InnerAccess with_own_engines(InnerAccess access);
     /// Like `find_lane`, but starts a process if there is none.
@@ -80,6 +83,7 @@ class EngineService final : public Service {
     TransactionNames names_;
     ColumnCounts ended_counts_;
     const EngineSettings settings_;
+    SharedServices services_;
     std::vector<std::unique_ptr<EngineHost>> hosts_;
 
     // These belong to the first core.

@@ -9,8 +9,10 @@
 #include "base/bytes.h"
 #include "channel/log_messages.h"
 #include "channel/session_messages.h"
+#include "grants/roles.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "sql/shared_services.h"
 #include "wire/messages.h"
 #include "wire/output.h"
 #include "wire/report.h"
@@ -39,6 +41,8 @@ bool is_made(const channel::ToNode& question) {
 /// Whether the question changes something that the end of its session does not take back.
 bool is_lasting(const channel::ToNode& question) {
     const auto* const write = std::get_if<channel::WriteRecords>(&question);
+    const auto* const access = std::get_if<channel::CommitAccess>(&question);
+    if (access != nullptr) return access->count > 0;
     return (write != nullptr && write->is_commit) || is_made<channel::CreateTopic>(question) ||
            is_made<channel::DropTopic>(question) || is_made<channel::AlterTopic>(question) ||
            std::holds_alternative<channel::TruncateTopic>(question);
@@ -53,13 +57,21 @@ wire::Error unknown_commit() {
 }  // namespace
 
 EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, Rights rights,
-                             bool is_postgres)
+                             const wire::PostgresClient* client)
     : lane_(std::move(lane)),
       hold_(lane_->enter()),
       number_(number),
-      is_postgres_(is_postgres),
+      is_postgres_(client != nullptr),
       log_(lane_->core(), lane_->access(), std::move(rights), lane_->names(), lane_->questions(),
-           lane_->records(), number) {
+           lane_->records(), number),
+      info_{.process =
+                is_postgres_ ? client->cancel_key.process : lane_->services().take_process_number(),
+            .user = caller().principal.name,
+            .user_oid = grants::role_oid(caller().principal.name),
+            .addresses = {.client_host = caller().host},
+            .start_ms = lane_->core().ports.clock.wall_now().ms},
+      node_(*lane_, log_.log(), info_,
+            is_postgres_ ? [this] { notifications_changed(); } : std::function<void()>()) {
     log_.on_ranges([this](const std::string& topic) { lane_->show_range(topic); });
 }
 
@@ -94,11 +106,47 @@ port::Task<wire::Answer> EngineSession::advance(Buffer input) {
     // The client has to learn what became of its commit, whatever else has happened.
     is_half_written_ = false;
     if (wire::ends_ready(answer_->bytes.view())) has_untold_commit_ = false;
-    co_return *std::exchange(answer_, std::nullopt);
+    wire::Answer answer = *std::exchange(answer_, std::nullopt);
+    if (node_.is_listening()) co_await add_notifications(&answer);
+    co_return answer;
+}
+
+port::Task<void> EngineSession::add_notifications(wire::Answer* answer) {
+    const ByteView bytes = answer->bytes.view();
+    if (bytes.empty()) co_return;
+    is_at_rest_ = false;
+    const bool ends_idle = wire::ends_ready(bytes) && bytes.back() == 'I';
+    if (answer->next != wire::Next::kInput || !ends_idle || loss_) co_return;
+    co_await node_.catch_up();
+    is_at_rest_ = true;
+    const Buffer notifications = take_notifications();
+    if (notifications.empty()) co_return;
+    const std::size_t ready_at = bytes.size() - wire::kHeadBytes - 1;
+    wire::Output output;
+    output.bytes(bytes.first(ready_at));
+    output.bytes(notifications.view());
+    output.bytes(bytes.subspan(ready_at));
+    answer->bytes = output.take();
+}
+
+Buffer EngineSession::take_notifications() {
+    return is_at_rest_ && !is_advancing_ && !loss_ ? node_.take_notifications() : Buffer();
+}
+
+void EngineSession::notifications_changed() {
+    const std::shared_ptr<EngineSession> self = shared_from_this();
+    if (node_.has_lost_notifications()) {
+        return end(
+            {.sqlstate = "54000",
+             .message = "the session has ended, since too many notifications wait for it",
+             .hint = "Read them as they come, and keep the transactions of a listener short."});
+    }
+    if (watcher_ != nullptr) watcher_->notify_all();
 }
 
 bool EngineSession::lend(port::Connection& connection, const Buffer& input) {
-    if (loss_ || lane_->has_ended()) return false;
+    // The node writes to a listener by itself.
+    if (loss_ || lane_->has_ended() || node_.is_listening()) return false;
     loan_ = lane_->loans().lend(connection);
     if (loan_) begin(input);
     return loan_.has_value();
@@ -129,6 +177,7 @@ bool EngineSession::ask(FromEngine question) {
         has_untold_commit_ = true;
         if (loan_) answers_before_commit_ = lane_->loans().note(*loan_).answer_count();
     }
+    if (NodeCalls::takes(question.message)) return node_.ask(std::move(question));
     return log_.ask(std::move(question));
 }
 
@@ -169,11 +218,29 @@ void EngineSession::lose_engine() {
 
 void EngineSession::check_rights(const Rights& now) {
     if (loss_ || now.includes(log_.rights())) return;
-    loss_ = {.sqlstate = "57P01",
-             .message = "the session has ended, since its user has lost a right",
-             .hint = "Connect again to go on with the rights that are left."};
+    end({.sqlstate = "57P01",
+         .message = "the session has ended, since its user has lost a right",
+         .hint = "Connect again to go on with the rights that are left."});
+}
+
+void EngineSession::end(wire::Error reason) {
+    if (loss_) return;
+    loss_ = std::move(reason);
     interrupt(wire::Interrupt::kUnwanted);
+    // A client that does not read may keep its connection for long, but not its locks.
+    if (!is_advancing_ && node_.holds_locks())
+        lane_->core().ports.spawn.spawn(release(shared_from_this()));
     if (watcher_ != nullptr) watcher_->notify_all();
+}
+
+port::Task<void> EngineSession::release(std::shared_ptr<EngineSession> self) {
+    while (self->releasing_.held() > 0) co_await self->releasing_.left().wait();
+    const port::Gate::Hold hold = self->releasing_.enter();
+    self->log_.set_interrupted(true);
+    co_await self->node_.close();
+    co_await self->log_.close();
+    // Whoever gets a lock next sees all that was committed under it.
+    co_await self->node_.release_locks();
 }
 
 void EngineSession::interrupt(wire::Interrupt reason) {
@@ -200,7 +267,8 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
         if (co_await self->changed_.wait_until(core.ports.clock, again)) continue;
         if (!goes_on()) break;
         // A commit cannot be taken back, and ends by its own deadlines.
-        if (self->log_.is_committing()) self->interrupted_at_ = core.ports.clock.now();
+        if (self->log_.is_committing() || self->node_.is_committing())
+            self->interrupted_at_ = core.ports.clock.now();
         if (core.ports.clock.now() - self->interrupted_at_ >= kInterruptMost) {
             self->lane_->kill("a statement of " + self->caller().principal.text() +
                               " could not be cancelled");
@@ -217,7 +285,8 @@ port::Task<void> EngineSession::close() {
     const std::shared_ptr<EngineSession> self = shared_from_this();
     lane_->forget(number_);
     (void)lane_->link().send({.session = number_}, channel::CloseSession());
-    co_await log_.close();
+    co_await release(self);
+    if (!is_postgres_) lane_->services().give_back(info_.process);
 }
 
 std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& lane,
@@ -234,7 +303,7 @@ std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& l
         (void)link.send(address, channel::to_message(user, statement),
                         payload_of(Buffer::copy_of(as_bytes(statement.text))));
     }
-    const auto session = std::make_shared<EngineSession>(lane, number, rights, client != nullptr);
+    const auto session = std::make_shared<EngineSession>(lane, number, rights, client);
     lane->add(number, session);
     lane->keeper().offer(rights);
     // The rules may have changed while the engine started.

@@ -4,15 +4,18 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "access/principal.h"
 #include "base/buffer.h"
 #include "base/time.h"
+#include "engine/node.h"
 #include "port/net.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "sql/engine_lane.h"
 #include "sql/log_calls.h"
+#include "sql/node_calls.h"
 #include "sql/rights.h"
 #include "wire/frames.h"
 
@@ -24,8 +27,9 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     /// An interrupt that does not end its statement within this time ends the engine.
     static constexpr Duration kInterruptMost = seconds(2);
 
+    /// `client` is null for a statement that came by HTTP.
     EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, Rights rights,
-                  bool is_postgres);
+                  const wire::PostgresClient* client);
     EngineSession(const EngineSession&) = delete;
     EngineSession& operator=(const EngineSession&) = delete;
 
@@ -36,6 +40,9 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     void interrupt(wire::Interrupt reason);
     [[nodiscard]] port::Task<void> close();
     void watch_end(port::Notifier* changed) { watcher_ = changed; }
+    [[nodiscard]] Buffer take_notifications();
+    [[nodiscard]] bool may_rest() const { return node_.is_listening() || node_.holds_locks(); }
+    void set_addresses(engine::Addresses addresses) { info_.addresses = std::move(addresses); }
     /// The engine has gone before it did anything for the session, so that another one may begin.
     [[nodiscard]] bool is_lost_unused() const {
         return has_lost_engine_ && !has_asked_ && !interrupt_ && !lane_->is_stopping();
@@ -48,6 +55,11 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     [[nodiscard]] bool ask(FromEngine question);
 
     [[nodiscard]] const access::Caller& caller() const { return log_.rights().caller(); }
+    [[nodiscard]] const Rights& rights() const { return log_.rights(); }
+    /// Without the activity, which its engine has.
+    [[nodiscard]] const engine::SessionInfo& info() const { return info_; }
+    /// Ends the session with the statement that runs. The client is told the reason.
+    void end(wire::Error reason);
     /// The engine has gone.
     void lose_engine();
     /// Ends the session if its caller has lost a right. `now` are the caller's present rights.
@@ -60,12 +72,19 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     /// The engine writes to the client no more. Its note says what the client has got.
     void end_loan(wire::Returned returned);
     [[nodiscard]] wire::Answer last_answer() const;
+    /// Puts the notifications that are due before the end of an answer, as PostgreSQL does.
+    [[nodiscard]] port::Task<void> add_notifications(wire::Answer* answer);
+    void notifications_changed();
+    /// Gives up all that the session has at the node. It may be called twice.
+    static port::Task<void> release(std::shared_ptr<EngineSession> self);
 
     const std::shared_ptr<EngineLane> lane_;
     const port::Gate::Hold hold_;
     const std::int64_t number_;
     const bool is_postgres_;
     LogCalls log_;
+    engine::SessionInfo info_;
+    NodeCalls node_;
 
     port::Notifier changed_;
     port::Notifier* watcher_ = nullptr;
@@ -79,6 +98,9 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     /// A commit or a change of a topic has begun, and the client has no answer since.
     bool has_untold_commit_ = false;
     std::uint32_t answers_before_commit_ = 0;  ///< by the note of the loan
+    /// The last answer has ended outside of a transaction, so notifications may follow it.
+    bool is_at_rest_ = false;
+    port::Gate releasing_;
     bool has_lost_engine_ = false;
     bool has_asked_ = false;  ///< The log was asked for it.
     /// Why the statement that runs is to end.

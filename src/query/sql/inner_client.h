@@ -43,6 +43,9 @@ struct InnerAccess {
     /// Books bytes as fetched by the caller, on the core that is named. Returns how long the caller
     /// has to wait for its quota.
     std::function<Duration(CoreId, const access::Caller&, std::size_t bytes)> charge = {};
+    /// Notes in the audit that the caller was refused a change of rights, on the core that is
+    /// named.
+    std::function<void(CoreId, const access::Caller&, std::string_view action)> note_refusal = {};
 };
 
 /// Quotas and the audit know the node's SQL by this client id.

@@ -43,6 +43,7 @@ class LogCalls {
         on_ranges_ = std::move(listener);
     }
 
+    [[nodiscard]] NodeLog& log() { return log_; }
     [[nodiscard]] std::int64_t topics_version() const { return log_.version(); }
     [[nodiscard]] const Rights& rights() const { return log_.rights(); }
     /// While this is set, what waits for the log fails soon. Commits go on.

@@ -15,6 +15,7 @@
 #include "client/delete_records.h"
 #include "client/ranges.h"
 #include "client/topic_check.h"
+#include "engine/node.h"
 #include "engine/topic_name.h"
 #include "keyrings/keyrings.h"
 #include "metadata/client_quotas.h"
@@ -102,7 +103,7 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.id = id_text(view.topic->id);
     topic.partition_count = view.partition_count();
     topic.schema = as_bytes(setting_of(view, schema::kSetting));
-    topic.is_internal = view.is_internal;
+    topic.is_internal = view.is_internal || topic.name == engine::kNotificationsTopic;
     topic.is_readable = true;
     topic.model = metadata::model_of(view.topic->configs);
     topic.history_ms = view.config.min_compaction_lag_ms;

@@ -46,6 +46,7 @@ class NodeLog {
     [[nodiscard]] channel::TopicList find_topic(std::string_view name) const;
     /// Whether the user may know if there is a topic of this name.
     [[nodiscard]] bool may_know(std::string_view name) const;
+    [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
     [[nodiscard]] const Rights& rights() const { return rights_; }
 
     // The error: the user may not do it.
@@ -82,6 +83,9 @@ class NodeLog {
 
     /// While this is set, a statement that waits for the log fails soon.
     void set_interrupted(bool is_interrupted) { *is_interrupted_ = is_interrupted; }
+    [[nodiscard]] std::shared_ptr<const std::atomic<bool>> interruption() const {
+        return is_interrupted_;
+    }
     /// Every call fails from now on.
     void end();
     /// Returns when nobody uses the clients any more.
@@ -90,7 +94,6 @@ class NodeLog {
   private:
     [[nodiscard]] access::Caller writing_caller() const;
     [[nodiscard]] bool has_fetch_quota() const;
-    [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
     /// Refuses what only a rule allows that is newer than the session. `action` as in "read".
     [[nodiscard]] engine::Result<void> check_not_new(access::Operation operation,
                                                      const std::string& action,

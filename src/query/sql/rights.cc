@@ -1,6 +1,7 @@
 #include "sql/rights.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -48,12 +49,16 @@ bool overlaps(const access::Rule& denying, const access::Rule& allowing) {
            (covers(denying, allowing) || covers(allowing, denying));
 }
 
-/// Of the rules about the cluster, only that to create topics means something in SQL.
-bool is_about_topics(const access::Rule& rule) {
+/// Of the rules about the cluster, SQL uses those to create topics, to change rules, and all that
+/// include the right to describe them.
+bool counts_in_sql(const access::Rule& rule) {
     if (rule.resource_type != ResourceType::kCluster) {
         return rule.resource_type == ResourceType::kTopic;
     }
-    return rule.operation == Operation::kCreate || rule.operation == Operation::kAll;
+    return std::ranges::count(std::array{Operation::kAll, Operation::kCreate, Operation::kAlter,
+                                         Operation::kDescribe, Operation::kRead, Operation::kWrite,
+                                         Operation::kDelete},
+                              rule.operation) > 0;
 }
 
 }  // namespace
@@ -80,7 +85,7 @@ void Rights::add_rules_of(const std::string& principal) {
     const std::string host = access::normal_host(caller_.host);
     for (access::Rule& rule : rules_.matching({.principal = principal})) {
         const bool is_here = rule.host == access::kWildcard || rule.host == host;
-        if (!is_here || !is_about_topics(rule)) continue;
+        if (!is_here || !counts_in_sql(rule)) continue;
         rule.principal = access::kEveryUser;
         rule.host = access::kWildcard;
         auto& rules = rule.permission == access::Permission::kAllow ? allowing_ : denying_;
@@ -111,6 +116,27 @@ bool Rights::may(Operation operation, std::string_view topic) const {
             rules_.may(*policy_, caller_, operation, ResourceType::kCluster, access::kClusterName));
 }
 
+bool Rights::may_at_cluster(Operation operation) const {
+    if (may_all_ || allowing_.empty()) return may_all_;
+    return rules_.may(*policy_, caller_, operation, ResourceType::kCluster, access::kClusterName);
+}
+
+bool Rights::may_create_some() const {
+    return may_at_cluster(Operation::kCreate) ||
+           (!allowing_.empty() &&
+            rules_.may_any(*policy_, caller_, Operation::kCreate, ResourceType::kTopic));
+}
+
+bool Rights::oversees(const Rights& other) const {
+    const auto is_above_rules = [](const Rights& rights) {
+        const access::Reason reason = rights.rules_.without_rules(*rights.policy_, rights.caller_);
+        return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
+    };
+    if (is_above_rules(*this) || is_above_rules(other)) return is_above_rules(*this);
+    return may_at_cluster(Operation::kAlter) ||
+           (caller_.principal == other.caller_.principal && includes(other));
+}
+
 bool Rights::includes(const Rights& earlier) const {
     if (may_all_ || earlier.may_all_) return may_all_;
     const auto takes_away = [&](const access::Rule& rule) {
@@ -125,7 +151,7 @@ std::size_t count_sets_of_rights(const node::Core& core) {
     if (core.view == nullptr) return 1;
     std::set<std::string> principals;
     for (access::Rule& rule : core.view->state().rules().matching({})) {
-        if (rule.permission != access::Permission::kAllow || !is_about_topics(rule)) continue;
+        if (rule.permission != access::Permission::kAllow || !counts_in_sql(rule)) continue;
         principals.insert(std::move(rule.principal));
     }
     return principals.size() + 1;

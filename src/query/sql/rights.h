@@ -13,7 +13,8 @@
 
 namespace dlog::sql {
 
-/// A caller's rights to topics, as they were at one moment. Made on a core, which outlives it.
+/// A caller's rights to topics and to the rules, as they were at one moment. Made on a core, which
+/// outlives it.
 class Rights {
   public:
     Rights(const node::Core& core, access::Caller caller);
@@ -24,6 +25,14 @@ class Rights {
     [[nodiscard]] std::string name() const;
     /// Whether the rules allowed it at that moment.
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
+    [[nodiscard]] bool may_at_cluster(access::Operation operation) const;
+    /// Whether there is a name with which the caller might create a topic.
+    [[nodiscard]] bool may_create_some() const;
+    /// Whether this session may see the other one's statements, and end them. The owner and
+    /// `super.users` oversee all, and those who may alter the cluster oversee all but these.
+    /// Anybody else oversees the same user's sessions that have no further rights: an engine that
+    /// was taken over can ask in the name of each of its users.
+    [[nodiscard]] bool oversees(const Rights& other) const;
     /// False if a rule of `earlier` that allowed something is gone, or a new rule denies some of
     /// it.
     [[nodiscard]] bool includes(const Rights& earlier) const;

@@ -43,6 +43,14 @@ class Session {
     /// notified when that happens; null: nobody is any more.
     virtual void watch_end(port::Notifier* /*changed*/) {}
     [[nodiscard]] virtual bool has_ended() const { return false; }
+    /// Says where the client has connected from and to, for `pg_stat_activity`.
+    virtual void set_addresses(const port::Endpoint& /*client*/, const port::Endpoint& /*server*/) {
+    }
+    /// Returns messages that the client is to get while the session needs input: notifications.
+    /// The notifier of `watch_end` tells when there may be some.
+    [[nodiscard]] virtual Buffer take_notifications() { return {}; }
+    /// The session listens or holds a lock, so its client may be silent for any time.
+    [[nodiscard]] virtual bool may_rest() const { return false; }
     /// Ends what the client has begun. It must be the last call.
     [[nodiscard]] virtual port::Task<void> close() = 0;
 };

@@ -1,16 +1,19 @@
 #include "postgres/cancel_keys.h"
 
 #include "base/assert.h"
+#include "sql/process_numbers.h"
 
 namespace dlog::postgres {
 
-wire::CancelRequest CancelKeys::add(std::uint64_t random) {
+wire::CancelRequest CancelKeys::add(NodeId node, std::uint64_t random) {
     const std::lock_guard lock(mutex_);
     const auto secret = static_cast<std::int32_t>(random);
+    std::int32_t process = 0;
     do {
-        last_process_ = last_process_ == INT32_MAX ? 1 : last_process_ + 1;
-    } while (!entries_.emplace(last_process_, Entry{.secret = secret}).second);
-    return {.process = last_process_, .secret = secret};
+        last_serial_ = last_serial_ % sql::kClientSerialsMost + 1;
+        process = sql::process_number(node, last_serial_);
+    } while (!entries_.emplace(process, Entry{.secret = secret}).second);
+    return {.process = process, .secret = secret};
 }
 
 void CancelKeys::set_session(const wire::CancelRequest& key, sql::Session& session) {
@@ -23,6 +26,11 @@ void CancelKeys::set_session(const wire::CancelRequest& key, sql::Session& sessi
 void CancelKeys::remove(const wire::CancelRequest& key) {
     const std::lock_guard lock(mutex_);
     entries_.erase(key.process);
+}
+
+void CancelKeys::clear_session(const wire::CancelRequest& key) {
+    const std::lock_guard lock(mutex_);
+    entries_.at(key.process).session = nullptr;
 }
 
 void CancelKeys::cancel(const wire::CancelRequest& key) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <mutex>
 
+#include "base/ids.h"
 #include "sql/service.h"
 #include "wire/messages.h"
 
@@ -15,9 +16,11 @@ namespace dlog::postgres {
 class CancelKeys {
   public:
     /// Makes the key of a session that is about to open, whose client is told it.
-    [[nodiscard]] wire::CancelRequest add(std::uint64_t random);
-    /// The key interrupts `session` from now on, until `remove`.
+    [[nodiscard]] wire::CancelRequest add(NodeId node, std::uint64_t random);
+    /// The key interrupts `session` from now on, until `clear_session`.
     void set_session(const wire::CancelRequest& key, sql::Session& session);
+    void clear_session(const wire::CancelRequest& key);
+    /// Another session may get the process number from now on.
     void remove(const wire::CancelRequest& key);
     /// Does nothing for a key that is unknown.
     void cancel(const wire::CancelRequest& key);
@@ -28,7 +31,7 @@ class CancelKeys {
         sql::Session* session = nullptr;  ///< null before it has opened
     };
     std::mutex mutex_;
-    std::int32_t last_process_ = 0;
+    std::int32_t last_serial_ = 0;
     std::map<std::int32_t, Entry> entries_;
 };
 

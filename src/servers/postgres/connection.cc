@@ -117,6 +117,13 @@ port::Task<bool> ClientConnection::await_message() {
             }
             deadline = clock.now() + kMessageMost + seconds(static_cast<std::int64_t>(size >> 20));
         }
+        if (Buffer notifications = session_.take_notifications(); !notifications.empty()) {
+            // `serve` tells the client that its sign-in has ended.
+            if (clock.now() >= ends_) co_return true;
+            if (!co_await send(std::move(notifications))) co_return false;
+            continue;
+        }
+        if (!has_begun && session_.may_rest()) deadline = kNever;
         if (ahead_.empty() && !has_client_finished_ && !is_closing_ &&
             !co_await changed_.wait_until(clock, deadline)) {
             co_await end_because({.sqlstate = "57P05",

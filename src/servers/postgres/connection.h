@@ -22,7 +22,7 @@ namespace dlog::postgres {
 /// statements are short, the engine has the connection, and this core nothing to do.
 class ClientConnection {
   public:
-    /// A session may rest for so long.
+    /// A session may rest for so long, unless it listens or holds a lock.
     static constexpr Duration kIdleMost = seconds(3600);
 
     /// `session` has not been used yet, and outlives the connection.

@@ -37,7 +37,8 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
                         std::move(accepted_client.caller));
     if (!client || core.stopping.is_raised()) co_return;
     client->ends = std::min(client->ends, accepted_client.ends);
-    const wire::CancelRequest cancel_key = self->keys_.add(core.ports.entropy.next());
+    const wire::CancelRequest cancel_key =
+        self->keys_.add(core.config.node_id, core.ports.entropy.next());
     auto session = co_await self->service_.connect(
         core.ports.spawn, client->caller,
         wire::PostgresClient{.parameters = std::move(client->parameters),
@@ -54,6 +55,11 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
         (void)co_await client->connection->write(std::move(parts));
         co_return;
     }
+    port::Endpoint peer;
+    if (port::parse_endpoint(client->connection->peer(), peer) &&
+        accepted_client.listener != nullptr) {
+        (*session)->set_addresses(peer, accepted_client.listener->listen);
+    }
     self->keys_.set_session(cancel_key, **session);
     {
         ClientConnection connection(self->guard_, *std::move(client), **session);
@@ -62,8 +68,9 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
         if (core.stopping.is_raised()) connection.close();
         co_await connection.run();
     }
-    self->keys_.remove(cancel_key);
+    self->keys_.clear_session(cancel_key);
     co_await (*session)->close();
+    self->keys_.remove(cancel_key);
 }
 
 void Gateway::close() {

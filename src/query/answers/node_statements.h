@@ -1,0 +1,78 @@
+/// The statements that a session's node answers: LISTEN and NOTIFY, roles and privileges.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/sql_reader.h"
+#include "engine/client.h"
+#include "engine/engine.h"
+#include "engine/node.h"
+
+namespace dlog::grants {
+struct Statement;
+}
+
+namespace dlog::answers {
+
+/// It also does what the node has to do when a transaction ends, and tells it what the session
+/// does. For one thread at a time. It outlives its statements.
+class NodeStatements {
+  public:
+    using Done = engine::Result<void>;
+    using StatementPtr = std::shared_ptr<engine::Statement>;
+
+    /// `client` outlives it.
+    explicit NodeStatements(engine::Client& client) : client_(client) {}
+
+    /// Returns null for other statements. `first` is the first token of the text.
+    [[nodiscard]] engine::Result<StatementPtr> prepare(engine::Session& session,
+                                                       const SqlToken& first,
+                                                       std::string_view text);
+
+    /// A statement begins, or a message that executes one.
+    static void begin_statement(engine::Session& session, std::string_view text);
+    /// A statement has succeeded. It may have ended a transaction, or gone back to a savepoint.
+    [[nodiscard]] Done end_statement(engine::Session& session, std::string_view tag,
+                                     std::string_view text);
+    /// A statement has failed.
+    void fail(engine::Session& session);
+    /// The session is about to tell its client that it is ready.
+    [[nodiscard]] Done rest(engine::Session& session);
+
+  private:
+    /// What a statement leaves to the end of its transaction. LISTEN begins at once, so that the
+    /// transaction's own notifications come, and is taken back by a rollback.
+    struct Pending {
+        enum class Kind : std::uint8_t { kListen, kListenAgain, kUnlisten, kUnlistenAll, kAccess };
+        Kind kind;
+        std::string channel = {};
+    };
+
+    [[nodiscard]] engine::Result<StatementPtr> prepare_listen(engine::Session& session,
+                                                              SqlReader reader, bool is_on);
+    [[nodiscard]] engine::Result<StatementPtr> prepare_notify(engine::Session& session,
+                                                              SqlReader reader);
+    [[nodiscard]] Done change_access(engine::Session& session, const grants::Statement& statement,
+                                     const std::string& text);
+    [[nodiscard]] Done add(Pending pending);
+    [[nodiscard]] std::int32_t access_count() const;
+    void follow_savepoints(engine::Node& node, std::string_view tag, std::string_view text);
+    /// Takes back all but the first `count` of `pending_`.
+    void take_back(engine::Node& node, std::size_t count);
+    [[nodiscard]] Done end_transaction(engine::Node& node, bool is_committed);
+
+    engine::Client& client_;
+    std::vector<Pending> pending_;
+    /// Those that were set while something was pending, each with the size of `pending_`.
+    std::vector<std::pair<std::string, std::size_t>> savepoints_;
+    bool has_staged_access_ = false;
+    bool has_failed_ = false;
+};
+
+}  // namespace dlog::answers

@@ -1,0 +1,32 @@
+/// Any text as a statement that an engine sends: it is refused or planned, and never opens a
+/// cluster that has rules.
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/assert.h"
+#include "grants/plan.h"
+#include "grants/statement.h"
+
+using namespace dlog;
+using namespace dlog::grants;
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    const std::string_view text(reinterpret_cast<const char*>(data), size);
+    (void)without_password(text);
+    const auto statement = parse_statement(text);
+    if (!statement || !*statement) return 0;
+    Access access{
+        .policy = {.is_open_without_rules = true}, .caller = {}, .rules = {}, .users = {"ann"}};
+    access.rules.add_role("staff");
+    access.rules.add(
+        {.resource_name = "t", .principal = "Role:staff", .operation = access::Operation::kRead});
+    const Tables tables = {{"t", {}}, {"s", {.is_sequence = true, .owner = "t"}}};
+    const std::optional<std::set<std::string>> seen;
+    (void)plan_statement(**statement, {tables, seen}, access);
+    DLOG_ASSERT(access.rules.size() > 0);
+    return 0;
+}

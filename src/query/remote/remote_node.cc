@@ -1,0 +1,192 @@
+#include "remote/remote_node.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "channel/node_messages.h"
+#include "grants/statement.h"
+
+namespace dlog::remote {
+
+using engine::Result;
+using engine::SessionPhase;
+
+namespace {
+
+/// No name of a role is longer.
+constexpr std::size_t kRoleBytesMost = 1024;
+
+std::int64_t now_us() {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
+}
+
+}  // namespace
+
+template <class Message>
+Result<Message> RemoteNode::ask_alone(const channel::ToNode& question) {
+    const std::lock_guard lock(question_mutex_);
+    DLOG_TRY_ASSIGN(auto told, ask<Message>(link_, session_, question));
+    return std::move(told.message);
+}
+
+Result<bool> RemoteNode::lock(const engine::Lock& lock, bool is_for_transaction,
+                              std::int64_t wait_ms) {
+    (is_for_transaction ? has_transaction_locks_ : has_session_locks_) = true;
+    auto question = channel::lock_as<channel::TakeLock>(lock);
+    question.is_for_transaction = is_for_transaction;
+    DLOG_TRY_ASSIGN(const auto at_once, ask_alone<channel::Truth>(question));
+    if (at_once.is_true || wait_ms <= 0) return at_once.is_true;
+    if (!hooks_.begin_wait()) {
+        return std::unexpected(
+            engine::Error{.sqlstate = "53000",  // insufficient_resources
+                          .message = "too many statements wait for advisory locks",
+                          .hint = "Try again later, or ask with pg_try_advisory_lock."});
+    }
+    question.wait_ms = static_cast<std::int32_t>(std::min(wait_ms, kNoTimeLimit));
+    const auto later = ask_alone<channel::Truth>(question);
+    hooks_.end_wait();
+    if (!later) return std::unexpected(later.error());
+    return later->is_true;
+}
+
+Result<bool> RemoteNode::unlock(const engine::Lock& lock) {
+    DLOG_TRY_ASSIGN(const auto told,
+                    ask_alone<channel::Truth>(channel::lock_as<channel::ReleaseLock>(lock)));
+    return told.is_true;
+}
+
+Result<void> RemoteNode::unlock_all(bool is_for_transaction) {
+    std::atomic<bool>& has_locks = is_for_transaction ? has_transaction_locks_ : has_session_locks_;
+    if (!has_locks) return {};
+    has_locks = false;
+    channel::ReleaseLocks question;
+    question.is_for_transaction = is_for_transaction;
+    DLOG_TRY(ask_alone<channel::Done>(question));
+    return {};
+}
+
+Result<std::vector<engine::SessionLock>> RemoteNode::locks() {
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::LockList>(channel::ListLocks()));
+    return channel::locks_in(told);
+}
+
+void RemoteNode::note_statement(std::string_view text) {
+    const std::int64_t now = now_us();
+    const std::lock_guard lock(mutex_);
+    activity_.phase = SessionPhase::kActive;
+    activity_.statement = text.substr(0, engine::Activity::kTextBytesMost);
+    if (activity_.transaction_start_us == 0) activity_.transaction_start_us = now;
+    activity_.statement_start_us = now;
+    activity_.change_us = now;
+}
+
+void RemoteNode::note_rest(SessionPhase phase, std::string_view application) {
+    const std::int64_t now = now_us();
+    const std::lock_guard lock(mutex_);
+    activity_.phase = phase;
+    activity_.application = application.substr(0, engine::Activity::kTextBytesMost);
+    if (phase == SessionPhase::kIdle) activity_.transaction_start_us = 0;
+    activity_.change_us = now;
+}
+
+engine::Activity RemoteNode::activity() {
+    std::unique_lock lock(mutex_);
+    engine::Activity activity = activity_;
+    lock.unlock();
+    activity.statement = grants::without_password(activity.statement);
+    return activity;
+}
+
+Result<std::vector<engine::SessionInfo>> RemoteNode::sessions() {
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::SessionList>(channel::ListSessions()));
+    return channel::sessions_in(told);
+}
+
+Result<engine::SessionInfo> RemoteNode::own_session() {
+    channel::ListSessions question;
+    question.is_only_own = true;
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::SessionList>(question));
+    if (told.sessions.size() != 1) return std::unexpected(other_answer());
+    return channel::sessions_in(told).front();
+}
+
+Result<bool> RemoteNode::signal(std::int32_t process, bool is_termination) {
+    channel::SignalSession question;
+    question.process = process;
+    question.is_termination = is_termination;
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::Truth>(question));
+    return told.is_true;
+}
+
+Result<void> RemoteNode::prepare_to_notify() {
+    DLOG_TRY(ask_alone<channel::Done>(channel::PrepareToNotify()));
+    return {};
+}
+
+Result<void> RemoteNode::set_listening(const std::string& channel, bool is_on) {
+    if (is_on) hooks_.give_connection_back();
+    channel::SetListening question;
+    question.name = channel;
+    question.is_on = is_on;
+    DLOG_TRY(ask_alone<channel::Done>(question));
+    const std::lock_guard lock(mutex_);
+    if (is_on) {
+        channels_.insert(channel);
+    } else {
+        channels_.erase(channel);
+    }
+    return {};
+}
+
+bool RemoteNode::is_listening(const std::string& channel) {
+    const std::lock_guard lock(mutex_);
+    return channels_.contains(channel);
+}
+
+std::vector<std::string> RemoteNode::channels() {
+    const std::lock_guard lock(mutex_);
+    return {channels_.begin(), channels_.end()};
+}
+
+Result<std::vector<engine::Role>> RemoteNode::roles() {
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::RoleList>(channel::ListRoles()));
+    if (told.roles.empty()) return std::unexpected(other_answer());
+    return channel::roles_in(told);
+}
+
+Result<std::vector<engine::TableRights>> RemoteNode::grants() {
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::RightList>(channel::ListGrants()));
+    return channel::rights_in(told).tables;
+}
+
+Result<engine::UserRights> RemoteNode::rights_of(const std::string& role) {
+    channel::ListRights question;
+    question.role = role.substr(0, kRoleBytesMost);
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::RightList>(question));
+    return channel::rights_in(told);
+}
+
+Result<std::vector<engine::Error>> RemoteNode::stage_access(const engine::AccessChange& change) {
+    channel::StageAccess question;
+    question.text = as_bytes(change.text);
+    question.earlier_count = change.earlier_count;
+    question.seen_tables = change.seen_tables;
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::WarningList>(question));
+    std::vector<engine::Error> warnings;
+    for (const auto& one : told.warnings) {
+        warnings.push_back({.sqlstate = one.sqlstate, .message = one.message, .hint = one.hint});
+    }
+    return warnings;
+}
+
+Result<void> RemoteNode::commit_access(std::int32_t count) {
+    channel::CommitAccess question;
+    question.count = count;
+    DLOG_TRY(ask_alone<channel::Done>(question));
+    return {};
+}
+
+}  // namespace dlog::remote

@@ -1,0 +1,348 @@
+"""What the node answers for sessions of SQL: advisory locks, activity, notifications, roles and privileges."""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import signal
+import subprocess
+
+import psycopg
+import pytest
+from node import BINARY, NodeCluster, wait_until
+from sql_clients import connect
+from sql_rights_test import PASSWORD, Guarded
+
+
+@pytest.fixture(scope="module")
+def guarded(tmp_path_factory):
+    made = Guarded(tmp_path_factory.mktemp("sessions"))
+    with made.node:
+        made.ask("root", "CREATE TABLE open (n BIGINT)", "CREATE TABLE secret (id BIGINT PRIMARY KEY)")
+        yield made
+
+
+@pytest.fixture
+def session(guarded):
+    """Opens sessions that end with the test."""
+    with contextlib.ExitStack() as stack:
+        yield lambda user: stack.enter_context(contextlib.closing(guarded.connect(user)))
+
+
+@pytest.fixture
+def beside():
+    """Runs a statement on another thread."""
+    pool = concurrent.futures.ThreadPoolExecutor(100)
+    yield lambda connection, statement: pool.submit(outcome, connection, statement)
+    pool.shutdown(wait=False)
+
+
+def one(connection, statement: str, *values):
+    return connection.execute(statement, values or None).fetchone()[0]
+
+
+def outcome(connection, statement: str) -> str:
+    """The SQLSTATE of the error, or "done"."""
+    try:
+        connection.execute(statement)
+    except psycopg.Error as error:
+        return error.sqlstate or "closed"
+    return "done"
+
+
+def await_waiting(connection, count: int) -> None:
+    waiting = "SELECT count(*) FROM pg_locks WHERE NOT granted"
+    wait_until(lambda: one(connection, waiting) == count, "statements that wait for a lock", 20)
+
+
+def heard(connection, count: int) -> list[tuple[str, str]]:
+    return [(told.channel, told.payload) for told in connection.notifies(timeout=20, stop_after=count)]
+
+
+def dlog(guarded, *words: str, text: str = "") -> str:
+    command = [BINARY, *words, "--bootstrap", f"unix:{guarded.node.data}/dlog.sock"]
+    return subprocess.run(command, input=text, check=True, capture_output=True, text=True, timeout=60).stdout
+
+
+def test_a_lock_excludes_the_sessions_of_other_engines(session, beside):
+    root, bob = session("root"), session("bob")
+    root.execute("SELECT pg_advisory_lock(1), pg_advisory_lock(1), pg_advisory_lock_shared(2, -3)")
+    assert not one(bob, "SELECT pg_try_advisory_lock(1)") and not one(bob, "SELECT pg_advisory_unlock(1)")
+    assert one(bob, "SELECT pg_try_advisory_xact_lock_shared(2, -3)")
+    locks = "SELECT classid, objid, objsubid, mode, pid FROM pg_locks ORDER BY 1"
+    pid = root.info.backend_pid
+    assert bob.execute(locks).fetchall() == [(0, 1, 1, "ExclusiveLock", pid), (2, 2**32 - 3, 2, "ShareLock", pid)]
+    waiting = beside(bob, "SELECT pg_advisory_lock(1)")
+    await_waiting(root, 1)
+    assert one(root, "SELECT pg_blocking_pids(%s)", bob.info.backend_pid) == [pid]
+    assert one(root, "SELECT pg_advisory_unlock(1)")
+    await_waiting(root, 1)
+    root.close()
+    assert waiting.result(20) == "done"
+
+
+def test_a_lock_of_a_transaction_ends_with_it(session):
+    root, bob = session("root"), session("bob")
+    for end in ["COMMIT", "ROLLBACK", "COMMIT; BEGIN"]:
+        root.execute("BEGIN; SELECT pg_advisory_xact_lock(4); SELECT pg_advisory_unlock_all()")
+        assert not one(bob, "SELECT pg_try_advisory_xact_lock(4)")
+        root.execute(end)
+        assert one(bob, "SELECT pg_try_advisory_xact_lock(4)"), end
+
+
+def test_a_wait_ends_by_cancel_time_limit_and_deadlock(session, beside):
+    root, bob = session("root"), session("bob")
+    root.execute("SELECT pg_advisory_lock(5)")
+    bob.execute("SELECT pg_advisory_lock(6)")
+    waiting = beside(bob, "SELECT pg_advisory_lock(5)")
+    await_waiting(root, 1)
+    assert outcome(root, "SELECT pg_advisory_lock(6)") == "40P01"
+    bob.cancel()
+    assert waiting.result(20) == "57014"
+    for setting, state in [("statement_timeout", "57014"), ("lock_timeout", "55P03")]:
+        bob.execute(f"SET {setting} = '100ms'")
+        assert outcome(bob, "SELECT pg_advisory_lock(5)") == state
+        bob.execute(f"RESET {setting}")
+    await_waiting(root, 0)
+
+
+def test_statements_that_wait_leave_threads_for_the_holder(session, beside):
+    holder = session("bob")
+    holder.execute("SELECT pg_advisory_lock(7)")
+    waiting = [beside(session("bob"), "SELECT pg_advisory_xact_lock(7)") for _ in range(64)]
+    await_waiting(holder, 64)
+    assert outcome(session("bob"), "SELECT pg_advisory_lock(7)") == "53000"
+    holder.execute("DISCARD ALL")
+    assert {each.result(20) for each in waiting} == {"done"}
+
+
+def test_locks_are_limited_and_go_with_their_engine(guarded, session):
+    root, bob = session("root"), session("bob")
+    others = set(guarded.node.engines)
+    di = session("di")
+    (engine,) = set(guarded.node.engines) - others
+    assert outcome(di, "SELECT count(pg_advisory_lock(range)) FROM range(100, 10000)") == "53200"
+    assert one(bob, "SELECT pg_try_advisory_lock(99)") and not one(bob, "SELECT pg_try_advisory_lock(100)")
+    os.kill(engine, signal.SIGKILL)
+    wait_until(lambda: one(root, "SELECT count(*) FROM pg_locks") == 1, "the end of its locks", 20)
+
+
+def test_statements_of_others_are_hidden_and_untouchable(session, beside):
+    root, bob, other_bob = session("root"), session("bob"), session("bob")
+    root.execute("SET application_name = 'vault'; BEGIN")
+    root.execute("SELECT 'pin-4711', pg_advisory_xact_lock(8)")
+    row = "SELECT usename, application_name, state, query, client_addr::text FROM pg_stat_activity WHERE pid = %s"
+    pid = root.info.backend_pid
+    assert bob.execute(row, [pid]).fetchone() == (None, "", None, "<insufficient privilege>", None)
+    seen = session("root").execute(row, [pid]).fetchone()
+    assert seen == ("root", "vault", "idle in transaction", "SELECT 'pin-4711', pg_advisory_xact_lock(8)", "127.0.0.1")
+    for function in ["pg_cancel_backend", "pg_terminate_backend"]:
+        assert outcome(bob, f"SELECT {function}({pid})") == "42501"
+        assert not one(bob, f"SELECT {function}(1)")
+    waiting = beside(other_bob, "SELECT pg_advisory_lock(8)")
+    await_waiting(bob, 1)
+    assert one(bob, "SELECT wait_event FROM pg_stat_activity WHERE pid = %s", other_bob.info.backend_pid) == "advisory"
+    assert one(bob, "SELECT pg_cancel_backend(%s)", other_bob.info.backend_pid)
+    assert waiting.result(20) == "57014"
+    assert one(root, "SELECT pg_terminate_backend(%s, 20000)", other_bob.info.backend_pid)
+    assert outcome(other_bob, "SELECT 1") == "57P01"
+    assert one(bob, "SELECT inet_server_port()") == bob.info.port
+
+
+def test_an_engine_that_hangs_does_not_hang_the_list_of_sessions(guarded, session):
+    root = session("root")
+    guarded.dlog("acl", "add", "--allow", "cy", "--operation", "read", "--topic", "only-cy")
+    others = set(guarded.node.engines)
+    session("cy")
+    (engine,) = set(guarded.node.engines) - others
+    os.kill(engine, signal.SIGSTOP)
+    try:
+        assert one(root, "SELECT state FROM pg_stat_activity WHERE usename = 'cy'") is None
+    finally:
+        os.kill(engine, signal.SIGCONT)
+
+
+def test_notifications_come_at_commit_to_a_client_that_only_waits(session):
+    listener, sender = session("root"), session("root")
+    listener.execute('LISTEN a; LISTEN "B"')
+    listener.execute("BEGIN; LISTEN c; UNLISTEN a; ROLLBACK")
+    assert listener.execute("SELECT pg_listening_channels()").fetchall() == [("B",), ("a",)]
+    sender.execute("BEGIN; NOTIFY a, 'never'; ROLLBACK; NOTIFY c")
+    sender.execute("BEGIN; NOTIFY a, 'one'; NOTIFY a, 'one'; INSERT INTO secret VALUES (1)")
+    sender.execute("SELECT pg_notify('B', %s)", ["two"])
+    listener.execute("SELECT 1")
+    assert not list(listener.notifies(timeout=0))
+    sender.execute("COMMIT")
+    assert heard(listener, 2) == [("a", "one"), ("B", "two")]
+    assert one(listener, "SELECT count(*) FROM secret WHERE id = 1") == 1
+    assert outcome(sender, "SELECT pg_notify('a', repeat('x', 8000))") == "22023"
+
+
+def test_a_listener_hears_nothing_within_a_transaction_and_itself_at_once(session):
+    listener, sender = session("root"), session("root")
+    got = []
+    listener.add_notify_handler(lambda told: got.append((told.payload, told.pid)))
+    listener.execute("LISTEN a")
+    listener.execute("BEGIN")
+    sender.execute("NOTIFY a, 'early'")
+    listener.execute("NOTIFY a, 'own'")
+    assert not got
+    listener.execute("COMMIT")
+    assert got == [("early", sender.info.backend_pid), ("own", listener.info.backend_pid)]
+    listener.execute("UNLISTEN *")
+    listener.execute("NOTIFY a")
+    assert len(got) == 2
+
+
+def test_kafka_clients_send_and_follow_notifications(guarded, session):
+    listener = session("root")
+    listener.execute("LISTEN news")
+    records = b"news:with\0zero\nnews:\xff\nnews:" + b"x" * 8000 + b"\nnews:good\n"
+    produce = ["kcat", "-P", "-b", guarded.node.bootstrap, "-t", "__notifications", "-K", ":", "-z", "gzip"]
+    subprocess.run(produce, input=records, check=True, timeout=60)
+    assert heard(listener, 1) == [("news", "good")]
+    listener.execute("NOTIFY news, 'from SQL'")
+    assert heard(listener, 1) == [("news", "from SQL")]
+    consume = ["kcat", "-C", "-e", "-q", "-b", guarded.node.bootstrap, "-t", "__notifications", "-K", ":"]
+    assert subprocess.run(consume, capture_output=True, timeout=60).stdout.endswith(b"news:from SQL\n")
+    dlog(guarded, "topic", "delete", "__notifications")
+    session("root").execute("NOTIFY news, 'anew'")
+    assert heard(listener, 1) == [("news", "anew")]
+
+
+def test_notifications_follow_the_rules(session):
+    root, bob = session("root"), session("bob")
+    assert [outcome(bob, "LISTEN a"), outcome(bob, "NOTIFY a")] == ["42501", "42501"]
+    root.execute("GRANT SELECT ON __notifications TO cy")
+    cy = session("cy")
+    assert [outcome(cy, "LISTEN a"), outcome(cy, "NOTIFY a")] == ["done", "42501"]
+    root.execute("REVOKE SELECT ON __notifications FROM cy")
+    root.execute("NOTIFY a, 'pin-4711'")
+    with pytest.raises(psycopg.OperationalError):
+        heard(cy, 1)
+
+
+def test_a_listener_that_falls_far_behind_is_ended(session):
+    listener, sender = session("root"), session("root")
+    listener.execute("LISTEN flood")
+    listener.execute("BEGIN")
+    sender.execute("SELECT count(pg_notify('flood', range || repeat('x', 7900))) FROM range(4300)")
+    there = f"SELECT count(*) FROM pg_stat_activity WHERE pid = {listener.info.backend_pid}"
+    wait_until(lambda: one(sender, there) == 0, "the end of the listener", 20)
+    assert outcome(listener, "COMMIT") == "54000"
+
+
+def test_roles_and_grants_are_the_rules_of_dlog_acl(guarded, session):
+    root = session("root")
+    root.execute(f"CREATE ROLE readers; CREATE USER eve PASSWORD '{PASSWORD}'; GRANT readers TO eve")
+    root.execute("GRANT SELECT ON secret TO readers")
+    assert "allow read on topic 'secret' to Role:readers" in dlog(guarded, "acl", "list")
+    eve = session("eve")
+    assert [outcome(eve, "SELECT * FROM secret"), outcome(eve, "INSERT INTO secret VALUES (9)")] == ["done", "42501"]
+    asked = """SELECT has_table_privilege('secret', 'SELECT'), has_table_privilege('secret', 'INSERT, DELETE'),
+        has_schema_privilege('public', 'CREATE'), pg_has_role('readers', 'MEMBER'), pg_has_role('dlog', 'USAGE')"""
+    assert eve.execute(asked).fetchone() == (True, False, False, True, False)
+    of_user = "SELECT has_table_privilege(%s, oid, 'SELECT') FROM pg_class WHERE relname = 'secret'"
+    assert one(root, of_user, "eve") and not one(root, of_user, "bob")
+    assert eve.execute("SELECT * FROM dlog_table_grants()").fetchall() == [("readers", "secret", "SELECT")]
+    assert one(eve, "SELECT list(rolname ORDER BY rolname) FROM pg_roles") == ["dlog", "eve", "readers"]
+    assert outcome(eve, "SELECT has_table_privilege('bob', 'secret', 'SELECT')") == "42704"
+    root.execute("DROP USER eve")
+    assert outcome(eve, "SELECT 1") == "57P01"
+    with pytest.raises(psycopg.OperationalError):
+        session("eve")
+    audit = [json.loads(line) for line in dlog(guarded, "consume", "__audit").splitlines()]
+    actions = {event["action"] for event in audit if event["principal"] == "User:root" and event["event"] == "change"}
+    assert {"CreateAcls", "AlterUserScramCredentials", "IncrementalAlterConfigs"} <= actions
+
+
+def test_a_grant_takes_effect_at_commit(session):
+    root = session("root")
+    has = "SELECT has_table_privilege('cy', 'open', 'SELECT'), has_table_privilege('cy', 'secret', 'SELECT')"
+    root.execute("BEGIN; GRANT SELECT ON secret TO cy; ROLLBACK")
+    assert outcome(root, "BEGIN; GRANT SELECT ON secret TO cy; SELECT nothing") == "42703"
+    root.execute("COMMIT")
+    root.execute("BEGIN; GRANT SELECT ON open TO cy")
+    assert session("root").execute(has).fetchone() == (False, False)
+    root.execute("COMMIT")
+    assert root.execute(has).fetchone() == (True, False)
+    assert outcome(root, "BEGIN READ ONLY; REVOKE SELECT ON open FROM cy") == "25006"
+
+
+def test_a_grant_follows_savepoints_and_tables_of_its_transaction(session):
+    root = session("root")
+    root.execute("""BEGIN; CREATE TABLE people (id serial PRIMARY KEY, mail text UNIQUE); CREATE ROLE clerks ROLE di;
+        GRANT ALL ON people TO clerks; SAVEPOINT a; GRANT SELECT ON secret TO clerks; ROLLBACK TO a; COMMIT""")
+    di = session("di")
+    insert = "INSERT INTO people (mail) VALUES ('a')"
+    assert [outcome(di, insert), outcome(di, insert)] == ["done", "23505"]
+    assert [outcome(di, "SELECT * FROM secret"), outcome(di, "DROP TABLE people")] == ["42501", "42501"]
+    root.execute("DROP ROLE clerks")
+    root.execute("BEGIN; CREATE TABLE early (n INT); CREATE ROLE wide")
+    root.execute("GRANT SELECT ON ALL TABLES IN SCHEMA public TO wide")
+    root.execute("CREATE TABLE late (n INT); COMMIT")
+    has = "SELECT has_table_privilege('wide', 'early', 'SELECT'), has_table_privilege('wide', 'late', 'SELECT')"
+    assert root.execute(has).fetchone() == (True, False)
+
+
+def test_a_stranger_changes_no_rights_and_learns_nothing_by_trying(guarded, session):
+    bob = session("bob")
+    rules = dlog(guarded, "acl", "list")
+    for statement in [
+        "GRANT SELECT ON secret TO bob", "GRANT SELECT ON nowhere TO nobody", "ALTER ROLE bob SUPERUSER",
+        "DROP USER root", "ALTER USER root PASSWORD 'x'", "CREATE ROLE mine",
+        "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC",
+    ]:  # fmt: skip
+        assert outcome(bob, statement) == "42501", statement
+    for statement in ["SET ROLE root", "SET SESSION AUTHORIZATION root"]:
+        assert outcome(bob, statement) == "0A000", statement
+    assert outcome(bob, "SELECT set_config('role', 'root', false)") == "55P02"
+    bob.execute("SET ROLE bob; RESET ROLE; SET SESSION AUTHORIZATION DEFAULT")
+    assert dlog(guarded, "acl", "list") == rules
+    refusal = '"event":"refusal","principal":"User:bob","host":"127.0.0.1","client_id":"dlog-sql","action":"GRANT"'
+    wait_until(lambda: refusal in dlog(guarded, "consume", "__audit"), "the refusal in the audit", 20)
+
+
+def test_an_administrator_shares_no_engine_with_other_users(guarded, session):
+    session("di")
+    guarded.dlog("user", "add", "fay", "--password-file", str(guarded.node.data.parent.parent / "password"))
+    guarded.dlog("acl", "add", "--allow", "fay", "--operation", "alter", "--cluster")
+    others = set(guarded.node.engines)
+    session("fay")
+    assert set(guarded.node.engines) - others
+
+
+def test_no_password_is_shown_or_logged(guarded, session):
+    root, other = session("root"), session("root")
+    for statement in ["CREATE USER gil PASSWORD 'tulip-4711'", "ALTER USER gil PASSWORD tulip-4711"]:
+        outcome(root, statement)
+        shown = one(other, "SELECT query FROM pg_stat_activity WHERE pid = %s", root.info.backend_pid)
+        assert shown.endswith("USER gil PASSWORD ...")
+    assert "tulip" not in guarded.node.log + dlog(guarded, "consume", "__audit")
+
+
+@pytest.mark.nightly
+def test_locks_and_notifications_reach_all_nodes(tmp_path, beside):
+    with NodeCluster(tmp_path) as cluster:
+        nodes = list(cluster.nodes.values())
+        first, second, third = (connect(node) for node in nodes)
+        first.execute("LISTEN a")
+        second.execute("NOTIFY a, 'far'")
+        assert heard(first, 1) == [("a", "far")]
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            for key in range(100, 130):
+                ask = f"SELECT pg_try_advisory_lock({key})"
+                assert sum(pool.map(one, [first, second, third], [ask] * 3)) == 1
+        first.execute("SELECT pg_advisory_lock(1)")
+        assert not one(second, "SELECT pg_try_advisory_lock(1)")
+        first.execute("SELECT pg_advisory_unlock(1)")
+        assert one(second, "SELECT pg_try_advisory_lock(1)")
+        waiting = beside(first, "SELECT pg_advisory_lock(1)")
+        nodes[1].kill()
+        assert waiting.result(60) == "done"
+        # Alone, the first node cannot know that the others do not give the lock away.
+        nodes[2].kill()
+        with pytest.raises(psycopg.OperationalError):
+            heard(first, 1)
+        assert "too few nodes confirm its advisory lock" in nodes[0].log
+        assert outcome(connect(nodes[0]), "SELECT pg_try_advisory_lock(2)") == "57P03"
