@@ -43,7 +43,11 @@ constexpr std::string_view kMacros[] = {
     // `postgres_names` writes calls of these two.
     R"(dlog_any(item, list) AS CASE WHEN list_contains(list, item) THEN true
         WHEN len(list) = 0 OR (item IS NOT NULL AND list_count(list) = len(list)) THEN false END)",
-    "dlog_is_vector(list) AS (typeof(list) IN ('int2vector', 'oidvector'))::INTEGER",
+    // PostgreSQL's `name` is a vector of letters.
+    "dlog_is_vector(list) AS (typeof(list) IN ('int2vector', 'oidvector', 'VARCHAR'))::INTEGER",
+    // A page and a place in it, for `row_places`.
+    R"(dlog_row_place(n) AS CASE WHEN n >= 0 THEN '(' || (n >> 15) || ',' || ((n & 32767) + 1) || ')'
+        ELSE error('a row has no ctid before its transaction commits') END)",
     // Arrays and types
     R"(_pg_expandarray(list) AS
         unnest(list_transform(list, lambda x, n: {'x': x, 'n': n::INTEGER})))",
@@ -91,6 +95,7 @@ constexpr std::string_view kMacros[] = {
     "pg_tablespace_location(tablespace) AS ''",
     "txid_current() AS current_transaction_id()::BIGINT",
     "pg_is_in_recovery() AS false",
+    "pg_is_wal_replay_paused() AS false",
     "pg_encoding_to_char(encoding) AS CASE encoding WHEN 6 THEN 'UTF8' ELSE '' END",
     "pg_char_to_encoding(name) AS CASE WHEN upper(name) IN ('UTF8', 'UTF-8') THEN 6 ELSE -1 END",
     "pg_encoding_max_length(encoding) AS CASE encoding WHEN 6 THEN 4 END",

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include <duckdb/catalog/catalog_entry/index_catalog_entry.hpp>
-#include <duckdb/catalog/catalog_entry/sequence_catalog_entry.hpp>
 #include <duckdb/catalog/catalog_entry/view_catalog_entry.hpp>
 #include <duckdb/parser/constraints/list.hpp>
 #include <duckdb/parser/parsed_data/create_view_info.hpp>
@@ -18,6 +17,7 @@
 #include "base/quotes.h"
 #include "duck/postgres_sql.h"
 #include "duck/rules.h"
+#include "duck/sequences.h"
 #include "duck/statement_walk.h"
 #include "duck/transaction.h"
 #include "schema/comments.h"
@@ -119,16 +119,6 @@ RelationSource source_of(const duckdb::ViewCatalogEntry& view) {
     for (std::size_t i = 0; i < std::min(fields.size(), view.aliases.size()); ++i)
         fields[i].name = view.aliases[i];
     return source;
-}
-
-RelationSource source_of(const duckdb::SequenceCatalogEntry& sequence) {
-    const duckdb::SequenceData data = sequence.GetData();
-    return temporary_source({.name = sequence.name,
-                             .sequence = schema::sequence_text({.increment = data.increment,
-                                                                .least = data.min_value,
-                                                                .most = data.max_value,
-                                                                .start = data.start_value,
-                                                                .is_cycling = data.cycle})});
 }
 
 // ---- Views
@@ -273,9 +263,9 @@ void add_temporary_sources(duckdb::ClientContext& context, std::vector<RelationS
                               : temporary_source(topic_of(entry.Cast<duckdb::TableCatalogEntry>(),
                                                           indexes[entry.name])));
     });
-    schema.Scan(context, CatalogType::SEQUENCE_ENTRY, [&](duckdb::CatalogEntry& entry) {
-        sources.push_back(source_of(entry.Cast<duckdb::SequenceCatalogEntry>()));
-    });
+    for (const std::string& name : temporary_sequence_names(context))
+        sources.push_back(temporary_source(
+            {.name = name, .sequence = schema::sequence_text(*temporary_sequence(context, name))}));
 }
 
 void describe_views(duckdb::ClientContext& context, std::span<RelationSource> topics) {

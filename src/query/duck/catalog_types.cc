@@ -37,8 +37,13 @@ LogicalType named(LogicalType type, std::string_view name) {
     return type;
 }
 
+/// Drivers have to be told that a column has oids, also in the answer that tells them of types.
+LogicalType oid_type() {
+    return named(LogicalType::BIGINT, "oid");
+}
+
 LogicalType vector_type(bool has_oids) {
-    return named(LogicalType::LIST(has_oids ? LogicalType::INTEGER : LogicalType::SMALLINT),
+    return named(LogicalType::LIST(has_oids ? oid_type() : LogicalType::SMALLINT),
                  kVectorTypes.at(has_oids ? 1 : 0));
 }
 
@@ -56,6 +61,12 @@ struct ObjectCast : duckdb::BoundCastData {
     duckdb::ClientContext& context;
     ObjectKind kind;
 };
+
+std::vector<pgcatalog::Role> roles_for(const ObjectCast& cast) {
+    if (cast.kind != ObjectKind::kRole) return {};
+    std::vector<pgcatalog::Role> roles{{pgcatalog::kOwnerOid, std::string(pgcatalog::kOwner)}};
+    return roles;
+}
 
 /// Casts each value that is not NULL. `cast` takes it, and returns an `engine::Result` of a `Cell`.
 template <class Cast>
@@ -82,7 +93,8 @@ bool cast_each(Vector& source, Vector& result, idx_t count, CastParameters& para
 bool object_to_name(Vector& source, Vector& result, idx_t count, CastParameters& parameters) {
     const auto& cast = parameters.cast_data->Cast<ObjectCast>();
     const auto catalog = SessionCatalog::of(cast.context);
-    const pgcatalog::Viewer viewer = viewer_of(cast.context, *catalog);
+    const auto roles = roles_for(cast);
+    const pgcatalog::Viewer viewer = viewer_of(cast.context, *catalog, roles);
     return cast_each(source, result, count, parameters, [&](const Value& oid) {
         return engine::Result<pgcatalog::Cell>(
             pgcatalog::object_name(viewer, cast.kind, oid.GetValueUnsafe<std::int32_t>()));
@@ -92,7 +104,8 @@ bool object_to_name(Vector& source, Vector& result, idx_t count, CastParameters&
 bool name_to_object(Vector& source, Vector& result, idx_t count, CastParameters& parameters) {
     const auto& cast = parameters.cast_data->Cast<ObjectCast>();
     const auto catalog = SessionCatalog::newest(cast.context);
-    const pgcatalog::Viewer viewer = viewer_of(cast.context, *catalog);
+    const auto roles = roles_for(cast);
+    const pgcatalog::Viewer viewer = viewer_of(cast.context, *catalog, roles);
     return cast_each(source, result, count, parameters, [&](const Value& name) {
         return engine::Result<pgcatalog::Cell>(
             pgcatalog::find_object(viewer, cast.kind, duckdb::StringValue::Get(name)));
@@ -163,10 +176,12 @@ void add_catalog_types(duckdb::ClientContext& context) {
         casts.RegisterCastFunction(LogicalType::VARCHAR, type, bind_object_cast, kTextCost);
         allow(type, LogicalType::INTEGER, kNumberCost);
         allow(type, LogicalType::BIGINT, kNumberCost + 1);
-        for (const LogicalType number :
-             {LogicalType::INTEGER, LogicalType::UINTEGER, LogicalType::BIGINT})
+        for (const LogicalType& number :
+             duckdb::vector<LogicalType>{LogicalType::INTEGER, LogicalType::BIGINT, oid_type()})
             allow(number, type, kTextCost);
     }
+    allow(oid_type(), LogicalType::BIGINT, kNumberCost);
+    allow(oid_type(), LogicalType::INTEGER, kNumberCost + 1);
     for (const bool has_oids : {false, true}) {
         const LogicalType type = vector_type(has_oids);
         add_type(context, type.GetAlias(), type);
@@ -197,8 +212,9 @@ LogicalType column_type(pgcatalog::Oid type) {
         case kInt2:
             return LogicalType::SMALLINT;
         case kInt4:
-        case kOid:
             return LogicalType::INTEGER;
+        case kOid:
+            return oid_type();
         case kInt8:
         case kXid:
             return LogicalType::BIGINT;
@@ -245,8 +261,6 @@ void set_cell(Vector& vector, std::size_t row, const pgcatalog::Cell& cell, bool
             return set(std::int16_t());
         case duckdb::PhysicalType::INT32:
             return set(std::int32_t());
-        case duckdb::PhysicalType::UINT32:
-            return set(std::uint32_t());
         case duckdb::PhysicalType::INT64:
             return set(std::int64_t());
         case duckdb::PhysicalType::FLOAT:

@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <map>
 
+#include <duckdb/parser/expression/cast_expression.hpp>
+#include <duckdb/parser/expression/parameter_expression.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
 
 #include "base/sql_lexer.h"
 #include "duck/column_names.h"
+#include "duck/statement_walk.h"
 #include "duck/table.h"
 #include "forms/fields.h"
 #include "forms/types.h"
@@ -150,6 +153,21 @@ void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStateme
     for (std::size_t i = 0; i < columns.size(); ++i)
         if (const auto type = cast_type_text(statement, expressions[i]); !type.empty())
             declare(columns[i], type);
+}
+
+void declare_parameters(std::span<engine::Column> parameters, duckdb::SQLStatement& statement) {
+    if (std::ranges::count(parameters, Type::kInt64, &engine::Column::type) == 0) return;
+    StatementWalk walk;
+    walk.at_expression = [&](StatementWalk::ExpressionPtr& expression) {
+        const std::string_view type = cast_type_text(statement, expression.get());
+        if (type.empty() || postgres_name(type) != "oid") return;
+        const duckdb::ParsedExpression& value = *expression->Cast<duckdb::CastExpression>().child;
+        if (value.GetExpressionClass() != duckdb::ExpressionClass::PARAMETER) return;
+        const auto number =
+            statement.named_param_map.at(value.Cast<duckdb::ParameterExpression>().identifier);
+        if (number > 0 && number <= parameters.size()) declare(parameters[number - 1], type);
+    };
+    walk.visit(statement);
 }
 
 std::string_view postgres_name(std::string_view declared) {

@@ -21,6 +21,10 @@ void declare(engine::Column& column, std::string_view declared);
 void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStatement& statement,
                      duckdb::LogicalOperator* plan);
 
+/// Calls `declare` for each parameter that is cast to `oid`. Drivers know that type by themselves,
+/// and ask for all others with a list of oids.
+void declare_parameters(std::span<engine::Column> parameters, duckdb::SQLStatement& statement);
+
 /// The name in `pg_type` of the type that `declared` begins with; empty if it has none there.
 std::string_view postgres_name(std::string_view declared);
 

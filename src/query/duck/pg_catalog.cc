@@ -49,7 +49,7 @@ constexpr std::string_view kColumnGrants = R"(SELECT 'dlog' AS grantor, grantee,
     FROM dlog_table_grants() JOIN information_schema.columns USING (table_name)
     WHERE table_schema = 'public' AND privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'REFERENCES'))";
 
-constexpr std::array<Derived, 18> kDerived = {{
+constexpr std::array<Derived, 19> kDerived = {{
     {"pg_settings", "pg_show_all_settings"},
     {"pg_prepared_statements", "pg_prepared_statement"},
     {"pg_cursors", "pg_cursor"},
@@ -64,6 +64,9 @@ constexpr std::array<Derived, 18> kDerived = {{
         FROM dlog_roles() r WHERE NOT rolcanlogin)"},
     {"pg_auth_members", "dlog_role_members"},
     {"pg_timezone_names", "pg_timezone_names"},
+    // ICU has other names of a zone where PostgreSQL has its abbreviation.
+    {"pg_timezone_abbrevs", "pg_timezone_names", R"(SELECT name AS abbrev, utc_offset, is_dst
+        FROM pg_timezone_names() WHERE regexp_full_match(name, '[A-Z]{3}'))"},
     {"enabled_roles", "dlog_roles",
      "SELECT rolname AS role_name FROM dlog_roles() WHERE pg_has_role(oid, 'USAGE')"},
     {"applicable_roles", "dlog_roles", R"(SELECT a.rolname AS grantee, b.rolname AS role_name,

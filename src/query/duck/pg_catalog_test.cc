@@ -55,6 +55,7 @@ TEST_CASE("the vectors of an index count from 0, and other lists from 1") {
     CHECK(sql("SELECT indkey, indkey[0], indoption[1], array_upper(indkey, 1), (ARRAY[5, 6])[1], "
               "string_to_array(indkey::text, ' ')" +
               from) == "2 3|2|3|1|5|{2,3}\n");
+    CHECK(sql("SELECT typname[0] FROM pg_type WHERE oid = 1007") == "_\n");
     CHECK(sql("SELECT unnest(indkey), generate_subscripts(indkey, 1)" + from) == "2|0\n3|1\n");
     CHECK(sql("SELECT attname FROM pg_index LEFT JOIN pg_attribute ON attrelid = indrelid "
               "AND attnum = ANY (indkey) WHERE NOT indisprimary ORDER BY 1") == "at\nname\n");

@@ -19,6 +19,7 @@
 #include "base/sql_lexer.h"
 #include "duck/operand_types.h"
 #include "duck/pg_catalog.h"
+#include "duck/row_places.h"
 #include "duck/session_catalog.h"
 #include "duck/statement_walk.h"
 #include "pgcatalog/facts.h"
@@ -203,7 +204,10 @@ class Resolver {
     explicit Resolver(duckdb::ClientContext& context) : context_(context) {}
 
     void resolve(duckdb::SQLStatement& statement) {
-        walk_.at_expression = [](ExpressionPtr& expression) { leave_out_schema(*expression); };
+        walk_.at_expression = [this](ExpressionPtr& expression) {
+            leave_out_schema(*expression);
+            has_row_places_ |= is_row_place(*expression);
+        };
         walk_.at_table = [this](TablePtr& table) {
             if (table->type == TableReferenceType::BASE_TABLE)
                 resolve_table(table);
@@ -213,6 +217,8 @@ class Resolver {
                 resolve_join(table->Cast<duckdb::JoinRef>());
         };
         walk_.visit(statement);
+        if (has_row_places_)
+            in_transaction(context_, [&] { write_row_places(context_, statement); });
         if (!has_vectors_) return;
         StatementWalk walk;
         walk.at_expression = count_vectors_from_zero;
@@ -232,10 +238,7 @@ class Resolver {
             schema.empty() ? "pg_catalog" : schema, table.table_name);
         if (relation == nullptr) return;
         table.catalog_name.clear();
-        has_vectors_ |= std::ranges::any_of(relation->columns, [](const auto& column) {
-            return column.type.oid == pgcatalog::kInt2Vector ||
-                   column.type.oid == pgcatalog::kOidVector;
-        });
+        has_vectors_ = true;
         TablePtr scan = scan_of(*relation);
         if (!scan) return;
         scan->alias = table.alias.empty() ? table.table_name : table.alias;
@@ -292,6 +295,7 @@ class Resolver {
     duckdb::ClientContext& context_;
     StatementWalk walk_;
     bool has_vectors_ = false;
+    bool has_row_places_ = false;
 };
 
 }  // namespace

@@ -18,6 +18,7 @@ void parse_with_free_words(duckdb::Parser& parser, const std::string& text);
 /// - A function with one value in FROM, and `unnest` of several lists there.
 /// - `= ANY (column)` in the condition of an outer join.
 /// - The system columns of the catalog's tables, and their vectors, which count from 0.
+/// - `ctid` (`row_places.h`).
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
 
 }  // namespace dlog::duck

@@ -404,6 +404,13 @@ const Sequence* temporary_sequence(ClientContext& context, const std::string& na
     return found == temporary.end() ? nullptr : &found->second.first;
 }
 
+std::vector<std::string> temporary_sequence_names(ClientContext& context) {
+    std::vector<std::string> names;
+    for (const auto& [name, sequence] : SessionSequences::of(context).temporary)
+        names.push_back(name);
+    return names;
+}
+
 void set_temporary_sequence(ClientContext& context, const std::string& name,
                             std::optional<Sequence> sequence) {
     SessionSequences& session = SessionSequences::of(context);

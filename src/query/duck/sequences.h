@@ -19,6 +19,7 @@ void set_sequence_value(duckdb::ClientContext& context, const engine::TopicPtr& 
                         ddl::SequenceValue value);
 [[nodiscard]] const schema::Sequence* temporary_sequence(duckdb::ClientContext& context,
                                                          const std::string& name);
+[[nodiscard]] std::vector<std::string> temporary_sequence_names(duckdb::ClientContext& context);
 void set_temporary_sequence(duckdb::ClientContext& context, const std::string& name,
                             std::optional<schema::Sequence> sequence);
 

@@ -139,9 +139,11 @@ std::vector<std::string> search_path_of(duckdb::ClientContext& context) {
     return schemas;
 }
 
-pgcatalog::Viewer viewer_of(duckdb::ClientContext& context, const SessionCatalog& catalog) {
+pgcatalog::Viewer viewer_of(duckdb::ClientContext& context, const SessionCatalog& catalog,
+                            std::span<const pgcatalog::Role> roles) {
     return {.catalog = catalog.catalog(),
-            .sees_public = std::ranges::count(search_path_of(context), "public") > 0};
+            .sees_public = std::ranges::count(search_path_of(context), "public") > 0,
+            .roles = roles};
 }
 
 void in_transaction(duckdb::ClientContext& context, const std::function<void()>& work) {

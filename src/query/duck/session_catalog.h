@@ -36,8 +36,9 @@ class SessionCatalog {
 
 /// The schemas of the session's search path that exist.
 std::vector<std::string> search_path_of(duckdb::ClientContext& context);
-/// It is valid as long as `catalog` is.
-pgcatalog::Viewer viewer_of(duckdb::ClientContext& context, const SessionCatalog& catalog);
+/// It is valid as long as `catalog` and `roles` are.
+pgcatalog::Viewer viewer_of(duckdb::ClientContext& context, const SessionCatalog& catalog,
+                            std::span<const pgcatalog::Role> roles = {});
 
 /// Calls `work` in the session's transaction, or in one of its own if there is none.
 void in_transaction(duckdb::ClientContext& context, const std::function<void()>& work);

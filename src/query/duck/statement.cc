@@ -222,6 +222,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     if (statement->parsed_->type == StatementType::INSERT_STATEMENT)
         name_all_columns(context, statement->parsed_->Cast<duckdb::InsertStatement>());
     if (!is_transaction) statement->plan();
+    declare_parameters(statement->parameters_, *statement->parsed_);
     return statement;
 }
 

@@ -40,6 +40,7 @@ const forms::PgType* named_type(const LogicalType& type) {
 /// As `Column::oid`.
 std::int32_t oid_of(const LogicalType& type) {
     if (type.id() == LogicalTypeId::TIME_TZ) return forms::find_type("timetz")->oid;
+    if (type.id() == LogicalTypeId::BIGINT && type.GetAlias() == "oid") return pgcatalog::kOid;
     if (type.id() == LogicalTypeId::BIT) return forms::find_type("varbit")->oid;
     const forms::PgType* const named = type.IsJSONType() ? nullptr : named_type(type);
     return named == nullptr ? 0 : named->oid;
