@@ -46,7 +46,8 @@ constexpr std::string_view kMacros[] = {
     // PostgreSQL's `name` is a vector of letters.
     "dlog_is_vector(list) AS (typeof(list) IN ('int2vector', 'oidvector', 'VARCHAR'))::INTEGER",
     // A page and a place in it, for `row_places`.
-    R"(dlog_row_place(n) AS CASE WHEN n >= 0 THEN '(' || (n >> 15) || ',' || ((n & 32767) + 1) || ')'
+    R"(dlog_row_place(n) AS CASE
+        WHEN n >= 0 THEN '(' || (n >> 15) || ',' || ((n & 32767) + 1) || ')'
         ELSE error('a row has no ctid before its transaction commits') END)",
     // Arrays and types
     R"(_pg_expandarray(list) AS
