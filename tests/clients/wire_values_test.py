@@ -135,6 +135,17 @@ def test_columns_have_the_names_and_types_of_postgresql(connection):
     assert texts(connection, "SELECT $2", b"unused", b"used") == ["used"]
 
 
+def test_oids_keep_their_type_as_asyncpg_needs_it_to_read_the_catalog(connection):
+    query = b"""WITH RECURSIVE tree AS (
+            SELECT oid, typtype, CASE WHEN typtype = 'c' THEN
+                (SELECT array_agg(atttypid) FROM pg_attribute WHERE attrelid = typrelid) END AS parts
+            FROM pg_type WHERE oid = ANY ($1::oid[]) UNION ALL SELECT * FROM tree WHERE false)
+        SELECT DISTINCT *, 1 FROM tree"""
+    connection.pgconn.prepare(b"", query)
+    described = connection.pgconn.describe_prepared(b"")
+    assert [described.param_type(0), *map(described.ftype, range(4))] == [1028, 26, 18, 1028, 23]
+
+
 def test_binary_copy_takes_what_it_gives(connection):
     columns = ", ".join(f"c{i} {kind}, a{i} {kind}[]" for i, kind in enumerate(VALUES))
     connection.execute(f"CREATE TABLE originals ({columns})")

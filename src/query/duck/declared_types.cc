@@ -2,10 +2,16 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
+#include <utility>
 
 #include <duckdb/parser/expression/cast_expression.hpp>
 #include <duckdb/parser/expression/parameter_expression.hpp>
-#include <duckdb/planner/operator/logical_projection.hpp>
+#include <duckdb/planner/expression/bound_case_expression.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
+#include <duckdb/planner/expression/bound_function_expression.hpp>
+#include <duckdb/planner/expression/bound_operator_expression.hpp>
+#include <duckdb/planner/operator/logical_cteref.hpp>
 
 #include "base/sql_lexer.h"
 #include "duck/column_names.h"
@@ -13,12 +19,14 @@
 #include "duck/table.h"
 #include "forms/fields.h"
 #include "forms/types.h"
+#include "pgcatalog/catalog.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::LogicalOperator;
 using engine::Type;
+using Expressions = duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>;
 using Operator = duckdb::LogicalOperatorType;
 
 /// PostgreSQL adds the size of a value's header to the lengths of texts and numbers.
@@ -67,60 +75,148 @@ std::int32_t modifier_of(const Declared& declared) {
     return (std::min(declared.first, 1000) << 16 | std::max(declared.second, 0)) + kHeaderBytes;
 }
 
-/// Follows the columns of a plan to the topics that they are read from.
+/// Follows the columns of a plan to the topics and the tables of the catalog that they are read
+/// from. Its functions return a declared type, which is empty for what is computed.
 class Origins {
   public:
-    explicit Origins(const LogicalOperator& plan) { add(plan); }
+    explicit Origins(LogicalOperator& plan) { add(plan); }
 
-    /// Returns null for a column that is computed.
-    const engine::Field* field_of(duckdb::ColumnBinding binding) const {
-        const auto found = by_index_.find(binding.table_index);
-        if (found == by_index_.end()) return nullptr;
-        const LogicalOperator& source = *found->second;
-        if (source.type == Operator::LOGICAL_INSERT)
-            return field_in(&source.Cast<duckdb::LogicalInsert>().table, binding.column_index);
-        if (source.type == Operator::LOGICAL_GET) {
-            const auto& get = source.Cast<duckdb::LogicalGet>();
-            if (binding.column_index >= get.GetColumnIds().size()) return nullptr;
-            return field_in(get.GetTable().get(),
-                            get.GetColumnIds()[binding.column_index].GetPrimaryIndex());
-        }
-        const auto& expressions = source.type == Operator::LOGICAL_PROJECTION
-                                      ? source.expressions
-                                      : source.Cast<duckdb::LogicalAggregate>().groups;
-        if (binding.column_index >= expressions.size()) return nullptr;
-        const duckdb::Expression& expression = *expressions[binding.column_index];
-        if (expression.GetExpressionClass() != duckdb::ExpressionClass::BOUND_COLUMN_REF)
-            return nullptr;
-        return field_of(expression.Cast<duckdb::BoundColumnRefExpression>().binding);
+    std::string_view type_of(duckdb::ColumnBinding binding) {
+        const auto [known, is_new] =
+            types_.try_emplace({binding.table_index, binding.column_index});
+        const auto source = by_index_.find(binding.table_index);
+        if (is_new && source != by_index_.end()) known->second = type_in(*source->second, binding);
+        return known->second;
     }
 
   private:
-    void add(const LogicalOperator& plan) {
-        if (plan.type == Operator::LOGICAL_PROJECTION)
-            by_index_[plan.Cast<duckdb::LogicalProjection>().table_index] = &plan;
-        if (plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY)
-            by_index_[plan.Cast<duckdb::LogicalAggregate>().group_index] = &plan;
-        if (plan.type == Operator::LOGICAL_GET)
-            by_index_[plan.Cast<duckdb::LogicalGet>().table_index] = &plan;
-        if (plan.type == Operator::LOGICAL_INSERT &&
-            plan.Cast<duckdb::LogicalInsert>().return_chunk)
-            by_index_[plan.Cast<duckdb::LogicalInsert>().table_index] = &plan;
+    void add(LogicalOperator& plan) {
+        for (const duckdb::idx_t index : plan.GetTableIndex()) by_index_[index] = &plan;
         for (const auto& child : plan.children) add(*child);
     }
 
-    static const engine::Field* field_in(const duckdb::TableCatalogEntry* entry,
-                                         duckdb::column_t column) {
-        const auto* const table = dynamic_cast<const LogTable*>(entry);
-        if (table == nullptr || table->source(column) < Source::kField) return nullptr;
-        return &table->topic()->fields.at(field_index(table->source(column)));
+    std::string_view type_in(LogicalOperator& source, duckdb::ColumnBinding binding) {
+        const duckdb::idx_t column = binding.column_index;
+        switch (source.type) {
+            case Operator::LOGICAL_GET:
+                return type_in(source.Cast<duckdb::LogicalGet>(), column);
+            case Operator::LOGICAL_INSERT: {
+                const auto& insert = source.Cast<duckdb::LogicalInsert>();
+                return insert.return_chunk ? field_type(&insert.table, column) : "";
+            }
+            case Operator::LOGICAL_PROJECTION:
+                return type_at(source.expressions, column);
+            case Operator::LOGICAL_AGGREGATE_AND_GROUP_BY: {
+                const auto& aggregate = source.Cast<duckdb::LogicalAggregate>();
+                if (binding.table_index == aggregate.group_index)
+                    return type_at(aggregate.groups, column);
+                return binding.table_index == aggregate.aggregate_index
+                           ? type_at(source.expressions, column)
+                           : "";
+            }
+            case Operator::LOGICAL_CTE_REF:
+                return type_of({source.Cast<duckdb::LogicalCTERef>().cte_index, column});
+            case Operator::LOGICAL_MATERIALIZED_CTE:
+            case Operator::LOGICAL_RECURSIVE_CTE: {
+                // As in PostgreSQL, the part that is not recursive gives the types.
+                const auto bindings = source.children.at(0)->GetColumnBindings();
+                return column < bindings.size() ? type_of(bindings[column]) : "";
+            }
+            default:
+                return {};
+        }
     }
 
-    std::map<duckdb::idx_t, const LogicalOperator*> by_index_;
+    static std::string_view type_in(const duckdb::LogicalGet& get, duckdb::idx_t place) {
+        if (place >= get.GetColumnIds().size()) return {};
+        const duckdb::column_t column = get.GetColumnIds()[place].GetPrimaryIndex();
+        if (get.function.name != "dlog_catalog") return field_type(get.GetTable().get(), column);
+        const auto* const table = pgcatalog::find_system_relation(get.parameters.at(0).ToString(),
+                                                                  get.parameters.at(1).ToString());
+        if (table == nullptr || column >= table->columns.size()) return {};
+        // asyncpg cannot read the catalog unless these two have their types.
+        const forms::PgType* const type = forms::find_type(table->columns[column].type.oid);
+        return type == nullptr        ? ""
+               : type->name == "oid"  ? "oid"
+               : type->name == "char" ? "\"char\""
+                                      : "";
+    }
+
+    static std::string_view field_type(const duckdb::TableCatalogEntry* entry,
+                                       duckdb::column_t column) {
+        const auto* const table = dynamic_cast<const LogTable*>(entry);
+        if (table == nullptr || table->source(column) < Source::kField) return {};
+        return table->topic()->fields.at(field_index(table->source(column))).type;
+    }
+
+    std::string_view type_at(const Expressions& expressions, duckdb::idx_t place) {
+        return place < expressions.size() ? type_of(*expressions[place]) : "";
+    }
+
+    std::string_view type_of(const duckdb::Expression& expression) {
+        using enum duckdb::ExpressionType;
+        switch (expression.GetExpressionType()) {
+            case BOUND_COLUMN_REF:
+                return type_of(expression.Cast<duckdb::BoundColumnRefExpression>().binding);
+            case BOUND_AGGREGATE: {
+                // DuckDB puts first() around a subquery that gives one value.
+                const auto& call = expression.Cast<duckdb::BoundAggregateExpression>();
+                const bool keeps =
+                    call.function.name == "array_agg" || call.function.name == "first";
+                return keeps ? type_at(call.children, 0) : "";
+            }
+            case CASE_EXPR: {
+                const auto& choice = expression.Cast<duckdb::BoundCaseExpression>();
+                std::vector<const duckdb::Expression*> results = {choice.else_expr.get()};
+                for (const auto& check : choice.case_checks)
+                    results.push_back(check.then_expr.get());
+                return common_type(results);
+            }
+            case OPERATOR_COALESCE: {
+                std::vector<const duckdb::Expression*> results;
+                for (const auto& child :
+                     expression.Cast<duckdb::BoundOperatorExpression>().children)
+                    results.push_back(child.get());
+                return common_type(results);
+            }
+            default:
+                return {};
+        }
+    }
+
+    std::string_view common_type(const std::vector<const duckdb::Expression*>& results) {
+        std::optional<std::string_view> common;
+        for (const duckdb::Expression* const result : results) {
+            if (has_no_value(*result)) continue;
+            const std::string_view type = type_of(*result);
+            if (common.value_or(type) != type) return {};
+            common = type;
+        }
+        return common.value_or("");
+    }
+
+    /// NULL, or a call of error().
+    static bool has_no_value(const duckdb::Expression& expression) {
+        using enum duckdb::ExpressionClass;
+        switch (expression.GetExpressionClass()) {
+            case BOUND_CAST:
+                return has_no_value(*expression.Cast<duckdb::BoundCastExpression>().child);
+            case BOUND_CONSTANT:
+                return expression.Cast<duckdb::BoundConstantExpression>().value.IsNull();
+            case BOUND_FUNCTION:
+                return expression.Cast<duckdb::BoundFunctionExpression>().function.name == "error";
+            default:
+                return false;
+        }
+    }
+
+    std::map<duckdb::idx_t, LogicalOperator*> by_index_;
+    std::map<std::pair<duckdb::idx_t, duckdb::idx_t>, std::string_view> types_;
 };
 
 bool can_say_more(const engine::Column& column) {
-    return column.type == Type::kText || column.type == Type::kInt64 ||
+    return column.type == Type::kText || column.type == Type::kInt32 ||
+           column.type == Type::kInt64 ||
            (column.type >= Type::kTime && column.type <= Type::kNumeric);
 }
 
@@ -129,7 +225,10 @@ bool can_say_more(const engine::Column& column) {
 void declare(engine::Column& column, std::string_view declared) {
     if (!can_say_more(column)) return;
     const Declared read = read_type(declared);
-    if (read.type == nullptr || read.type->stored != column.type) return;
+    if (read.type == nullptr) return;
+    const bool is_of_catalog =
+        read.type->form == forms::Form::kUnsigned && column.type == Type::kInt32;
+    if (read.type->stored != column.type && !is_of_catalog) return;
     if (read.type != &forms::type_of(column.type)) column.oid = read.type->oid;
     column.modifier = modifier_of(read);
 }
@@ -141,13 +240,12 @@ void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStateme
     const bool has_rows = statement.type == duckdb::StatementType::SELECT_STATEMENT ||
                           statement.type == duckdb::StatementType::INSERT_STATEMENT;
     if (plan != nullptr && has_rows) {
-        const Origins origins(*plan);
+        Origins origins(*plan);
         const auto bindings = plan->GetColumnBindings();
         for (std::size_t i = 0; i < columns.size() && bindings.size() == columns.size(); ++i) {
-            const engine::Field* const field = origins.field_of(bindings[i]);
             // A cast to the same type of DuckDB's is not in the plan.
-            if (field != nullptr && cast_type_text(statement, expressions[i]).empty())
-                declare(columns[i], field->type);
+            if (cast_type_text(statement, expressions[i]).empty())
+                declare(columns[i], origins.type_of(bindings[i]));
         }
     }
     for (std::size_t i = 0; i < columns.size(); ++i)
@@ -156,16 +254,17 @@ void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStateme
 }
 
 void declare_parameters(std::span<engine::Column> parameters, duckdb::SQLStatement& statement) {
-    if (std::ranges::count(parameters, Type::kInt64, &engine::Column::type) == 0) return;
+    if (std::ranges::none_of(parameters, can_say_more)) return;
     StatementWalk walk;
-    walk.at_expression = [&](StatementWalk::ExpressionPtr& expression) {
+    walk.at_expression = [&](const StatementWalk::ExpressionPtr& expression) {
         const std::string_view type = cast_type_text(statement, expression.get());
-        if (type.empty() || postgres_name(type) != "oid") return;
-        const duckdb::ParsedExpression& value = *expression->Cast<duckdb::CastExpression>().child;
-        if (value.GetExpressionClass() != duckdb::ExpressionClass::PARAMETER) return;
-        const auto number =
-            statement.named_param_map.at(value.Cast<duckdb::ParameterExpression>().identifier);
-        if (number > 0 && number <= parameters.size()) declare(parameters[number - 1], type);
+        if (type.empty()) return;
+        const duckdb::ParsedExpression& child = *expression->Cast<duckdb::CastExpression>().child;
+        if (child.GetExpressionClass() != duckdb::ExpressionClass::PARAMETER) return;
+        const auto named =
+            statement.named_param_map.find(child.Cast<duckdb::ParameterExpression>().identifier);
+        if (named != statement.named_param_map.end() && named->second - 1 < parameters.size())
+            declare(parameters[named->second - 1], type);
     };
     walk.visit(statement);
 }

@@ -1,5 +1,6 @@
 /// Types that PostgreSQL tells apart and DuckDB does not: `varchar(20)` and `text`, `oid` and
-/// `bigint`. A column of an answer has one if it is a cast, or a column of a topic.
+/// `bigint`. A column of an answer has one if it is a cast, or a column of a topic or of
+/// the catalog.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +22,7 @@ void declare(engine::Column& column, std::string_view declared);
 void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStatement& statement,
                      duckdb::LogicalOperator* plan);
 
-/// Calls `declare` for each parameter that is cast to `oid`. Drivers know that type by themselves,
-/// and ask for all others with a list of oids.
+/// Like `declare_columns`, for the parameters that the statement casts.
 void declare_parameters(std::span<engine::Column> parameters, duckdb::SQLStatement& statement);
 
 /// The name in `pg_type` of the type that `declared` begins with; empty if it has none there.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <duckdb/common/operator/cast_operators.hpp>
+#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/common/types/uuid.hpp>
 
 #include "duck/decimals.h"
@@ -226,6 +227,14 @@ bool store_nested(duckdb::ClientContext& context, yyjson_val* value, const Logic
     from.Reinterpret(LogicalType::JSON());
     duckdb::Value to;
     std::string reason;
+    // From JSON, DuckDB would take the escapes in the text of a BLOB for its bytes.
+    if (duckdb::TypeVisitor::Contains(type, LogicalTypeId::BLOB)) {
+        const LogicalType texts = duckdb::TypeVisitor::VisitReplace(type, [](const auto& part) {
+            return part.id() == LogicalTypeId::BLOB ? LogicalType(LogicalType::VARCHAR) : part;
+        });
+        if (!from.TryCastAs(context, texts, to, &reason, true)) return false;
+        from = std::move(to);
+    }
     const bool fits = from.TryCastAs(context, type, to, &reason, true);
     if (fits) vector.SetValue(row, to);
     return fits;
