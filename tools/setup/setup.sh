@@ -2,9 +2,9 @@
 # setup.sh build|test|nightly|bench: installs what that use of the tree needs on Debian 12, if anything is missing.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
-# *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars). A stamp in .cache/setup holds a hash
-# of those lists and of the machine's id: while it is unchanged a call costs a few milliseconds. test includes
-# build; nightly and bench include test.
+# *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm). A stamp
+# in .cache/setup holds a hash of those lists and of the machine's id: while it is unchanged a call costs a few
+# milliseconds. test includes build; nightly and bench include test.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
@@ -83,6 +83,14 @@ install_jars() { # copy|unpack NAME...: NAME.pom.xml's dependencies into .cache/
     done
 }
 
+install_npm() {
+    local packages
+    mapfile -t packages < <(grep -v '^#' "$setup/npm.txt")
+    step "installing the packages of npm.txt" env PATH="$root/.venv/bin:$PATH" \
+        npm install --silent --ignore-scripts --no-audit --prefix "$root/.cache/npm" "${packages[@]}" ||
+        die "npm could not install the packages of tools/setup/npm.txt"
+}
+
 stamp=$(stamp_of)
 [ "$(cat "$stamps/$level" 2>/dev/null)" = "$stamp" ] && exit 0
 mkdir -p "$stamps"
@@ -101,6 +109,7 @@ case $level in
 nightly | bench) pip_install nightly-requirements.txt ;;
 esac
 [ "$level" != nightly ] || install_jars unpack keycloak
-[ "$level" != nightly ] || install_jars copy spark
+[ "$level" != nightly ] || install_jars copy spark sql-frameworks
+[ "$level" != nightly ] || install_npm
 [ "$level" != bench ] || install_jars copy models
 echo "$stamp" >"$stamps/$level"

@@ -196,6 +196,12 @@ def spark() -> Outcome:
     return programs.build("release", "dlog") + programs.pytest("tests/spark")
 
 
+@group(minutes=5, is_nightly=True)
+def frameworks() -> Outcome:
+    """the first steps of Rails, Django, Hibernate, Flyway and their kin, on a node and on PostgreSQL"""
+    return programs.build("release", "dlog") + programs.pytest("tests/frameworks")
+
+
 @group(minutes=15, is_nightly=True)
 def long_differential() -> Outcome:
     """random statements that no earlier commit has run, on topics, DuckDB's tables and PostgreSQL's"""
