@@ -29,6 +29,10 @@ public class LiquibaseSteps {
     static void steps() throws Exception {
         var history = "select concat_ws(' ', id, exectype, tag) from databasechangelog order by orderexecuted";
         command("updateCount").addArgumentValue("count", 2).execute();
+        // Tags and rollbacks change rows of the history. On a node, only a table with a key allows that.
+        try (var connection = DriverManager.getConnection(address)) {
+            connection.createStatement().execute("alter table databasechangelog add primary key (id, author, filename)");
+        }
         command("tag").addArgumentValue("tag", "first").execute();
         command("update").execute();
         command("update").execute();

@@ -86,10 +86,16 @@ migrate(:up, 2)
 migrate(:up, 2)
 Book.update_counters(Book.first.id, stock: 3)
 p Book.order(:title).pluck(:title, :price, :stock, :blurb)
-puts ActiveRecord::SchemaDumper.dump(ActiveRecord::Base.connection, StringIO.new).string.lines.grep_v(/^#/)
+schema = ActiveRecord::SchemaDumper.dump(ActiveRecord::Base.connection, StringIO.new).string
+# A node has no extension plpgsql.
+puts schema.lines.grep_v(/^#|^$|extension/)
+p Author.left_joins(:books).group(:id).select("authors.*, count(books.id) AS n").order(:name).map { [_1.name, _1.n] }
 
 ann.reload.destroy!
 p Author.count, Book.count
+ActiveRecord::Base.connection.enable_extension("plpgsql")
+eval(schema) # as db:schema:load does
+p Author.count
 migrate(:down, 0)
 p ActiveRecord::Base.connection.tables.sort
 puts "done"

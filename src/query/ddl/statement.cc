@@ -95,10 +95,15 @@ Done maintain(const Call& call) {
     return expect_end(reader);
 }
 
-/// Frameworks ask for these two before they give a key a random default.
+/// Frameworks ask for uuid-ossp or pgcrypto before they give a key a random default.
 Done create_extension(const Call& call) {
     call.reader.take({"if", "not", "exists"});
     DLOG_TRY_ASSIGN(const std::string name, read_name(call.reader));
+    // Each schema that Rails has dumped from PostgreSQL asks for it.
+    if (name == "plpgsql") {
+        call.database.notice("extension \"plpgsql\" is left out: there are no procedures");
+        return {};
+    }
     if (name != "uuid-ossp" && name != "pgcrypto")
         return refuse("extension " + quoted(name) + " is not available",
                       "DLog has no extensions of PostgreSQL's.");

@@ -92,6 +92,8 @@ constexpr std::string_view kMacros[] = {
     "pg_relation_filepath(relation) AS NULL::VARCHAR",
     "pg_stat_get_numscans(relation) AS NULL::BIGINT",
     "pg_stat_get_live_tuples(relation) AS NULL::BIGINT",
+    // Of the extension uuid-ossp.
+    "uuid_generate_v4() AS gen_random_uuid()",
     // The database
     "pg_tablespace_location(tablespace) AS ''",
     "txid_current() AS current_transaction_id()::BIGINT",

@@ -203,8 +203,7 @@ class OpenSequence {
         if (topic_ && own_change(context_, topic_) == nullptr) {
             hand_out(numbers);
         } else {
-            SequenceValue value =
-                topic_ ? sequence_value(context_, topic_) : session_.temporary.at(name_).second;
+            SequenceValue value = this->value();
             for (std::int64_t& number : numbers) {
                 number = value_or_raise(ddl::next_range(name_, sequence_, value, 1)).next;
                 value = {.last = number, .is_called = true};
@@ -233,6 +232,10 @@ class OpenSequence {
             set_own(value);
         }
         if (value.is_called) remember(value.last);
+    }
+
+    [[nodiscard]] SequenceValue value() const {
+        return topic_ ? sequence_value(context_, topic_) : session_.temporary.at(name_).second;
     }
 
     [[nodiscard]] std::int64_t current() const {
@@ -333,6 +336,18 @@ void current_values(duckdb::DataChunk& input, duckdb::ExpressionState& state,
     }
 }
 
+/// NULL for a sequence that has given no number yet.
+void stored_values(duckdb::DataChunk& input, duckdb::ExpressionState& state,
+                   duckdb::Vector& result) {
+    const Texts names(input.data[0], input.size());
+    for (duckdb::idx_t row = 0; row < input.size(); ++row) {
+        const auto name = names.at(row);
+        const auto value = name ? std::optional(OpenSequence(state, *name).value()) : std::nullopt;
+        result.SetValue(row, value && value->is_called ? duckdb::Value::BIGINT(value->last)
+                                                       : duckdb::Value(LogicalType::BIGINT));
+    }
+}
+
 void last_value(duckdb::DataChunk& /*input*/, duckdb::ExpressionState& state,
                 duckdb::Vector& result) {
     SessionSequences& session = SessionSequences::of(state.GetContext());
@@ -375,6 +390,7 @@ void add_sequence_functions(duckdb::DatabaseInstance& database) {
         add("nextval", next_values, true, {{name}});
         add("currval", current_values, false, {{name}});
         add("setval", set_values, true, {{name, number}, {name, number, LogicalType::BOOLEAN}});
+        add("pg_sequence_last_value", stored_values, false, {{name}});
         add("lastval", last_value, false, {{}});
     });
 }

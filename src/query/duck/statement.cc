@@ -12,6 +12,7 @@
 #include "duck/constraint_checks.h"
 #include "duck/declared_types.h"
 #include "duck/errors.h"
+#include "duck/key_groups.h"
 #include "duck/numeric.h"
 #include "duck/operand_types.h"
 #include "duck/postgres_names.h"
@@ -268,7 +269,9 @@ void DuckStatement::plan() {
     try {
         bind(false);
     } catch (const std::exception& thrown) {
-        if (duckdb::ErrorData(thrown).Type() != duckdb::ExceptionType::BINDER) throw;
+        const duckdb::ErrorData error(thrown);
+        if (error.Type() != duckdb::ExceptionType::BINDER) throw;
+        if (complete_groups(session_.context(), *parsed_, error)) return plan();
         bind(true);
     }
 }

@@ -88,6 +88,7 @@ void StatementWalk::visit(duckdb::QueryNode& query) {
         visit(select.groups.group_expressions);
         visit(select.having);
         visit(select.qualify);
+        if (at_select) at_select(select);
     } else if (query.type == duckdb::QueryNodeType::SET_OPERATION_NODE) {
         for (const auto& part : query.Cast<duckdb::SetOperationNode>().children) visit(*part);
     } else if (query.type == duckdb::QueryNodeType::RECURSIVE_CTE_NODE) {

@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/tableref/basetableref.hpp>
 
 #include "duck/duckdb.h"
@@ -19,6 +20,8 @@ class StatementWalk {
     /// see neither the table that a statement writes nor the call of a table function itself.
     std::function<void(ExpressionPtr&)> at_expression = {};
     std::function<void(TablePtr&)> at_table = {};
+    /// Called after the parts of a SELECT but ORDER BY and LIMIT were visited.
+    std::function<void(duckdb::SelectNode&)> at_select = {};
 
     void visit(duckdb::SQLStatement& statement);
     void visit(ExpressionPtr& expression);

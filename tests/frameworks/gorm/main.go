@@ -113,7 +113,7 @@ func main() {
 	write(db)
 	read(db)
 	check(db.Where("name = ?", "Bob").Delete(&Author{}).Error)
-	check(db.Unscoped().Where("true").Delete(&Book{}, "title = ?", "Tables").Error)
+	check(db.Unscoped().Delete(&Book{}, "title = ?", "Tables").Error)
 	read(db)
 	check(db.AutoMigrate(&LaterTag{}))
 	describe(db)
