@@ -199,6 +199,31 @@ TablePtr as_subquery(duckdb::TableFunctionRef& ref) {
                        table_of(std::move(outputs), duckdb::make_uniq<duckdb::EmptyTableRef>()));
 }
 
+/// `array_agg(attname)` is a `name[]`. Drivers for Node.js leave that a text, and Sequelize counts on
+/// it. Within a statement names are plain texts, so only the outermost outputs get the type.
+void type_lists_of_names(duckdb::SQLStatement& statement,
+                         const duckdb::case_insensitive_set_t& name_columns) {
+    if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return;
+    duckdb::QueryNode& query = *statement.Cast<duckdb::SelectStatement>().node;
+    if (query.type != duckdb::QueryNodeType::SELECT_NODE) return;
+    duckdb::LogicalType name = duckdb::LogicalType::VARCHAR;
+    name.SetAlias("name");
+    for (ExpressionPtr& output : query.Cast<duckdb::SelectNode>().select_list) {
+        if (output->GetExpressionClass() != ExpressionClass::FUNCTION) continue;
+        const auto& call = output->Cast<FunctionExpression>();
+        if (call.function_name != "array_agg" || call.children.size() != 1 ||
+            call.children[0]->GetExpressionClass() != ExpressionClass::COLUMN_REF ||
+            !name_columns.contains(
+                call.children[0]->Cast<duckdb::ColumnRefExpression>().GetColumnName()))
+            continue;
+        const std::string alias = call.HasAlias() ? call.GetAlias() : call.function_name;
+        output->ClearAlias();
+        output = duckdb::make_uniq<duckdb::CastExpression>(duckdb::LogicalType::LIST(name),
+                                                           std::move(output));
+        output->SetAlias(alias);
+    }
+}
+
 class Resolver {
   public:
     explicit Resolver(duckdb::ClientContext& context) : context_(context) {}
@@ -219,6 +244,7 @@ class Resolver {
         walk_.visit(statement);
         if (has_row_places_)
             in_transaction(context_, [&] { write_row_places(context_, statement); });
+        if (!name_columns_.empty()) type_lists_of_names(statement, name_columns_);
         if (!has_vectors_) return;
         StatementWalk walk;
         walk.at_expression = count_vectors_from_zero;
@@ -239,6 +265,8 @@ class Resolver {
         if (relation == nullptr) return;
         table.catalog_name.clear();
         has_vectors_ = true;
+        for (const pgcatalog::Attribute& column : relation->columns)
+            if (column.type.oid == pgcatalog::kName) name_columns_.insert(column.name);
         TablePtr scan = scan_of(*relation);
         if (!scan) return;
         scan->alias = table.alias.empty() ? table.table_name : table.alias;
@@ -294,6 +322,8 @@ class Resolver {
 
     duckdb::ClientContext& context_;
     StatementWalk walk_;
+    /// The columns of the type `name` in those tables of the catalog that the statement reads.
+    duckdb::case_insensitive_set_t name_columns_;
     bool has_vectors_ = false;
     bool has_row_places_ = false;
 };
