@@ -31,7 +31,8 @@ public class LiquibaseSteps {
         command("updateCount").addArgumentValue("count", 2).execute();
         // Tags and rollbacks change rows of the history. On a node, only a table with a key allows that.
         try (var connection = DriverManager.getConnection(address)) {
-            connection.createStatement().execute("alter table databasechangelog add primary key (id, author, filename)");
+            var addKey = "alter table databasechangelog add primary key (id, author, filename)";
+            connection.createStatement().execute(addKey);
         }
         command("tag").addArgumentValue("tag", "first").execute();
         command("update").execute();

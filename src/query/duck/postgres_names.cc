@@ -199,8 +199,8 @@ TablePtr as_subquery(duckdb::TableFunctionRef& ref) {
                        table_of(std::move(outputs), duckdb::make_uniq<duckdb::EmptyTableRef>()));
 }
 
-/// `array_agg(attname)` is a `name[]`. Drivers for Node.js leave that a text, and Sequelize counts on
-/// it. Within a statement names are plain texts, so only the outermost outputs get the type.
+/// `array_agg(attname)` is a `name[]`. Drivers for Node.js leave that a text, and Sequelize counts
+/// on it. Within a statement names are plain texts, so only the outermost outputs get the type.
 void type_lists_of_names(duckdb::SQLStatement& statement,
                          const duckdb::case_insensitive_set_t& name_columns) {
     if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return;
