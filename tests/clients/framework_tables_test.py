@@ -92,6 +92,19 @@ def test_of_two_transactions_that_break_a_constraint_together_one_fails(node):
     assert race(node, "DELETE FROM teams WHERE id = 2", "INSERT INTO players VALUES (2, 2)") == one
     assert race(node, "INSERT INTO players VALUES (3, 3)", "INSERT INTO players VALUES (4, 3)") == both
     assert race(node, "INSERT INTO players VALUES (5, 3)", "UPDATE teams SET name = 'd' WHERE id = 3") == both
+    assert race(node, "TRUNCATE teams CASCADE", "INSERT INTO players VALUES (6, 3)") == one
+
+
+@pytest.mark.parametrize("is_altered_first", [True, False])
+def test_a_row_that_is_written_during_a_migration_loses_no_value(node, is_altered_first):
+    table = f"moved_{is_altered_first}"
+    with connect(node) as connection:
+        connection.execute(f"CREATE TABLE {table} (id int PRIMARY KEY, x int)")
+        connection.execute(f"INSERT INTO {table} VALUES (1, 1)")
+    statements = [f"INSERT INTO {table} VALUES (2, 2)", f"ALTER TABLE {table} RENAME x TO y"]
+    assert race(node, *(statements[::-1] if is_altered_first else statements)) == ["COMMIT", "ERROR 40001"]
+    with connect(node) as connection:
+        assert answer(connection, f"SELECT * FROM {table} ORDER BY 1") == ["1|1", "2|2"][: 2 - is_altered_first]
 
 
 def test_what_kafka_clients_write_counts_for_unique_and_is_not_held_to_it(node):

@@ -114,6 +114,12 @@ class OptionReader {
             format_.has_header = true;
             return has_value ? set_header(tokens_.take()) : engine::Result<void>();
         }
+        // pgbench sends it. It only spares PostgreSQL a later VACUUM.
+        if (name.is("freeze")) {
+            if (is_list && !tokens_.now().is_sign(',') && !tokens_.now().is_sign(')'))
+                (void)tokens_.take();
+            return {};
+        }
         (void)tokens_.take("as");
         const Token value = tokens_.take();
         if (name.is("null")) {

@@ -41,6 +41,8 @@ class Database {
     [[nodiscard]] virtual Result<std::optional<std::string>> ask(const std::string& sql) = 0;
     /// Runs a statement that writes rows, which are not held to the table's constraints.
     [[nodiscard]] virtual Done rewrite(const std::string& sql) = 0;
+    /// Deletes all rows of a table, whatever refers to them.
+    [[nodiscard]] virtual Done empty(const std::string& table) = 0;
     /// The engine's spelling of a type. Fails with 42704 if it has none of this name.
     [[nodiscard]] virtual Result<std::string> type_name(std::string_view type) = 0;
     /// Other users compute a table's expressions with their own rights. Fails with 0A000 unless the

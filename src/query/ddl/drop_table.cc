@@ -111,7 +111,7 @@ Done truncate_tables(Database& database, SqlReader& reader) {
     DLOG_TRY_ASSIGN(names, find_topics(database, names, "DELETE FROM temp.", false));
     DLOG_TRY(add_referring(database, names, cascades));
     for (const std::string& name : names) {
-        DLOG_TRY(database.rewrite("DELETE FROM public." + quoted(name)));
+        DLOG_TRY(database.empty(name));
         if (!restarts) continue;
         DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, name));
         for (const engine::TopicPtr& sequence : sequences)

@@ -105,8 +105,10 @@ Done fill_column(Database& database, Table& table, const std::string& column) {
 Done rename_column(Database& database, Table& table, const std::string& from,
                    const std::string& to) {
     DLOG_TRY(check_no_view(database, table.name, from));
+    // Records may still have a member of the new name, from a column that was dropped.
+    const std::string rest = table.topic->is_keyed() ? " OR _rest IS NOT NULL" : "";
     DLOG_TRY_ASSIGN(const bool has_values,
-                    has_rows(database, table, quoted(from) + " IS NOT NULL"));
+                    has_rows(database, table, quoted(from) + " IS NOT NULL" + rest));
     if (has_values && table.key_columns().empty())
         return refuse_log(table, "their members keep their names");
     engine::Field& field = *table.find_field(from);
@@ -159,7 +161,9 @@ Done change_type(Database& database, Table& table, const std::string& column,
     if (!is_rewritten) return {};
     for (const Constraint& constraint : table.constraints)
         DLOG_TRY(check_rows(database, table, constraint));
-    return {};
+    return change_referring_keys(database, table, [&](Table& referring, Constraint& key) {
+        return check_rows(database, referring, key);
+    });
 }
 
 Done add_primary_key(Database& database, Table& table, Constraint key, const std::string& serial) {

@@ -337,6 +337,7 @@ class Checker {
         }
         if (removed.empty()) return;
         claim_referenced(context_, line.table, key->name, removed);
+        if (checking_of(context_) == Checking::kClaimed) return;
         const KeyAction action = rows.after ? key->on_update : key->on_delete;
         act(line.table, *key, action, removed, moves);
         add({line.table, key->name, true}, *key, std::move(removed),
@@ -454,7 +455,7 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
         if (!topic || !constraints_of(context, *topic)) return write();
     }
     run_in_transaction(session, [&] {
-        const CheckingScope scope(context, Checking::kAfterward);
+        const CheckingScope scope(context, std::max(checking_of(context), Checking::kAfterward));
         write();
         Checker checker(session);
         auto rows = take_written(context);

@@ -86,6 +86,11 @@ class SessionDatabase : public ddl::Database {
         const auto done = ask(sql);
         return done ? Done() : std::unexpected(done.error());
     }
+    Done empty(const std::string& table) override {
+        const CheckingScope scope(context_, Checking::kClaimed);
+        DLOG_TRY(ask("DELETE FROM public." + ddl::quoted(table)));
+        return {};
+    }
     Result<std::string> type_name(std::string_view type) override {
         auto name = in_transaction([&] {
             return duckdb::TransformStringToLogicalType(std::string(type), context_).ToString();

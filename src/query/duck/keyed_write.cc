@@ -71,8 +71,6 @@ struct Layout {
     std::vector<idx_t> columns;
     /// The first of `KeyedTable::kRowIds`.
     idx_t row_ids = 0;
-    /// The plan has looked already whether there are rows with these keys.
-    bool is_checked = false;
     bool is_returning = false;
     /// All actions of a MERGE share it. Null for other statements.
     std::shared_ptr<MergedRows> merged = nullptr;
@@ -279,7 +277,6 @@ class RowWriter {
                 refuse_key(state, row.key);
             if (own == nullptr) unknown.push_back(row.key);
         }
-        if (layout_.is_checked && layout_.action == Action::kInsert) return;
         // The log refuses a key that is there. Only then does a statement by itself look for it.
         if (context.transaction.IsAutoCommit() && !SessionState::of(context)->is_rerun) return;
         if (const auto found = find_row(context, table_, unknown)) refuse_key(state, *found);
@@ -375,10 +372,8 @@ duckdb::unique_ptr<duckdb::MergeIntoOperator> plan_action(ClientContext& context
     auto result = duckdb::make_uniq<duckdb::MergeIntoOperator>();
     result->action_type = action.action_type;
     result->condition = std::move(action.condition);
-    Layout layout{.row_ids = op.row_id_start,
-                  .is_checked = true,
-                  .is_returning = op.return_chunk,
-                  .merged = std::move(merged)};
+    Layout layout{
+        .row_ids = op.row_id_start, .is_returning = op.return_chunk, .merged = std::move(merged)};
     switch (action.action_type) {
         case duckdb::MergeActionType::MERGE_UPDATE:
             layout.action = Action::kUpdate;

@@ -1,5 +1,6 @@
 #include "duck/running_query.h"
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 #include <utility>
@@ -12,14 +13,17 @@ namespace dlog::duck {
 duckdb::unique_ptr<duckdb::QueryResult> result_of(duckdb::PendingQueryResult& pending,
                                                   const std::function<void()>& look) {
     using duckdb::PendingExecutionResult;
-    for (;;) {
+    // A statement may wait for a lock for hours, so the pauses grow with the time.
+    constexpr int kPauseMostUs = 5000;
+    for (int pause_us = 50;;) {
         look();
         const PendingExecutionResult state = pending.ExecuteTask();
         if (pending.HasError()) return nullptr;
         if (duckdb::PendingQueryResult::IsResultReady(state)) return pending.Execute();
         if (state == PendingExecutionResult::BLOCKED) pending.WaitForTask();
-        if (state == PendingExecutionResult::NO_TASKS_AVAILABLE)
-            std::this_thread::sleep_for(std::chrono::microseconds(50));
+        if (state != PendingExecutionResult::NO_TASKS_AVAILABLE) continue;
+        std::this_thread::sleep_for(std::chrono::microseconds(pause_us));
+        pause_us = std::min(pause_us + 1, kPauseMostUs);
     }
 }
 

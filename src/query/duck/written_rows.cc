@@ -199,7 +199,7 @@ Checking checking_of(ClientContext& context) {
 
 bool is_referenced(ClientContext& context, const engine::Topic& topic) {
     const Constraints all = constraints_of(context, topic);
-    return all && checking_of(context) != Checking::kWaived &&
+    return all && checking_of(context) < Checking::kClaimed &&
            std::ranges::count(*all, ConstraintKind::kReferencedBy, &Constraint::kind) > 0;
 }
 

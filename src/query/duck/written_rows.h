@@ -54,6 +54,7 @@ class RowCollector {
 enum class Checking : std::uint8_t {
     kNobody,     ///< Tables with constraints take no writes.
     kAfterward,  ///< Somebody calls `take_written` after the statement.
+    kClaimed,    ///< Only other transactions are kept from counting on the rows.
     kWaived,     ///< The rows are not held to the constraints.
 };
 

@@ -45,6 +45,22 @@ std::optional<TopicChange> revert_of(const Topic& topic, const TopicChange& chan
     return revert;
 }
 
+/// Whether rows that were written for the first definition may be wrong for the second.
+bool outdates_rows(const Topic& before, const Topic& after) {
+    const auto stays = [&](const Field& field) {
+        const Field* const now = after.find_field(field.name);
+        return now != nullptr && now->type == field.type;
+    };
+    const auto asks_more = [&](const Field& field) {
+        const Field* const was = before.find_field(field.name);
+        return was == nullptr ? field.is_required || !field.default_value.empty()
+                              : field.is_required && !was->is_required;
+    };
+    return before.constraints != after.constraints || before.is_keyed() != after.is_keyed() ||
+           !std::ranges::all_of(before.fields, stays) ||
+           std::ranges::any_of(after.fields, asks_more);
+}
+
 /// The topics whose definitions commits of this process are changing. The log has no conditional
 /// change of settings, so two commits at one moment would both pass their checks.
 class Claims {
@@ -124,14 +140,12 @@ class StagedLog::Commit {
         return {};
     }
 
-    /// The rows were not checked against constraints that are newer than the transaction.
+    /// The rows were not made for a definition that is newer than the transaction.
     Result<void> check_constraints(const Topic& topic) {
         if (!request_.checks_constraints || staged_.staged_.find(topic.id) != nullptr) return {};
         DLOG_TRY_ASSIGN(const TopicPtr now, log_.find(topic.name));
-        const bool is_other =
-            now && now->id == topic.id &&
-            (now->constraints != topic.constraints || now->is_keyed() != topic.is_keyed());
-        if (is_other) return std::unexpected(changed_meanwhile(topic));
+        if (now && now->id == topic.id && outdates_rows(topic, *now))
+            return std::unexpected(changed_meanwhile(topic));
         return {};
     }
 
@@ -202,14 +216,14 @@ class StagedLog::Commit {
         return staged_.writer().add(std::move(records));
     }
 
-    /// Rows that others have written to a topic would be lost if the transaction has copied its
-    /// rows, and then drops it or gives it a key.
+    /// Rows that others have written to a topic would be lost or wrong if the transaction has
+    /// copied, rewritten or checked its rows, and then drops or alters it.
     std::vector<TopicEnds> unchanged() const {
         std::map<std::string, TopicPtr> topics;
         for (const TopicPtr& topic : request_.unchanged) topics.emplace(topic->id, topic);
         for (const StagedTopic& topic : all()) {
             if (!topic.committed || !request_.was_read(*topic.now)) continue;
-            if (topic.is_dropped || topic.now->is_keyed() != topic.committed->is_keyed())
+            if (topic.is_dropped || outdates_rows(*topic.committed, *topic.now))
                 topics.emplace(topic.now->id, topic.committed);
         }
         std::vector<TopicEnds> ends;

@@ -147,3 +147,23 @@ DROP TABLE history, nothing
 -- ERROR 42P01
 DROP TABLE IF EXISTS history, nothing, parts, goods
 -- DROP TABLE
+CREATE TABLE pairs (id int PRIMARY KEY, u int UNIQUE, a int, b int)
+-- CREATE TABLE
+CREATE TABLE links (id int PRIMARY KEY, u int REFERENCES pairs (u))
+-- CREATE TABLE
+INSERT INTO pairs VALUES (1, 1, 10, NULL)
+-- INSERT 0 1
+INSERT INTO links VALUES (1, 1)
+-- INSERT 0 1
+ALTER TABLE pairs ALTER u TYPE bigint USING u + 1
+-- ERROR 23503 insert or update on table "links" violates foreign key constraint "links_u_fkey"
+INSERT INTO pairs (id, u) VALUES (1, 2) ON CONFLICT (u) DO NOTHING
+-- ERROR 23505 duplicate key value violates unique constraint "pairs_pkey"
+ALTER TABLE pairs DROP a
+-- ALTER TABLE
+ALTER TABLE pairs RENAME b TO a
+-- ALTER TABLE
+SELECT * FROM pairs
+-- 1|1|None
+DROP TABLE pairs, links
+-- DROP TABLE
