@@ -31,7 +31,9 @@ Done read_element(Database& database, SqlReader& reader, Definition& definition)
         return refuse("CREATE TABLE ... LIKE is not possible",
                       "CREATE TABLE new AS SELECT * FROM old LIMIT 0 copies the columns.");
     SqlReader ahead = reader;
-    if (is_at_constraint(reader) || ahead.take({"exclude", "using"})) {
+    const bool is_exclusion =
+        ahead.take({"exclude"}) && (ahead.take({"using"}) || ahead.take_sign('('));
+    if (is_at_constraint(reader) || is_exclusion) {
         DLOG_TRY_ASSIGN(definition.constraints.emplace_back(), read_named_constraint(reader));
         return {};
     }

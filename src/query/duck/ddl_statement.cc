@@ -10,6 +10,7 @@
 #include "duck/errors.h"
 #include "duck/index_statement.h"
 #include "duck/missing_entries.h"
+#include "duck/plan_rules.h"
 #include "duck/retries.h"
 #include "duck/sequences.h"
 #include "duck/session.h"
@@ -56,8 +57,13 @@ class SessionDatabase : public ddl::Database {
         return in_transaction([&] { explain_missing(transaction().log(), lookup); }).error();
     }
     Done create(engine::NewTopic topic) override {
-        return in_transaction(
-            [&] { value_or_raise(transaction().log().create(std::move(topic))); });
+        return in_transaction([&] {
+            if (is_of_server(context_, CatalogType::TABLE_ENTRY, topic.name))
+                raise({.sqlstate = "42P07",
+                       .message = "the server has " + ddl::quoted(topic.name) + " already",
+                       .hint = "Choose another name."});
+            value_or_raise(transaction().log().create(std::move(topic)));
+        });
     }
     Done alter(const TopicPtr& topic, engine::TopicChange change) override {
         return in_transaction(

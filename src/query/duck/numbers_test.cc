@@ -65,7 +65,7 @@ TEST_CASE("NUMERIC without digits has 18 behind the point, and never fewer than 
     CHECK(sql("SELECT rate, old FROM rates ORDER BY id") ==
           "1.23456|1.01\n0.0004|7.00\n18446744073709551615.000000000000000001|1.00\n");
     CHECK(*log->records("rates")[0].value == R"({"id":1,"rate":1.23456,"old":1.01})");
-    CHECK(sql("SELECT numeric_precision, numeric_scale FROM information_columns "
+    CHECK(sql("SELECT numeric_precision, numeric_scale FROM information_schema.columns "
               "WHERE table_name = 'rates' ORDER BY ordinal_position") ==
           "32|NULL\nNULL|NULL\n9|2\n");
     // With a plan and without one, as a literal, as a text and as a parameter.

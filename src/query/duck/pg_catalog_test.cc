@@ -64,7 +64,7 @@ TEST_CASE("the vectors of an index count from 0, and other lists from 1") {
 TEST_CASE("names are found as PostgreSQL finds them") {
     TestingSession sql(shop());
     CHECK(sql("INSERT INTO public.users (id, at) VALUES (1, NULL)") == "");
-    CHECK(sql("SELECT \"public\".\"users\".\"id\" name, at show FROM \"public\".\"users\"") ==
+    CHECK(sql("SELECT \"public\".\"users\".\"id\" name, at AS show FROM \"public\".\"users\"") ==
           "1|NULL\n");
     CHECK(sql("SELECT at FROM users WHERE").starts_with("42601"));
     CHECK(sql("SELECT s, upper FROM current_schema() s, pg_catalog.upper(s)") == "public|PUBLIC\n");

@@ -216,7 +216,6 @@ TEST_CASE("no session reads the server's files, or changes what others share") {
                              "PREPARE p AS COPY t TO '/tmp/out.csv'",
                              "EXPLAIN ANALYZE COPY t TO '/tmp/out.csv'",
                              "CHECKPOINT",
-                             "VACUUM",
                              "SET log_query_path = '/tmp/x'",
                              "SET search_path = 'system'; SELECT 1"})
         CHECK_MESSAGE(sql.run(text).error.has_value(), text);

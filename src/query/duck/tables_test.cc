@@ -39,7 +39,7 @@ TEST_CASE("SELECT * shows the declared columns, and those of every record if the
 TEST_CASE("a name also finds the only topic that is the same but for case") {
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);
-    CHECK(sql("CREATE TABLE OddQ (id BIGINT)") == "");
+    CHECK(sql("CREATE TABLE \"OddQ\" (id BIGINT)") == "");
     CHECK(sql("INSERT INTO oddq VALUES (1)") == "");
     CHECK(sql("SELECT id FROM ODDQ") == "1\n");
     CHECK(sql("CREATE TABLE oddq (id BIGINT)").substr(0, 5) == "42P07");

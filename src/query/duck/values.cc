@@ -113,6 +113,20 @@ const LogicalType* element_of(const LogicalType& type, DeepLists deep_lists) {
     return is_deep && deep_lists == DeepLists::kJson ? nullptr : element;
 }
 
+bool is_json_list(const LogicalType& type) {
+    return type.id() == LogicalTypeId::LIST && duckdb::ListType::GetChildType(type).IsJSONType();
+}
+
+/// DuckDB's cast of such a list writes NULL in capitals, which is no JSON.
+std::string json_array(const duckdb::Value& list) {
+    std::string text = "[";
+    for (const duckdb::Value& element : duckdb::ListValue::GetChildren(list)) {
+        if (text.size() > 1) text += ',';
+        text += element.IsNull() ? "null" : duckdb::StringValue::Get(element);
+    }
+    return text + ']';
+}
+
 [[noreturn]] void raise_malformed(std::string_view what, const std::string& text) {
     raise(
         {.sqlstate = "22P02",
@@ -266,7 +280,7 @@ ChunkView::ChunkView(duckdb::vector<LogicalType> types, DeepLists deep_lists)
         auto column = std::make_unique<Column>();
         column->is_list = element_of(type, deep_lists) != nullptr;
         const Shape shape = shape_of(type);
-        column->stored = column->is_list ? type : shape.stored;
+        column->stored = column->is_list || is_json_list(type) ? type : shape.stored;
         column->is_text = shape.type >= Type::kNumeric;
         columns_.push_back(std::move(column));
     }
@@ -304,14 +318,17 @@ void ChunkView::show(duckdb::ClientContext& context, Column& column, duckdb::Vec
         return;
     }
     column.texts.assign(count, {});
-    const bool is_written = column.is_list || column.stored.id() == LogicalTypeId::INTERVAL;
+    const bool is_written =
+        column.stored.id() == LogicalTypeId::LIST || column.stored.id() == LogicalTypeId::INTERVAL;
     const bool is_corrected =
         vector.GetType().id() == LogicalTypeId::DECIMAL || column.stored.IsJSONType();
     if (is_written || is_corrected) column.written.resize(count);
     for (std::size_t row = 0; row < count; ++row) {
         if (to.is_null_at(row)) continue;
         if (is_written) {
-            column.written[row] = postgres_text(context, source->GetValue(row));
+            const duckdb::Value value = source->GetValue(row);
+            const bool is_json = !column.is_list && is_json_list(column.stored);
+            column.written[row] = is_json ? json_array(value) : postgres_text(context, value);
             column.texts[row] = column.written[row];
         } else {
             const auto& text = duckdb::FlatVector::GetData<duckdb::string_t>(*source)[row];

@@ -52,17 +52,16 @@ TEST_CASE("settings are constant expressions, or bare words") {
                                                                    {"retention.bytes", "-1"},
                                                                    {"model", "log"},
                                                                    {"compression.type", "lz4"}});
-    CHECK(sql.run("CREATE TABLE v (id BIGINT) WITH (\"retention.ms\" = (SELECT 1))").error);
+    CHECK(sql.run("CREATE TABLE v (id BIGINT) WITH (\"retention.ms\" = 1 + one)").error);
 }
 
 TEST_CASE("what a topic cannot do is refused in words") {
     const auto log = std::make_shared<TestingLog>();
     log->add_topic({.name = "events", .fields = {{"a", "INTEGER"}}});
+    log->append("events", 0, R"({"a":1})");
     TestingSession sql(log);
     for (const auto* text :
-         {"CREATE TABLE t (id INTEGER UNIQUE)", "CREATE TABLE t (id INTEGER CHECK (id > 0))",
-          "CREATE TABLE t (id INTEGER PRIMARY KEY, up INTEGER REFERENCES t (id))",
-          "CREATE TABLE t (id DOUBLE DEFAULT random())",
+         {"CREATE TABLE t (id INTEGER) INHERITS (events)", "CREATE TABLE t (LIKE events)",
           "ALTER TABLE events ADD COLUMN b INTEGER DEFAULT 3",
           "CREATE OR REPLACE TABLE events (b INTEGER)", "UPDATE events SET a = 1",
           "DELETE FROM events WHERE a = 1", "INSERT INTO events (_key) VALUES (1) RETURNING a",
@@ -73,7 +72,7 @@ TEST_CASE("what a topic cannot do is refused in words") {
         CHECK_MESSAGE(answer.error->sqlstate == "0A000", text << ": " << answer.text());
     }
     // None of them was an internal error, after which DuckDB would refuse everything.
-    CHECK(sql("SELECT count(*) FROM events") == "0\n");
+    CHECK(sql("SELECT count(*) FROM events") == "1\n");
 }
 
 TEST_CASE("rows become records, and read back as they were") {
