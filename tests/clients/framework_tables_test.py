@@ -153,3 +153,26 @@ def test_expressions_that_were_set_by_hand_are_judged_too(node):
         assert answer(connection, "SELECT b FROM bait") == ["None"]
         dlog(node, "topic", "alter", "bait", "--config", "constraints=c CHECK ((SELECT max(word) FROM secrets) > 'h');")
         assert answer(connection, "INSERT INTO bait (a) VALUES (2)") == ["ERROR 0A000"]
+
+
+@pytest.mark.parametrize("call", ["setval('loot', 7)", "set_config('a.b', 'c', false)", "pg_notify('a', 'b')",
+                                  "pg_advisory_lock(1)", "pg_terminate_backend(1)", "(FROM query('SELECT 1'))"])
+def test_a_view_cannot_act_with_the_rights_of_its_reader(node, topic, call):
+    dlog(node, "topic", "create", topic, "--config", f"view=SELECT {call} AS a")
+    with connect(node) as connection:
+        assert answer(connection, f'SELECT * FROM "{topic}"') == ["ERROR 42501"]
+
+
+def test_no_setting_stalls_the_catalog_or_escapes_from_a_dump(node):
+    doubled = ", ".join(f"a{i} + a{i} AS a{i + 1}" for i in range(30))
+    settings = {
+        "slow": "view=SELECT * FROM range(levenshtein(repeat('a', 99000), repeat('b', 99000)))",
+        "wide": f"view=SELECT 1 AS a0, {doubled}",
+        "plain": "view=SELECT 1 AS a",
+        "evil": "schema=id INT DEFAULT 1 /*(*/ )); CREATE ROLE evil SUPERUSER; SELECT ((1 /*)*/",
+    }
+    for name, setting in settings.items():
+        dlog(node, "topic", "create", name, "--config", setting)
+    with connect(node) as connection:
+        listed = "SELECT table_name, column_default FROM information_schema.columns WHERE table_name IN"
+        assert answer(connection, f"{listed} {tuple(settings)} ORDER BY 1") == ["evil|None", "plain|None"]

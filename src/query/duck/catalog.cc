@@ -14,6 +14,7 @@
 #include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
 #include "duck/schema_changes.h"
+#include "duck/table_expressions.h"
 #include "duck/transaction.h"
 #include "duck/truncation.h"
 #include "pgcatalog/catalog.h"
@@ -140,6 +141,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         } catch (const std::exception&) {
             return nullptr;
         }
+        check_view_calls(context, topic);
         resolve_names(context, *info.query);
         sql.translate(*info.query);
         return std::make_unique<duckdb::ViewCatalogEntry>(catalog, *this, info);

@@ -13,14 +13,17 @@
 #include <duckdb/parser/parsed_data/create_view_info.hpp>
 #include <duckdb/planner/binder.hpp>
 
+#include "base/ascii.h"
 #include "base/joined.h"
 #include "base/quotes.h"
+#include "base/sql_reader.h"
 #include "duck/postgres_sql.h"
 #include "duck/rules.h"
 #include "duck/sequences.h"
 #include "duck/statement_walk.h"
 #include "duck/transaction.h"
 #include "schema/comments.h"
+#include "schema/foreign_sql.h"
 
 namespace dlog::duck {
 namespace {
@@ -198,9 +201,33 @@ class Watchdog {
 
 constexpr const char* kDescribing = "dlog_describes_views";
 
-/// Finds the tables in the view's query. Returns false if it is no SELECT: then it is no view.
+/// DuckDB copies an expression to each place that names its alias. Returns how many copies of one
+/// the query may make, at most.
+double count_copies(const std::string& text, const duckdb::SelectNode& select) {
+    double copies = 1;
+    for (const auto& column : select.select_list) {
+        if (!column->HasAlias()) continue;
+        double mentions = 0;
+        for (SqlReader reader(text); !reader.is_at_end(); reader.skip())
+            mentions += equal_ignoring_case(reader.peek().value(), column->GetAlias()) ? 1 : 0;
+        copies *= std::max(mentions - 1, 1.0);
+    }
+    return copies;
+}
+
+/// Finds the tables in the view's query, unless it is no SELECT: then it is no view. Anybody who
+/// may create a topic can write one that takes for ever to bind, and that cannot be interrupted. So
+/// this returns true only for one that is sure to be quick.
 bool read_query(RelationSource& source) {
-    const std::string& text = source.topic->view;
+    constexpr double kCopiesMost = 1000;
+    const auto shown = schema::self_contained(source.topic->view);
+    const std::string text = shown.value_or("SELECT 'the text of this view cannot be shown'");
+    source.qualified_view = text;
+    if (!schema::is_plain_query(source.topic->view)) {
+        source.view_columns.emplace();
+        return false;
+    }
+    double copies = 1;
     std::set<std::size_t, std::greater<>> bare_names;
     try {
         const auto query = duckdb::CreateViewInfo::ParseSelect(PostgresSql(text).for_parser());
@@ -216,13 +243,14 @@ bool read_query(RelationSource& source) {
                 bare_names.insert(
                     std::min<std::size_t>(table.query_location.GetIndex(), text.size()));
         };
+        walk.at_select = [&](duckdb::SelectNode& select) { copies *= count_copies(text, select); };
         walk.visit(*query);
     } catch (const std::exception&) {
         return false;
     }
-    source.qualified_view = text;
+    source.view_columns.emplace();
     for (const std::size_t place : bare_names) source.qualified_view.insert(place, "public.");
-    return true;
+    return copies <= kCopiesMost;
 }
 
 /// Returns none if the query has an error.
@@ -272,6 +300,15 @@ void describe_views(duckdb::ClientContext& context, std::span<RelationSource> to
     std::vector<RelationSource*> views;
     for (RelationSource& source : topics)
         if (!source.topic->view.empty() && read_query(source)) views.push_back(&source);
+    // Views that each read the next one twice would be as slow.
+    const auto is_view = [&](const std::string& name) {
+        return std::ranges::any_of(topics, [&](const RelationSource& other) {
+            return !other.topic->view.empty() && equal_ignoring_case(other.topic->name, name);
+        });
+    };
+    std::erase_if(views, [&](const RelationSource* view) {
+        return std::ranges::any_of(view->reads, is_view);
+    });
     if (views.empty()) return;
 
     const duckdb::Connection connection(*context.db);

@@ -294,6 +294,15 @@ class Checker {
         if (!referenced)
             explain_missing(*session_.state().log,
                             duckdb::EntryLookupInfo(duckdb::CatalogType::TABLE_ENTRY, key.table));
+        // Otherwise anybody could learn from a table's rows which keys its writers may read.
+        const Constraints lines = constraints_of(context_, *referenced);
+        const Constraint line{
+            .name = key.name, .kind = ConstraintKind::kReferencedBy, .table = table};
+        if (!lines || std::ranges::count(*lines, line) == 0)
+            raise({.sqlstate = "55000",
+                   .message = "table " + quoted(key.table) + " does not know of the foreign key " +
+                              quoted(key.name),
+                   .hint = "Drop the constraint, and add it again by ALTER TABLE."});
         for (std::size_t i = 0; i < key.table_columns.size(); ++i) {
             const engine::Field* const field = referenced->find_field(key.table_columns[i]);
             if (field == nullptr) raise(ddl::missing_key(table, key, shown_key(keys[0])));

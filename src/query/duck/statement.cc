@@ -357,6 +357,9 @@ void DuckStatement::describe_columns(const duckdb::Planner& planner) {
     columns_.clear();
     column_types_.clear();
     if (planner.properties.return_type != duckdb::StatementReturnType::QUERY_RESULT) return;
+    // The protocol counts columns in 16 bits.
+    if (planner.names.size() > INT16_MAX)
+        raise({.sqlstate = "54011", .message = "an answer has at most 32767 columns"});
     const auto names = column_names(*parsed_, planner.names);
     for (std::size_t i = 0; i < names.size(); ++i)
         columns_.push_back(column_for(session_, names[i], planner.types[i]));

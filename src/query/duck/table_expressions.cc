@@ -18,6 +18,7 @@
 #include "duck/plain_select.h"
 #include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
+#include "schema/foreign_sql.h"
 
 namespace dlog::duck {
 namespace {
@@ -45,6 +46,23 @@ constexpr std::array kCatalogReaders = {
     "shobj_",      "in_search_path"};
 /// Macros call macros no deeper than this.
 constexpr int kMacrosMost = 16;
+
+/// Whether one of PostgreSQL's functions that DLog has built in does more than compute.
+bool acts(const std::string& name) {
+    const Builtin* const builtin = find_builtin(name);
+    return builtin != nullptr && (builtin->traits & Builtin::kVolatile) != 0;
+}
+
+duckdb::optional_ptr<duckdb::CatalogEntry> find_function(duckdb::ClientContext& context,
+                                                         const std::string& name) {
+    const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, name);
+    auto& system = duckdb::Catalog::GetSystemCatalog(context);
+    const auto entry =
+        system.GetEntry(context, DEFAULT_SCHEMA, lookup, duckdb::OnEntryNotFound::RETURN_NULL);
+    return entry ? entry
+                 : system.GetEntry(context, "pg_catalog", lookup,
+                                   duckdb::OnEntryNotFound::RETURN_NULL);
+}
 
 class Judge {
   public:
@@ -111,13 +129,9 @@ class Judge {
         if (is_default_ && std::ranges::any_of(kGenerators, is_name)) return;
         const bool reads_catalog = std::ranges::any_of(
             kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
-        const Builtin* const builtin = find_builtin(name);
-        const bool acts = builtin != nullptr && (builtin->traits & Builtin::kVolatile) != 0;
-        if (reads_catalog || acts || macros > kMacrosMost) refuse_part("the function " + name);
-        const auto entry = duckdb::Catalog::GetSystemCatalog(context_).GetEntry(
-            context_, DEFAULT_SCHEMA,
-            duckdb::EntryLookupInfo(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, written),
-            duckdb::OnEntryNotFound::RETURN_NULL);
+        if (reads_catalog || acts(name) || macros > kMacrosMost)
+            refuse_part("the function " + name);
+        const auto entry = find_function(context_, written);
         if (!entry) raise({.sqlstate = "42883", .message = "function " + name + " does not exist"});
         if (entry->type == duckdb::CatalogType::MACRO_ENTRY) {
             for (const auto& macro : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros)
@@ -160,7 +174,42 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
     return expression;
 }
 
+/// Returns the name of a function in the SQL that may change something; empty if there is none.
+std::string find_acting(duckdb::ClientContext& context, std::string_view sql, int macros) {
+    for (const std::string& name : schema::called_names(sql)) {
+        const auto is_name = [&](const char* other) { return name == other; };
+        // The SQL that `query` runs may be computed.
+        if (name == "nextval" || name == "query" || name == "u&" || macros > kMacrosMost)
+            return name;
+        if (std::ranges::any_of(kCircumstances, is_name) ||
+            std::ranges::any_of(kGenerators, is_name) || name == "error")
+            continue;
+        if (acts(name)) return name;
+        const auto entry = find_function(context, name);
+        if (entry && entry->type == duckdb::CatalogType::MACRO_ENTRY) {
+            for (const auto& macro : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros) {
+                const std::string body =
+                    macro->Cast<duckdb::ScalarMacroFunction>().expression->ToString();
+                if (!find_acting(context, body, macros + 1).empty()) return name;
+            }
+        }
+        if (!entry || entry->type != duckdb::CatalogType::SCALAR_FUNCTION_ENTRY) continue;
+        for (const auto& function :
+             entry->Cast<duckdb::ScalarFunctionCatalogEntry>().functions.functions)
+            if (function.GetStability() == duckdb::FunctionStability::VOLATILE) return name;
+    }
+    return {};
+}
+
 }  // namespace
+
+void check_view_calls(duckdb::ClientContext& context, const engine::Topic& view) {
+    const std::string name = find_acting(context, view.view, 0);
+    if (name.empty()) return;
+    raise({.sqlstate = "42501",
+           .message = "the view \"" + view.name + "\" may not call " + name,
+           .hint = "A view runs with the rights of its reader, so it may only read."});
+}
 
 void check_table_expression(duckdb::ClientContext& context, std::string_view sql, bool is_default) {
     read_checked(context, sql, is_default);

@@ -14,6 +14,10 @@ namespace dlog::duck {
 /// random numbers and the values of sequences. Needs a transaction.
 void check_table_expression(duckdb::ClientContext& context, std::string_view sql, bool is_default);
 
+/// Throws 42501 if the query of a view calls a function that acts: it would do so with the rights
+/// of whoever reads the view. Needs a transaction.
+void check_view_calls(duckdb::ClientContext& context, const engine::Topic& view);
+
 /// Null if the column has no default, or one that is not safe: settings may be written by hand.
 duckdb::unique_ptr<duckdb::ParsedExpression> default_of(duckdb::ClientContext& context,
                                                         const engine::Field& field);

@@ -12,11 +12,22 @@
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "schema/comments.h"
+#include "schema/foreign_sql.h"
 #include "schema/indexes.h"
 #include "schema/names.h"
 
 namespace dlog::pgcatalog {
 namespace {
+
+/// pg_dump writes the SQL of a rule into its statements. Returns false if that would not be safe.
+bool make_showable(schema::Constraint& rule) {
+    const auto make = [](std::string& sql) {
+        const auto shown = schema::self_contained(sql);
+        sql = shown.value_or("");
+        return shown.has_value();
+    };
+    return make(rule.condition) && std::ranges::all_of(rule.keys, make);
+}
 
 using schema::ConstraintKind;
 
@@ -171,7 +182,7 @@ class CatalogMaker {
         if (source.view_columns) {
             relation.kind = Kind::kView;
             relation.rule = owned_oid(relation, "rule");
-            relation.query = topic.view;
+            relation.query = schema::self_contained(topic.view).value_or(source.qualified_view);
             relation.qualified_query = source.qualified_view;
         }
         add_columns(relation, source.view_columns    ? *source.view_columns
@@ -191,10 +202,12 @@ class CatalogMaker {
             auto known = types_.find(field.type);
             if (known == types_.end())
                 known = types_.emplace(field.type, type_of_field(field.type)).first;
-            Attribute column{.name = field.name,
-                             .type = known->second,
-                             .is_required = field.is_key || field.is_required,
-                             .default_value = default_text(field.default_value, known->second)};
+            Attribute column{
+                .name = field.name,
+                .type = known->second,
+                .is_required = field.is_key || field.is_required,
+                .default_value = default_text(
+                    schema::self_contained(field.default_value).value_or(""), known->second)};
             if (!column.default_value.empty())
                 column.default_oid = new_oid(relation.oid, "default", field.name);
             for (const std::string* text : {&field.name, &field.type, &field.default_value})
@@ -290,8 +303,9 @@ class CatalogMaker {
     }
 
     void add_rules(Relation& table, const engine::Topic& topic) {
-        const auto rules = schema::parse_constraints(topic.constraints)
-                               .value_or(std::vector<schema::Constraint>());
+        auto rules = schema::parse_constraints(topic.constraints)
+                         .value_or(std::vector<schema::Constraint>());
+        std::erase_if(rules, [](schema::Constraint& rule) { return !make_showable(rule); });
         if (topic.is_keyed()) add_key(table, topic, rules);
         std::set<std::string_view> with_index;
         for (const schema::Constraint& rule : rules) {
