@@ -148,7 +148,8 @@ def test_a_table_cannot_make_its_writers_read_or_do_anything_else(node, column):
 def test_expressions_that_were_set_by_hand_are_judged_too(node):
     with connect(node) as connection:
         connection.execute("CREATE TABLE secrets AS SELECT 'hidden' AS word")
-        dlog(node, "topic", "create", "bait", "--config", "schema=a INT, b TEXT DEFAULT (SELECT max(word) FROM secrets)")
+        schema = "schema=a INT, b TEXT DEFAULT (SELECT max(word) FROM secrets)"
+        dlog(node, "topic", "create", "bait", "--config", schema)
         connection.execute("INSERT INTO bait (a) VALUES (1)")
         assert answer(connection, "SELECT b FROM bait") == ["None"]
         dlog(node, "topic", "alter", "bait", "--config", "constraints=c CHECK ((SELECT max(word) FROM secrets) > 'h');")

@@ -8,9 +8,9 @@
 #include "base/trim.h"
 #include "metadata/value_rules.h"
 #include "schema/columns.h"
-#include "schema/indexes.h"
-#include "schema/constraints.h"
 #include "schema/comments.h"
+#include "schema/constraints.h"
+#include "schema/indexes.h"
 #include "schema/sequence.h"
 
 namespace dlog::metadata {

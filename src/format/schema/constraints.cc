@@ -71,7 +71,8 @@ void read_timing(SqlReader& reader, Constraint& constraint) {
             constraint.is_deferrable = true;
         } else if (reader.take({"initially", "deferred"})) {
             constraint.is_deferrable = constraint.is_deferred = true;
-        } else if (!reader.take({"not", "deferrable"}) && !reader.take({"initially", "immediate"})) {
+        } else if (!reader.take({"not", "deferrable"}) &&
+                   !reader.take({"initially", "immediate"})) {
             return;
         }
     }
@@ -157,7 +158,8 @@ std::string without_timing(const Constraint& constraint) {
         case ConstraintKind::kPrimaryKey:
             return "PRIMARY KEY " + columns;
         case ConstraintKind::kUnique:
-            return (constraint.has_equal_nulls ? "UNIQUE NULLS NOT DISTINCT " : "UNIQUE ") + columns;
+            return (constraint.has_equal_nulls ? "UNIQUE NULLS NOT DISTINCT " : "UNIQUE ") +
+                   columns;
         case ConstraintKind::kCheck:
             return "CHECK (" + constraint.condition + ')';
         case ConstraintKind::kForeignKey:

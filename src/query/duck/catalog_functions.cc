@@ -68,7 +68,6 @@ constexpr std::string_view kMacros[] = {
     // DLog has none of these objects, and for one that is not there PostgreSQL answers so too.
     "pg_get_partkeydef(relation) AS NULL::VARCHAR",
     "pg_get_partition_constraintdef(relation) AS NULL::VARCHAR",
-    "uuid_generate_v4() AS gen_random_uuid()",
     "pg_partition_root(relation) AS NULL::regclass",
     "pg_partition_ancestors(relation) AS unnest([]::regclass[])",
     "pg_partition_ancestors(relation) AS TABLE SELECT NULL::regclass AS relid WHERE false",

@@ -121,8 +121,8 @@ TEST_CASE("arrays have dimensions of equal sizes, in text and in binary") {
     CHECK(again(R"( { a b , NULL,"null", \"\ , "" } )") == R"({"a b",NULL,"null","\" ",""})");
     CHECK(again("[0:1][1:1]={{a},{b}}") == "{{a},{b}}");
     CHECK(again("{{},{}}") == "{}");
-    for (const char* const wrong :
-         {"", "{", "{a,}", "{a}b", "{{a},b}", "{a,{b}}", "{{a},{b,c}}", "{{{{{{{a}}}}}}}", "{\"a}"}) {
+    for (const char* const wrong : {"", "{", "{a,}", "{a}b", "{{a},b}", "{a,{b}}", "{{a},{b,c}}",
+                                    "{{{{{{{a}}}}}}}", "{\"a}"}) {
         CAPTURE(wrong);
         CHECK(again(wrong) == "refused");
     }
