@@ -190,6 +190,12 @@ def tpch() -> Outcome:
     return programs.build("release", "dlog") + programs.pytest("tests/tpch")
 
 
+@group(minutes=15, is_nightly=True)
+def drivers() -> Outcome:
+    """the tests that asyncpg and pgx have of their own, beside PostgreSQL: fewer may not pass than do today"""
+    return programs.build("release", "dlog") + programs.pytest("tests/drivers", timeout_s=3600)
+
+
 @group(minutes=6, is_nightly=True)
 def spark() -> Outcome:
     """Spark reads topics as Iceberg's tables, and their tails as a Kafka client"""
