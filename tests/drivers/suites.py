@@ -1,7 +1,7 @@
 """Runs the tests that drivers have of their own against a server, and says which of them pass.
 
-Each function takes the folder of the driver's sources and the server's port, and returns for each test why it has failed;
-the text is empty for one that has passed. Tests that skip themselves are left out.
+Each function takes the folder of the driver's sources and the server's port, and returns for each test why it has
+failed; the text is empty for one that has passed. Tests that skip themselves are left out.
 
 Usage: suites.py DRIVER FOLDER PORT [ARGUMENT...] prints that as JSON. No package has the tests of psycopg and of
 node-postgres, so FOLDER is a clone of their repository then, with its dependencies installed.
