@@ -67,7 +67,7 @@ TEST_CASE("NUMERIC without digits has 18 behind the point, and never fewer than 
     CHECK(*log->records("rates")[0].value == R"({"id":1,"rate":1.23456,"old":1.01})");
     CHECK(sql("SELECT numeric_precision, numeric_scale FROM information_schema.columns "
               "WHERE table_name = 'rates' ORDER BY ordinal_position") ==
-          "32|NULL\nNULL|NULL\n9|2\n");
+          "32|0\nNULL|NULL\n9|2\n");
     // With a plan and without one, as a literal, as a text and as a parameter.
     const std::string small = "0.0000000000000000001";
     for (const std::string& value : {small, '\'' + small + '\'', '\'' + small + "'::VARCHAR"}) {

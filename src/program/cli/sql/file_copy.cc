@@ -125,7 +125,8 @@ port::Task<client::Result<bool>> run_sql_with_files(Session* session, client::Sq
     const std::vector<std::string_view> statements = split_statements(text);
     const bool names_files = std::ranges::any_of(
         statements, [](std::string_view each) { return parse_file_statement(each).has_value(); });
-    if (!names_files) co_return co_await run_sql(sql, text, style);
+    // The statements of one query would be one transaction. A script has one for each, as in psql.
+    if (!names_files && statements.size() < 2) co_return co_await run_sql(sql, text, style);
     for (const std::string_view statement : statements) {
         DLOG_CO_TRY_ASSIGN(const bool is_good,
                            co_await run_statement(session, sql, std::string(statement), style));
