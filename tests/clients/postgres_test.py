@@ -140,7 +140,7 @@ def test_a_connection_brings_its_settings(database):
         assert shown == ["300ms", "two words"]
         noon = connection.execute("SELECT TIMESTAMPTZ '2026-12-22 12:00+00'::VARCHAR").fetchone()[0]
         assert noon == "2026-12-22 21:00:00+09"
-    for wrong in ("-c no_such_thing=1", "-c client_encoding=LATIN1", "-c timezone=Nowhere/Land", "-x"):
+    for wrong in ("-c no_such_thing=1", "-c client_encoding=EUC_JP", "-c timezone=Nowhere/Land", "-x"):
         with pytest.raises(psycopg.OperationalError):
             database.connect(options=wrong)
 

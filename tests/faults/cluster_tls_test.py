@@ -21,6 +21,8 @@ def test_a_cluster_speaks_tls_and_refuses_strangers(tmp_path):
     settings = Authority(tmp_path / "tls").settings("node")
     with NodeCluster(tmp_path / "nodes", settings=settings) as cluster:
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
+        # librdkafka fails a request whose broker it gives up while it is still learning of the nodes.
+        wait_until(lambda: len(admin.list_topics(timeout=60).brokers) == 3, "the client knows all nodes")
         admin.create_topics([confluent_kafka.admin.NewTopic("t", 3)])["t"].result(60)
         produce(cluster.bootstrap, "t", 10_000)
 
