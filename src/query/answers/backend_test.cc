@@ -90,7 +90,9 @@ TEST_CASE("a prepared statement runs with its parameters, in text and in binary"
                        .sync()) == Lines{"1", "t 23", "T text:25", "2", "D 7", "C SELECT 1", "2",
                                          "T text:25", "D 256", "C SELECT 1", "2", "D null",
                                          "C SELECT 1", "Z I"});
-    CHECK(talk.state.prepared.back() == "SELECT echo CAST($1 AS INTEGER)");
+    CHECK(std::ranges::count(talk.state.prepared, "SELECT echo CAST($1 AS INTEGER)") > 0);
+    // Several statements before a Sync are one transaction.
+    CHECK(talk.state.prepared.back() == "COMMIT");
     CHECK(talk.say(Says().close('S', "s").bind("", "s", {"7"}).sync()) ==
           Lines{"3", "E 26000", "Z I"});
 }
@@ -265,7 +267,9 @@ TEST_CASE("the engine is told the modes of a transaction, however the client nam
 
 TEST_CASE("what is set for a transaction is set back at its end") {
     Talk talk;
-    CHECK(talk.query("SET statement_timeout TO '9s'; BEGIN; SET LOCAL statement_timeout = 5000; "
+    (void)talk.query("SET statement_timeout TO '9s'");
+    // As in PostgreSQL, BEGIN takes what came before it in the same query into its transaction.
+    CHECK(talk.query("SET statement_timeout TO '8s'; BEGIN; SET LOCAL statement_timeout = 5000; "
                      "SHOW statement_timeout")[4] == "D 5s");
     (void)talk.query("ROLLBACK");
     CHECK(talk.query("SHOW statement_timeout")[1] == "D 9s");
@@ -388,6 +392,7 @@ TEST_CASE("each option of COPY has its effect, or is refused") {
     CHECK(copied("(FORMAT csv, HEADER OFF)", "1,2\n") == "{1}{2}");
     CHECK(copied("(FORMAT csv, HEADER maybe)", "1,2\n") == "E 42601");
     CHECK(copied("(ENCODING 'UTF-8', DELIMITER E'\\t', NULL E'\\\\N')", "1\t\\N\n") == "{1}{NULL}");
+    CHECK(copied("(FREEZE ON)", "1\t2\n") == "{1}{2}");
     CHECK(copied("CSV DELIMITER AS ';' QUOTE AS '|'", "|1;|;2\n") == "{1;}{2}");
     for (const auto& [options, code] : std::vector<std::pair<std::string, std::string>>{
              {"FROM STDIN (ENCODING 'EUC_TW')", "0A000"},
@@ -397,7 +402,6 @@ TEST_CASE("each option of COPY has its effect, or is refused") {
              {"TO STDOUT (ESCAPE '|')", "0A000"},
              {"TO STDOUT (FORMAT csv, FORCE_QUOTE *)", "0A000"},
              {"FROM STDIN (FORMAT csv, FORCE_NULL (a))", "0A000"},
-             {"FROM STDIN (FREEZE)", "0A000"},
              {"TO STDOUT (HEADER, HEADER)", "42601"},
              {"TO STDOUT (DELIMITER 'a')", "22023"},
              {"TO STDOUT (FORMAT csv, DELIMITER '\"')", "22023"},

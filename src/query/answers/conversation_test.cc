@@ -62,7 +62,7 @@ TEST_CASE("a client of PostgreSQL is greeted, and then answered") {
 TEST_CASE("a client whose parameters the engine refuses is told so, and let go") {
     Talk talk(wire::PostgresClient{.parameters = {{"timezone", "Atlantis"}}, .cancel_key = {}});
     const wire::Answer answer = talk.say();
-    CHECK(lines_of(answer) == Lines{"E 42601"});
+    CHECK(lines_of(answer) == Lines{"E 22023"});
     CHECK(answer.next == Next::kEnd);
 }
 
