@@ -170,6 +170,13 @@ bool is_typed_parameter(const duckdb::SQLStatement& statement, const ParsedExpre
            std::string_view(statement.query).substr(at.GetIndex()).starts_with("CAST($");
 }
 
+/// An alias without quotes has small letters in PostgreSQL. DuckDB's parser forgets the quotes, so
+/// an alias keeps its capitals if the statement has it in quotes anywhere.
+bool is_bare_alias(std::string_view text, const std::string& alias) {
+    return text.contains(alias) && !text.contains('"' + alias + '"') &&
+           !text.contains('\'' + alias + '\'');
+}
+
 }  // namespace
 
 std::string column_name(const ParsedExpression& expression) {
@@ -222,10 +229,14 @@ std::vector<std::string> column_names(const duckdb::SQLStatement& statement,
     const auto expressions = column_expressions(statement, names.size());
     for (std::size_t i = 0; i < result.size(); ++i) {
         const ParsedExpression* const expression = expressions[i];
-        // DuckDB's name of a column is as the table spells it.
-        if (expression == nullptr || expression->HasAlias() ||
-            expression->GetExpressionClass() == ExpressionClass::COLUMN_REF)
+        if (expression == nullptr) continue;
+        if (expression->HasAlias()) {
+            if (is_bare_alias(statement.query, result[i]))
+                result[i] = duckdb::StringUtil::Lower(result[i]);
             continue;
+        }
+        // DuckDB's name of a column is as the table spells it.
+        if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF) continue;
         const auto name = name_of(*expression);
         result[i] = name && !is_typed_parameter(statement, *expression) ? name->text : kNameless;
         if (!name || !name->is_weak || result[i] == kNameless) continue;

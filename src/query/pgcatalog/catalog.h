@@ -20,7 +20,8 @@ namespace dlog::pgcatalog {
 
 /// The one database, and the role that owns all in it.
 inline constexpr std::string_view kDatabase = "dlog";
-inline constexpr Oid kDatabaseOid = 5;
+/// pgAdmin hides a database with a smaller number: it takes it for one of the system's.
+inline constexpr Oid kDatabaseOid = 16384;
 inline constexpr std::string_view kOwner = "dlog";
 inline constexpr Oid kOwnerOid = 10;
 
