@@ -133,6 +133,13 @@ def test_statements_are_prepared_in_sql(database):
             connection.execute("EXECUTE look (1)")
 
 
+def test_pgadmin_finds_the_database_and_its_aliases(database):
+    with database.connect() as connection:
+        found = connection.execute("""SELECT datname AS Name, 1 AS "Kept" FROM pg_database WHERE oid > 16383""")
+        assert [column.name for column in found.description] == ["name", "Kept"]
+        assert found.fetchall() == [("dlog", 1)]
+
+
 def test_a_connection_brings_its_settings(database):
     options = r"-c statement_timeout=300 --application-name=two\ words -c TimeZone=Asia/Tokyo"
     with database.connect(options=options) as connection:
