@@ -66,8 +66,7 @@ TEST_CASE("NUMERIC without digits has 18 behind the point, and never fewer than 
           "1.23456|1.01\n0.0004|7.00\n18446744073709551615.000000000000000001|1.00\n");
     CHECK(*log->records("rates")[0].value == R"({"id":1,"rate":1.23456,"old":1.01})");
     CHECK(sql("SELECT numeric_precision, numeric_scale FROM information_schema.columns "
-              "WHERE table_name = 'rates' ORDER BY ordinal_position") ==
-          "32|0\nNULL|NULL\n9|2\n");
+              "WHERE table_name = 'rates' ORDER BY ordinal_position") == "32|0\nNULL|NULL\n9|2\n");
     // With a plan and without one, as a literal, as a text and as a parameter.
     const std::string small = "0.0000000000000000001";
     for (const std::string& value : {small, '\'' + small + '\'', '\'' + small + "'::VARCHAR"}) {
