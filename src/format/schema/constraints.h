@@ -57,7 +57,7 @@ struct Constraint {
     /// True for `kUnique`, and for a `kIndex` that is.
     bool is_unique = false;
     bool has_equal_nulls = false;  ///< NULLS NOT DISTINCT
-    /// Of a `kIndex`: "btree", "gin" and so on, and the SQL of what it orders by.
+    /// Only a `kIndex` has these: its method, such as "btree", and the SQL of its keys.
     std::string method = {};
     std::vector<std::string> keys = {};
 

@@ -83,7 +83,7 @@ class Backend {
         bool is_from_sql = false;      ///< PREPARE has made it.
         std::int64_t made_us = 0;      ///< since 1970-01-01
 
-        /// Those of its DataRows.
+        /// Returns the columns of its DataRow messages.
         [[nodiscard]] std::span<const engine::Column> columns() const {
             if (statement == nullptr || copy || (fetch && fetch->is_move)) return {};
             return statement->columns();

@@ -46,7 +46,7 @@ class NodeStatements {
     [[nodiscard]] Done rest(engine::Session& session);
 
   private:
-    /// What a statement leaves to the end of its transaction. LISTEN begins at once, so that the
+    /// An action that waits for the end of its transaction. LISTEN begins at once, so that the
     /// transaction's own notifications come, and is taken back by a rollback.
     struct Pending {
         enum class Kind : std::uint8_t { kListen, kListenAgain, kUnlisten, kUnlistenAll, kAccess };
@@ -69,7 +69,7 @@ class NodeStatements {
 
     engine::Client& client_;
     std::vector<Pending> pending_;
-    /// Those that were set while something was pending, each with the size of `pending_`.
+    /// The savepoints set while actions were pending, each with the size of `pending_` then.
     std::vector<std::pair<std::string, std::size_t>> savepoints_;
     bool has_staged_access_ = false;
     bool has_failed_ = false;

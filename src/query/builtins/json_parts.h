@@ -43,10 +43,10 @@ class JsonChildren {
 [[nodiscard]] std::string string_in(std::string_view quoted);
 /// Appends the text as a string, with PostgreSQL's escapes.
 void append_string(std::string& to, std::string_view text);
-/// What `->>` makes of a value: a string loses its quotes, and null is nothing.
+/// Converts a value as `->>` does: a string loses its quotes, and null gives `nullopt`.
 [[nodiscard]] std::optional<std::string> as_text(std::string_view json);
 
-/// A step of a path: a key, or an index as text. Nothing stands for NULL.
+/// A step of a path: a key, or an index as text. `nullopt` means NULL.
 using Step = std::optional<std::string>;
 
 /// Returns nothing if the step is no integer.

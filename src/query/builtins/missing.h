@@ -1,4 +1,4 @@
-/// What to tell a user who calls one of PostgreSQL's functions that is not there.
+/// Hints for the functions of PostgreSQL that DLog lacks.
 #pragma once
 
 #include <string_view>

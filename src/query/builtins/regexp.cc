@@ -283,7 +283,7 @@ Result<std::string> similar_to_regexp(std::string_view pattern, std::string_view
             regexp += c == '\\' ? "\\\\" : character;
             is_in_brackets = c != ']';
         } else if (c == '%') {
-            // What stands before the group takes as little as it can.
+            // The part before the group matches as little as possible.
             regexp += quotes == 0 ? ".*?" : ".*";
         } else {
             if (std::string_view("\\.^$").contains(c)) regexp += '\\';

@@ -90,7 +90,7 @@ class Speller {
     }
 
   private:
-    /// What stands between a pair of parentheses or brackets.
+    /// The contents of a pair of parentheses or brackets.
     struct List {
         std::optional<int> lambda_place;
         int place = 0;

@@ -12,7 +12,7 @@
 
 namespace dlog::builtins {
 
-/// Nothing stands for NULL.
+/// `nullopt` means NULL.
 using OptionalText = std::optional<std::string>;
 
 [[nodiscard]] std::string quote_ident(std::string_view name);
@@ -37,7 +37,7 @@ enum class Unit : std::uint8_t { kCharacter, kByte };
 [[nodiscard]] Result<std::vector<std::string_view>> split(std::string_view text,
                                                           std::optional<std::string_view> delimiter,
                                                           HasRoom has_room);
-/// What a list takes for each element beside its bytes.
+/// The overhead of each element of a list, in bytes.
 inline constexpr std::size_t kElementBytes = 64;
 
 /// `form` is "hex", "base64" or "escape".

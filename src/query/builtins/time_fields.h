@@ -51,7 +51,7 @@ struct TimePart {
     TimeField field = TimeField::kLiteral;
     /// As it is written, without modifiers. Its case is the case of a word.
     std::string_view text;
-    /// Of a number: how many digits it has. Of a name: how many letters, or 0 for all.
+    /// The count of digits of a number, or of letters of a name. 0 keeps the whole name.
     int width = 0;
     bool is_unpadded = false;  ///< FM or TM
     char ordinal = 0;          ///< the first letter of TH or th

@@ -136,7 +136,7 @@ Done create_table(Database& database, SqlReader& reader) {
     }
     Settings& settings = definition.settings;
     if (table.key_columns().empty()) {
-        // Nobody expects the rows of a table to go after a week.
+        // A table keeps its rows for ever, while a topic's default is one week.
         settings.emplace("retention.ms", "-1");
         return save_table(database, table, std::move(settings));
     }

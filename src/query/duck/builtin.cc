@@ -52,7 +52,7 @@ const Lines& lines_by_name() {
     return *lines;
 }
 
-/// What a call was bound to: a line, or else one of DuckDB's functions.
+/// The overload that a call is bound to: one of ours, or else one of DuckDB's.
 struct Chosen : duckdb::FunctionData, duckdb::ScalarFunctionInfo {
     explicit Chosen(const Builtin* line, std::string other = {})
         : builtin(line), delegate(std::move(other)) {}

@@ -15,7 +15,7 @@ namespace {
 using duckdb::LogicalType;
 using Id = duckdb::LogicalTypeId;
 
-// What it costs to take an argument for a parameter.
+// The costs of converting an argument to a parameter's type.
 constexpr int kSame = 0;
 constexpr int kUntypedAsText = 1;
 constexpr int kUntyped = 2;

@@ -36,7 +36,7 @@ class Signature {
     bool is_variadic_ = false;
 };
 
-/// What `pg_typeof` calls the type.
+/// Returns the name that `pg_typeof` gives the type.
 std::string postgres_name(const duckdb::LogicalType& type);
 
 }  // namespace dlog::duck

@@ -48,7 +48,7 @@ LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntr
         .name = info.table, .fields = {}, .settings = settings_of(context, info)};
     for (const auto& column : info.columns.Logical())
         topic.fields.push_back({.name = column.Name(), .type = column.Type().ToString()});
-    // Nobody expects the rows of a table to go after a week.
+    // A table keeps its rows for ever, while a topic's default is one week.
     topic.settings.emplace("retention.ms", "-1");
     value_or_raise(transaction.log().create(std::move(topic)));
 
