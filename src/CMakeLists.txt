@@ -43,6 +43,7 @@ dlog_room(peers TEST_LIBRARIES dlog_sim dlog_reactor)
 dlog_room(replicas TEST_LIBRARIES dlog_sim)
 dlog_room(node TEST_LIBRARIES dlog_sim)
 dlog_room(control TEST_LIBRARIES dlog_sim)
+dlog_room(monitor)
 dlog_room(coordinators TEST_LIBRARIES dlog_sim)
 
 dlog_room(client TEST_LIBRARIES dlog_sim)

@@ -1,7 +1,10 @@
 /// Points in time as text.
 #pragma once
 
+#include <cstdint>
+#include <expected>
 #include <string>
+#include <string_view>
 
 #include "base/time.h"
 
@@ -9,5 +12,14 @@ namespace dlog {
 
 /// In UTC, as in "2026-12-21T09:16:45.123Z" (RFC 3339). The years 0 to 9999 have four digits.
 [[nodiscard]] std::string utc_text(Timestamp time);
+
+/// "2026-11-22T20:00:00.5+01:00" -> ms since the Unix epoch. A leap second (:60) counts as the next
+/// second.
+[[nodiscard]] std::expected<std::int64_t, std::string> parse_rfc3339(std::string_view text);
+
+/// Reads a time of RFC 3339, a day (its midnight in UTC), or a span before `now` such as "-1h". The
+/// error shows the valid forms.
+[[nodiscard]] std::expected<Timestamp, std::string> parse_time(std::string_view text,
+                                                               Timestamp now);
 
 }  // namespace dlog

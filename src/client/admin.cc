@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/result.h"
+#include "client/access.h"
 #include "client/offset_requests.h"
 #include "client/outcome.h"
 #include "client/partition_text.h"
@@ -68,6 +69,21 @@ port::Task<Result<void>> check_new_topic(Cluster& cluster, NewTopic topic, Insta
                        co_await ask_for_topics(cluster, std::move(topics), true, deadline));
     if (outcomes.size() == 1) co_return outcomes[0].result;
     co_return unexpected(Error{.kind = ErrorKind::kBadResponse, .detail = "CreateTopics"});
+}
+
+/// Kafka's request to delete has no dry run.
+port::Task<Result<void>> check_topic_deletion(Cluster& cluster, std::string name,
+                                              Instant deadline) {
+    using access::ResourceType;
+    DLOG_CO_TRY(co_await cluster.shape_of(name, deadline));
+    for (const ResourceType type : {ResourceType::kTopic, ResourceType::kCluster}) {
+        const std::string resource(type == ResourceType::kTopic ? name : access::kClusterName);
+        DLOG_CO_TRY_ASSIGN(
+            const bool may_delete,
+            co_await is_allowed(cluster, access::Operation::kDelete, type, resource, deadline));
+        if (may_delete) co_return Result<void>();
+    }
+    co_return unexpected(broker_error(ErrorCode::kTopicAuthorizationFailed, "topic " + name));
 }
 
 port::Task<Result<std::vector<TopicOutcome>>> delete_topics(Cluster& cluster,

@@ -31,7 +31,8 @@ void add_sizes(StoredLogs& logs,
 
 port::Task<std::map<PartitionName, Offset>> offsets_everywhere(Cluster& cluster,
                                                                std::span<const TopicInfoPtr> topics,
-                                                               Timestamp time, Instant deadline) {
+                                                               Timestamp time, Instant deadline,
+                                                               Isolation isolation) {
     std::map<PartitionName, Offset> offsets;
     OffsetRequests requests;
     for (const TopicInfoPtr& topic : topics) {
@@ -42,6 +43,7 @@ port::Task<std::map<PartitionName, Offset>> offsets_everywhere(Cluster& cluster,
         const auto connection = co_await cluster.connection_to(leader);
         if (!connection) continue;
         request.timeout_ms = wire_ms(deadline - cluster.ports().clock.now());
+        request.isolation_level = static_cast<std::int8_t>(isolation);
         const auto answer = co_await (*connection)->call(request, {.deadline = deadline});
         if (!answer) continue;
         for (const auto& topic : (*answer)->topics) {

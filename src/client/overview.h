@@ -12,6 +12,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
+#include "client/committed.h"
 #include "client/error.h"
 #include "port/task.h"
 
@@ -23,7 +24,8 @@ using PartitionName = std::pair<std::string, std::int32_t>;
 /// Returns the first offset at or after `time`, or at one of ListOffsets' special timestamps, for
 /// every partition of `topics` whose leader answers. Sends one request to each leader, once.
 [[nodiscard]] port::Task<std::map<PartitionName, Offset>> offsets_everywhere(
-    Cluster& cluster, std::span<const TopicInfoPtr> topics, Timestamp time, Instant deadline);
+    Cluster& cluster, std::span<const TopicInfoPtr> topics, Timestamp time, Instant deadline,
+    Isolation isolation = Isolation::kReadUncommitted);
 
 /// The logs on the disks of one broker.
 struct StoredLogs {

@@ -73,6 +73,10 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ma
     void topics_changed(const std::vector<coordination::DeletedTopic>& deleted);
 
     [[nodiscard]] Counts counts() const;
+    /// Null unless the coordinator serves. Its state may be ahead of what is committed.
+    [[nodiscard]] const Machine* serving() const {
+        return phase_ == Phase::kServing ? machine_.get() : nullptr;
+    }
     /// Records, and damaged stretches of them, that did not count when the log was last folded.
     [[nodiscard]] std::uint64_t unreadable_records() const { return unreadable_records_; }
 

@@ -32,6 +32,9 @@ class GroupMachine {
     [[nodiscard]] Effects tick() { return step(coordination::Tick{}); }
     [[nodiscard]] Effects topics_changed(const std::vector<coordination::DeletedTopic>& deleted);
     [[nodiscard]] Counts counts() const { return coordinator_.counts(); }
+    [[nodiscard]] std::vector<coordination::GroupOutline> outlines() const {
+        return coordinator_.outlines();
+    }
 
   private:
     [[nodiscard]] coordination::GroupSettings settings() const;

@@ -50,6 +50,17 @@ void Groups::measure(node::MetricSums& sums) const {
     measure_unreadable(sums, shards_.unreadable_records());
 }
 
+std::vector<coordination::GroupOutline> Groups::outlines() const {
+    std::vector<coordination::GroupOutline> all;
+    for (const auto& [partition, shard] : shards_.all()) {
+        const GroupMachine* const machine = shard->serving();
+        if (machine == nullptr) continue;
+        const std::vector<coordination::GroupOutline> some = machine->outlines();
+        all.insert(all.end(), some.begin(), some.end());
+    }
+    return all;
+}
+
 port::Task<GroupAnswer> ask_group(node::Core& home, std::string_view group_id,
                                   coordination::Input input) {
     const std::optional<Coordinator> there = coordinator_of(home, group_id);

@@ -37,6 +37,8 @@ class Groups final : public node::Part {
     [[nodiscard]] port::Task<GroupAnswer> ask(PartitionId partition, coordination::Input input) {
         return shards_.ask(partition, std::move(input));
     }
+    /// The groups that this core coordinates, in no order. Valid until the caller suspends.
+    [[nodiscard]] std::vector<coordination::GroupOutline> outlines() const;
     [[nodiscard]] std::vector<PartitionId> partitions() const { return shards_.partitions(); }
     [[nodiscard]] std::uint64_t unreadable_records() const { return shards_.unreadable_records(); }
 

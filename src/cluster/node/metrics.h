@@ -36,6 +36,8 @@ class LatencyHistogram {
     /// Lines `name_bucket`, `name_sum` and `name_count` with `label`, such as `api="Fetch"`.
     void render(std::string& out, std::string_view name, std::string_view label) const;
     [[nodiscard]] std::uint64_t count() const;
+    /// The durations in each bucket alone. The last one has those beyond all limits.
+    [[nodiscard]] const std::array<std::uint64_t, kBuckets + 1>& counts() const { return counts_; }
 
   private:
     std::array<std::uint64_t, kBuckets + 1> counts_{};  // the last: beyond all buckets

@@ -28,6 +28,7 @@ enum CallKind : std::uint16_t {
     kTreeCall = 301,         ///< ledger/other_trees
     kCountersignCall = 302,  ///< ledger/countersign
     kKeyringCall = 308,
+    kLookCall = 309,  ///< console/reporter
 };
 /// From here on the calls of whoever uses this room.
 inline constexpr std::uint16_t kFirstUserCall = 100;
@@ -52,6 +53,7 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kTreeCall:
         case kCountersignCall:
         case kKeyringCall:
+        case kLookCall:
             return true;
     }
     return false;

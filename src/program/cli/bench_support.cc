@@ -4,10 +4,11 @@
 #include <cstdio>
 
 #include "base/assert.h"
+#include "base/decimal.h"
+#include "base/json.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
 #include "cli/acks.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "client/admin.h"
@@ -102,12 +103,6 @@ double Throughput::megabytes_per_second() const {
 std::string Throughput::text() const {
     return std::to_string(records) + " records, " + decimal(records_per_second(), 1) +
            " records/s, " + decimal(megabytes_per_second(), 2) + " MB/s";
-}
-
-std::string decimal(double number, int digits) {
-    char text[64];
-    std::snprintf(text, sizeof text, "%.*f", digits, number);
-    return text;
 }
 
 std::string ms_text(double ns) {

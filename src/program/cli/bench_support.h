@@ -80,8 +80,6 @@ struct Throughput {
 [[nodiscard]] std::string latency_text(const Histogram& latencies);
 /// {"mean":…,"p50":…,"p90":…,"p99":…,"p99.9":…,"max":…} in milliseconds.
 [[nodiscard]] std::string latency_json(const Histogram& latencies);
-/// The number with `digits` digits after the decimal point.
-[[nodiscard]] std::string decimal(double number, int digits);
 
 /// Prints a line on standard error every second.
 class BenchProgress {

@@ -12,10 +12,10 @@
 #include <fstream>
 #include <vector>
 
+#include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"

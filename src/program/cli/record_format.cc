@@ -3,8 +3,8 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hex.h"
+#include "base/json.h"
 #include "base/result.h"
-#include "cli/json.h"
 #include "record/reader.h"
 
 namespace dlog::cli {

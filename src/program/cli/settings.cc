@@ -1,8 +1,8 @@
 #include "cli/settings.h"
 
+#include "base/json.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/session.h"
 #include "protocol/error_code.h"
 #include "server/config.h"
@@ -40,29 +40,6 @@ std::expected<std::pair<std::string, std::string>, std::string> parse_setting(
     std::string value = text.substr(equals + 1);
     if (name.ends_with(".bytes")) value = plain_bytes(value);
     return std::pair{std::move(name), std::move(value)};
-}
-
-std::string_view origin_name(client::ConfigOrigin origin) {
-    switch (origin) {
-        case client::ConfigOrigin::kTopic:
-            return "topic";
-        case client::ConfigOrigin::kDynamicBroker:
-            return "node";
-        case client::ConfigOrigin::kDynamicDefaultBroker:
-            return "every node";
-        case client::ConfigOrigin::kStaticBroker:
-            return "start";
-        case client::ConfigOrigin::kDefault:
-            return "default";
-    }
-    return "unknown";
-}
-
-std::string setting_json(const client::Setting& setting) {
-    return json_object({{"name", json_string(setting.name)},
-                        {"value", setting.value ? json_string(*setting.value) : "null"},
-                        {"source", json_string(origin_name(setting.origin))},
-                        {"read_only", json_bool(setting.is_read_only)}});
 }
 
 int report(const std::vector<Outcome>& outcomes, std::string_view done, bool is_json) {

@@ -19,12 +19,6 @@ struct Invocation;
 [[nodiscard]] std::expected<std::pair<std::string, std::string>, std::string> parse_setting(
     std::string_view option, const std::string& text);
 
-/// Where a setting's value comes from: "topic", "node", "every node", "start", "default".
-[[nodiscard]] std::string_view origin_name(client::ConfigOrigin origin);
-
-/// A setting as JSON, for --json.
-[[nodiscard]] std::string setting_json(const client::Setting& setting);
-
 /// The outcome for one of several objects.
 struct Outcome {
     std::string name;

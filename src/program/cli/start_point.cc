@@ -2,135 +2,10 @@
 
 #include <charconv>
 
-#include "base/calendar.h"
 #include "base/result.h"
+#include "base/time_text.h"
 
 namespace dlog::cli {
-
-namespace {
-
-using Number = std::expected<std::int64_t, std::string>;
-
-constexpr std::int64_t kDayMs = 86'400'000;
-
-/// Takes exactly `count` digits off the front of `text`.
-bool take_digits(std::string_view& text, std::size_t count, std::int64_t& number) {
-    if (text.size() < count) return false;
-    number = 0;
-    for (std::size_t i = 0; i < count; ++i) {
-        if (text[i] < '0' || text[i] > '9') return false;
-        number = number * 10 + (text[i] - '0');
-    }
-    text.remove_prefix(count);
-    return true;
-}
-
-bool take(std::string_view& text, char wanted) {
-    if (text.empty() || text[0] != wanted) return false;
-    text.remove_prefix(1);
-    return true;
-}
-
-/// The milliseconds of ".5", ".123456"; further digits are cut off.
-bool take_fraction(std::string_view& text, std::int64_t& ms) {
-    ms = 0;
-    if (!take(text, '.')) return true;
-    std::size_t count = 0;
-    std::int64_t unit = 100;
-    while (count < text.size() && text[count] >= '0' && text[count] <= '9') {
-        ms += (text[count] - '0') * unit;
-        unit /= 10;
-        ++count;
-    }
-    text.remove_prefix(count);
-    return count > 0;
-}
-
-/// "Z" or "+01:00" as milliseconds east of UTC.
-bool take_zone(std::string_view& text, std::int64_t& ms) {
-    ms = 0;
-    if (take(text, 'Z') || take(text, 'z')) return true;
-    const bool is_west = text.starts_with('-');
-    if (!take(text, '+') && !take(text, '-')) return false;
-    std::int64_t hours = 0;
-    std::int64_t minutes = 0;
-    if (!take_digits(text, 2, hours) || !take(text, ':') || !take_digits(text, 2, minutes) ||
-        hours > 23 || minutes > 59) {
-        return false;
-    }
-    ms = (hours * 60 + minutes) * 60'000 * (is_west ? -1 : 1);
-    return true;
-}
-
-bool take_date(std::string_view& text, std::int64_t& days) {
-    std::int64_t year = 0;
-    std::int64_t month = 0;
-    std::int64_t day = 0;
-    if (!take_digits(text, 4, year) || !take(text, '-') || !take_digits(text, 2, month) ||
-        !take(text, '-') || !take_digits(text, 2, day)) {
-        return false;
-    }
-    if (month < 1 || month > 12 || day < 1 || day > days_in_month(year, month)) return false;
-    days = days_of({.year = year, .month = month, .day = day});
-    return true;
-}
-
-bool take_time_of_day(std::string_view& text, std::int64_t& ms) {
-    std::int64_t hour = 0;
-    std::int64_t minute = 0;
-    std::int64_t second = 0;
-    std::int64_t fraction_ms = 0;
-    if (!take_digits(text, 2, hour) || !take(text, ':') || !take_digits(text, 2, minute) ||
-        !take(text, ':') || !take_digits(text, 2, second) || !take_fraction(text, fraction_ms)) {
-        return false;
-    }
-    if (hour > 23 || minute > 59 || second > 60) return false;
-    ms = ((hour * 60 + minute) * 60 + second) * 1000 + fraction_ms;
-    return true;
-}
-
-/// "1h" -> 3600000.
-Number parse_span(std::string_view text) {
-    struct Unit {
-        std::string_view name;
-        std::int64_t ms;
-    };
-    static constexpr Unit kUnits[] = {{"ms", 1},        {"s", 1000},   {"m", 60'000},
-                                      {"h", 3'600'000}, {"d", kDayMs}, {"w", 7 * kDayMs}};
-    std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    const std::string_view unit(end, static_cast<std::size_t>(text.data() + text.size() - end));
-    std::int64_t ms = 0;
-    for (const Unit& known : kUnits) {
-        if (error != std::errc() || unit != known.name) continue;
-        if (number < 0 || __builtin_mul_overflow(number, known.ms, &ms)) break;
-        return ms;
-    }
-    return unexpected(
-        "\"-" + std::string(text) +
-        "\" is not a span of time: write a number and ms, s, m, h, d or w, as in -90s "
-        "or -1h");
-}
-
-}  // namespace
-
-std::expected<std::int64_t, std::string> parse_rfc3339(std::string_view text) {
-    const std::string_view whole = text;
-    std::int64_t days = 0;
-    std::int64_t ms = 0;
-    std::int64_t zone_ms = 0;
-    if (take_date(text, days)) {
-        if (text.empty()) return days * kDayMs;
-        const bool has_separator = take(text, 'T') || take(text, 't') || take(text, ' ');
-        if (has_separator && take_time_of_day(text, ms) && take_zone(text, zone_ms) &&
-            text.empty()) {
-            return days * kDayMs + ms - zone_ms;
-        }
-    }
-    return unexpected("\"" + std::string(whole) +
-                      "\" is not a time: write 2026-11-22T20:00:00Z, 2026-11-22T21:00:00+01:00 or "
-                      "2026-11-22");
-}
 
 std::expected<StartPoint, std::string> parse_start_point(std::string_view text, Timestamp now) {
     using Kind = StartPoint::Kind;
@@ -144,12 +19,9 @@ std::expected<StartPoint, std::string> parse_start_point(std::string_view text, 
     if (is_number && number >= 0 && !digits.starts_with('-')) {
         return StartPoint{is_before_end ? Kind::kBeforeEnd : Kind::kOffset, number};
     }
-    if (text.starts_with('-')) {
-        DLOG_TRY_ASSIGN(const std::int64_t span_ms, parse_span(text.substr(1)));
-        return StartPoint{Kind::kTime, span_ms > now.ms ? 0 : now.ms - span_ms};
-    }
-    const auto time = parse_rfc3339(text);
-    if (time.has_value()) return StartPoint{Kind::kTime, *time};
+    const auto time = parse_time(text, now);
+    if (time) return StartPoint{Kind::kTime, time->ms};
+    if (text.starts_with('-')) return unexpected(time.error());
     return unexpected("cannot tell where to begin: \"" + std::string(text) +
                       "\" is none of beginning, end, end-N, an offset, a time "
                       "(2026-11-22T20:00:00Z) or a span before now (-1h)");

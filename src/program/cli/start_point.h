@@ -29,8 +29,4 @@ struct StartPoint {
 [[nodiscard]] std::expected<StartPoint, std::string> parse_start_point(std::string_view text,
                                                                        Timestamp now);
 
-/// "2026-11-22T20:00:00.5+01:00" -> ms since the Unix epoch. A leap second (:60) counts as the next
-/// second.
-[[nodiscard]] std::expected<std::int64_t, std::string> parse_rfc3339(std::string_view text);
-
 }  // namespace dlog::cli

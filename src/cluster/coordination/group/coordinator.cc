@@ -132,6 +132,19 @@ GroupCounts Coordinator::counts() const {
     return counts;
 }
 
+std::vector<GroupOutline> Coordinator::outlines() const {
+    std::vector<GroupOutline> all;
+    const Offsets& offsets = state_->offsets;
+    for (const auto& [id, group] : state_->classic.groups()) {
+        all.push_back(
+            {id, group_state_name(group->state), group->members().size(), offsets.find(id)});
+    }
+    for (const auto& [id, group] : state_->consumer.groups()) {
+        all.push_back({id, group->state(), group->members().size(), offsets.find(id)});
+    }
+    return all;
+}
+
 /// Only damaged records tell of a group of both kinds: the one with members is kept.
 void Coordinator::State::resolve_twins() {
     std::vector<std::string> twins;

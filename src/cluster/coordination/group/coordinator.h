@@ -1,16 +1,20 @@
 /// The coordinator of all groups whose records lie in one partition of __consumer_offsets.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <expected>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "coordination/group/input.h"
+#include "coordination/group/offsets.h"
 #include "coordination/group/settings.h"
 
 namespace dlog::coordination {
@@ -21,6 +25,14 @@ struct GroupCounts {
     std::uint64_t members = 0;
     std::uint64_t offsets = 0;
     std::uint64_t rebalances = 0;  ///< Completed since the start.
+};
+
+/// A group at a glance. It refers to the coordinator's state, and is valid until the next step.
+struct GroupOutline {
+    std::string_view id;
+    std::string_view state;  ///< as ListGroups says it
+    std::size_t members = 0;
+    const Offsets::Topics* offsets = nullptr;  ///< null if the group has committed none
 };
 
 /// Pure: decides, and folds in what it decided at once. When the records of a step could not be
@@ -48,6 +60,8 @@ class Coordinator {
 
     void set_settings(const GroupSettings& settings);
     [[nodiscard]] GroupCounts counts() const;
+    /// All groups, in no order.
+    [[nodiscard]] std::vector<GroupOutline> outlines() const;
 
   private:
     struct State;

@@ -9,13 +9,14 @@
 #include <utility>
 #include <vector>
 
+#include "access/entries.h"
 #include "access/host.h"
 #include "access/rules.h"
+#include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/administration/acl_words.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "client/access.h"
@@ -28,16 +29,6 @@ namespace {
 using access::Rule;
 using port::Task;
 using protocol::ErrorCode;
-
-std::string rule_json(const Rule& rule) {
-    return json_object({{"permission", json_string(name_of(rule.permission))},
-                        {"principal", json_string(rule.principal)},
-                        {"operation", json_string(name_of(rule.operation))},
-                        {"resource_type", json_string(name_of(rule.resource_type))},
-                        {"pattern_type", json_string(name_of(rule.pattern_type))},
-                        {"resource_name", json_string(rule.resource_name)},
-                        {"host", json_string(rule.host)}});
-}
 
 /// Prints one rule a line, with the text of `done` before each.
 void print_rules(const std::vector<Rule>& rules, std::string_view done, bool is_json) {

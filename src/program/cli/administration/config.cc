@@ -4,15 +4,16 @@
 #include <string>
 #include <vector>
 
+#include "base/json.h"
 #include "base/nearest.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/settings.h"
 #include "client/admin.h"
+#include "client/descriptions.h"
 
 namespace dlog::cli {
 
@@ -46,7 +47,7 @@ struct GetPlan {
 
 std::string setting_line(const client::Setting& setting) {
     return setting.name + " = " + printable(setting.value.value_or("")) + "  (" +
-           std::string(origin_name(setting.origin)) + ")\n";
+           std::string(client::origin_name(setting.origin)) + ")\n";
 }
 
 /// The first of `names` that is no setting there.
@@ -84,7 +85,7 @@ port::Task<int> get(Session& session, GetPlan plan) {
     for (const client::Setting& setting : *settings) {
         if (!plan.shows(setting)) continue;
         lines += setting_line(setting);
-        values.push_back(setting_json(setting));
+        values.push_back(client::setting_json(setting));
     }
     static_cast<void>(write_out(plan.is_json ? json_array(values) + '\n' : lines));
     co_return kOk;

@@ -7,16 +7,17 @@
 #include <utility>
 #include <vector>
 
+#include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/settings.h"
 #include "cli/start_point.h"
 #include "cli/table.h"
 #include "client/admin.h"
+#include "client/descriptions.h"
 #include "client/groups.h"
 #include "port/clock.h"
 
@@ -26,11 +27,9 @@ namespace {
 
 using client::CommittedOffset;
 using client::GroupDescription;
-using client::MemberDescription;
 using protocol::ErrorCode;
 
-/// A partition of a topic.
-using Place = std::pair<std::string, std::int32_t>;
+using Place = client::PartitionName;
 
 // --- list
 
@@ -53,109 +52,25 @@ port::Task<int> list(Session& session, std::vector<std::string> states, bool is_
 
 // --- describe
 
-/// How far a group has read a partition, and who reads it.
-struct Progress {
-    Place place;
-    std::int64_t committed = -1;  ///< -1: nothing was committed
-    std::int64_t end = 0;
-    const MemberDescription* member = nullptr;
-
-    [[nodiscard]] std::string lag_text() const {
-        return committed < 0 ? "-" : std::to_string(std::max<std::int64_t>(end - committed, 0));
-    }
-};
-
-/// The end of every partition of `places`, which are in order.
-port::Task<client::Result<std::map<Place, std::int64_t>>> offsets_at(Session& session,
-                                                                     std::set<Place> places,
-                                                                     Timestamp time) {
-    std::map<std::string, std::vector<std::int32_t>> partitions;
-    for (const auto& [topic, partition] : places) partitions[topic].push_back(partition);
-    std::map<Place, std::int64_t> offsets;
-    for (auto& [topic, numbers] : partitions) {
-        DLOG_CO_TRY_ASSIGN(const auto listed,
-                           co_await client::list_offsets(session.cluster, topic, std::move(numbers),
-                                                         time, session.deadline()));
-        for (const client::ListedOffset& one : listed) {
-            offsets[{topic, one.partition}] = one.offset.value;
-        }
-    }
-    co_return offsets;
+std::string lag_text(const client::Progress& progress) {
+    return progress.committed < 0 ? "-" : std::to_string(progress.lag());
 }
 
-port::Task<client::Result<std::vector<Progress>>> progress_of(Session& session,
-                                                              const GroupDescription* group) {
-    DLOG_CO_TRY_ASSIGN(const auto committed, co_await client::committed_offsets(
-                                                 session.cluster, group->id, session.deadline()));
-    std::map<Place, Progress> known;
-    std::set<Place> places;
-    for (const CommittedOffset& one : committed) {
-        known[{one.topic, one.partition}].committed = one.offset.value;
-        places.insert({one.topic, one.partition});
-    }
-    for (const MemberDescription& member : group->members) {
-        for (const auto& [topic, partitions] : member.assigned) {
-            for (const std::int32_t partition : partitions) {
-                known[{topic, partition}].member = &member;
-                places.insert({topic, partition});
-            }
-        }
-    }
-    DLOG_CO_TRY_ASSIGN(const auto ends,
-                       co_await offsets_at(session, std::move(places), client::kLatestOffset));
-    std::vector<Progress> all;
-    for (auto& [place, progress] : known) {
-        const auto end = ends.find(place);
-        progress.place = place;
-        progress.end = end == ends.end() ? 0 : end->second;
-        all.push_back(progress);
-    }
-    co_return all;
-}
-
-std::string describe_text(const GroupDescription& group, const std::vector<Progress>& all) {
+std::string describe_text(const GroupDescription& group, const std::vector<client::Progress>& all) {
     const std::string head = group.id + "  state=" + group.state + "  type=" + group.type +
                              (group.assignor.empty() ? "" : "  assignor=" + group.assignor) +
                              "  members=" + std::to_string(group.members.size());
     std::vector<std::vector<std::string>> rows = {
         {"topic", "partition", "committed", "end", "lag", "member", "host"}};
-    for (const Progress& one : all) {
+    for (const client::Progress& one : all) {
         rows.push_back({one.place.first, std::to_string(one.place.second),
                         one.committed < 0 ? "-" : std::to_string(one.committed),
-                        std::to_string(one.end), one.lag_text(),
+                        std::to_string(one.end), lag_text(one),
                         one.member == nullptr ? "-" : one.member->id,
                         one.member == nullptr ? "-" : one.member->host});
     }
     return printable(head) + '\n' +
            (all.empty() ? "  nothing is committed or assigned\n" : table_text(rows));
-}
-
-std::string describe_json(const GroupDescription& group, const std::vector<Progress>& all) {
-    std::vector<std::string> members;
-    for (const MemberDescription& member : group.members) {
-        members.push_back(json_object(
-            {{"id", json_string(member.id)},
-             {"instance_id", member.instance_id ? json_string(*member.instance_id) : "null"},
-             {"client_id", json_string(member.client_id)},
-             {"host", json_string(member.host)}}));
-    }
-    std::vector<std::string> partitions;
-    for (const Progress& one : all) {
-        const bool is_known = one.committed >= 0;
-        partitions.push_back(json_object(
-            {{"topic", json_string(one.place.first)},
-             {"partition", std::to_string(one.place.second)},
-             {"committed", is_known ? std::to_string(one.committed) : "null"},
-             {"end", std::to_string(one.end)},
-             {"lag", is_known ? one.lag_text() : "null"},
-             {"member", one.member == nullptr ? "null" : json_string(one.member->id)}}));
-    }
-    return json_object({{"id", json_string(group.id)},
-                        {"state", json_string(group.state)},
-                        {"type", json_string(group.type)},
-                        {"assignor", json_string(group.assignor)},
-                        {"members", json_array(members)},
-                        {"partitions", json_array(partitions)}});
 }
 
 port::Task<int> describe(Session& session, std::vector<std::string> names, bool is_json) {
@@ -168,11 +83,12 @@ port::Task<int> describe(Session& session, std::vector<std::string> names, bool 
             exit_code = tell(name, group.error());
             continue;
         }
-        const auto progress = co_await progress_of(session, &*group);
+        const auto progress =
+            co_await client::progress_of(session.cluster, &*group, session.deadline());
         if (!progress) {
             exit_code = tell(progress.error());
         } else if (is_json) {
-            values.push_back(describe_json(*group, *progress));
+            values.push_back(client::group_json(*group, *progress));
         } else {
             static_cast<void>(write_out(describe_text(*group, *progress)));
         }
@@ -223,6 +139,12 @@ std::expected<ResetPlan, std::string> plan_reset(const Invocation& invocation) {
                         whole_number("shift", invocation.option("shift"), INT64_MIN, INT64_MAX));
     }
     return plan;
+}
+
+port::Task<client::Result<std::map<Place, std::int64_t>>> offsets_at(Session& session,
+                                                                     std::set<Place> places,
+                                                                     Timestamp time) {
+    return client::offsets_at(session.cluster, std::move(places), time, session.deadline());
 }
 
 struct Reset {

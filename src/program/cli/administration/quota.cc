@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "client/quotas.h"

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "base/joined.h"
+#include "base/json.h"
 #include "base/text.h"
 #include "cli/administration/acl_words.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"

@@ -6,15 +6,16 @@
 #include <vector>
 
 #include "base/joined.h"
+#include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/settings.h"
 #include "client/admin.h"
-#include "client/ranges.h"
+#include "client/descriptions.h"
+#include "client/topic_check.h"
 
 namespace dlog::cli {
 
@@ -26,6 +27,7 @@ using protocol::ErrorCode;
 struct CreatePlan {
     std::vector<client::NewTopic> topics;
     bool may_exist = false;
+    bool is_dry_run = false;
     bool is_json = false;
 };
 
@@ -37,6 +39,7 @@ std::expected<std::int32_t, std::string> partition_count(const Invocation& invoc
 
 std::expected<CreatePlan, std::string> plan_create(const Invocation& invocation) {
     CreatePlan plan{.may_exist = invocation.is_on("if-not-exists"),
+                    .is_dry_run = invocation.is_on("dry-run"),
                     .is_json = invocation.is_on("json")};
     client::NewTopic model;
     if (invocation.is_given("partitions")) {
@@ -72,10 +75,18 @@ std::vector<Outcome> told_outcomes(const std::vector<client::TopicOutcome>& outc
 }
 
 port::Task<int> create(Session& session, CreatePlan plan) {
+    const ErrorCode ignored = plan.may_exist ? ErrorCode::kTopicAlreadyExists : ErrorCode::kNone;
+    if (plan.is_dry_run) {
+        std::vector<client::TopicOutcome> checked;
+        for (const client::NewTopic& topic : plan.topics) {
+            checked.push_back({topic.name, co_await client::check_new_topic(session.cluster, topic,
+                                                                            session.deadline())});
+        }
+        co_return report(told_outcomes(checked, ignored), "would create", plan.is_json);
+    }
     const auto outcomes =
         co_await client::create_topics(session.cluster, std::move(plan.topics), session.deadline());
     if (!outcomes) co_return tell(outcomes.error());
-    const ErrorCode ignored = plan.may_exist ? ErrorCode::kTopicAlreadyExists : ErrorCode::kNone;
     co_return report(told_outcomes(*outcomes, ignored), "created", plan.is_json);
 }
 
@@ -97,13 +108,21 @@ port::Task<int> list(Session& session, bool shows_internal, bool is_json) {
     co_return kOk;
 }
 
-port::Task<int> remove(Session& session, std::vector<std::string> names, bool may_be_absent,
-                       bool is_json) {
-    const auto outcomes =
-        co_await client::delete_topics(session.cluster, std::move(names), session.deadline());
-    if (!outcomes) co_return tell(outcomes.error());
+port::Task<int> remove(Session& session, const Invocation* invocation) {
+    const bool is_json = invocation->is_on("json");
     const ErrorCode ignored =
-        may_be_absent ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kNone;
+        invocation->is_on("if-exists") ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kNone;
+    if (invocation->is_on("dry-run")) {
+        std::vector<client::TopicOutcome> checked;
+        for (const std::string& name : invocation->arguments) {
+            checked.push_back({name, co_await client::check_topic_deletion(session.cluster, name,
+                                                                           session.deadline())});
+        }
+        co_return report(told_outcomes(checked, ignored), "would delete", is_json);
+    }
+    const auto outcomes =
+        co_await client::delete_topics(session.cluster, invocation->arguments, session.deadline());
+    if (!outcomes) co_return tell(outcomes.error());
     co_return report(told_outcomes(*outcomes, ignored), "deleted", is_json);
 }
 
@@ -111,11 +130,14 @@ struct AlterPlan {
     std::vector<std::string> topics;
     std::vector<client::SettingChange> changes;
     std::optional<std::int32_t> partition_count;
+    bool is_dry_run = false;
     bool is_json = false;
 };
 
 std::expected<AlterPlan, std::string> plan_alter(const Invocation& invocation) {
-    AlterPlan plan{.topics = invocation.arguments, .is_json = invocation.is_on("json")};
+    AlterPlan plan{.topics = invocation.arguments,
+                   .is_dry_run = invocation.is_on("dry-run"),
+                   .is_json = invocation.is_on("json")};
     if (invocation.is_given("partitions")) {
         DLOG_TRY_ASSIGN(plan.partition_count, partition_count(invocation));
     }
@@ -125,6 +147,9 @@ std::expected<AlterPlan, std::string> plan_alter(const Invocation& invocation) {
     }
     for (const std::string& name : invocation.all("delete-config")) {
         plan.changes.push_back({name, std::nullopt});
+    }
+    if (plan.is_dry_run && plan.partition_count) {
+        return unexpected("--dry-run checks settings only: leave out --partitions");
     }
     if (plan.changes.empty() && !plan.partition_count) {
         return unexpected("nothing to alter: give --config, --delete-config or --partitions");
@@ -138,7 +163,7 @@ port::Task<client::Result<void>> alter_one(Session& session, const AlterPlan* pl
     if (!plan->changes.empty()) {
         DLOG_CO_TRY(co_await client::alter_settings(session.cluster,
                                                     {client::ConfigTarget::Kind::kTopic, name},
-                                                    plan->changes, false, deadline));
+                                                    plan->changes, plan->is_dry_run, deadline));
     }
     if (plan->partition_count) {
         DLOG_CO_TRY(co_await client::create_partitions(session.cluster, name,
@@ -152,24 +177,7 @@ port::Task<int> alter(Session& session, AlterPlan plan) {
     for (const std::string& name : plan.topics) {
         outcomes.push_back({name, co_await alter_one(session, &plan, name)});
     }
-    co_return report(outcomes, "altered", plan.is_json);
-}
-
-/// A topic id as Kafka's tools print it: base64 with '-' and '_', without padding (RFC 4648 §5).
-std::string topic_id_text(TopicId id) {
-    static constexpr char kDigits[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    std::string out;
-    for (int bit = 0; bit < 128; bit += 6) {
-        unsigned digit = 0;
-        for (int i = bit; i < bit + 6; ++i) {
-            const std::uint64_t half = i < 64 ? id.high : id.low;
-            const unsigned value = i < 128 ? (half >> (63 - i % 64)) & 1 : 0;
-            digit = digit * 2 + value;
-        }
-        out += kDigits[digit];
-    }
-    return out;
+    co_return report(outcomes, plan.is_dry_run ? "would alter" : "altered", plan.is_json);
 }
 
 std::string column(std::string text, std::size_t width) {
@@ -207,97 +215,20 @@ std::string setting_lines(const std::vector<client::Setting>& settings) {
     return out.empty() ? "  settings: all at their defaults\n" : out;
 }
 
-/// The column files of a topic on the leaders of its partitions.
-struct ColumnFiles {
-    std::int64_t count = 0;
-    std::int64_t bytes = 0;
-    std::int64_t covered_offsets = 0;
-    std::int64_t all_offsets = 0;
+std::string column_files_line(const client::ColumnFiles& files) {
+    if (files.count == 0) return {};
+    return "  column files: " + std::to_string(files.count) + " with " +
+           std::to_string(files.bytes) + " bytes, for " + std::to_string(files.covered_offsets) +
+           " of " + std::to_string(files.all_offsets) + " offsets\n";
+}
 
-    void add(const client::RangeAnswer& partition) {
-        count += partition.column_files;
-        bytes += partition.column_bytes;
-        covered_offsets += partition.column_offsets;
-        all_offsets += partition.end - partition.first;
-    }
-    [[nodiscard]] std::string line() const {
-        if (count == 0) return {};
-        return "  column files: " + std::to_string(count) + " with " + std::to_string(bytes) +
-               " bytes, for " + std::to_string(covered_offsets) + " of " +
-               std::to_string(all_offsets) + " offsets\n";
-    }
-    [[nodiscard]] std::string json() const {
-        return json_object({{"count", std::to_string(count)},
-                            {"bytes", std::to_string(bytes)},
-                            {"offsets", std::to_string(covered_offsets)}});
-    }
-};
-
-/// The data that is printed about one topic.
-struct Description {
-    TopicInfoPtr topic;
-    std::vector<client::ListedOffset> first;
-    std::vector<client::ListedOffset> last;
-    std::vector<client::Setting> settings;
-    /// Not known to a user who may not read the topic, nor from another kind of broker.
-    std::optional<ColumnFiles> columns;
-
-    [[nodiscard]] std::string text() const {
-        return printable(topic->name) + "  id=" + topic_id_text(topic->id) +
-               "  partitions=" + std::to_string(topic->partitions.size()) + '\n' +
-               partition_table(*topic, first, last) + (columns ? columns->line() : "") +
-               setting_lines(settings);
-    }
-
-    [[nodiscard]] std::string json() const {
-        std::vector<std::string> partitions;
-        for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
-            partitions.push_back(
-                json_object({{"partition", std::to_string(i)},
-                             {"leader", std::to_string(topic->partitions[i].leader.value)},
-                             {"replicas", "[" + joined(topic->partitions[i].replicas, ",") + "]"},
-                             {"in_sync", "[" + joined(topic->partitions[i].in_sync, ",") + "]"},
-                             {"first_offset", std::to_string(first[i].offset.value)},
-                             {"next_offset", std::to_string(last[i].offset.value)}}));
-        }
-        std::vector<std::string> values;
-        for (const client::Setting& setting : settings) values.push_back(setting_json(setting));
-        return json_object({{"name", json_string(topic->name)},
-                            {"id", json_string(topic_id_text(topic->id))},
-                            {"partitions", json_array(partitions)},
-                            {"settings", json_array(values)},
-                            {"column_files", columns ? columns->json() : "null"}});
-    }
-};
-
-port::Task<client::Result<Description>> describe_one(Session& session, std::string name) {
-    client::Cluster& cluster = session.cluster;
-    const Instant deadline = session.deadline();
-    Description described;
-    DLOG_CO_TRY_ASSIGN(described.topic, co_await cluster.topic(name, false, deadline));
-    std::vector<std::int32_t> partitions;
-    for (std::size_t i = 0; i < described.topic->partitions.size(); ++i) {
-        partitions.push_back(static_cast<std::int32_t>(i));
-    }
-    DLOG_CO_TRY_ASSIGN(described.first,
-                       co_await client::list_offsets(cluster, name, partitions,
-                                                     client::kEarliestOffset, deadline));
-    DLOG_CO_TRY_ASSIGN(
-        described.last,
-        co_await client::list_offsets(cluster, name, partitions, client::kLatestOffset, deadline));
-    if (described.first.size() != partitions.size() || described.last.size() != partitions.size()) {
-        co_return unexpected(
-            client::Error{.kind = client::ErrorKind::kBadResponse, .detail = "ListOffsets"});
-    }
-    DLOG_CO_TRY_ASSIGN(described.settings,
-                       co_await client::describe_settings(
-                           cluster, {client::ConfigTarget::Kind::kTopic, name}, deadline));
-    const auto files = co_await client::list_column_files(
-        cluster, name, static_cast<std::int32_t>(partitions.size()), deadline);
-    if (!files) co_return described;
-    ColumnFiles& columns = described.columns.emplace();
-    for (const client::RangeAnswer& partition : *files) columns.add(partition);
-    co_return described;
+std::string description_text(const client::TopicDescription& described) {
+    const client::TopicInfo& topic = *described.topic;
+    return printable(topic.name) + "  id=" + client::topic_id_text(topic.id) +
+           "  partitions=" + std::to_string(topic.partitions.size()) + '\n' +
+           partition_table(topic, described.first, described.last) +
+           (described.columns ? column_files_line(*described.columns) : "") +
+           setting_lines(described.settings);
 }
 
 port::Task<int> describe(Session& session, std::vector<std::string> names, bool is_json) {
@@ -305,13 +236,14 @@ port::Task<int> describe(Session& session, std::vector<std::string> names, bool 
     std::string text;
     std::vector<std::string> values;
     for (const std::string& name : names) {
-        const auto described = co_await describe_one(session, name);
+        const auto described =
+            co_await client::describe_topic(session.cluster, name, session.deadline());
         if (!described) {
             exit_code = tell(name, described.error());
             continue;
         }
-        text += described->text();
-        values.push_back(described->json());
+        text += description_text(*described);
+        values.push_back(client::topic_json(*described));
     }
     static_cast<void>(write_out(is_json ? json_array(values) + '\n' : text));
     co_return exit_code;
@@ -341,11 +273,7 @@ int topic_describe(const Invocation& invocation) {
 }
 
 int topic_delete(const Invocation& invocation) {
-    const bool may_be_absent = invocation.is_on("if-exists");
-    const bool is_json = invocation.is_on("json");
-    return run_session(invocation, [&](Session& session) {
-        return remove(session, invocation.arguments, may_be_absent, is_json);
-    });
+    return run_session(invocation, [&](Session& session) { return remove(session, &invocation); });
 }
 
 int topic_alter(const Invocation& invocation) {

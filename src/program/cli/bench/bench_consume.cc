@@ -3,11 +3,12 @@
 #include <optional>
 #include <string>
 
+#include "base/decimal.h"
+#include "base/json.h"
 #include "base/result.h"
 #include "cli/bench/bench.h"
 #include "cli/bench_support.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/skip_deleted.h"

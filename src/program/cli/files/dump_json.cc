@@ -1,6 +1,6 @@
+#include "base/json.h"
 #include "cli/files/dump_sink.h"
 #include "cli/files/log_dump.h"
-#include "cli/json.h"
 #include "cli/record_format.h"
 #include "cli/session.h"
 #include "record/reader.h"

@@ -7,10 +7,10 @@
 #include <span>
 #include <string_view>
 
+#include "base/json.h"
 #include "base/result.h"
 #include "cli/files/other_files.h"
 #include "cli/files/segment_scan.h"
-#include "cli/json.h"
 #include "replicas/missing_journal.h"
 #include "storage/checkpoint.h"
 #include "storage/index.h"

@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/json.h"
 #include "cli/files/log_check.h"
 #include "cli/files/log_dump.h"
 #include "cli/files/segment_scan.h"
-#include "cli/json.h"
 #include "consensus/raft/journal.h"
 #include "node/data_folder.h"
 #include "record/builder.h"

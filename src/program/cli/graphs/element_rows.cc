@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/json.h"
 #include "base/result.h"
-#include "cli/json.h"
 #include "cypher/interpreter.h"
 #include "cypher/json.h"
 

@@ -5,6 +5,10 @@ namespace dlog::cli {
 
 namespace {
 
+Option dry_run_option() {
+    return {.name = "dry-run", .documentation = "Check the change without making it."};
+}
+
 Command topic_create() {
     return {
         .name = "topic create",
@@ -29,6 +33,7 @@ Command topic_create() {
                                "Sizes may have a unit: segment.bytes=64MiB.",
               .is_repeated = true},
              {.name = "if-not-exists", .documentation = "Succeed when the topic is there already."},
+             dry_run_option(),
              json_option(),
              bootstrap_option(),
              timeout_option()},
@@ -121,6 +126,7 @@ Command topic_delete() {
         .summary = "Delete topics and their data",
         .arguments = {{.name = "TOPIC", .documentation = "the topic's name", .is_repeated = true}},
         .options = {{.name = "if-exists", .documentation = "Succeed when the topic is not there."},
+                    dry_run_option(),
                     internal_option(),
                     json_option(),
                     bootstrap_option(),
@@ -184,6 +190,7 @@ Command topic_alter() {
                      .letter = 'p',
                      .value_name = "N",
                      .documentation = "The new number of partitions. It can only grow."},
+                    dry_run_option(),
                     internal_option(),
                     json_option(),
                     bootstrap_option(),
@@ -254,7 +261,7 @@ Command config_set() {
                      .value_name = "KEY",
                      .documentation = "Remove a setting; may be given several times.",
                      .is_repeated = true},
-                    {.name = "dry-run", .documentation = "Check the change without making it."},
+                    dry_run_option(),
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},

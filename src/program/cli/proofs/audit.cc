@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/proofs/audit_folder.h"
 #include "cli/proofs/auditor.h"

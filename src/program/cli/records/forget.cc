@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "base/joined.h"
+#include "base/json.h"
 #include "base/sorted.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/text_files.h"

@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
+#include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/acks.h"
 #include "cli/deliveries.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/records/line_source.h"

@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/json.h"
 #include "base/quotes.h"
 #include "base/result.h"
 #include "cli/exit_code.h"
-#include "cli/json.h"
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"

@@ -3,8 +3,9 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
-
-#include "base/assert.h"
+#include <optional>
+#include <utility>
+#include <vector>
 
 namespace dlog::cli {
 
@@ -35,6 +36,16 @@ std::vector<std::pair<std::string, double>> labelled(const Metrics& metrics,
     return found;
 }
 
+std::vector<monitor::Bucket> latencies_of(const Metrics& metrics, const std::string& api) {
+    const std::string head = "dlog_request_latency_seconds_bucket{api=\"" + api + "\",le=\"";
+    std::vector<monitor::Bucket> buckets;
+    for (const auto& [text, count] : labelled(metrics, head)) {
+        if (const auto limit = parse_number(text)) buckets.push_back({*limit, count});
+    }
+    std::ranges::sort(buckets, {}, &monitor::Bucket::limit);
+    return buckets;
+}
+
 }  // namespace
 
 Metrics parse_metrics(std::string_view text) {
@@ -51,65 +62,18 @@ Metrics parse_metrics(std::string_view text) {
     return metrics;
 }
 
-double growth(const Metrics& before, const Metrics& now, std::string_view series) {
-    const auto earlier = before.find(series);
-    const auto later = now.find(series);
-    if (earlier == before.end() || later == now.end()) return 0;
-    const double grown = later->second - earlier->second;
-    return grown >= 0 ? grown : later->second;
-}
-
-std::vector<std::string> label_values(const Metrics& metrics, std::string_view name,
-                                      std::string_view label) {
-    std::vector<std::string> values;
-    const std::string head = std::string(name) + "{" + std::string(label) + "=\"";
-    for (auto& [value, number] : labelled(metrics, head)) values.push_back(value);
-    return values;
-}
-
-std::vector<Bucket> histogram_growth(const Metrics& before, const Metrics& now,
-                                     std::string_view name, std::string_view labels) {
-    const std::string head = std::string(name) + "_bucket{" + std::string(labels) + ",le=\"";
-    std::vector<Bucket> buckets;
-    std::vector<double> earlier;
-    bool began_anew = false;
-    for (const auto& [limit_text, count] : labelled(now, head)) {
-        const auto limit = parse_number(limit_text);
-        if (!limit) continue;
-        const auto found = before.find(head + limit_text + "\"}");
-        buckets.push_back({*limit, count});
-        earlier.push_back(found == before.end() ? 0 : found->second);
-        began_anew = began_anew || count < earlier.back();
+monitor::Counters counters_of(const Metrics& metrics) {
+    const auto value_of = [&](std::string_view series) {
+        const auto found = metrics.find(series);
+        return found == metrics.end() ? 0 : found->second;
+    };
+    monitor::Counters counters{.bytes_in = value_of("dlog_produce_bytes_total"),
+                               .bytes_out = value_of("dlog_fetch_bytes_total"),
+                               .cpu_seconds = value_of("process_cpu_seconds_total")};
+    for (const auto& [api, count] : labelled(metrics, "dlog_requests_total{api=\"")) {
+        counters.requests.push_back({api, count, latencies_of(metrics, api)});
     }
-    for (std::size_t i = 0; i < buckets.size() && !began_anew; ++i) buckets[i].count -= earlier[i];
-    std::ranges::sort(buckets, {}, &Bucket::limit);
-    return buckets;
-}
-
-void merge(std::vector<Bucket>& into, const std::vector<Bucket>& more) {
-    if (into.empty()) {
-        into = more;
-        return;
-    }
-    if (!std::ranges::equal(into, more, {}, &Bucket::limit, &Bucket::limit)) return;
-    for (std::size_t i = 0; i < into.size(); ++i) into[i].count += more[i].count;
-}
-
-std::optional<double> quantile(const std::vector<Bucket>& buckets, double q) {
-    DLOG_ASSERT(q >= 0 && q <= 1, q);
-    if (buckets.empty() || buckets.back().count <= 0) return std::nullopt;
-    const double rank = q * buckets.back().count;
-    Bucket below;
-    for (const Bucket& bucket : buckets) {
-        if (bucket.count < rank || bucket.count <= below.count) {
-            if (std::isfinite(bucket.limit)) below = bucket;
-            continue;
-        }
-        if (!std::isfinite(bucket.limit)) return below.limit;
-        const double share = (rank - below.count) / (bucket.count - below.count);
-        return below.limit + (bucket.limit - below.limit) * share;
-    }
-    return below.limit;
+    return counters;
 }
 
 }  // namespace dlog::cli

@@ -18,9 +18,10 @@
 #include "cli/target.h"
 #include "cli/terminal.h"
 #include "cli/top/top_collect.h"
-#include "cli/top/top_report.h"
 #include "cli/top/top_tables.h"
 #include "cli/top/top_view.h"
+#include "monitor/report.h"
+#include "monitor/report_json.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "port/sync.h"
@@ -72,7 +73,7 @@ port::Task<int> print(Session& session, const Plan* plan) {
         co_await port::sleep_for(session.ports.clock, plan->interval);
         auto now = co_await take_look(session, plan->http);
         if (!now) co_return tell(now.error());
-        const Report report = compare(*before, *now);
+        const monitor::Report report = compare(*before, *now);
         for (const std::string& complaint : report.complaints) {
             static_cast<void>(tell(kOk, complaint));
         }
@@ -85,7 +86,7 @@ port::Task<int> print(Session& session, const Plan* plan) {
 }
 
 /// A report, or why there is none.
-using News = std::expected<Report, std::string>;
+using News = std::expected<monitor::Report, std::string>;
 
 /// Passes news from the loop's thread to the terminal's thread.
 class Board {
@@ -131,7 +132,7 @@ struct Looking {
 /// dropped last.
 port::Task<void> keep_looking([[maybe_unused]] port::Gate::Hold hold, Session& session,
                               const Plan* plan, Board* board, Looking* looking) {
-    std::optional<Look> before;
+    std::optional<monitor::LookPtr> before;
     std::int64_t shown = 0;
     while (!looking->is_over && (plan->iterations == 0 || shown < plan->iterations)) {
         const Instant next = session.ports.clock.now() + plan->interval;

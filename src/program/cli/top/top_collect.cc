@@ -1,12 +1,17 @@
 #include "cli/top/top_collect.h"
 
+#include <algorithm>
+#include <map>
+#include <memory>
 #include <utility>
 
 #include "base/result.h"
 #include "cli/parse.h"
 #include "cli/session.h"
+#include "cli/top/metrics_text.h"
 #include "client/admin.h"
 #include "client/groups.h"
+#include "client/overview.h"
 #include "port/clock.h"
 #include "server/http_get.h"
 
@@ -17,8 +22,11 @@ namespace {
 /// A node that is slower than this with its numbers is shown without them.
 constexpr Duration kHttpTimeout = seconds(2);
 
-port::Task<void> look_at_topics(Session& session, Look* look,
-                                std::vector<client::TopicInfoPtr> topics) {
+using monitor::Look;
+using Partitions = std::vector<monitor::PartitionLook>;
+
+port::Task<Partitions> look_at_topics(Session& session, Look* look,
+                                      std::vector<client::TopicInfoPtr> topics) {
     const Instant deadline = session.deadline();
     const auto first = co_await client::offsets_everywhere(session.cluster, topics,
                                                            client::kEarliestOffset, deadline);
@@ -28,8 +36,13 @@ port::Task<void> look_at_topics(Session& session, Look* look,
         const auto found = offsets.find(name);
         return found == offsets.end() ? kNoOffset : found->second;
     };
-    for (const client::TopicInfoPtr& topic : topics) {
-        auto& partitions = look->topics[topic->name];
+    std::map<std::string_view, const client::TopicInfo*> by_name;
+    for (const client::TopicInfoPtr& topic : topics) by_name[topic->name] = topic.get();
+    monitor::Topics all;
+    Partitions partitions;
+    for (const auto& [topic_name, topic] : by_name) {
+        all.add(
+            {.name = topic->name, .id = topic->id, .partition_count = topic->partitions.size()});
         for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
             const client::PartitionName name{topic->name, static_cast<std::int32_t>(i)};
             partitions.push_back({.leader = topic->partitions[i].leader,
@@ -37,15 +50,32 @@ port::Task<void> look_at_topics(Session& session, Look* look,
                                   .end = offset_in(end, name)});
         }
     }
+    look->topics = std::make_shared<const monitor::Topics>(std::move(all));
+    co_return partitions;
 }
 
-port::Task<void> look_at_nodes(Session& session, Look* look) {
+void add_sizes(const client::StoredLogs& stored, const monitor::Topics& topics,
+               monitor::NodeLook& node, Partitions& partitions) {
+    node.size_bytes = 0;
+    node.free_bytes = stored.free_bytes;
+    for (const auto& [name, size] : stored.sizes) {
+        node.size_bytes += size;
+        const auto place = topics.find(name.first);
+        if (!place) continue;
+        const monitor::Topic& topic = topics.all()[*place];
+        const auto number = static_cast<std::size_t>(name.second);
+        if (number < topic.partition_count)
+            partitions[topic.first + number].add_size(node.id, size);
+    }
+}
+
+port::Task<void> look_at_nodes(Session& session, Look* look, Partitions* partitions) {
     for (const NodeId id : session.cluster.known_brokers()) {
-        NodeLook& node = look->nodes[id];
-        node.address = session.cluster.address_of(id).text();
-        auto stored = co_await client::stored_logs(session.cluster, id, session.deadline());
+        monitor::NodeLook& node =
+            look->nodes.emplace_back(id, session.cluster.address_of(id).text());
+        const auto stored = co_await client::stored_logs(session.cluster, id, session.deadline());
         if (stored) {
-            node.stored = *std::move(stored);
+            add_sizes(*stored, *look->topics, node, *partitions);
         } else {
             look->complaints.push_back("node " + std::to_string(id.value) + ": " +
                                        stored.error().text());
@@ -60,42 +90,47 @@ port::Task<void> look_at_metrics(Session& session, Look* look, std::vector<HttpP
                                        " of which node? Write --http ID=HOST:PORT");
             continue;
         }
-        const NodeId id = place.node.value_or(look->nodes.begin()->first);
-        const auto node = look->nodes.find(id);
+        const auto node = place.node
+                              ? std::ranges::find(look->nodes, *place.node, &monitor::NodeLook::id)
+                              : look->nodes.begin();
         if (node == look->nodes.end()) continue;  // it is away
         const auto text =
             co_await server::http_get(&session.ports, place.endpoint, "/metrics", kHttpTimeout);
         if (text) {
-            node->second.metrics = parse_metrics(*text);
+            node->counters = counters_of(parse_metrics(*text));
         } else {
             look->complaints.push_back(text.error());
         }
     }
 }
 
-port::Task<client::Result<GroupLook>> look_at_group(Session& session, std::string id) {
+port::Task<client::Result<monitor::GroupLook>> look_at_group(Session& session,
+                                                             const monitor::Topics* topics,
+                                                             std::string id) {
     const Instant deadline = session.deadline();
     DLOG_CO_TRY_ASSIGN(const auto group,
                        co_await client::describe_group(session.cluster, id, deadline));
     DLOG_CO_TRY_ASSIGN(const auto committed,
                        co_await client::committed_offsets(session.cluster, id, deadline));
-    GroupLook look{.state = group.state, .members = group.members.size()};
-    for (const client::CommittedOffset& offset : committed) {
-        look.committed[{offset.topic, offset.partition}] = offset.offset;
-    }
+    monitor::GroupLook look{.id = id, .state = group.state, .members = group.members.size()};
+    for (const client::CommittedOffset& one : committed)
+        look.add(*topics, one.topic, one.partition, one.offset);
+    std::ranges::sort(look.commits);
     co_return look;
 }
 
-port::Task<void> look_at_groups(Session& session, Look* look) {
+port::Task<std::vector<monitor::GroupLook>> look_at_groups(Session& session, Look* look) {
+    std::vector<monitor::GroupLook> all;
     const auto groups = co_await client::list_groups(session.cluster, {}, session.deadline());
     if (!groups) {
         look->complaints.push_back("groups: " + groups.error().text());
-        co_return;
+        co_return all;
     }
     for (const client::GroupSummary& group : *groups) {
-        auto one = co_await look_at_group(session, group.id);
-        if (one) look->groups[group.id] = *std::move(one);
+        auto one = co_await look_at_group(session, look->topics.get(), group.id);
+        if (one) all.push_back(*std::move(one));
     }
+    co_return all;
 }
 
 }  // namespace
@@ -116,15 +151,18 @@ std::expected<HttpPlace, std::string> parse_http_place(std::string_view text) {
     return place;
 }
 
-port::Task<client::Result<Look>> take_look(Session& session, std::vector<HttpPlace> places) {
+port::Task<client::Result<monitor::LookPtr>> take_look(Session& session,
+                                                       std::vector<HttpPlace> places) {
     DLOG_CO_TRY_ASSIGN(auto topics, co_await session.cluster.all_topics(session.deadline()));
     std::erase_if(topics, [](const client::TopicInfoPtr& topic) { return topic->is_internal; });
     Look look{.at = session.ports.clock.now(), .wall = session.ports.clock.wall_now()};
-    co_await look_at_topics(session, &look, std::move(topics));
-    co_await look_at_nodes(session, &look);
+    Partitions partitions = co_await look_at_topics(session, &look, std::move(topics));
+    co_await look_at_nodes(session, &look, &partitions);
+    look.partitions = std::make_shared<const Partitions>(std::move(partitions));
     co_await look_at_metrics(session, &look, std::move(places));
-    co_await look_at_groups(session, &look);
-    co_return look;
+    look.groups = std::make_shared<const std::vector<monitor::GroupLook>>(
+        co_await look_at_groups(session, &look));
+    co_return std::make_shared<const Look>(std::move(look));
 }
 
 }  // namespace dlog::cli

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "cli/top/top_report.h"
 #include "client/error.h"
+#include "monitor/look.h"
 #include "port/net.h"
 #include "port/task.h"
 
@@ -28,7 +28,7 @@ struct HttpPlace {
 
 /// Leaves out parts that vanish or do not answer, and adds a complaint for each. Returns an error
 /// only if nothing is known of the cluster.
-[[nodiscard]] port::Task<client::Result<Look>> take_look(Session& session,
-                                                         std::vector<HttpPlace> places);
+[[nodiscard]] port::Task<client::Result<monitor::LookPtr>> take_look(Session& session,
+                                                                     std::vector<HttpPlace> places);
 
 }  // namespace dlog::cli

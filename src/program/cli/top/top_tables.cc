@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/decimal.h"
 #include "base/text.h"
 #include "cli/bench_support.h"
 #include "cli/progress.h"
@@ -48,7 +49,7 @@ Cell optional_number(std::optional<double> number, int digits) {
     return {decimal(*number, digits), *number};
 }
 
-Table node_table(const Report& report) {
+Table node_table(const monitor::Report& report) {
     Table table{.name = "nodes",
                 .columns = {{"node", 'n', true},
                             {"address", 'a'},
@@ -59,7 +60,7 @@ Table node_table(const Report& report) {
                             {"cpu %", 'c', true},
                             {"size", 's', true},
                             {"free", 'f', true}}};
-    for (const NodeRow& row : report.nodes) {
+    for (const monitor::NodeRow& row : report.nodes) {
         table.rows.push_back({whole(row.id.value), word(row.address), count(row.leads),
                               rate(row.records_in), bytes(row.bytes_in), bytes(row.bytes_out),
                               optional_number(row.cpu_percent, 1), size(row.size_bytes),
@@ -68,7 +69,7 @@ Table node_table(const Report& report) {
     return table;
 }
 
-Table topic_table(const Report& report) {
+Table topic_table(const monitor::Report& report) {
     Table table{.name = "topics",
                 .columns = {{"topic", 'n'},
                             {"partitions", 'a', true},
@@ -77,7 +78,7 @@ Table topic_table(const Report& report) {
                             {"in/s", 'b', true},
                             {"read/s", 'o', true},
                             {"size", 's', true}}};
-    for (const TopicRow& row : report.topics) {
+    for (const monitor::TopicRow& row : report.topics) {
         table.rows.push_back({word(row.name), count(row.partitions), whole(row.records),
                               rate(row.records_in), bytes(row.bytes_in), rate(row.records_out),
                               size(row.size_bytes)});
@@ -85,7 +86,7 @@ Table topic_table(const Report& report) {
     return table;
 }
 
-Table group_table(const Report& report) {
+Table group_table(const monitor::Report& report) {
     Table table{.name = "groups",
                 .columns = {{"group", 'n'},
                             {"state", 't'},
@@ -93,20 +94,20 @@ Table group_table(const Report& report) {
                             {"lag", 'l', true},
                             {"lag/s", 'g', true},
                             {"read/s", 'o', true}}};
-    for (const GroupRow& row : report.groups) {
+    for (const monitor::GroupRow& row : report.groups) {
         table.rows.push_back({word(row.id), word(row.state), count(row.members), whole(row.lag),
                               change(row.lag_change), rate(row.records_out)});
     }
     return table;
 }
 
-Table request_table(const Report& report) {
+Table request_table(const monitor::Report& report) {
     Table table{.name = "requests",
                 .columns = {{"request", 'n'},
                             {"requests/s", 'i', true},
                             {"p50 ms", '5', true},
                             {"p99 ms", '9', true}}};
-    for (const RequestRow& row : report.requests) {
+    for (const monitor::RequestRow& row : report.requests) {
         table.rows.push_back({word(row.api), rate(row.rate), optional_number(row.p50_ms, 3),
                               optional_number(row.p99_ms, 3)});
     }
@@ -121,7 +122,7 @@ std::string padded(std::string_view text, std::size_t width, bool is_at_right) {
 
 }  // namespace
 
-std::vector<Table> tables_of(const Report& report) {
+std::vector<Table> tables_of(const monitor::Report& report) {
     return {node_table(report), topic_table(report), group_table(report), request_table(report)};
 }
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/top/top_report.h"
+#include "monitor/report.h"
 
 namespace dlog::cli {
 
@@ -30,7 +30,7 @@ struct Table {
 };
 
 /// Nodes, topics, groups and requests, in this order. Requests have no rows without metrics.
-[[nodiscard]] std::vector<Table> tables_of(const Report& report);
+[[nodiscard]] std::vector<Table> tables_of(const monitor::Report& report);
 
 /// All tables that have rows, one below the other, with two blanks between columns.
 [[nodiscard]] std::string plain_text(const std::vector<Table>& tables);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/decimal.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cli/bench_support.h"
@@ -92,7 +93,7 @@ TopView::TopView(std::string place, Duration interval)
     table_states_ = {TableState{}, TableState{4, true}, TableState{3, true}, TableState{1, true}};
 }
 
-void TopView::take(Report report) {
+void TopView::take(monitor::Report report) {
     failure_.clear();
     if (is_paused_) return;
     has_report_ = true;
@@ -250,12 +251,12 @@ std::string TopView::sums() const {
     double bytes_in = 0;
     double bytes_out = 0;
     std::int64_t size = 0;
-    for (const TopicRow& topic : report_.topics) {
+    for (const monitor::TopicRow& topic : report_.topics) {
         records_in += topic.records_in;
         records_out += topic.records_out;
         grown += topic.bytes_in;
     }
-    for (const NodeRow& node : report_.nodes) {
+    for (const monitor::NodeRow& node : report_.nodes) {
         bytes_in += node.bytes_in.value_or(0);
         bytes_out += node.bytes_out.value_or(0);
         size += std::max<std::int64_t>(node.size_bytes, 0);

@@ -29,7 +29,7 @@ class TopView {
     TopView(std::string place, Duration interval);
 
     /// Shows the report, unless the view is paused.
-    void take(Report report);
+    void take(monitor::Report report);
     /// Shows below the last report why there is no new one.
     void fail(std::string_view why);
     /// Returns false if the key ends the program.
@@ -63,7 +63,7 @@ class TopView {
 
     const std::string place_;
     const Duration interval_;
-    Report report_;
+    monitor::Report report_;
     std::vector<Table> tables_;
     std::array<TableState, kTables> table_states_;
     std::size_t focus_ = 1;

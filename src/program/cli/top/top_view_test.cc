@@ -18,8 +18,8 @@ Key letter(char character) {
 }
 
 /// Topics t0, t1, … of which the later are the larger and the earlier the busier.
-Report report(std::size_t topics, std::size_t groups) {
-    Report report{.span = seconds(1), .wall = Timestamp{1'000'000'000'000}};
+monitor::Report report(std::size_t topics, std::size_t groups) {
+    monitor::Report report{.span = seconds(1), .wall = Timestamp{1'000'000'000'000}};
     report.nodes.push_back({.id = NodeId{1}, .address = "127.0.0.1:9092", .size_bytes = 1'500'000});
     for (std::size_t i = 0; i < topics; ++i) {
         report.topics.push_back({.name = "t" + std::to_string(i),
@@ -181,7 +181,7 @@ TEST_CASE("help shows the keys until one is pressed, and q leaves") {
 
 TEST_CASE("a cluster that becomes empty leaves the keys something to do") {
     TopView screen = view(3, 3);
-    Report nothing;
+    monitor::Report nothing;
     screen.take(nothing);
     for (const char key : std::string("nsrjk?x")) CHECK(screen.press(letter(key)));
     for (const Kind kind : {Kind::kTab, Kind::kBackTab, Kind::kLeft, Kind::kEnd, Kind::kPageDown}) {
@@ -196,7 +196,7 @@ TEST_CASE("a line is cleared before it is drawn, and styles end with it") {
 }
 
 TEST_CASE("a long name gives way to the numbers beside it") {
-    Report wide = report(1, 0);
+    monitor::Report wide = report(1, 0);
     wide.topics[0].name = std::string(249, 'x');
     TopView screen("here:9092", seconds(1));
     screen.take(wide);

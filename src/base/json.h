@@ -1,4 +1,4 @@
-/// Makes JSON for --json output. Every function returns a complete JSON value.
+/// Makes JSON for `--json` and for HTTP. Every function returns a complete JSON value.
 #pragma once
 
 #include <initializer_list>
@@ -9,8 +9,9 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/joined.h"
 
-namespace dlog::cli {
+namespace dlog {
 
 /// Text in quotes, escaped by `append_json_text`.
 [[nodiscard]] std::string json_string(std::string_view text);
@@ -18,8 +19,13 @@ namespace dlog::cli {
 [[nodiscard]] std::string json_bytes(const std::optional<ByteView>& bytes);
 [[nodiscard]] std::string json_bool(bool value);
 [[nodiscard]] std::string json_array(const std::vector<std::string>& values);
+/// An array of the values that `json_of` returns for the items.
+template <class Items, class JsonOf>
+[[nodiscard]] std::string json_array(const Items& items, JsonOf json_of) {
+    return '[' + joined(items, ",", json_of) + ']';
+}
 /// An object of names and values. The values must be JSON already.
 [[nodiscard]] std::string json_object(
     std::initializer_list<std::pair<std::string_view, std::string>> members);
 
-}  // namespace dlog::cli
+}  // namespace dlog

@@ -1,9 +1,9 @@
-#include "cli/json.h"
+#include "base/json.h"
 
 #include "base/hex.h"
 #include "base/text.h"
 
-namespace dlog::cli {
+namespace dlog {
 
 std::string json_string(std::string_view text) {
     std::string out = "\"";
@@ -40,4 +40,4 @@ std::string json_object(std::initializer_list<std::pair<std::string_view, std::s
     return out + '}';
 }
 
-}  // namespace dlog::cli
+}  // namespace dlog

@@ -1,0 +1,22 @@
+/// Reports as JSON, for `dlog top --json` and the console.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "monitor/problems.h"
+#include "monitor/report.h"
+
+namespace dlog::monitor {
+
+// Each of these returns an array.
+[[nodiscard]] std::string nodes_json(const Report& report);
+[[nodiscard]] std::string topics_json(const Report& report);
+[[nodiscard]] std::string groups_json(const Report& report);
+[[nodiscard]] std::string requests_json(const Report& report);
+[[nodiscard]] std::string problems_json(const std::vector<Problem>& problems);
+
+/// One object with the time, the nodes, the topics, the groups and the requests.
+[[nodiscard]] std::string report_json(const Report& report);
+
+}  // namespace dlog::monitor

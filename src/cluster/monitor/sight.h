@@ -1,0 +1,49 @@
+/// The part of a cluster that one user may see.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "monitor/look.h"
+
+namespace dlog::monitor {
+
+/// For one thread at a time. A copy may go to another.
+class Sight {
+  public:
+    using Test = std::function<bool(std::string_view name)>;
+
+    /// Sees everything.
+    Sight() = default;
+    /// `sees_nodes`: the load and the disks of the nodes, and the sizes of logs.
+    Sight(Test sees_topic, Test sees_group, bool sees_nodes)
+        : sees_topic_(std::move(sees_topic)),
+          sees_group_(std::move(sees_group)),
+          sees_nodes_(sees_nodes) {}
+
+    [[nodiscard]] bool sees_nodes() const { return sees_nodes_; }
+    [[nodiscard]] bool sees_group(std::string_view id) const {
+        return !sees_group_ || sees_group_(id);
+    }
+    /// One answer for each of the look's topics. It is valid until a call with other topics.
+    [[nodiscard]] const std::vector<bool>& topics_of(const Look& look) {
+        if (look.topics == topics_) return seen_;
+        topics_ = look.topics;
+        seen_.clear();
+        for (const Topic& topic : topics_->all())
+            seen_.push_back(!sees_topic_ || sees_topic_(topic.name));
+        return seen_;
+    }
+
+  private:
+    Test sees_topic_;
+    Test sees_group_;
+    bool sees_nodes_ = true;
+    std::shared_ptr<const Topics> topics_;
+    std::vector<bool> seen_;  ///< by the place in `topics_`
+};
+
+}  // namespace dlog::monitor
