@@ -23,6 +23,9 @@ namespace {
 /// The most events that no request waits for, in a second of one core.
 constexpr std::uint32_t kNotedMost = 100;
 constexpr std::size_t kEntriesOfBatch = 500;
+/// A larger change of access is written as null: its record would be too large for the topic.
+constexpr std::size_t kChangeBytesMost = 256 << 10;
+constexpr std::size_t kBytesOfBatch = 512 << 10;
 constexpr Duration kPatience = seconds(5);
 constexpr std::string_view kRetentionMs = "7776000000";  // 90 days
 
@@ -57,7 +60,10 @@ void Audit::note(const AuditEvent& event) {
 }
 
 Task<void> Audit::write(AuditEvent event) {
-    if (!is_on()) co_return;
+    // The request may have removed the last rule or user.
+    const bool has_removed = event.access != nullptr && (!event.access->removed.rules.empty() ||
+                                                         !event.access->removed.users.empty());
+    if (!is_on() && !has_removed) co_return;
     add(event);
     const std::uint64_t number = next_added_ - 1;
     while (next_written_ <= number) co_await written_.wait();
@@ -76,6 +82,10 @@ void Audit::add(const AuditEvent& event) {
     append_field(json, "outcome", event.outcome);
     json.append(",\"node\":").append(std::to_string(core_.config.node_id.value));
     if (event.caller->is_owner) json += ",\"is_owner\":true";
+    if (event.access != nullptr) {
+        const std::string change = access::change_json(*event.access);
+        json.append(",\"access\":").append(change.size() <= kChangeBytesMost ? change : "null");
+    }
     if (passed_over_ > 0) {
         json.append(",\"passed_over\":").append(std::to_string(std::exchange(passed_over_, 0)));
     }
@@ -91,7 +101,7 @@ Task<void> Audit::run(Audit* self) {
     // The caller that adds the first event may have more to add.
     co_await port::yield(self->core_.ports.spawn);
     while (!self->entries_.empty()) {
-        const std::size_t count = std::min(self->entries_.size(), kEntriesOfBatch);
+        const std::size_t count = self->batch_size();
         if (!co_await self->write_some(count)) {
             for (std::size_t i = 0; i < count; ++i) {
                 self->core_.ports.log.error("an event of the audit cannot be written",
@@ -104,6 +114,14 @@ Task<void> Audit::run(Audit* self) {
         self->written_.notify_all();
     }
     self->is_running_ = false;
+}
+
+std::size_t Audit::batch_size() const {
+    std::size_t count = 0;
+    for (std::size_t bytes = 0; count < entries_.size() && bytes < kBytesOfBatch; ++count) {
+        bytes += entries_[count].text.size();
+    }
+    return std::min(count, kEntriesOfBatch);
 }
 
 Task<bool> Audit::write_some(std::size_t count) {

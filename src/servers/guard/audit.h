@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "access/entries.h"
 #include "access/principal.h"
 #include "base/time.h"
 #include "port/sync.h"
@@ -25,6 +26,8 @@ struct AuditEvent {
     std::string_view action = {};     ///< The request, such as `CreateTopics`.
     std::string_view resources = {};  ///< As `topic:orders, group:billing`.
     std::string_view outcome = {};    ///< `done`, or why not.
+    /// Set for a request about users, roles or rules, even if it has changed nothing.
+    const access::Change* access = nullptr;
 };
 
 /// Writes one core's events to the audit topic as JSON, one record each, a batch at a time. A
@@ -50,6 +53,8 @@ class Audit {
 
     void add(const AuditEvent& event);
     static port::Task<void> run(Audit* self);
+    /// The number of entries that are written next.
+    [[nodiscard]] std::size_t batch_size() const;
     [[nodiscard]] port::Task<bool> write_some(std::size_t count);
 
     node::Core& core_;

@@ -1,10 +1,13 @@
 #include "kafka/audited.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/joined.h"
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
+#include "node/core.h"
 #include "protocol/error_code.h"
 
 namespace dlog::kafka {
@@ -25,11 +28,69 @@ bool changes_something(const ApiEntry& api) {
            is_change(api.on_cluster);
 }
 
+bool is_forbidden(protocol::ErrorCode outcome) {
+    return protocol::error_code_name(outcome).ends_with("AUTHORIZATION_FAILED");
+}
+
+access::Entries& touched_in(Trail& trail) {
+    return trail.touched ? *trail.touched : trail.touched.emplace();
+}
+
+/// Those of the touched entries that `state` has and `other` lacks.
+access::Entries only_in(const metadata::State& state, const metadata::State& other,
+                        const access::Entries& touched) {
+    access::Entries found;
+    for (const std::string& user : std::set(touched.users.begin(), touched.users.end())) {
+        if (state.scram_users().find(user) != nullptr && other.scram_users().find(user) == nullptr)
+            found.users.push_back(user);
+    }
+    std::vector<access::Rule> rules = touched.rules;
+    for (const std::string& role : std::set(touched.roles.begin(), touched.roles.end())) {
+        const access::NameSet* const members = state.rules().roles().find(role);
+        const access::NameSet* const others = other.rules().roles().find(role);
+        if (members == nullptr) continue;
+        members->visit_all([&](std::string_view member, const auto& /*nothing*/) {
+            if (others == nullptr || others->find(member) == nullptr)
+                found.members.push_back({role, std::string(member)});
+            return true;
+        });
+        if (others != nullptr) continue;
+        found.roles.push_back(role);
+        const access::Principal principal{.type = std::string(access::kRoleType), .name = role};
+        std::ranges::move(state.rules().matching({.principal = principal.text()}),
+                          std::back_inserter(rules));
+    }
+    for (access::Rule& rule : rules) {
+        if (state.rules().contains(rule) && !other.rules().contains(rule))
+            found.rules.push_back(std::move(rule));
+    }
+    return found;
+}
+
 }  // namespace
 
 void note_subject(const Request& request, std::string subject) {
     if (request.trail == nullptr || request.trail->resources.size() >= kResourcesMost) return;
     request.trail->resources.insert(std::move(subject));
+}
+
+void note_user(const Request& request, const std::string& name) {
+    note_subject(request, "user:" + name);
+    if (request.trail != nullptr) touched_in(*request.trail).users.push_back(name);
+}
+
+void note_role(const Request& request, const std::string& name) {
+    note_subject(request, "role:" + name);
+    if (request.trail != nullptr) touched_in(*request.trail).roles.push_back(name);
+}
+
+void note_rule(const Request& request, const access::Rule& rule) {
+    note_subject(request, rule.text());
+    if (request.trail != nullptr) touched_in(*request.trail).rules.push_back(rule);
+}
+
+void note_dry_run(const Request& request, bool is_dry_run) {
+    if (request.trail != nullptr) request.trail->is_dry_run = is_dry_run;
 }
 
 port::Task<Response> handle_audited(Request request) {
@@ -41,16 +102,24 @@ port::Task<Response> handle_audited(Request request) {
     // The request's frame, which has the client's id, may be gone when the handler returns.
     const access::Caller* const caller = request.caller;
     const std::string client_id(request.client_id);
+    const node::Core& core = *request.core;
+    const node::ViewPtr before = core.view;
     Response response = co_await api.handler(std::move(request));
+    const bool is_done = trail.outcome == protocol::ErrorCode::kNone;
+    if (trail.is_dry_run && !is_forbidden(trail.outcome)) co_return response;
+    std::optional<access::Change> change;
+    if (trail.touched) {
+        change = {.added = only_in(core.view->state(), before->state(), *trail.touched),
+                  .removed = only_in(before->state(), core.view->state(), *trail.touched)};
+    }
     const std::string resources = joined(trail.resources);
     co_await audit.write({.event = "change",
                           .caller = caller,
                           .client_id = client_id,
                           .action = api.name,
                           .resources = resources,
-                          .outcome = trail.outcome == protocol::ErrorCode::kNone
-                                         ? "done"
-                                         : protocol::error_code_name(trail.outcome)});
+                          .outcome = is_done ? "done" : protocol::error_code_name(trail.outcome),
+                          .access = change ? &*change : nullptr});
     co_return response;
 }
 

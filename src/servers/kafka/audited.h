@@ -1,11 +1,13 @@
 /// Requests that change the cluster leave a trace before they are answered.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <type_traits>
 #include <vector>
 
+#include "access/entries.h"
 #include "kafka/request.h"
 #include "port/task.h"
 #include "protocol/error_code.h"
@@ -18,10 +20,22 @@ struct Trail {
     std::set<std::string> resources;
     /// The first error in the response; kNone when there is none.
     protocol::ErrorCode outcome = protocol::ErrorCode::kNone;
+    /// The users, roles and rules that the request may change. A role stands for its members and
+    /// its rules too.
+    std::optional<access::Entries> touched;
+    bool is_dry_run = false;
 };
 
 /// Adds to the trail what no rule was asked about, such as a user's name.
 void note_subject(const Request& request, std::string subject);
+
+/// The request may change this user, role or rule. Each also notes its subject.
+void note_user(const Request& request, const std::string& name);
+void note_role(const Request& request, const std::string& name);
+void note_rule(const Request& request, const access::Rule& rule);
+/// If the request only asks whether a change would succeed, it leaves a trace only if the rules
+/// forbid it.
+void note_dry_run(const Request& request, bool is_dry_run);
 
 /// Calls the request's handler. A change of topics, rules, groups or the cluster is in the audit
 /// when this returns.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "control/controller.h"
+#include "kafka/audited.h"
 #include "kafka/handlers/access.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
@@ -114,7 +115,7 @@ port::Task<Response> handle_create_acls(Request request) {
     }
     for (const auto& [names, numbers] : wanted.creations) {
         const auto rule = access::make_rule(names, numbers);
-        if (rule) note_subject(request, rule->text());
+        if (rule) note_rule(request, *rule);
     }
     const bool was_open = is_open(core);
     auto reply = co_await control::change(core, std::move(wanted));
@@ -151,7 +152,7 @@ port::Task<Response> handle_delete_acls(Request request) {
         if (result.error_code != ErrorCode::kNone) continue;
         if (is_last) result.error_message = kLastRule;
         for (access::Rule& rule : deleted.rules) {
-            note_subject(request, rule.text());
+            note_rule(request, rule);
             result.matching_acls.push_back({.error_message = std::nullopt,
                                             .resource_type = number(rule.resource_type),
                                             .resource_name = std::move(rule.resource_name),

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "control/controller.h"
+#include "kafka/audited.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
@@ -33,6 +34,7 @@ port::Task<Response> handle(Request request, bool replaces_all) {
     if (!body) co_return undecodable(request, body.error());
     metadata::AlterConfigs alteration{.replaces_all = replaces_all,
                                       .validate_only = body->validate_only};
+    note_dry_run(request, body->validate_only);
     typename Body::Response response;
     std::erase_if(body->resources, [&](const auto& asked) {
         const auto type = static_cast<metadata::ConfigResource>(asked.resource_type);
@@ -48,6 +50,7 @@ port::Task<Response> handle(Request request, bool replaces_all) {
         metadata::AlteredResource& resource = alteration.resources.emplace_back();
         resource.type = static_cast<metadata::ConfigResource>(asked.resource_type);
         resource.name = asked.resource_name;
+        if (resource.type == metadata::ConfigResource::kRole) note_role(request, resource.name);
         for (auto& config : asked.configs) {
             resource.changes.push_back({.name = std::move(config.name),
                                         .operation = operation_of(config),

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "control/controller.h"
+#include "kafka/audited.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
@@ -111,6 +112,7 @@ port::Task<Response> handle_alter_client_quotas(Request request) {
     auto body = decode_request<AlterClientQuotasRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     AlterClientQuotasResponse response;
+    note_dry_run(request, body->validate_only);
     metadata::AlterClientQuotas wanted{.alterations = {}, .validate_only = body->validate_only};
     const bool is_allowed = may_use_cluster(request);
     for (auto& entry : body->entries) {

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "control/controller.h"
+#include "kafka/audited.h"
 #include "kafka/handlers/access.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
@@ -115,8 +116,8 @@ port::Task<Response> handle_alter_user_scram_credentials(Request request) {
              .salt = std::string(as_text(upsertion.salt)),
              .salted_password = std::string(as_text(upsertion.salted_password))});
     }
-    for (const auto& deletion : wanted.deletions) note_subject(request, "user:" + deletion.user);
-    for (const auto& upsertion : wanted.upsertions) note_subject(request, "user:" + upsertion.user);
+    for (const auto& deletion : wanted.deletions) note_user(request, deletion.user);
+    for (const auto& upsertion : wanted.upsertions) note_user(request, upsertion.user);
     metadata::AlterUserScramCredentialsReply reply =
         may_use_cluster(request) ? co_await control::change(core, std::move(wanted))
                                  : refused(wanted);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "control/controller.h"
+#include "kafka/audited.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
@@ -173,6 +174,7 @@ port::Task<Response> handle_create_topics(Request request) {
     node::Core& core = *request.core;
     auto body = decode_request<CreateTopicsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
+    note_dry_run(request, body->validate_only);
     metadata::CreateTopics creation{.validate_only = body->validate_only};
     metadata::CreateTopicsReply refused;
     for (auto& asked : body->topics) {
@@ -235,6 +237,7 @@ port::Task<Response> handle_create_partitions(Request request) {
     node::Core& core = *request.core;
     auto body = decode_request<CreatePartitionsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
+    note_dry_run(request, body->validate_only);
     metadata::CreatePartitions creation{.validate_only = body->validate_only};
     metadata::CreatePartitionsReply refused;
     for (auto& asked : body->topics) {
