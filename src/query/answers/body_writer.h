@@ -1,8 +1,10 @@
 /// Writes the rows of a statement as the body of an HTTP response.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <span>
+#include <string_view>
 
 #include "engine/engine.h"
 #include "wire/frames.h"
@@ -22,6 +24,9 @@ class BodyWriter {
     virtual void begin(std::span<const engine::Column> columns, wire::Output& output) = 0;
     /// Writes some rows, or the end of the answer if `rows` is null. False if nothing follows.
     [[nodiscard]] virtual bool add(const engine::Chunk* rows, wire::Output& output) = 0;
+    /// The statement has succeeded. The arguments are as in `engine::Statement` and `engine::Rows`.
+    virtual void end(std::string_view /*tag*/, std::uint64_t /*affected*/,
+                     wire::Output& /*output*/) {}
 };
 
 [[nodiscard]] std::unique_ptr<BodyWriter> make_row_writer(wire::RowFormat format);

@@ -10,6 +10,7 @@
 #include "answers/node_statements.h"
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/time_text.h"
 #include "wire/output.h"
 
 namespace dlog::answers {
@@ -71,6 +72,14 @@ std::unique_ptr<BodyWriter> writer_for(const wire::HttpStatement& statement) {
     return nullptr;
 }
 
+/// From now on the session reads all tables as they were at that time.
+engine::Result<void> look_back(engine::Session& session, Timestamp time) {
+    DLOG_TRY_ASSIGN(const auto statement, session.prepare("SET as_of = '" + utc_text(time) + "'"));
+    DLOG_TRY_ASSIGN(const auto rows, statement->run({}));
+    DLOG_TRY(rows->next());
+    return {};
+}
+
 class HttpConversation final : public Conversation {
   public:
     explicit HttpConversation(wire::HttpStatement statement)
@@ -97,6 +106,7 @@ class HttpConversation final : public Conversation {
         // The statement may have waited for its turn.
         if (is_unwanted_)
             return unexpected(engine::Error{.sqlstate = "57014", .message = "the client has gone"});
+        if (request_.at != kNoTimestamp) DLOG_TRY(look_back(session, request_.at));
         NodeStatements::begin_statement(session, request_.text);
         DLOG_TRY_ASSIGN(statement_, session.prepare(std::exchange(request_.text, {})));
         const auto file = file_format_of(request_);
@@ -117,6 +127,7 @@ class HttpConversation final : public Conversation {
             DLOG_TRY_ASSIGN(const engine::Chunk* const rows, rows_->next());
             has_more = writer_->add(rows, output);
         } while (has_more && output.empty());
+        if (!has_more) writer_->end(statement_->tag(), rows_->affected(), output);
         return wire::Answer{.bytes = output.take(),
                             .next = has_more ? wire::Next::kOutput : wire::Next::kEnd};
     }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "answers/values.h"
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/json.h"
 #include "rows/printer.h"
 
 namespace dlog::answers {
@@ -33,6 +35,40 @@ std::vector<rows::Column> columns_of(std::span<const engine::Column> columns) {
     return all;
 }
 
+/// The values of one row as text.
+class RowTexts {
+  public:
+    /// `columns` outlive it.
+    explicit RowTexts(std::span<const engine::Column> columns)
+        : columns_(columns), ends_(columns.size()), values_(columns.size()) {}
+
+    /// The values are valid until the next call.
+    const rows::Values& of(const engine::Chunk& chunk, std::size_t row) {
+        texts_.cut(0);
+        for (std::size_t i = 0; i < columns_.size(); ++i) {
+            if (!chunk.columns[i].is_null_at(row)) {
+                append_text(texts_, columns_[i], chunk.columns[i], row);
+            }
+            ends_[i] = texts_.size();
+        }
+        // The texts may have moved while they grew.
+        const std::string_view all = as_text(texts_.view());
+        std::size_t start = 0;
+        for (std::size_t i = 0; i < columns_.size(); ++i) {
+            values_[i].reset();
+            if (!chunk.columns[i].is_null_at(row)) values_[i] = all.substr(start, ends_[i] - start);
+            start = ends_[i];
+        }
+        return values_;
+    }
+
+  private:
+    const std::span<const engine::Column> columns_;
+    wire::Output texts_;             ///< one behind the other
+    std::vector<std::size_t> ends_;  ///< of each value in `texts_`
+    rows::Values values_;
+};
+
 /// Writes a line of text for each row.
 class TextWriter final : public BodyWriter {
   public:
@@ -40,9 +76,7 @@ class TextWriter final : public BodyWriter {
     TextWriter(rows::Format format, bool is_array) : format_(format), is_array_(is_array) {}
 
     void begin(std::span<const engine::Column> columns, wire::Output& output) override {
-        columns_ = columns;
-        values_.resize(columns.size());
-        ends_.resize(columns.size());
+        texts_.emplace(columns);
         printer_ = rows::make_printer(format_, columns_of(columns), false);
         if (is_array_) output.text("[");
     }
@@ -59,8 +93,7 @@ class TextWriter final : public BodyWriter {
 
   private:
     void add_row(const engine::Chunk& chunk, std::size_t row, wire::Output& output) {
-        print_values(chunk, row);
-        std::string line = printer_->row(values_);
+        std::string line = printer_->row(texts_->of(chunk, row));
         if (is_array_) {
             DLOG_ASSERT(line.ends_with('\n'));
             line.pop_back();
@@ -69,33 +102,53 @@ class TextWriter final : public BodyWriter {
         output.text(line);
     }
 
-    /// Sets `values_` to the row's values as text. They lie in `texts_`, one behind the other.
-    void print_values(const engine::Chunk& chunk, std::size_t row) {
-        texts_.cut(0);
-        for (std::size_t i = 0; i < columns_.size(); ++i) {
-            if (!chunk.columns[i].is_null_at(row)) {
-                append_text(texts_, columns_[i], chunk.columns[i], row);
-            }
-            ends_[i] = texts_.size();
-        }
-        // The texts may have moved while they grew.
-        const std::string_view all = as_text(texts_.view());
-        std::size_t start = 0;
-        for (std::size_t i = 0; i < columns_.size(); ++i) {
-            values_[i].reset();
-            if (!chunk.columns[i].is_null_at(row)) values_[i] = all.substr(start, ends_[i] - start);
-            start = ends_[i];
-        }
-    }
-
     const rows::Format format_;
     const bool is_array_;
-    std::span<const engine::Column> columns_;
+    std::optional<RowTexts> texts_;
     std::unique_ptr<rows::Printer> printer_;
-    wire::Output texts_;
-    std::vector<std::size_t> ends_;  ///< of each value in `texts_`
-    rows::Values values_;
     bool has_rows_ = false;
+};
+
+/// Writes `wire::RowFormat::kRows`. If the statement fails, the node writes the last line.
+class LinesWriter final : public BodyWriter {
+  public:
+    void begin(std::span<const engine::Column> columns, wire::Output& output) override {
+        texts_.emplace(columns);
+        columns_ = columns_of(columns);
+        const auto column_json = [](const engine::Column& column) {
+            return json_object(
+                {{"name", json_string(column.name)}, {"type", json_string(sql_name(column))}});
+        };
+        output.text(json_object({{"columns", json_array(columns, column_json)}}) + '\n');
+    }
+
+    bool add(const engine::Chunk* rows, wire::Output& output) override {
+        if (rows == nullptr) return false;
+        for (std::size_t row = 0; row < rows->row_count; ++row) {
+            const rows::Values& values = texts_->of(*rows, row);
+            std::string line = "[";
+            for (std::size_t i = 0; i < values.size(); ++i) {
+                if (i > 0) line += ',';
+                rows::append_json_value(line, columns_[i], values[i]);
+            }
+            // A value of the type JSON may have line ends, though only between its parts.
+            std::ranges::replace(line, '\n', ' ');
+            output.text(line + "]\n");
+        }
+        count_ += rows->row_count;
+        return true;
+    }
+
+    void end(std::string_view tag, std::uint64_t affected, wire::Output& output) override {
+        const std::uint64_t count = columns_.empty() ? affected : count_;
+        output.text(json_object({{"rows", std::to_string(count)}, {"command", json_string(tag)}}) +
+                    '\n');
+    }
+
+  private:
+    std::optional<RowTexts> texts_;
+    std::vector<rows::Column> columns_;
+    std::uint64_t count_ = 0;
 };
 
 /// Passes on the pieces of a file that the engine makes.
@@ -120,6 +173,8 @@ std::unique_ptr<BodyWriter> make_row_writer(wire::RowFormat format) {
             return std::make_unique<TextWriter>(rows::Format::kJson, false);
         case wire::RowFormat::kCsv:
             return std::make_unique<TextWriter>(rows::Format::kCsv, false);
+        case wire::RowFormat::kRows:
+            return std::make_unique<LinesWriter>();
         case wire::RowFormat::kParquet:
         case wire::RowFormat::kArrow:
             return std::make_unique<FileWriter>();

@@ -49,6 +49,7 @@ OpenStatement to_message(std::string user, const wire::HttpStatement& statement)
     OpenStatement message;
     message.user = std::move(user);
     message.format = number_of(statement);
+    message.at_ms = statement.at.ms;
     if (const auto* const format = std::get_if<wire::SparqlFormat>(&statement.format)) {
         message.variables = format->variables;
     }
@@ -64,7 +65,8 @@ wire::PostgresClient client_in(const OpenPostgres& message) {
 }
 
 std::optional<wire::HttpStatement> statement_in(const OpenStatement& message, std::string text) {
-    wire::HttpStatement statement{.text = std::move(text), .format = wire::NoRows()};
+    wire::HttpStatement statement{
+        .text = std::move(text), .format = wire::NoRows(), .at = Timestamp{message.at_ms}};
     if (message.format == kNoRows) return statement;
     if (message.format >= kSparql) {
         const auto format = value_of(static_cast<std::int8_t>(message.format - kSparql),
@@ -73,7 +75,7 @@ std::optional<wire::HttpStatement> statement_in(const OpenStatement& message, st
         statement.format = wire::SparqlFormat{.format = *format, .variables = message.variables};
         return statement;
     }
-    const auto format = value_of(message.format, wire::RowFormat::kArrow);
+    const auto format = value_of(message.format, wire::RowFormat::kRows);
     if (!format) return std::nullopt;
     statement.format = *format;
     return statement;

@@ -25,7 +25,7 @@ constexpr bool is_listed(Names names, std::string_view name) {
 
 /// Settings, all of which a session has for itself.
 inline constexpr std::string_view kSettings[] = {
-    "calendar default_null_order default_order default_transaction_read_only "
+    "as_of calendar default_null_order default_order default_transaction_read_only "
     "ieee_floating_point_ops integer_division null_order scalar_subquery_error_on_multiple_rows "
     "schema search_path timezone",
 };

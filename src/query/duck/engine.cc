@@ -20,6 +20,7 @@
 #include "duck/memory_limit.h"
 #include "duck/node_calls.h"
 #include "duck/numeric.h"
+#include "duck/past.h"
 #include "duck/pg_catalog.h"
 #include "duck/postgres_types.h"
 #include "duck/row_function.h"
@@ -189,6 +190,7 @@ class DuckEngine : public engine::Engine {
         duckdb::DBConfig::GetConfig(*database->instance)
             .AddExtensionOption("default_transaction_read_only", "as in PostgreSQL",
                                 duckdb::LogicalType::BOOLEAN, duckdb::Value::BOOLEAN(false));
+        add_as_of_setting(duckdb::DBConfig::GetConfig(*database->instance));
         for (const std::string& folder : {options.tables_folder, options.columns_folder})
             if (!folder.empty())
                 duckdb::DBConfig::GetConfig(*database->instance).AddAllowedDirectory(folder);

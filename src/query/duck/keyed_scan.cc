@@ -24,6 +24,7 @@
 #include "duck/keyed_rows.h"
 #include "duck/literals.h"
 #include "duck/ordered_lookup.h"
+#include "duck/past.h"
 #include "duck/plan_copies.h"
 #include "duck/plan_rules.h"
 #include "duck/read_checks.h"
@@ -152,13 +153,8 @@ std::int64_t end_of(ClientContext& context, const KeyedScanData& scan) {
     const bool is_kept = !scan.at->is_offset && milliseconds_before(scan.at->value) >= earliest;
     if (!is_kept &&
         end < std::min(newest, value_or_raise(transaction.log().first_at(topic, earliest)).at(0)))
-        raise({.sqlstate = "22023",
-               .message = "the rows of \"" + scan.table.name + "\" are known since " +
-                          duckdb::Value::TIMESTAMPTZ(
-                              duckdb::timestamp_tz_t(duckdb::Timestamp::FromEpochMs(earliest)))
-                              .ToString() +
-                          " only",
-               .hint = "The topic's setting min.compaction.lag.ms says how long they are kept."});
+        refuse_too_early(scan.table.name, earliest,
+                         "The topic's setting min.compaction.lag.ms says how long they are kept.");
     return std::min(end, newest);
 }
 
@@ -457,7 +453,7 @@ RowLookup lookup_in(ClientContext& context, KeyedTable& table, std::vector<duckd
                     std::optional<PointInTime> at = {}) {
     const ViewState& view = seen_view(context, table);
     KeyedScanData scan(table);
-    scan.at = at;
+    scan.at = at ? at : as_of(context);
     const std::int64_t end = end_of(context, scan);
     check_history(table, view, end);
     return {context, table, view, end, std::move(columns)};

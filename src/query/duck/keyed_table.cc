@@ -7,6 +7,7 @@
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
 
+#include "duck/past.h"
 #include "duck/transaction.h"
 #include "duck/written_rows.h"
 
@@ -34,6 +35,7 @@ duckdb::TableFunction KeyedTable::GetScanFunction(
     duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::FunctionData>& bind_data) {
     LogTransaction::of(context, catalog).will_read(topic());
     bind_data = duckdb::make_uniq<KeyedScanData>(*this);
+    bind_data->Cast<KeyedScanData>().at = as_of(context);
     duckdb::TableFunction function(
         kKeyedScanName, {},
         [](duckdb::ClientContext&, duckdb::TableFunctionInput&, duckdb::DataChunk&) {

@@ -286,7 +286,7 @@ TEST_CASE("AT shows the rows as they were, as far back as the topic keeps them")
     CHECK(sql("INSERT INTO brief VALUES (1), (2)") == "");
     const auto early = sql.run("SELECT * FROM brief AT (VERSION => 1)");
     REQUIRE(early.error);
-    CHECK(early.error->sqlstate == "22023");
+    CHECK(early.error->sqlstate == "72000");
     CHECK(early.error->message.starts_with("the rows of \"brief\" are known since 20"));
 }
 

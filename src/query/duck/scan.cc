@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "duck/past.h"
 #include "duck/plan_copies.h"
 #include "duck/scan_parts.h"
 #include "duck/scan_plan.h"
@@ -146,6 +147,7 @@ duckdb::TableFunction LogTable::GetScanFunction(
     ClientContext& context, duckdb::unique_ptr<duckdb::FunctionData>& bind_data) {
     LogTransaction::of(context, catalog).will_read(topic_);
     bind_data = duckdb::make_uniq<ScanData>(*this);
+    bind_data->Cast<ScanData>().at = as_of(context);
     return make_scan_function();
 }
 

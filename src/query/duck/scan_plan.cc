@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "duck/errors.h"
+#include "duck/past.h"
 #include "duck/transaction.h"
 
 namespace dlog::duck {
@@ -210,6 +211,27 @@ std::vector<Piece> outermost(duckdb::ClientContext& context, const ScanData& dat
     return pieces;
 }
 
+/// Throws if the oldest records of the topic are gone, and none before `ends` is left: an empty
+/// table would look as if nothing had been written by then.
+void check_retained(engine::Log& log, const engine::TopicPtr& topic,
+                    const std::vector<engine::OffsetRange>& ranges,
+                    const std::vector<std::int64_t>& ends) {
+    for (std::size_t i = 0; i < std::min(ranges.size(), ends.size()); ++i)
+        if (ends[i] > ranges[i].first) return;
+    if (std::ranges::all_of(ranges, [](const auto& range) { return range.first == 0; })) return;
+    std::int64_t earliest = now_ms();
+    for (std::size_t i = 0; i < ranges.size(); ++i) {
+        if (ranges[i].first == ranges[i].end) continue;
+        const auto cursor = log.read(
+            {.topic = topic, .partition = static_cast<std::int32_t>(i), .range = ranges[i]});
+        if (const auto records = value_or_raise(cursor->next()))
+            earliest = std::min(earliest, records->all().front().timestamp_ms);
+    }
+    refuse_too_early(
+        topic->name, earliest,
+        "The topic's settings retention.ms and retention.bytes say how long they are kept.");
+}
+
 }  // namespace
 
 bool ScanData::Equals(const duckdb::FunctionData& other) const {
@@ -280,6 +302,7 @@ std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const Scan
 
     std::vector<Piece> partitions;
     const auto& ranges = transaction.ranges(topic);
+    if (!ends.empty() && as_of(context)) check_retained(transaction.log(), topic, ranges, ends);
     for (std::size_t i = 0; i < ranges.size(); ++i) {
         if (!data.partitions.has(static_cast<std::int64_t>(i))) continue;
         engine::OffsetRange range = ranges[i];

@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "duck/errors.h"
+#include "duck/past.h"
 #include "duck/read_checks.h"
 #include "duck/session.h"
 #include "duck/statement.h"
@@ -137,6 +138,9 @@ bool TransactionBlock::is_serializable() const {
 }
 
 void TransactionBlock::expect_writable(const std::string& command) const {
+    if (as_of(session_.context()))
+        raise({.sqlstate = "25006",
+               .message = "cannot execute " + command + ": the past cannot be changed"});
     if (is_open_ ? is_read_only_ : is_read_only_by_default())
         raise({.sqlstate = "25006",
                .message = "cannot execute " + command + " in a read-only transaction"});

@@ -169,33 +169,34 @@ class JsonPrinter final : public Printer {
             text += i == 0 ? "\"" : ",\"";
             append_json_text(text, columns_[i].name);
             text += "\":";
-            add(text, columns_[i], values[i]);
+            append_json_value(text, columns_[i], values[i]);
         }
         return text + "}\n";
     }
     std::string end() override { return {}; }
 
   private:
-    static void add(std::string& to, const Column& column,
-                    const std::optional<std::string_view>& value) {
-        constexpr std::array<std::string_view, 3> kNotInJson = {"NaN", "Infinity", "-Infinity"};
-        if (!value) {
-            to += "null";
-        } else if (column.is_boolean) {
-            to += *value == "t" ? "true" : "false";
-        } else if (column.is_json || (column.is_number &&
-                                      std::ranges::find(kNotInJson, *value) == kNotInJson.end())) {
-            to += *value;
-        } else {
-            to += '"';
-            append_json_text(to, *value);
-            to += '"';
-        }
-    }
     const std::vector<Column> columns_;
 };
 
 }  // namespace
+
+void append_json_value(std::string& to, const Column& column,
+                       const std::optional<std::string_view>& value) {
+    constexpr std::array<std::string_view, 3> kNotInJson = {"NaN", "Infinity", "-Infinity"};
+    if (!value) {
+        to += "null";
+    } else if (column.is_boolean) {
+        to += *value == "t" ? "true" : "false";
+    } else if (column.is_json ||
+               (column.is_number && std::ranges::find(kNotInJson, *value) == kNotInJson.end())) {
+        to += *value;
+    } else {
+        to += '"';
+        append_json_text(to, *value);
+        to += '"';
+    }
+}
 
 std::size_t width_of(std::string_view text) {
     std::size_t width = 0;

@@ -26,6 +26,10 @@ struct Column {
 };
 using Values = std::vector<std::optional<std::string_view>>;
 
+/// Appends one value as JSON. `value` is its text as PostgreSQL writes it, or nothing for NULL.
+void append_json_value(std::string& to, const Column& column,
+                       const std::optional<std::string_view>& value);
+
 /// How many places a text takes on a terminal: two for the wide characters of East Asia and emoji.
 [[nodiscard]] std::size_t width_of(std::string_view text);
 

@@ -32,6 +32,9 @@ enum class RowFormat : std::uint8_t {
     kCsv,
     kParquet,
     kArrow,  ///< a stream of Arrow's IPC format
+    /// A line with the columns, an array for each row, and a line that says how the statement
+    /// ended.
+    kRows,
 };
 
 /// One of SPARQL's formats for results.
@@ -48,6 +51,8 @@ struct NoRows {};
 struct HttpStatement {
     std::string text;
     std::variant<RowFormat, SparqlFormat, NoRows> format;
+    /// The statement reads all tables as they were at this time, and changes nothing.
+    Timestamp at = kNoTimestamp;
 };
 
 /// The client or the statement that a session is opened for.

@@ -12,6 +12,7 @@ namespace {
 
 int status_of(const wire::Error& error) {
     if (error.sqlstate == "42501") return 403;
+    if (error.sqlstate == "72000") return 410;  // snapshot_too_old
     const std::string_view group = std::string_view(error.sqlstate).substr(0, 2);
     // Errors of the node, or of an operator who stopped it; all else is about the statement.
     const bool is_ours = group == "XX" || group == "58" || group == "57" || group == "53";
@@ -39,8 +40,11 @@ http::Response refusal_of(const wire::Error& error) {
 }  // namespace
 
 AnswerStream::AnswerStream(port::Spawn& home, std::unique_ptr<sql::Session> session,
-                           std::shared_ptr<port::StopSignal> gone)
-    : home_(home), gone_(std::move(gone)), session_(std::move(session)) {
+                           std::shared_ptr<port::StopSignal> gone, bool has_last_line)
+    : home_(home),
+      gone_(std::move(gone)),
+      has_last_line_(has_last_line),
+      session_(std::move(session)) {
     if (gone_->is_raised())
         notified();
     else
@@ -71,6 +75,11 @@ port::Task<std::optional<Buffer>> AnswerStream::next() {
     if (answer_.bytes.empty() && answer_.next == wire::Next::kOutput) {
         answer_ = co_await session_->advance({});
     }
+    if (answer_.error && has_last_line_) {
+        const std::string line = error_json(*answer_.error);
+        answer_ = {};
+        co_return Buffer::copy_of(as_bytes(line));
+    }
     // Half of the rows must not look like all.
     if (answer_.error) co_return Buffer();
     if (answer_.bytes.empty()) co_return std::nullopt;
@@ -80,9 +89,12 @@ port::Task<std::optional<Buffer>> AnswerStream::next() {
 port::Task<std::expected<std::unique_ptr<AnswerStream>, http::Response>> run_statement(
     sql::Service* service, port::Spawn* home, access::Caller caller, wire::HttpStatement statement,
     std::shared_ptr<port::StopSignal> gone) {
+    const auto* const format = std::get_if<wire::RowFormat>(&statement.format);
+    const bool has_last_line = format != nullptr && *format == wire::RowFormat::kRows;
     auto session = co_await service->connect(*home, std::move(caller), std::move(statement));
     if (!session) co_return std::unexpected(refusal_of(session.error()));
-    auto stream = std::make_unique<AnswerStream>(*home, *std::move(session), std::move(gone));
+    auto stream =
+        std::make_unique<AnswerStream>(*home, *std::move(session), std::move(gone), has_last_line);
     const auto begun = co_await stream->begin();
     if (!begun) co_return std::unexpected(refusal_of(begun.error()));
     co_return stream;

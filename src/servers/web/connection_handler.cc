@@ -4,14 +4,16 @@
 #include <utility>
 
 #include "digest/hash.h"
-#include "guard/sign_in.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "web/authorization.h"
+#include "web/cookie.h"
 #include "web/gateway.h"
+#include "web/sign_in.h"
 
 namespace dlog::web {
 
+using http::come_later;
 using http::Response;
 using http::say;
 
@@ -24,13 +26,9 @@ constexpr Duration kStartMost = seconds(2);
 constexpr Duration kStartLook = milliseconds(10);
 /// Larger bodies wait for a part of the core's memory.
 constexpr std::uint64_t kSmallBodyBytes = 64 << 10;
-/// The client's reply to a refused token, to hear the reason (RFC 7628 §3.2.3).
-constexpr std::string_view kAcknowledgement = "\x01";
 
-Response come_later(int status, std::string sentence, Duration wait) {
-    Response response = say(status, std::move(sentence));
-    response.headers.emplace_back("Retry-After", std::to_string(wait.ms() / 1'000 + 1));
-    return response;
+Response not_serving() {
+    return come_later(503, "The node does not serve clients now.", Duration{});
 }
 
 }  // namespace
@@ -54,11 +52,14 @@ port::Task<std::optional<Response>> ConnectionHandler::refuse(const http::Reques
 
 port::Task<std::optional<Response>> ConnectionHandler::admit(const http::RequestHead* head) {
     if (auto reason = gateway_.site().refuse(*head)) co_return say(403, *std::move(reason));
-    if (!co_await await_service()) {
-        co_return come_later(503, "The node does not serve clients now.", Duration{});
-    }
+    if (!co_await await_service()) co_return not_serving();
     if (auto refused = count_in()) co_return refused;
-    if (auto refused = co_await identify(head)) co_return refused;
+    if (route_->answer_unknown) co_return std::nullopt;
+    if (auto refused = co_await identify(head)) {
+        // By custom, the scripts of a page send this header.
+        const bool is_script = head->header("x-requested-with") != nullptr;
+        co_return is_script ? leave_to_page(*std::move(refused)) : *std::move(refused);
+    }
     co_await make_room(head);
     co_return std::nullopt;
 }
@@ -83,6 +84,10 @@ port::Task<void> ConnectionHandler::make_room(const http::RequestHead* head) {
 
 port::Task<Response> ConnectionHandler::answer(http::Request request) {
     const guard::MemoryBudget::Hold body = std::exchange(body_, {});
+    // The node may have begun to stop while the body came.
+    if (!route_->is_open && !gateway_.is_serving()) co_return not_serving();
+    if (route_->answer_unknown)
+        co_return co_await route_->answer_unknown(std::move(request), &client_);
     co_return co_await route_->answer(std::move(request), caller_);
 }
 
@@ -96,9 +101,7 @@ std::optional<Response> ConnectionHandler::find_route(const http::RequestHead& h
     for (const Route& route : gateway_.routes()) {
         const std::string listed = " " + route.path + ",";
         if (!paths.contains(listed)) paths += listed;
-        const bool fits =
-            route.path.ends_with('/') ? head.path.starts_with(route.path) : head.path == route.path;
-        if (!fits) continue;
+        if (!route.has(head.path)) continue;
         if (route.method == head.method) {
             route_ = &route;
             return std::nullopt;
@@ -129,35 +132,32 @@ std::optional<Response> ConnectionHandler::count_in() {
 
 port::Task<std::optional<Response>> ConnectionHandler::identify(const http::RequestHead* head) {
     const std::string* const authorization = head->header("authorization");
-    if (authorization != nullptr) co_return co_await sign_in(*authorization);
+    if (authorization != nullptr) co_return co_await take_header(*authorization);
+    const std::string* const cookies = head->header("cookie");
+    // Like a password, a cookie counts only where nobody can have read it on its way.
+    if (cookies != nullptr && client_.is_private()) {
+        const auto cookie = find_cookie(*cookies, cookie_name(gateway_.guard().core.view->state()));
+        if (cookie) co_return take_cookie(*cookie);
+    }
     const bool is_known = !caller_.principal.is_anonymous() || gateway_.admits_anonymous();
     if (is_known) co_return std::nullopt;
-    co_return ask_who("Say who you are.");
+    co_return ask_who(gateway_.guard(), client_, "Say who you are.");
 }
 
-/// Names the ways to sign in that this connection allows (RFC 9110 §11.6.1).
-Response ConnectionHandler::ask_who(std::string sentence) {
-    const guard::SignIn sign_in(gateway_.guard(), client_.caller.host, client_.is_private());
-    std::string schemes;
-    for (const sasl::Mechanism mechanism : sign_in.mechanisms()) {
-        const bool is_token = mechanism == sasl::Mechanism::kOauthBearer;
-        if (!is_token && mechanism != sasl::Mechanism::kPlain) continue;
-        if (!schemes.empty()) schemes += ", ";
-        schemes += is_token ? R"(Bearer realm="dlog")" : R"(Basic realm="dlog", charset="UTF-8")";
+std::optional<Response> ConnectionHandler::take_cookie(std::string_view value) {
+    const node::Core& core = gateway_.guard().core;
+    auto caller = read_cookie(core.view->state(), value, core.ports.clock.wall_now());
+    if (!caller) {
+        Response refusal = ask_who(gateway_.guard(), client_, "Your sign-in has ended.");
+        remove_cookie(core, refusal);
+        return refusal;
     }
-    if (schemes.empty()) {
-        return say(403, client_.is_private()
-                            ? "This node lets nobody sign in by HTTP: sasl.enabled.mechanisms has "
-                              "neither PLAIN nor OAUTHBEARER."
-                            : "A password could be read on its way: ask by HTTPS, or on the node's "
-                              "own machine.");
-    }
-    Response response = say(401, std::move(sentence));
-    response.headers.emplace_back("WWW-Authenticate", std::move(schemes));
-    return response;
+    caller_ = *std::move(caller);
+    caller_.host = client_.caller.host;
+    return std::nullopt;
 }
 
-port::Task<std::optional<Response>> ConnectionHandler::sign_in(std::string authorization) {
+port::Task<std::optional<Response>> ConnectionHandler::take_header(std::string authorization) {
     port::Clock& clock = gateway_.guard().core.ports.clock;
     digest::Bytes hash = digest::hash_of(digest::Hash::kSha256, as_bytes(authorization));
     if (hash == known_by_ && clock.now() < known_until_) {
@@ -165,24 +165,12 @@ port::Task<std::optional<Response>> ConnectionHandler::sign_in(std::string autho
         co_return std::nullopt;
     }
     auto credentials = parse_authorization(authorization);
-    if (!credentials) co_return ask_who(std::move(credentials).error());
-
-    using Outcome = guard::SignIn::Outcome;
-    guard::SignIn sign_in(gateway_.guard(), client_.caller.host, client_.is_private());
-    if (!sign_in.begin(sasl::name_of(credentials->mechanism), {})) {
-        co_return ask_who("That way of signing in is not taken here.");
-    }
-    guard::SignIn::Answer answer = co_await sign_in.answer(std::move(credentials->message));
-    if (answer.outcome == Outcome::kGoesOn && !answer.caller) {
-        answer = co_await sign_in.answer(std::string(kAcknowledgement));
-    }
-    if (answer.outcome == Outcome::kNobodyKnows) {
-        co_return come_later(503, "The directory of users does not answer.", Duration{});
-    }
-    if (!answer.caller) co_return ask_who(std::move(answer.error_message));
-    known_ = *std::move(answer.caller);
+    if (!credentials) co_return ask_who(gateway_.guard(), client_, std::move(credentials).error());
+    auto user = co_await sign_in(&gateway_.guard(), &client_, *std::move(credentials));
+    if (!user) co_return std::move(user).error();
+    known_ = std::move(user->caller);
     known_by_ = std::move(hash);
-    known_until_ = std::min(answer.session.ends, clock.now() + kKnownFor);
+    known_until_ = std::min(user->ends, clock.now() + kKnownFor);
     caller_ = known_;
     co_return std::nullopt;
 }

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "access/principal.h"
 #include "base/time.h"
@@ -43,8 +44,8 @@ class ConnectionHandler final : public http::Handler {
     /// Waits until there is room for the body, and holds it until the request is answered.
     [[nodiscard]] port::Task<void> make_room(const http::RequestHead* head);
     [[nodiscard]] port::Task<std::optional<http::Response>> identify(const http::RequestHead* head);
-    [[nodiscard]] port::Task<std::optional<http::Response>> sign_in(std::string authorization);
-    [[nodiscard]] http::Response ask_who(std::string sentence);
+    [[nodiscard]] port::Task<std::optional<http::Response>> take_header(std::string authorization);
+    [[nodiscard]] std::optional<http::Response> take_cookie(std::string_view value);
 
     Gateway& gateway_;
     const std::string peer_;

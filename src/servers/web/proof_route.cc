@@ -1,12 +1,16 @@
 #include "web/proof_route.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "access/rules.h"
-#include "kafka/permission.h"
+#include "base/time_text.h"
+#include "client/admin.h"
+#include "client/proofs.h"
 #include "ledger/checkpoints.h"
 #include "ledger/ledgers.h"
 #include "ledger/receipts.h"
@@ -17,6 +21,8 @@
 #include "proof/growth.h"
 #include "proof/lines.h"
 #include "proof/tiles.h"
+#include "web/json_answer.h"
+#include "web/user_client.h"
 
 namespace dlog::web {
 
@@ -175,13 +181,40 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
 bool may_read(const node::Core& core, const access::Caller& caller, std::string_view topic) {
     if (topic == metadata::kMetadataTopicName) {
         // Hashes and signatures only.
-        return core.view->state().rules().may(core.config.access, caller,
-                                              access::Operation::kDescribe,
-                                              access::ResourceType::kCluster, access::kClusterName);
+        return may(core, caller, access::Operation::kDescribe, access::ResourceType::kCluster,
+                   access::kClusterName);
     }
-    // Not the rules alone: they do not know that the audit is for super users.
-    return kafka::may({core.view->state().rules(), core.config.access, caller},
-                      access::Operation::kRead, access::ResourceType::kTopic, topic);
+    return may(core, caller, access::Operation::kRead, access::ResourceType::kTopic, topic);
+}
+
+/// One record, and the time as of which it is to be proven.
+struct Asked {
+    std::string topic;
+    std::int32_t partition = 0;
+    Offset offset;
+    std::optional<Timestamp> at;
+};
+
+/// A receipt is signed now, whenever its record was written. So the time only decides which records
+/// there are.
+Task<Response> ask_leader(client::Cluster& cluster, Asked asked) {
+    const Instant deadline = cluster.ports().clock.now() + kPatience;
+    if (asked.at) {
+        const auto later =
+            co_await client::list_offsets(cluster, asked.topic, std::vector(1, asked.partition),
+                                          Timestamp{asked.at->ms + 1}, deadline);
+        if (!later) co_return refusal_of(later.error());
+        const auto is_later = [&](const client::ListedOffset& one) {
+            return one.offset != kNoOffset && one.offset <= asked.offset;
+        };
+        if (std::ranges::any_of(*later, is_later)) {
+            co_return say(404, "There is no such proof: the record was not written yet at " +
+                                   utc_text(*asked.at) + ".");
+        }
+    }
+    auto receipt = co_await client::prove_record(cluster, asked.topic, asked.partition,
+                                                 asked.offset, deadline);
+    co_return receipt ? Response{.body = *std::move(receipt)} : refusal_of(receipt.error());
 }
 
 Task<Response> answer(node::Core* home, http::Request request, access::Caller caller) {
@@ -197,7 +230,24 @@ Task<Response> answer(node::Core* home, http::Request request, access::Caller ca
         co_return say(404, "There is no such partition, or you may not read it. A path is " +
                                std::string(kPath) + "TOPIC/PARTITION/checkpoint.");
     }
+    auto at = time_asked(request.head, home->ports.clock.wall_now());
+    if (!at) co_return std::move(at).error();
     const PartitionId number(static_cast<std::int32_t>(*partition));
+    const auto offset = rest_of(path, "receipt/").and_then(proof::number_in);
+    const bool is_receipt = offset && *offset < proof::kLeavesMax && !is_metadata;
+    // A browser stays with one node, so that node fetches the receipts that it cannot make.
+    if (is_receipt && (*at || !topic->is_held(number.value))) {
+        UserClient client(*home, std::move(caller), *request.gone);
+        Response response = co_await ask_leader(
+            client.cluster(),
+            {std::string(name), number.value, Offset{static_cast<std::int64_t>(*offset)}, *at});
+        co_await client.close();
+        co_return response;
+    }
+    if (*at)
+        co_return say(400,
+                      "Only receipts take at=TIME. The topic __checkpoints has the checkpoints of "
+                      "earlier times.");
     const TopicId id = is_metadata ? ledger::kMetadataLog : topic->topic->id;
     const CoreId owner = is_metadata ? node::kControllerCore : topic->owner(number.value);
     co_return co_await node::on(home, &home->other(owner), [&](node::Core& there) {

@@ -6,6 +6,7 @@
 #include "node/on.h"
 #include "web/iceberg_route.h"
 #include "web/proof_route.h"
+#include "web/sign_in.h"
 #include "web/sparql_route.h"
 #include "web/sql_route.h"
 
@@ -51,10 +52,12 @@ std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string
                  [is_ready = std::move(status.is_ready)](const auto&, const auto&) {
                      return is_ready() ? tell(200, "ready") : tell(503, "not ready");
                  }},
-            sql_route(sql, spawn),
+            sign_in_route(home.part<guard::CoreGuard>()),
+            sign_out_route(home.part<guard::CoreGuard>()),
+            sql_route(sql, home.ports),
             sparql_route(sql, spawn, "GET"),
             sparql_route(sql, spawn, "POST"),
-            cypher_route(sql, spawn),
+            cypher_route(sql, home.ports),
             proof_route(home),
             iceberg_route(home, iceberg_folder, "GET"),
             iceberg_route(home, iceberg_folder, "POST"),

@@ -1,4 +1,4 @@
-/// Every path of the HTTP port.
+/// Every path of the HTTP port, but for those of the console.
 #pragma once
 
 #include <functional>

@@ -7,7 +7,9 @@
 #include "base/quotes.h"
 #include "http/accept.h"
 #include "http/response.h"
+#include "port/clock.h"
 #include "web/answer_stream.h"
+#include "web/json_answer.h"
 #include "wire/frames.h"
 
 namespace dlog::web {
@@ -25,25 +27,30 @@ struct Shape {
 constexpr Shape kShapes[] = {
     {"application/json", wire::RowFormat::kJson},
     {"application/x-ndjson", wire::RowFormat::kJsonLines},
+    {"application/vnd.dlog.rows", wire::RowFormat::kRows},
     {"text/csv; charset=utf-8", wire::RowFormat::kCsv},
     {"application/vnd.apache.parquet", wire::RowFormat::kParquet},
     {"application/vnd.apache.arrow.stream", wire::RowFormat::kArrow},
 };
 
-port::Task<http::Response> answer(sql::Service* service, port::Spawn* home, http::Request request,
-                                  access::Caller caller) {
+port::Task<http::Response> answer(sql::Service* service, const port::Ports* home,
+                                  http::Request request, access::Caller caller) {
     const std::string* const accept = request.head.header("accept");
     const Shape* const shape = http::most_wanted(kShapes, accept == nullptr ? "" : *accept);
     if (shape == nullptr) {
         co_return http::say(406,
-                            "there are application/json, application/x-ndjson, text/csv, "
+                            "there are application/json, application/x-ndjson, "
+                            "application/vnd.dlog.rows, text/csv, "
                             "application/vnd.apache.parquet and "
                             "application/vnd.apache.arrow.stream");
     }
-    auto rows = co_await run_statement(
-        service, home, std::move(caller),
-        wire::HttpStatement{.text = std::move(request.body), .format = shape->format},
-        std::move(request.gone));
+    auto at = time_asked(request.head, home->clock.wall_now());
+    if (!at) co_return std::move(at).error();
+    auto rows = co_await run_statement(service, &home->spawn, std::move(caller),
+                                       wire::HttpStatement{.text = std::move(request.body),
+                                                           .format = shape->format,
+                                                           .at = at->value_or(kNoTimestamp)},
+                                       std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
     http::Response response{.content_type = std::string(shape->content_type)};
     response.stream = *std::move(rows);
@@ -51,7 +58,7 @@ port::Task<http::Response> answer(sql::Service* service, port::Spawn* home, http
 }
 
 /// The query is the body; `graph` and `params` stand in the address.
-port::Task<http::Response> answer_cypher(sql::Service* service, port::Spawn* home,
+port::Task<http::Response> answer_cypher(sql::Service* service, const port::Ports* home,
                                          http::Request request, access::Caller caller) {
     const std::string* const graph = request.head.parameter("graph");
     const std::string* const parameters = request.head.parameter("params");
@@ -65,7 +72,7 @@ port::Task<http::Response> answer_cypher(sql::Service* service, port::Spawn* hom
 
 }  // namespace
 
-Route cypher_route(sql::Service& service, port::Spawn& home) {
+Route cypher_route(sql::Service& service, const port::Ports& home) {
     return {.method = "POST",
             .path = "/v1/cypher",
             .body_bytes_max = kStatementBytesMax,
@@ -74,7 +81,7 @@ Route cypher_route(sql::Service& service, port::Spawn& home) {
             }};
 }
 
-Route sql_route(sql::Service& service, port::Spawn& home) {
+Route sql_route(sql::Service& service, const port::Ports& home) {
     return {.method = "POST",
             .path = "/v1/sql",
             .body_bytes_max = kStatementBytesMax,

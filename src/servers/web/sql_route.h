@@ -1,16 +1,17 @@
 /// `POST /v1/sql`: a statement in, its rows out as they come.
 #pragma once
 
-#include "port/spawn.h"
+#include "port/ports.h"
 #include "sql/service.h"
 #include "web/route.h"
 
 namespace dlog::web {
 
 /// `POST /v1/sql` runs the statement in the body. The answer has the format that `Accept` asks for:
-/// JSON, newline-delimited JSON, CSV, Parquet or Arrow. `service` outlives the route.
-[[nodiscard]] Route sql_route(sql::Service& service, port::Spawn& home);
+/// JSON, newline-delimited JSON, rows with an end, CSV, Parquet or Arrow. With `at=TIME` it reads
+/// the past. `service` and `home` outlive the route.
+[[nodiscard]] Route sql_route(sql::Service& service, const port::Ports& home);
 /// `POST /v1/cypher?graph=NAME` asks a graph in openCypher, as `sql_route` asks tables.
-[[nodiscard]] Route cypher_route(sql::Service& service, port::Spawn& home);
+[[nodiscard]] Route cypher_route(sql::Service& service, const port::Ports& home);
 
 }  // namespace dlog::web

@@ -12,6 +12,8 @@ std::string_view reason_of(int status) {
             return "OK";
         case 204:
             return "No Content";
+        case 304:
+            return "Not Modified";
         case 400:
             return "Bad Request";
         case 401:
@@ -26,6 +28,10 @@ std::string_view reason_of(int status) {
             return "Not Acceptable";
         case 408:
             return "Request Timeout";
+        case 409:
+            return "Conflict";
+        case 410:
+            return "Gone";
         case 413:
             return "Content Too Large";
         case 415:
@@ -55,6 +61,12 @@ Response refusal(int status) {
     return say(status, std::string(reason_of(status)));
 }
 
+Response come_later(int status, std::string sentence, Duration wait) {
+    Response response = say(status, std::move(sentence));
+    response.headers.emplace_back("Retry-After", std::to_string(wait.ms() / 1'000 + 1));
+    return response;
+}
+
 Response method_not_allowed(std::string allowed) {
     Response response = refusal(405);
     response.headers.emplace_back("Allow", std::move(allowed));
@@ -69,7 +81,9 @@ std::string render_head(const Response& response, Framing framing, bool keeps_al
         DLOG_ASSERT(value.find_first_of("\r\n") == std::string::npos, name);
         head += "\r\n" + name + ": " + value;
     }
-    if (framing == Framing::kLength) {
+    // These two have no body, and a length would describe another answer (RFC 9110 §8.6).
+    const bool has_body = response.status != 204 && response.status != 304;
+    if (framing == Framing::kLength && has_body) {
         head += "\r\nContent-Length: " + std::to_string(response.body.size());
     } else if (framing == Framing::kChunks) {
         head += "\r\nTransfer-Encoding: chunked";

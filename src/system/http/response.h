@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/buffer.h"
+#include "base/time.h"
 #include "port/task.h"
 
 namespace dlog::http {
@@ -38,6 +39,8 @@ struct Response {
 [[nodiscard]] Response say(int status, std::string sentence);
 /// With this status, and its reason as the body.
 [[nodiscard]] Response refusal(int status);
+/// Like `say`, and tells the client to ask again after `wait`.
+[[nodiscard]] Response come_later(int status, std::string sentence, Duration wait);
 /// The methods that a path has, for who asked with another: "GET, HEAD".
 [[nodiscard]] Response method_not_allowed(std::string allowed);
 

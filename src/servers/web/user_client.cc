@@ -1,0 +1,81 @@
+#include "web/user_client.h"
+
+#include <string>
+
+#include "kafka/gateway.h"
+#include "kafka/permission.h"
+#include "port/spawn.h"
+#include "protocol/error_code.h"
+#include "web/json_answer.h"
+
+namespace dlog::web {
+
+namespace {
+
+using protocol::ErrorCode;
+
+/// Quotas and the audit know requests by HTTP by it.
+constexpr std::string_view kClientId = "dlog-http";
+
+int status_of(const client::Error& error) {
+    if (error.kind != client::ErrorKind::kBroker) {
+        const bool is_refused = error.kind == client::ErrorKind::kRefused ||
+                                error.kind == client::ErrorKind::kBadRequest;
+        return is_refused ? 400 : 503;
+    }
+    switch (error.code) {
+        case ErrorCode::kTopicAuthorizationFailed:
+        case ErrorCode::kGroupAuthorizationFailed:
+        case ErrorCode::kClusterAuthorizationFailed:
+            return 403;
+        case ErrorCode::kUnknownTopicOrPartition:
+        case ErrorCode::kGroupIdNotFound:
+            return 404;
+        case ErrorCode::kTopicAlreadyExists:
+            return 409;
+        case ErrorCode::kThrottlingQuotaExceeded:
+            return 429;
+        default:
+            return error.is_retriable() ? 503 : 400;
+    }
+}
+
+}  // namespace
+
+UserClient::UserClient(node::Core& core, access::Caller caller, port::StopSignal& gone)
+    : hold_(core.work.enter()),
+      net_(core.part<kafka::Gateway>(), std::move(caller)),
+      ports_{.clock = core.ports.clock,
+             .disk = core.ports.disk,
+             .net = net_,
+             .spawn = core.ports.spawn,
+             .entropy = core.ports.entropy,
+             .log = core.ports.log},
+      cluster_(ports_, {.bootstrap = {kafka::inner_address(core.config.node_id)},
+                        .connection = {.client_id = std::string(kClientId)},
+                        .backoff_max = milliseconds(250),
+                        .unknown_topic_tries = 1}),
+      on_gone_(gone, [this] { cluster_.close(); }),
+      on_stop_(core.stopping, [this] { cluster_.close(); }) {}
+
+port::Task<void> UserClient::close() {
+    // A signal may have resumed the caller from within `cluster_.close`.
+    co_await port::yield(ports_.spawn);
+    cluster_.close();
+    // Connections that were closed above end by themselves on this core.
+    co_await port::yield(ports_.spawn);
+}
+
+bool may(const node::Core& core, const access::Caller& caller, access::Operation operation,
+         access::ResourceType type, std::string_view name) {
+    return kafka::may({core.view->state().rules(), core.config.access, caller}, operation, type,
+                      name);
+}
+
+http::Response refusal_of(const client::Error& error) {
+    const int status = status_of(error);
+    return json_refusal(status, error.text(),
+                        status == 403 ? "`dlog acl test` shows the rule that decides." : "");
+}
+
+}  // namespace dlog::web
