@@ -87,6 +87,9 @@ dlog_room(guard)
 dlog_room(kafka TEST_LIBRARIES dlog_sim)
 dlog_room(web)
 dlog_room(postgres)
+dlog_room(console)
+include(${CMAKE_SOURCE_DIR}/cmake/console.cmake)
+dlog_embed_console()
 
 # program
 dlog_room(runner TEST_LIBRARIES dlog_engine_testing)

@@ -2,7 +2,8 @@
 # setup.sh build|test|nightly|bench: installs what that use of the tree needs on Debian 12, if anything is missing.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
-# *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm). A stamp
+# *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm). The
+# console lists its own, in console/package-lock.json (into .cache/console). A stamp
 # in .cache/setup holds a hash of those lists and of the machine's id: while it is unchanged a call costs a few
 # milliseconds. test includes build; nightly and bench include test.
 set -euo pipefail
@@ -16,7 +17,8 @@ die() { printf 'set-up: %s\n' "$*" >&2; exit 1; }
 
 stamp_of() {
     local machine=(/etc/machine-id /etc/hostname)
-    { cat "$setup"/*.sh "$setup"/*.txt "$setup"/*.xml "${machine[@]}" 2>/dev/null || true; } | sha256sum
+    local lists=("$setup"/*.sh "$setup"/*.txt "$setup"/*.xml "$root/console/package-lock.json")
+    { cat "${lists[@]}" "${machine[@]}" 2>/dev/null || true; } | sha256sum
 }
 
 apt_packages() { # LEVEL...: the names in those parts of apt.txt
@@ -101,6 +103,9 @@ nightly | bench) install_apt build test "$level" ;;
 *) die "unknown level '$level'" ;;
 esac
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
+[ "$level" = build ] && packages=build || packages=test
+step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console" "$packages" ||
+    die "npm could not install the packages of console/package-lock.json"
 if [ "$level" != build ]; then
     install_wheels
     install_jars copy clients console-tools frameworks broker

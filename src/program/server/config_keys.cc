@@ -36,9 +36,9 @@ std::vector<ConfigKey> node_keys() {
          .type = KeyType::kPlace,
          .default_value = "127.0.0.1:9644",
          .value_name = "[SCHEME://]HOST:PORT",
-         .documentation =
-             "Where HTTP is served: /metrics, /healthz and /readyz to everybody, the rest to "
-             "users. Schemes are those of `listen`; `off` for nowhere."},
+         .documentation = "Where HTTP is served: /metrics, /healthz and /readyz to everybody, the "
+                          "console and the rest to users. Schemes are those of `listen`; `off` "
+                          "for nowhere."},
         {.name = "http.allowed.hosts",
          .type = KeyType::kList,
          .default_value = "",

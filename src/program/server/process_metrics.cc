@@ -34,15 +34,6 @@ std::uint64_t open_files() {
     return count > 0 ? count - 1 : 0;  // without the listing itself
 }
 
-double cpu_seconds() {
-    rusage usage{};
-    if (::getrusage(RUSAGE_SELF, &usage) != 0) return 0;
-    const auto seconds_of = [](const timeval& time) {
-        return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) * 1e-6;
-    };
-    return seconds_of(usage.ru_utime) + seconds_of(usage.ru_stime);
-}
-
 void append(std::string& out, std::string_view name, std::string_view type, std::string_view help,
             double value) {
     char number[64];
@@ -64,11 +55,21 @@ void append(std::string& out, std::string_view name, std::string_view type, std:
 
 }  // namespace
 
+Duration process_cpu_time() {
+    rusage usage{};
+    if (::getrusage(RUSAGE_SELF, &usage) != 0) return {};
+    const auto span_of = [](const timeval& time) {
+        return seconds(time.tv_sec) + microseconds(time.tv_usec);
+    };
+    return span_of(usage.ru_utime) + span_of(usage.ru_stime);
+}
+
 std::string process_metrics_text() {
     std::string out;
     append(out, "process_resident_memory_bytes", "gauge", "Resident memory.",
            static_cast<double>(resident_bytes()));
-    append(out, "process_cpu_seconds_total", "counter", "User and system CPU time.", cpu_seconds());
+    append(out, "process_cpu_seconds_total", "counter", "User and system CPU time.",
+           process_cpu_time().seconds());
     append(out, "process_open_fds", "gauge", "Open file descriptors.",
            static_cast<double>(open_files()));
     return out;

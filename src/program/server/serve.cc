@@ -8,10 +8,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -22,6 +24,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "broker/broker.h"
+#include "console/console.h"
 #include "kafka/inner_audit.h"
 #include "kafka/inner_fetch.h"
 #include "port/disk.h"
@@ -177,12 +180,8 @@ class Server {
           node_(cores_, std::move(config),
                 {.peers = pointers_to(peer_nets_), .encrypting = pointers_to(client_nets_)}),
           sql_(node_.cores(), inner_access(node_), std::move(sql)),
-          http_(*node_.cores()[0],
-                web::routes(*node_.cores()[0], sql_,
-                            iceberg_folder(node_.cores()[0]->config.data_dir),
-                            {.is_ready = [this] { return node_.is_ready(); },
-                             .metrics = [this] { return metrics_text(); }}),
-                [this] { return node_.is_ready(); }) {}
+          console_(*node_.cores()[0], process_cpu_time),
+          http_(*node_.cores()[0], routes(), [this] { return node_.is_ready(); }) {}
 
     /// The reason in words when it cannot start.
     port::Task<std::expected<void, std::string>> start() {
@@ -198,6 +197,7 @@ class Server {
         if (postgres) postgres_text_ = postgres->text();
         cores_[0].spawn.spawn(sql_.clean_up());
         sql_.keep_columns();
+        if (security_.http) console_.start();
         co_return std::expected<void, std::string>();
     }
 
@@ -220,6 +220,15 @@ class Server {
     [[nodiscard]] const std::string& postgres() const { return postgres_text_; }
 
   private:
+    std::vector<web::Route> routes() {
+        node::Core& home = *node_.cores()[0];
+        std::vector<web::Route> all = web::routes(home, sql_, iceberg_folder(home.config.data_dir),
+                                                  {.is_ready = [this] { return node_.is_ready(); },
+                                                   .metrics = [this] { return metrics_text(); }});
+        std::ranges::move(console_.routes(), std::back_inserter(all));
+        return all;
+    }
+
     port::Task<std::string> metrics_text() {
         std::string text = process_metrics_text();
         if (node_.is_ready()) text = co_await node_.metrics_text() + text;
@@ -254,6 +263,7 @@ class Server {
     const std::shared_ptr<node::TokenTrust> tokens_;
     broker::Broker node_;
     sql::EngineService sql_;
+    console::Console console_;
     web::Gateway http_;
 };
 

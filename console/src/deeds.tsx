@@ -1,0 +1,107 @@
+/// The events of the audit log, and the rules of access, as sentences.
+import type { Rule } from './shapes';
+import { plural } from './text';
+
+interface Entries {
+  users?: string[];
+  roles?: string[];
+  members?: { role: string; member: string }[];
+  rules?: Rule[];
+}
+
+/// As docs/security.md has it.
+export interface Deed {
+  time: string;
+  event: 'change' | 'sign-in' | 'refusal';
+  principal: string;
+  host?: string;
+  action: string;
+  resources?: string;
+  outcome: string;
+  is_owner?: boolean;
+  access?: { added: Entries; removed: Entries } | null;
+}
+
+/// Part of the JSON of every change.
+export const changeMark = '"event":"change"';
+
+/// Kafka's names of requests as people say them: what somebody wanted to do, and what somebody did.
+export const verbs: Record<string, [string, string]> = {
+  AlterClientQuotas: ['change quotas of', 'changed quotas of'],
+  AlterConfigs: ['change settings of', 'changed settings of'],
+  AlterPartitionReassignments: ['move partitions in', 'moved partitions in'],
+  AlterUserScramCredentials: ['set the password of', 'set the password of'],
+  CreateAcls: ['add a rule:', 'added a rule:'],
+  CreatePartitions: ['add partitions to', 'added partitions to'],
+  CreateTopics: ['create', 'created'],
+  DeleteAcls: ['delete rules of', 'deleted rules of'],
+  DeleteGroups: ['delete', 'deleted'],
+  DeleteRecords: ['erase records of', 'erased records of'],
+  DeleteTopics: ['delete', 'deleted'],
+  ElectLeaders: ['elect leaders in', 'elected leaders in'],
+  IncrementalAlterConfigs: ['change settings of', 'changed settings of'],
+  OffsetDelete: ['delete offsets of', 'deleted offsets of'],
+};
+
+export const nameOf = (principal: string) => (principal === 'User:*' ? 'everybody' : principal.replace(/^User:/, ''));
+
+/// The words of `dlog acl list`, without the principal.
+export function ruleWords({
+  permission,
+  operation,
+  resource_type: type,
+  pattern_type,
+  resource_name: name,
+  host,
+}: Rule): string {
+  const some =
+    pattern_type === 'prefixed'
+      ? `${type}s that begin with '${name}'`
+      : name === '*'
+        ? `every ${type}`
+        : `${type} '${name}'`;
+  return `${permission} ${operation} on ${type === 'cluster' ? 'the cluster' : some}${host === '*' ? '' : ` from ${host}`}`;
+}
+
+/// A request that is allowed for the whole cluster names that too.
+function things(resources = ''): string {
+  const named = resources.split(', ').filter((one) => one && one !== 'cluster:kafka-cluster');
+  return named.map((one) => one.replace(/^([a-z-]+):/, '$1 ')).join(', ') || 'the cluster';
+}
+
+function entryWords({ users = [], roles = [], members = [], rules = [] }: Entries, isAdded: boolean): string[] {
+  const verb = isAdded ? 'added' : 'deleted';
+  const ruleList = rules.map((rule) => `${ruleWords(rule)} to ${nameOf(rule.principal)}`).join('; ');
+  return [
+    ...users.map((user) => `${verb} user ${user}`),
+    ...roles.map((role) => `${verb} role ${role}`),
+    ...members.map(({ role, member }) =>
+      isAdded ? `gave role ${role} to ${nameOf(member)}` : `took role ${role} from ${nameOf(member)}`,
+    ),
+    ...(rules.length ? [`${verb} ${rules.length === 1 ? 'a rule' : plural(rules.length, 'rule')}: ${ruleList}`] : []),
+  ];
+}
+
+function predicate({ event, action, resources, outcome, access }: Deed): string {
+  if (event === 'sign-in') return outcome === 'done' ? 'signed in' : `could not sign in: ${outcome}`;
+  if (event === 'refusal') return `may not ${outcome.split(' ')[0]} ${things(resources)}`;
+  const changes = access ? [...entryWords(access.added, true), ...entryWords(access.removed, false)] : [];
+  if (changes.length) return changes.join(', ');
+  const [wanted, did] = verbs[action] ?? [`send ${action} for`, `sent ${action} for`];
+  if (outcome === 'done') return `${did} ${things(resources)}`;
+  if (outcome.endsWith('AUTHORIZATION_FAILED')) return `may not ${wanted} ${things(resources)}`;
+  return `could not ${wanted} ${things(resources)}: ${outcome}`;
+}
+
+export const subject = ({ principal, is_owner }: Deed) =>
+  is_owner ? 'The node’s owner' : principal === 'User:ANONYMOUS' ? 'Somebody without a name' : nameOf(principal);
+
+/// Who deleted the topic: one sentence has it all.
+export function Sentence({ deed }: { deed: Deed }) {
+  const words = predicate(deed).slice(0, 2000);
+  return (
+    <span title={`${subject(deed)} ${words}`}>
+      <strong>{subject(deed)}</strong> {words}
+    </span>
+  );
+}

@@ -1,0 +1,182 @@
+/// The frame around every page: where one can go, what time it is shown for, and Ctrl K.
+import type { ComponentType } from 'preact';
+import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
+import { keep, kept } from './kept';
+import { Refusal, useAnswer, useLatest } from './node';
+import { type Choice, Palette } from './parts/Palette';
+import { Logo, State, Trouble } from './parts/small';
+import { Times } from './parts/Times';
+import { change, momentSeen, to, usePlace } from './route';
+import type { Cluster, Session } from './shapes';
+import { clock, moment } from './text';
+import { changeTheme } from './theme';
+
+export interface PageProps {
+  item: string;
+  session: Session;
+  /// Undefined until the node has answered for the first time, and for a time that it does not know.
+  cluster?: Cluster;
+  /// Why there is no cluster.
+  trouble?: Refusal;
+}
+
+interface Page {
+  name: string;
+  group?: string;
+  load: () => Promise<{ default: ComponentType<PageProps> }>;
+}
+
+const pages = new Map<string, Page>([
+  ['', { name: 'Overview', load: () => import('./pages/overview') }],
+  ['topics', { name: 'Topics', load: () => import('./pages/topics') }],
+  ['groups', { name: 'Groups', load: () => import('./pages/groups') }],
+  ['sql', { name: 'SQL', group: 'Ask', load: () => import('./pages/sql') }],
+  ['graph', { name: 'Graphs', load: () => import('./pages/graph') }],
+  ['running', { name: 'Running', load: () => import('./pages/running') }],
+  ['proofs', { name: 'Proofs', group: 'Trust', load: () => import('./pages/proofs') }],
+  ['audit', { name: 'Who did what', load: () => import('./pages/audit') }],
+  ['access', { name: 'Who may what', load: () => import('./pages/access') }],
+]);
+
+/// An upgraded node has other scripts, and a browser does not ask twice for a script that has failed. So the page loads
+/// itself again, once the node answers, and not more than once a minute.
+async function load(page: Page): Promise<ComponentType<PageProps>> {
+  try {
+    return (await page.load()).default;
+  } catch {
+    const answers = await fetch('.', { method: 'HEAD' }).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+    if (answers && Date.now() - kept('reloaded', 0) > 60_000 && keep('reloaded', Date.now())) location.reload();
+    throw new Refusal('This part of the console cannot be loaded.', { hint: 'It tries again by itself.' });
+  }
+}
+
+function Shown({ page, ...props }: PageProps & { page: Page }) {
+  const { value: View, error } = useAnswer(() => load(page), []);
+  const [fault] = useErrorBoundary((thrown) => reportError(thrown));
+  if (View && !fault) return <View {...props} />;
+  const trouble = fault ? new Refusal('This page has a fault.', { hint: String(fault) }) : error;
+  return <main aria-busy={!trouble}>{trouble && [<h1>{page.name}</h1>, <Trouble error={trouble} />]}</main>;
+}
+
+/// Says when the page does not show what is so now.
+function Notice({ cluster, trouble }: Pick<PageProps, 'cluster' | 'trouble'>) {
+  const first = useRef<string>(undefined);
+  first.current ??= cluster?.page;
+  if (cluster && trouble) {
+    return (
+      <span role="alert">
+        <State is="bad">
+          {trouble.message} You see {clock(new Date(cluster.time_ms))} UTC.
+        </State>
+      </span>
+    );
+  }
+  if (!cluster || cluster.page === first.current) return null;
+  return (
+    <button type="button" onClick={() => location.reload()}>
+      The node was upgraded. Load its console
+    </button>
+  );
+}
+
+function Pages({ name }: { name: string }) {
+  return (
+    <nav aria-label="Pages">
+      <a class="home" href={to('')}>
+        <Logo />
+        DLog
+      </a>
+      {[...pages].map(([page, { name: title, group }]) => (
+        <>
+          {group && <span class="group">{group}</span>}
+          <a href={to(page)} aria-current={page === name ? 'page' : undefined}>
+            {title}
+          </a>
+        </>
+      ))}
+    </nav>
+  );
+}
+
+function useControlK(act: () => void): void {
+  useEffect(() => {
+    const press = (event: KeyboardEvent) => {
+      if (event.key !== 'k' || !(event.ctrlKey || event.metaKey)) return;
+      event.preventDefault();
+      act();
+    };
+    addEventListener('keydown', press);
+    return () => removeEventListener('keydown', press);
+  }, []);
+}
+
+export function Frame({ session, signIn, signOut }: { session: Session; signIn: () => void; signOut: () => void }) {
+  const { page: asked, item } = usePlace();
+  const name = pages.has(asked) ? asked : '';
+  const page = pages.get(name)!;
+  const at = momentSeen();
+  const { value: cluster, error: trouble } = useLatest<Cluster>('v1/cluster');
+  const [isFinding, setFinding] = useState(false);
+  const [isChoosing, setChoosing] = useState(false);
+
+  useControlK(() => setFinding(true));
+  useEffect(() => {
+    document.title = `${item || page.name} · DLog`;
+  }, [name, item]);
+
+  const choices = (): Choice[] => [
+    ...[...pages].map(([address, { name }]) => ({ name, kind: 'page', run: () => to(address) })),
+    ...(cluster?.topics ?? []).map(({ name }) => ({ name, kind: 'topic', run: () => to('topics', name) })),
+    ...(cluster?.groups ?? []).map(({ id }) => ({ name: id, kind: 'group', run: () => to('groups', id) })),
+    { name: 'Dark or light', kind: 'action', run: () => void changeTheme() },
+    { name: 'Look at the past', kind: 'action', run: () => void setChoosing(true) },
+  ];
+
+  return (
+    <>
+      <Pages name={name} />
+      <header class={at ? 'past' : ''}>
+        {at && <strong>You see {moment(at)}</strong>}
+        <button type="button" class="find" onClick={() => setFinding(true)}>
+          Go to … <kbd>Ctrl K</kbd>
+        </button>
+        <span class="notice">{!at && <Notice cluster={cluster} trouble={trouble} />}</span>
+        <button
+          type="button"
+          class="plain"
+          aria-expanded={isChoosing}
+          title="Look at the past"
+          onClick={() => setChoosing(!isChoosing)}
+        >
+          {at ? 'Another time' : `${cluster ? clock(new Date(cluster.time_ms)) : '…'} UTC ▾`}
+        </button>
+        {at && (
+          <button type="button" onClick={() => change({ at: '' })}>
+            Back to now
+          </button>
+        )}
+        {(session.user !== null || session.ways.length > 0) && (
+          <button type="button" class="plain user" onClick={session.user === null ? signIn : signOut}>
+            {session.user === null ? 'Sign in' : `Sign ${session.user} out`}
+          </button>
+        )}
+        <button type="button" class="plain" onClick={changeTheme} aria-label="Dark or light">
+          ◐
+        </button>
+        {isChoosing && <Times close={() => setChoosing(false)} />}
+      </header>
+      <Shown
+        key={`${name} ${at?.getTime()}`}
+        page={page}
+        item={item}
+        session={session}
+        cluster={cluster}
+        trouble={trouble}
+      />
+      {isFinding && <Palette choices={choices()} close={() => setFinding(false)} />}
+    </>
+  );
+}

@@ -1,0 +1,39 @@
+/// Starts the page: it asks who the user is, and shows the frame or the form for signing in.
+import { render } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { Frame } from './frame';
+import { alarms, send, useAnswer } from './node';
+import { SignIn } from './parts/SignIn';
+import { Trouble } from './parts/small';
+import type { Session } from './shapes';
+import { restoreTheme } from './theme';
+
+function Console() {
+  const [round, setRound] = useState(0);
+  const [isSigningIn, setSigningIn] = useState(false);
+  const { value: session, error } = useAnswer(() => send<Session>('GET', 'v1/sign-in'), [round], 30_000);
+  const askAgain = () => {
+    setSigningIn(false);
+    setRound((last) => last + 1);
+  };
+  useEffect(() => {
+    alarms.addEventListener('unknown', askAgain);
+    return () => alarms.removeEventListener('unknown', askAgain);
+  }, []);
+
+  if (error?.status === 401) return <SignIn ways={error.ways} done={askAgain} />;
+  if (!session)
+    return (
+      <main class="alone" aria-busy={!error}>
+        {error && [<h1>DLog</h1>, <Trouble error={error} />]}
+      </main>
+    );
+  if (isSigningIn) return <SignIn ways={session.ways} done={askAgain} cancel={() => setSigningIn(false)} />;
+  const signOut = () => send('DELETE', 'v1/sign-in').then(askAgain, askAgain);
+  // Nothing that one user has seen stays for the next.
+  return <Frame key={session.user} session={session} signIn={() => setSigningIn(true)} signOut={signOut} />;
+}
+
+restoreTheme();
+document.body.replaceChildren();
+render(<Console />, document.body);

@@ -1,0 +1,192 @@
+/// Talks to the node that has served this page. Paths are relative, so a proxy may serve all of it in a folder.
+import { useEffect, useState } from 'preact/hooks';
+import { asOf, momentSeen } from './route';
+
+/// An error that the node has put in words.
+export class Refusal extends Error {
+  hint = '';
+  /// The status of HTTP. It is 0 if the node has not answered.
+  status = 0;
+  /// Where in a statement, in characters from 1 on.
+  position = 0;
+  /// With 410: the earliest time that the node knows.
+  earliest = '';
+  /// With 401: how one can sign in.
+  ways: string[] = [];
+
+  constructor(message: string, more: Partial<Refusal> = {}) {
+    super(message.replace(/^(\p{Ll})/u, (first) => first.toUpperCase()));
+    Object.assign(this, more);
+  }
+
+  /// Of the JSON in which the node says what is wrong.
+  static of({ error, hint = '', position = 0, earliest = '' }: Record<string, any>, status: number): Refusal {
+    return new Refusal(error, { hint, position, earliest, status });
+  }
+}
+
+export const silence = () =>
+  new Refusal('The node does not answer.', { hint: 'This page goes on by itself once it does.' });
+
+/// The frame listens here for `unknown`: the node has asked who the user is.
+export const alarms = new EventTarget();
+
+/// Integers that JavaScript would round stay text: an id that is off by one is worse than none.
+export function parse(json: string): any {
+  // Looking at each value takes five times as long.
+  if (!/\d{16}/.test(json)) return JSON.parse(json);
+  const exact = (_: string, value: unknown, context?: { source?: string }) =>
+    typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER ? (context?.source ?? value) : value;
+  return JSON.parse(json, exact);
+}
+
+async function refusalIn(response: Response): Promise<Refusal> {
+  const { status, headers } = response;
+  const type = headers.get('Content-Type') ?? '';
+  const text = (await response.text()).trim();
+  if (type.startsWith('application/json')) return Refusal.of(JSON.parse(text), status);
+  const ways = /ways="(.*?)"/.exec(headers.get('WWW-Authenticate') ?? '')?.[1]?.split(' ') ?? [];
+  // A proxy answers with a page of its own.
+  return new Refusal((type.startsWith('text/plain') && text) || `The node answered ${status}.`, { status, ways });
+}
+
+/// Asks about the present, whatever moment the user looks at. Throws a Refusal, or the reason of an abort.
+export async function call(path: string, init: RequestInit = {}): Promise<Response> {
+  const headers = { 'X-Requested-With': 'console', ...init.headers };
+  // Without a referrer some browsers do not say which page asks, and the node refuses them.
+  const response = await fetch(path, { ...init, headers, referrerPolicy: 'same-origin' }).catch((error) => {
+    throw init.signal?.aborted ? error : silence();
+  });
+  if (response.ok) return response;
+  const refusal = await refusalIn(response);
+  if (response.status === 401 && path !== 'v1/sign-in') alarms.dispatchEvent(new Event('unknown'));
+  throw refusal;
+}
+
+export async function get<T>(path: string, signal?: AbortSignal): Promise<T> {
+  return parse(await (await call(asOf(path), { signal })).text());
+}
+
+export async function send<T>(method: string, path: string, body?: object): Promise<T> {
+  return parse((await (await call(path, { method, body: body && JSON.stringify(body) })).text()) || 'null');
+}
+
+/// Gives the lines of an answer as they come. Returns false if it has stopped before their end, after `lettersMax`.
+export async function readLines(
+  response: Response,
+  take: (lines: string[]) => boolean,
+  lettersMax = Infinity,
+): Promise<boolean> {
+  const pieces = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+  let [rest, letters] = ['', 0];
+  for (let piece = await pieces.read(); !piece.done; piece = await pieces.read()) {
+    const lines = piece.value.split('\n');
+    lines[0] = rest + lines[0];
+    rest = lines.pop()!;
+    letters += piece.value.length;
+    if (take(lines) && letters < lettersMax) continue;
+    // The node stops as well, once nobody reads.
+    await pieces.cancel();
+    return false;
+  }
+  return true;
+}
+
+export interface Answer<T> {
+  value?: T;
+  error?: Refusal;
+}
+
+/// Asks again when one of `keys` has changed, and after `everyMs` while the present is in view. The last answer stays
+/// until the next one is there.
+export function useAnswer<T>(
+  question: (signal: AbortSignal) => Promise<T>,
+  keys: unknown[],
+  everyMs?: number | ((last?: T) => number),
+): Answer<T> {
+  const [answer, setAnswer] = useState<Answer<T>>({});
+  useEffect(() => {
+    const asked = new AbortController();
+    let timer = 0;
+    const askLater = (ms: number) => {
+      timer = setTimeout(() => (document.hidden ? askLater(1000) : ask()), ms);
+    };
+    const ask = async () => {
+      const next: Answer<T> = await question(asked.signal).then(
+        (value) => ({ value }),
+        (error) => ({ error }),
+      );
+      if (asked.signal.aborted) return;
+      const mayPass = next.error?.status === 0 || next.error?.status === 503;
+      setAnswer((last) => (mayPass && last.value ? last : next));
+      if (mayPass) askLater(2000);
+      else if (everyMs && !momentSeen()) askLater(typeof everyMs === 'number' ? everyMs : everyMs(next.value));
+    };
+    ask();
+    return () => {
+      asked.abort();
+      clearTimeout(timer);
+    };
+  }, keys);
+  return answer;
+}
+
+/// Calls `take` with each event of a stream until the result is called, and `fail` whenever the stream is interrupted.
+/// It connects anew by itself; a stream of the past is read once. A tab that nobody sees lets go: browsers open six
+/// connections to a host, and one tab too many would hang all of them.
+export function follow<T>(path: string, take: (event: T) => void, fail: (refusal: Refusal) => void): () => void {
+  const [address, isPast] = [asOf(path), !!momentSeen()];
+  let asked = new AbortController();
+  let [timer, failures, isOver] = [0, 0, false];
+  const takeLines = (lines: string[]) => {
+    for (const line of lines.filter((each) => each.startsWith('data: '))) {
+      const event = parse(line.slice(6));
+      if (event.error) throw Refusal.of(event, 400);
+      failures = 0;
+      take(event);
+    }
+    return true;
+  };
+  const connect = async () => {
+    stop();
+    if (document.hidden || isOver) return;
+    asked = new AbortController();
+    const { signal } = asked;
+    try {
+      await readLines(await call(address, { signal }), takeLines);
+      isOver = isPast;
+    } catch (error) {
+      if (signal.aborted) return;
+      const refusal = error instanceof Refusal ? error : silence();
+      isOver = isPast && refusal.status >= 400 && refusal.status < 429;
+      failures += 1;
+      fail(refusal);
+    }
+    if (!signal.aborted) timer = setTimeout(connect, Math.min(250 * 2 ** failures, 5000));
+  };
+  const stop = () => {
+    clearTimeout(timer);
+    asked.abort();
+  };
+  connect();
+  document.addEventListener('visibilitychange', connect);
+  return () => {
+    document.removeEventListener('visibilitychange', connect);
+    stop();
+  };
+}
+
+/// What a stream has told so far: a member that an event leaves out has not changed.
+export function useLatest<T extends object>(path: string): Answer<T> {
+  const address = asOf(path);
+  const [answer, setAnswer] = useState<Answer<T> & { address?: string }>({});
+  useEffect(() => {
+    let value: T | undefined;
+    const take = (news: T) => {
+      value = { ...value, ...news };
+      setAnswer({ address, value });
+    };
+    return follow<T>(path, take, (error) => setAnswer({ address, value, error }));
+  }, [address]);
+  return answer.address === address ? answer : {};
+}

@@ -1,0 +1,142 @@
+/// Consumer groups: which one is behind, and whether it catches up.
+import { useMemo } from 'preact/hooks';
+import type { PageProps } from '../frame';
+import { get, useAnswer } from '../node';
+import { byLag, groupColumns, outlook } from '../parts/Outlook';
+import { lagOf, PastChart, usePast } from '../parts/PastChart';
+import { SearchBox, useSought } from '../parts/SearchBox';
+import { Command, Empty, State, Trouble, Waiting } from '../parts/small';
+import { type Column, Table } from '../parts/Table';
+import { momentSeen, to } from '../route';
+import type { Group, GroupDetail } from '../shapes';
+import { count, lastWord, plural, rough } from '../text';
+
+function Partitions({ detail: { partitions, members } }: { detail: GroupDetail }) {
+  type Row = (typeof partitions)[number];
+  const most = partitions.reduce((sofar, row) => Math.max(sofar, row.lag ?? 0), 1);
+  const reader = (row: Row) => {
+    const member = members.find(({ id }) => id === row.member);
+    return member ? (
+      <span title={member.id}>{`${member.client_id} ${member.host.replace('/', '')}`}</span>
+    ) : (
+      <State is="idle">nobody</State>
+    );
+  };
+  const columns: Column<Row>[] = [
+    {
+      name: 'Partition',
+      width: 'minmax(80px, 1fr)',
+      isData: true,
+      cell: (row) => <a href={to('topics', row.topic)}>{`${row.topic}:${row.partition}`}</a>,
+    },
+    {
+      name: 'Lag',
+      width: '72px',
+      isNumber: true,
+      order: (row) => row.lag ?? -1,
+      cell: (row) => (row.lag === null ? '–' : count(row.lag)),
+    },
+    {
+      name: 'Share',
+      width: '44px',
+      isMinor: true,
+      cell: (row) => (
+        <span class="bar">
+          <i style={{ width: `${((row.lag ?? 0) * 100) / most}%` }} />
+        </span>
+      ),
+    },
+  ];
+  // The node's history has no members.
+  if (!momentSeen()) columns.push({ name: 'Read by', width: 'minmax(0, 1fr)', cell: reader });
+  return <Table label="Partitions" isLong={partitions.length > 20} rows={partitions} columns={columns} />;
+}
+
+function OneGroup({ id, group }: { id: string; group?: Group }) {
+  const { value: detail, error } = useAnswer(
+    (signal) => get<GroupDetail>(`v1/groups/${encodeURIComponent(id)}`, signal),
+    [],
+    2000,
+  );
+  const past = usePast(id);
+  return (
+    <section class="detail" aria-label={id}>
+      <div class="line">
+        <h2 class="wraps">{id.slice(0, 300)}</h2>
+        {group && outlook(group)}
+        <a class="right small" href={to('groups')}>
+          Close
+        </a>
+      </div>
+      {error && <Trouble error={error} />}
+      {!error && (
+        <PastChart
+          label="Lag"
+          past={past}
+          series={[{ name: 'records behind', values: lagOf(past, id) }]}
+          height={130}
+        />
+      )}
+      {detail && <Partitions detail={detail} />}
+      <Command text={`dlog group reset --to end --dry-run ${lastWord(id)}`} />
+    </section>
+  );
+}
+
+export default function Groups({ item, cluster, trouble }: PageProps) {
+  const past = usePast();
+  const sought = useSought();
+  const groups = cluster?.groups;
+  const found = useMemo(
+    () => byLag(groups?.filter(({ id }) => id.toLowerCase().includes(sought.toLowerCase())) ?? []),
+    [groups, sought],
+  );
+  if (!groups) return <Waiting title="Groups" error={trouble} />;
+  const behind = groups.filter((group) => group.falls_behind).length;
+  const more: Column<Group>[] = [
+    {
+      name: 'Members',
+      width: '64px',
+      isNumber: true,
+      isMinor: true,
+      order: (row) => row.members,
+      cell: (row) => row.members,
+    },
+    {
+      name: 'Reads, a second',
+      width: '110px',
+      isNumber: true,
+      isMinor: true,
+      order: (row) => row.records_out_per_second,
+      cell: (row) => rough(row.records_out_per_second),
+    },
+  ];
+  return (
+    <main class="fixed">
+      <div class="line">
+        <h1>Groups</h1>
+        <span class="soft">
+          {plural(groups.length, 'group')}, {behind || 'none'} falling behind
+        </span>
+      </div>
+      {groups.length > 0 && <SearchBox hint="Part of a group’s name" isInstant />}
+      {groups.length === 0 && !item ? (
+        <Empty title="Nobody reads as a group yet" command="dlog consume orders --group billing">
+          A group shares the partitions of its topics, and remembers how far it is.
+        </Empty>
+      ) : (
+        <div class={`split fill ${item ? 'open' : ''}`}>
+          <Table
+            label="Groups"
+            isLong
+            rows={found}
+            isOpen={({ id }) => id === item}
+            open={({ id }) => (location.hash = to('groups', id, sought ? { find: sought } : {}))}
+            columns={[...groupColumns(past), ...(item ? [] : more)]}
+          />
+          {item && <OneGroup key={item} id={item} group={groups.find(({ id }) => id === item)} />}
+        </div>
+      )}
+    </main>
+  );
+}

@@ -1,0 +1,191 @@
+/// Is all well, who lags, what changed: answered without a click.
+import { changeMark, type Deed, Sentence } from '../deeds';
+import type { PageProps } from '../frame';
+import { NoAudit } from '../parts/NoAudit';
+import { byLag, groupColumns } from '../parts/Outlook';
+import { PastChart, usePast } from '../parts/PastChart';
+import { Command, State, Trouble, Waiting } from '../parts/small';
+import { Table } from '../parts/Table';
+import { shown, useRecords } from '../records';
+import { to } from '../route';
+import type { Cluster, ClusterNode } from '../shapes';
+import { bytes, moment, plural, rough, span } from '../text';
+
+const rowsMax = 6;
+
+/// The state of everything in one sentence.
+function verdict({ nodes, problems }: Cluster): string {
+  const lost = nodes.filter((node) => !node.is_heard).length;
+  const all = nodes.length === 1 ? 'The node serves.' : `All ${nodes.length} nodes serve.`;
+  const serving = lost ? `${lost} of ${plural(nodes.length, 'node')} cannot be heard.` : all;
+  return `${serving} ${problems.length ? `${plural(problems.length, 'thing')} to look at.` : 'Nothing needs you.'}`;
+}
+
+function Figures({
+  cluster: { nodes, requests, records_in_per_second, records_out_per_second },
+}: {
+  cluster: Cluster;
+}) {
+  /// The sum over the nodes, or nothing if none has told.
+  const all = (value: (node: ClusterNode) => number | null, after = '') =>
+    nodes.some((node) => value(node) !== null) &&
+    bytes(nodes.reduce((sum, node) => sum + (value(node) ?? 0), 0)) + after;
+  const { p50_ms, p99_ms } = requests.find(({ api }) => api === 'Produce') ?? {};
+  const figures = [
+    ['Records written, a second', rough(records_in_per_second), all((node) => node.bytes_in_per_second, '/s')],
+    ['Read by groups, a second', rough(records_out_per_second), all((node) => node.bytes_out_per_second, '/s')],
+    ['99 of 100 writes within', p99_ms && span(p99_ms * 1000), p50_ms && `half within ${span(p50_ms * 1000)}`],
+    ['Disk', all((node) => node.size_bytes), all((node) => node.free_bytes, ' free')],
+  ];
+  return (
+    <dl class="figures">
+      {figures.map(([name, figure, beside]) => (
+        <div>
+          <dt>{name}</dt>
+          <dd>
+            {figure || '–'}
+            <small>{beside || ''}</small>
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+/// The audit is read as records, so the first screen starts no SQL engine.
+function Changes({ now_ms }: { now_ms: number }) {
+  const { records, error } = useRecords('__audit', { find: changeMark, limit: `${rowsMax}` });
+  if (error && !records) return <Trouble error={error} />;
+  const whole = (records ?? []).filter(({ is_cut }) => !is_cut).slice(0, rowsMax);
+  const ago = ({ time }: Deed) =>
+    now_ms - Date.parse(time) < 60_000 ? 'just now' : `${span((now_ms - Date.parse(time)) * 1000)} ago`;
+  return (
+    <Table<Deed>
+      label="Changes"
+      rows={whole.map(({ _value }) => JSON.parse(shown(_value!)))}
+      columns={[
+        {
+          name: 'When',
+          width: '76px',
+          cell: (deed) => (
+            <time class="soft" title={moment(new Date(deed.time))}>
+              {ago(deed)}
+            </time>
+          ),
+        },
+        { name: 'What', width: 'minmax(0, 1fr)', cell: (deed) => <Sentence deed={deed} /> },
+      ]}
+    />
+  );
+}
+
+const Nodes = ({ nodes }: { nodes: ClusterNode[] }) => (
+  <Table
+    label="Nodes"
+    rows={nodes}
+    columns={[
+      {
+        name: 'Node',
+        width: 'minmax(0, 1fr)',
+        cell: (node) => (
+          <State is={node.is_heard ? 'ok' : 'bad'}>
+            {node.id} {node.is_heard ? <span class="soft">{node.address}</span> : 'is not heard'}
+          </State>
+        ),
+      },
+      { name: 'Leads', width: '48px', isNumber: true, cell: (node) => rough(node.partitions_led) },
+      {
+        name: 'CPU',
+        width: '48px',
+        isNumber: true,
+        cell: ({ cpu_percent: cpu }) => (cpu === null ? '–' : `${Math.round(cpu)} %`),
+      },
+      {
+        name: 'Free',
+        width: '64px',
+        isNumber: true,
+        cell: ({ free_bytes: free }) => (free === null ? '–' : bytes(free)),
+      },
+    ]}
+  />
+);
+
+export default function Overview({ cluster, trouble, session }: PageProps) {
+  const past = usePast();
+  if (!cluster) return <Waiting title="Overview" error={trouble} />;
+  const { groups, problems, topics } = cluster;
+  return (
+    <main>
+      <h1>{trouble ? 'This is not up to date.' : verdict(cluster)}</h1>
+      {problems.length > 0 && (
+        <ul class="problems">
+          {problems.map(({ level, text, command }) => (
+            <li>
+              <State is={level}>{level === 'bad' ? 'Fault' : 'Warning'}</State>
+              <span>{text}</span>
+              <Command text={command} />
+            </li>
+          ))}
+        </ul>
+      )}
+      {topics.length === 0 && (
+        <div class="line">
+          <p>
+            There is no topic that you can see. <a href={to('topics')}>Create one</a>, or write to it:
+          </p>
+          <Command text="echo hello | dlog produce greetings" />
+        </div>
+      )}
+      <Figures cluster={cluster} />
+      <div class="sides">
+        <div class="stack">
+          <h2>Records a second</h2>
+          <PastChart
+            label="Records a second"
+            past={past}
+            height={190}
+            series={[
+              { name: 'written', values: past?.records_in ?? [] },
+              { name: 'read by groups', values: past?.records_out ?? [] },
+            ]}
+          />
+        </div>
+        <div class="stack">
+          <div class="line">
+            <h2>Who did what</h2>
+            <a class="right small" href={to('audit')}>
+              All of it
+            </a>
+          </div>
+          {session.has_audit && session.reads_audit ? (
+            <Changes now_ms={cluster.time_ms} />
+          ) : (
+            <NoAudit session={session} />
+          )}
+        </div>
+        <div class="stack">
+          <div class="line">
+            <h2>Groups, by their lag</h2>
+            <a class="right small" href={to('groups')}>
+              All groups
+            </a>
+          </div>
+          {groups.length === 0 ? (
+            <p class="soft">Nobody reads as a group yet.</p>
+          ) : (
+            <Table
+              label="Groups, by their lag"
+              columns={groupColumns(past)}
+              rows={byLag(groups).slice(0, rowsMax)}
+              open={({ id }) => (location.hash = to('groups', id))}
+            />
+          )}
+        </div>
+        <div class="stack">
+          <h2>Nodes</h2>
+          <Nodes nodes={cluster.nodes} />
+        </div>
+      </div>
+    </main>
+  );
+}

@@ -1,0 +1,168 @@
+/// Proofs that this page checks itself: it hashes the record, climbs the tree and checks each signature.
+import { useState } from 'preact/hooks';
+import type { PageProps } from '../frame';
+import { call, Refusal, useAnswer } from '../node';
+import { Checked } from '../parts/Proof';
+import { Command, Empty, State, Trouble } from '../parts/small';
+import { Table } from '../parts/Table';
+import { type Receipt, readReceipt } from '../receipt';
+import { useTopics } from '../records';
+import { asOf, to } from '../route';
+import type { Topic } from '../shapes';
+import { lastWord, word } from '../text';
+
+/// The node's receipt, and what this page makes of it.
+async function fetchReceipt(topic: string, partition: string, offset: string, signal: AbortSignal) {
+  const path = `v1/proofs/${encodeURIComponent(topic)}/${partition}/receipt/${offset}`;
+  const receipt = await (await call(asOf(path), { signal })).text();
+  try {
+    const checked = await readReceipt(receipt);
+    const [, ofTopic, ofPartition] = checked.log.split('/');
+    if (ofTopic === topic && ofPartition === partition && checked.offset === Number(offset))
+      return { receipt, checked };
+    return { receipt, unchecked: 'NOT proven: the node has sent the receipt of another record.' };
+  } catch (error) {
+    return { receipt, unchecked: (error as Error).message };
+  }
+}
+
+const placeForm = /^(.+):(0|[1-9]\d*)@(\d+)$/;
+
+/// `orders:3@1042`, as `dlog prove` takes it.
+function OneProof({ place }: { place: string }) {
+  const [, topic = '', partition = '', offset = ''] = placeForm.exec(place) ?? [];
+  const wrong = new Refusal('That is no record.', {
+    hint: 'Write its topic, partition and offset, as in orders:3@1042.',
+    status: 400,
+  });
+  const { value, error } = useAnswer(
+    (signal) => (topic ? fetchReceipt(topic, partition, offset, signal) : Promise.reject(wrong)),
+    [],
+  );
+  const file = `${topic}-${partition}-${offset}.receipt`;
+  const isChanged = error?.message.includes('somebody has changed it');
+  return (
+    <main>
+      <div class="line">
+        <h1 class="wraps">Proof of {place}</h1>
+        {topic && (
+          <a class="right small" href={to('topics', topic)}>
+            Records of {topic}
+          </a>
+        )}
+      </div>
+      {isChanged && (
+        <h2>
+          <State is="bad">NOT proven: this record was changed after it was written.</State>
+        </h2>
+      )}
+      {error && <Trouble error={error} />}
+      {!value && !error && (
+        <span class="soft" role="status">
+          Fetches the receipt and checks it …
+        </span>
+      )}
+      {value?.checked && <Checked receipt={value.checked} />}
+      {value?.unchecked && <State is="warn">{value.unchecked}</State>}
+      {value && (
+        <p class="soft">
+          This page came from the node. If you do not trust the node,{' '}
+          <a download={file} href={`data:text/plain,${encodeURIComponent(value.receipt)}`}>
+            keep the receipt
+          </a>{' '}
+          and check it elsewhere, today or in ten years:
+        </p>
+      )}
+      <Command text={value ? `dlog verify ${lastWord(file)}` : `dlog prove ${lastWord(place)}`} />
+    </main>
+  );
+}
+
+const receiptBytesMax = 16 << 20;
+
+function AllProofs(props: PageProps) {
+  const [given, setGiven] = useState<Receipt>();
+  const [refused, setRefused] = useState('');
+  const [place, setPlace] = useState('');
+  const take = async (file?: File) => {
+    if (!file) return;
+    setGiven(undefined);
+    setRefused('');
+    await readReceipt(await file.slice(0, receiptBytesMax).text()).then(setGiven, (error: Error) =>
+      setRefused(error.message),
+    );
+  };
+  const verified = useTopics(props).value?.filter(({ is_verified }) => is_verified);
+  const routes = new URL('v1/proofs', location.href);
+  return (
+    <main
+      onDragOver={(event) => event.preventDefault()}
+      onDrop={(event) => {
+        event.preventDefault();
+        take(event.dataTransfer?.files[0]);
+      }}
+    >
+      <h1>Proofs</h1>
+      <form
+        class="line"
+        onSubmit={(event) => {
+          event.preventDefault();
+          location.hash = to('proofs', place.trim());
+        }}
+      >
+        <label class="line">
+          Was this record changed?
+          <input
+            class="data wide"
+            required
+            placeholder="topic:partition@offset"
+            value={place}
+            onInput={(event) => setPlace(event.currentTarget.value)}
+          />
+        </label>
+        <button type="submit">Check it</button>
+        <span class="soft small">Or open a topic below, and choose a record.</span>
+      </form>
+      <label class="line">
+        Check a receipt, also of another cluster. It does not leave this page.
+        <input type="file" onChange={(event) => take(event.currentTarget.files?.[0])} />
+      </label>
+      {refused && <State is="bad">{refused}</State>}
+      {given && <Checked receipt={given} />}
+      {verified?.length === 0 && (
+        <Empty
+          title="No topic can prove its records yet"
+          command="dlog topic create payments --config verification=true"
+        >
+          It is chosen when a topic is made.
+        </Empty>
+      )}
+      {!!verified?.length && (
+        <Table<Topic>
+          label="Topics that prove their records"
+          isLong={verified.length > 20}
+          rows={verified}
+          open={({ name }) => (location.hash = to('topics', name))}
+          columns={[
+            {
+              name: 'Topic that proves its records',
+              width: 'minmax(0, 1fr)',
+              cell: (row) => <a href={to('topics', row.name)}>{row.name}</a>,
+            },
+            {
+              name: 'Somebody else can watch it',
+              width: 'minmax(0, 3fr)',
+              isData: true,
+              isMinor: true,
+              cell: (row) => `dlog audit ${word(`${routes}/${row.name}/0`)} --state auditor`,
+            },
+          ]}
+        />
+      )}
+    </main>
+  );
+}
+
+export default function Proofs(props: PageProps) {
+  return props.item ? <OneProof key={props.item} place={props.item} /> : <AllProofs {...props} />;
+}

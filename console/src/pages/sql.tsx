@@ -1,0 +1,290 @@
+/// SQL: write, run, see rows or a chart. What was run is kept in this browser, and so is what was only written.
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import type { PageProps } from '../frame';
+import { keep, kept } from '../kept';
+import { call, Refusal, useAnswer } from '../node';
+import { Editor } from '../parts/Editor';
+import { planOf, RowChart } from '../parts/RowChart';
+import { Copy, Empty, Json, State, Trouble } from '../parts/small';
+import { Table } from '../parts/Table';
+import { asOf, change, queryNow, usePlace } from '../route';
+import { ask, isNumber, type Rows, sql, textOf } from '../statements';
+import { clock, count, plural, span } from '../text';
+
+interface Run {
+  text: string;
+  time_ms: number;
+  /// In words.
+  outcome: string;
+  isFailed?: boolean;
+}
+
+interface Result {
+  /// The statement that was run. The editor may have another by now.
+  text?: string;
+  answer?: Rows;
+  error?: Refusal;
+  took_ms?: number;
+  /// Set while it runs.
+  rowsSoFar?: number;
+}
+
+const historyMax = 200;
+const lettersShown = 64_000;
+/// Statements with a password go neither into the browser's memory nor into the address.
+const hasPassword = (text: string) => /\bpassword\s*'/i.test(text);
+
+/// Each user has a draft and a history, which all windows share.
+function useNotes(user: string) {
+  const [names] = useState({ draft: `draft of ${user}`, history: `history of ${user}` });
+  const [history, setHistory] = useState(() => kept<Run[]>(names.history, []));
+  const [text, setText] = useState(() => kept(names.draft, ''));
+  const note = (run: Omit<Run, 'time_ms'>) => {
+    if (hasPassword(run.text) || run.text.length > lettersShown) return;
+    const others = kept<Run[]>(names.history, history).filter((other) => other.text !== run.text);
+    const all = [{ ...run, time_ms: Date.now() }, ...others].slice(0, historyMax);
+    keep(names.history, all);
+    setHistory(all);
+  };
+  const write = (written: string) => {
+    keep(names.draft, hasPassword(written) ? '' : written);
+    setText(written);
+    // A reload must bring this text back, and not the one that the address has.
+    if (written !== queryNow().get('text')) change({ text: '' }, true);
+  };
+  /// Nothing that the user has written is lost to a link or a click.
+  const replace = (other: string) => {
+    if (text.trim() && text !== other && !history.some((run) => run.text === text)) note({ text, outcome: 'not run' });
+    write(other);
+  };
+  return { text, history, note, write, replace };
+}
+
+async function tablesAndColumns(signal: AbortSignal) {
+  const statement =
+    "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = 'public' LIMIT 20000";
+  const tables: Record<string, string[]> = Object.create(null);
+  for (const row of await sql<{ table_name: string; column_name: string }>(statement, signal)) {
+    tables[row.table_name] ??= [];
+    tables[row.table_name]!.push(row.column_name);
+  }
+  return tables;
+}
+
+function RowTable({
+  answer: { columns, rows },
+  chosen,
+  choose,
+}: {
+  answer: Rows;
+  chosen?: unknown[];
+  choose: (row: unknown[]) => void;
+}) {
+  // As wide as what is in the first rows, within reason.
+  const lettersOf = (name: string, i: number) =>
+    Math.min(Math.max(name.length + 2, ...rows.slice(0, 30).map((row) => textOf(row[i]).length)), 40);
+  return (
+    <Table<unknown[]>
+      label="Rows"
+      isLong
+      rows={rows}
+      open={choose}
+      isOpen={(row) => row === chosen}
+      columns={columns.map((column, i) => ({
+        name: column.name,
+        width: `minmax(${lettersOf(column.name, i) * 8 + 12}px, ${isNumber(column) ? '120px' : `${lettersOf(column.name, i)}fr`})`,
+        isData: true,
+        isNumber: isNumber(column),
+        order: (row) => (isNumber(column) ? Number(textOf(row[i])) || 0 : textOf(row[i] ?? '')),
+        cell: (row) => (row[i] === null ? <span class="soft">NULL</span> : textOf(row[i]).slice(0, 300)),
+      }))}
+    />
+  );
+}
+
+const OneRow = ({ answer, row, close }: { answer: Rows; row: unknown[]; close: () => void }) => (
+  <aside class="detail" aria-label="Row">
+    <div class="line">
+      <h2>Row</h2>
+      <button type="button" class="plain right" onClick={close}>
+        Close
+      </button>
+    </div>
+    {answer.columns.map(({ name, type }, i) => (
+      <div>
+        <strong>{name}</strong> <span class="soft small">{type.toLowerCase()}</span>
+        {row[i] === null ? <p class="soft">NULL</p> : <Json text={textOf(row[i]).slice(0, lettersShown)} />}
+        {textOf(row[i]).length > lettersShown && <State is="warn">Only its beginning is shown.</State>}
+      </div>
+    ))}
+  </aside>
+);
+
+const History = ({ history, use }: { history: Run[]; use: (text: string) => void }) => (
+  <aside class="detail" aria-label="History">
+    <h2>History</h2>
+    {history.length === 0 && <p class="soft">What you run is kept here, in this browser only.</p>}
+    {history.map((run) => (
+      <div key={run.text}>
+        <div class="line small soft">
+          {run.isFailed ? <State is="bad">{run.outcome}</State> : <span>{run.outcome}</span>}
+          <span>{clock(new Date(run.time_ms))}</span>
+          <span class="right">
+            <button type="button" class="plain" onClick={() => use(run.text)}>
+              Use again
+            </button>
+            <Copy text={run.text} />
+          </span>
+        </div>
+        <code class="wraps">{run.text.slice(0, 400)}</code>
+      </div>
+    ))}
+  </aside>
+);
+
+/// The statement runs again for it.
+async function download(text: string, type: string, name: string) {
+  const response = await call(asOf('v1/sql'), { method: 'POST', body: text, headers: { Accept: type } });
+  const file = await response
+    .blob()
+    .catch(() => Promise.reject(new Refusal('The statement failed before the file was whole.')));
+  const link = document.createElement('a');
+  link.href = URL.createObjectURL(file);
+  link.download = name;
+  link.click();
+  URL.revokeObjectURL(link.href);
+}
+
+function outcomeOf({ columns, rows, end, error }: Rows): string {
+  if (end && columns.length === 0)
+    return /^(INSERT|UPDATE|DELETE|MERGE)/.test(end.command)
+      ? `${end.command}, ${plural(end.rows, 'row')}`
+      : end.command;
+  return plural(rows.length, 'row') + (end ? '' : error ? ', then it failed' : ', and more');
+}
+
+export default function Sql({ session }: PageProps) {
+  const given = usePlace().query.get('text');
+  const { text, history, note, write, replace } = useNotes(session.user ?? '');
+  const [result, setResult] = useState<Result>({});
+  const [isChart, setChart] = useState(false);
+  const [chosen, setChosen] = useState<unknown[]>();
+  const running = useRef<AbortController>(null);
+  const { answer } = result;
+  const tables = useAnswer(tablesAndColumns, [/^(CREATE|ALTER|DROP)/.test(answer?.end?.command ?? '') && answer]);
+
+  // A link only brings its statement. It never runs one.
+  useLayoutEffect(() => void (given && given !== text && given !== result.text && replace(given)), [given]);
+  useEffect(() => () => running.current?.abort(), []);
+
+  const run = async () => {
+    if (!text.trim()) return;
+    running.current?.abort();
+    running.current = new AbortController();
+    const { signal } = running.current;
+    const start = performance.now();
+    const watch = ({ length }: unknown[]) => {
+      setResult({ text, rowsSoFar: length });
+      return true;
+    };
+    watch([]);
+    setChosen(undefined);
+    change({ text: hasPassword(text) || text.length > 8000 ? '' : text }, true);
+    try {
+      const rows = await ask('v1/sql', text, { signal, watch });
+      const took_ms = performance.now() - start;
+      note({ text, outcome: `${outcomeOf(rows)}, ${span(took_ms * 1000)}`, isFailed: !!rows.error });
+      setResult({ text, answer: rows, error: rows.error, took_ms });
+      setChart(/\bGROUP BY\b/i.test(text));
+    } catch (error) {
+      note({ text, outcome: signal.aborted ? 'stopped' : 'failed', isFailed: !signal.aborted });
+      if (running.current.signal === signal)
+        setResult({ text, error: signal.aborted ? undefined : (error as Refusal) });
+    }
+  };
+  const save = (type: string, name: string) =>
+    download(result.text!, type, name).catch((error) => setResult({ ...result, error }));
+
+  const plan = answer && planOf(answer);
+  const chart = useMemo(() => answer && plan && <RowChart answer={answer} plan={plan} />, [answer]);
+  const isRunning = result.rowsSoFar !== undefined;
+  const isCut = answer && !answer.end && !answer.error;
+  // A statement that changes something must not run twice.
+  const hasFiles =
+    !!answer?.rows.length &&
+    !answer.error &&
+    /^[\s(]*(SELECT|FROM|TABLE|VALUES|WITH)\b/i.test(result.text!) &&
+    (answer.end?.command ?? 'SELECT') === 'SELECT';
+  return (
+    <main class="fixed">
+      <h1 class="hidden">SQL</h1>
+      <div class="split fill open">
+        <div class="stack scrolls">
+          <Editor
+            label="Statement"
+            text={text}
+            change={write}
+            run={run}
+            tables={tables.value}
+            position={result.error?.position}
+          />
+          <div class="line">
+            <button
+              type="button"
+              class={isRunning ? '' : 'main'}
+              onClick={isRunning ? () => running.current!.abort() : run}
+            >
+              {isRunning ? 'Stop' : 'Run'}
+            </button>
+            <kbd>Ctrl Enter</kbd>
+            <span class="soft" role="status">
+              {isRunning && `${result.rowsSoFar ? plural(result.rowsSoFar, 'row') : 'runs'} …`}
+              {answer && `${outcomeOf(answer)} in ${span(result.took_ms! * 1000)}`}
+            </span>
+            <span class="line right">
+              {chart && (
+                <button type="button" onClick={() => setChart(!isChart)}>
+                  {isChart ? 'Hide the chart' : 'Show a chart'}
+                </button>
+              )}
+              {hasFiles && (
+                <>
+                  <button type="button" class="plain" onClick={() => save('text/csv', 'rows.csv')}>
+                    CSV
+                  </button>
+                  <button
+                    type="button"
+                    class="plain"
+                    onClick={() => save('application/vnd.apache.parquet', 'rows.parquet')}
+                  >
+                    Parquet
+                  </button>
+                </>
+              )}
+            </span>
+          </div>
+          {result.error && <Trouble error={result.error} />}
+          {isCut && (
+            <State is="warn">
+              {answer.rows.length
+                ? `The first ${count(answer.rows.length)} rows are here. The files have all.`
+                : 'The first row is too large for a page. Take a part of it, as left(_value, 1000) does.'}
+            </State>
+          )}
+          {isChart && chart}
+          {!!answer?.columns.length && <RowTable key={answer} answer={answer} chosen={chosen} choose={setChosen} />}
+          {!answer && !result.error && !isRunning && (
+            <Empty title="Every topic is a table" command='dlog sql -c "SELECT * FROM orders LIMIT 10"'>
+              Write one statement, or use one of the history again. Any PostgreSQL client can ask the same.
+            </Empty>
+          )}
+        </div>
+        {answer && chosen ? (
+          <OneRow answer={answer} row={chosen} close={() => setChosen(undefined)} />
+        ) : (
+          <History history={history} use={replace} />
+        )}
+      </div>
+    </main>
+  );
+}

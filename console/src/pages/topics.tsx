@@ -1,0 +1,172 @@
+/// All topics, and a new one. One of them is `topic.tsx`.
+import { useMemo, useState } from 'preact/hooks';
+import type { PageProps } from '../frame';
+import { send } from '../node';
+import { Change } from '../parts/Change';
+import { SearchBox, useSought } from '../parts/SearchBox';
+import { Empty, Field, State, Waiting } from '../parts/small';
+import { type Column, Table } from '../parts/Table';
+import { useTopics } from '../records';
+import { momentSeen, to } from '../route';
+import type { Topic } from '../shapes';
+import { bytes, count, lastWord, plural, rough, word } from '../text';
+import { TopicPage } from './topic';
+
+const figure = (
+  name: string,
+  width: string,
+  value: (row: Topic) => number | null,
+  text = rough,
+  isMinor = true,
+): Column<Topic> => ({
+  name,
+  width,
+  isMinor,
+  isNumber: true,
+  order: (row) => value(row) ?? -1,
+  cell: (row) => (value(row) === null ? '–' : text(value(row)!)),
+});
+
+const columns: Column<Topic>[] = [
+  {
+    name: 'Topic',
+    width: 'minmax(120px, 2fr)',
+    order: (row) => row.name,
+    cell: (row) => <a href={to('topics', row.name)}>{row.name}</a>,
+  },
+  { name: 'Model', width: '90px', isMinor: true, order: (row) => row.model, cell: (row) => row.model },
+  {
+    name: 'Proofs',
+    width: '70px',
+    isMinor: true,
+    order: (row) => +row.is_verified,
+    cell: (row) => (row.is_verified ? 'yes' : <span class="soft">no</span>),
+  },
+  figure('Partitions', '84px', (row) => row.partitions),
+  figure('Records', '76px', (row) => row.records, rough, false),
+  figure('In, a second', '96px', (row) => row.records_in_per_second, rough, false),
+  figure('Size', '80px', (row) => row.size_bytes, bytes),
+];
+
+function NewTopic({ first, close }: { first: string; close: () => void }) {
+  const [name, setName] = useState(first);
+  const [partitions, setPartitions] = useState('3');
+  const [replicas, setReplicas] = useState('');
+  const [isVerified, setVerified] = useState(false);
+  const [settings, setSettings] = useState('');
+  const config = [
+    ...(isVerified ? ['verification=true'] : []),
+    ...settings
+      .split('\n')
+      .map((line) => line.trim())
+      .filter(Boolean),
+  ];
+  const body = {
+    name,
+    partitions: Number(partitions),
+    replication_factor: replicas ? Number(replicas) : undefined,
+    config,
+  };
+  const options = [
+    `-p ${word(partitions)}`,
+    ...(replicas ? [`-r ${word(replicas)}`] : []),
+    ...config.map((one) => `-c ${word(one)}`),
+  ];
+  return (
+    <Change
+      title="A new topic"
+      command={`dlog topic create ${options.join(' ')} ${lastWord(name || 'NAME')}`}
+      check={() => send('POST', 'v1/topics?dry_run=true', body)}
+      tell={() => <State is="ok">It can be created, with {plural(body.partitions, 'partition')}.</State>}
+      make={() => send('POST', 'v1/topics', body).then(() => (location.hash = to('topics', name)))}
+      verb="Create it"
+      close={close}
+    >
+      <Field label="Name" value={name} set={setName} required autofocus autocomplete="off" class="data" />
+      <div class="pair">
+        <Field label="Partitions" value={partitions} set={setPartitions} type="number" min="1" required />
+        <Field
+          label="Replicas"
+          value={replicas}
+          set={setReplicas}
+          type="number"
+          min="1"
+          placeholder="as the node has it"
+        />
+      </div>
+      <label class="line">
+        <input type="checkbox" checked={isVerified} onChange={(event) => setVerified(event.currentTarget.checked)} />
+        Its records can be proven
+      </label>
+      <label class="stack">
+        Settings, one on each line
+        <textarea
+          class="data"
+          rows={2}
+          placeholder="retention.ms=86400000"
+          value={settings}
+          onInput={(event) => setSettings(event.currentTarget.value)}
+        />
+      </label>
+    </Change>
+  );
+}
+
+/// Unless `isKnown`, the topics are those of today, and their figures are not those of the moment in view.
+function AllTopics({ topics, isKnown }: { topics: Topic[]; isKnown: boolean }) {
+  const sought = useSought();
+  const [isCreating, setCreating] = useState(false);
+  const found = useMemo(
+    () => topics.filter(({ name }) => name.toLowerCase().includes(sought.toLowerCase())),
+    [topics, sought],
+  );
+  return (
+    <main class="fixed">
+      <div class="line">
+        <h1>Topics</h1>
+        <span class="soft">
+          {found.length === topics.length ? count(found.length) : `${count(found.length)} of ${count(topics.length)}`}
+        </span>
+        {!momentSeen() && (
+          <button type="button" class="right" onClick={() => setCreating(true)}>
+            New topic …
+          </button>
+        )}
+      </div>
+      <SearchBox hint="Part of a topic’s name" isInstant>
+        {!isKnown && (
+          <span class="soft small">These are the topics of today. Each shows its records of that time.</span>
+        )}
+      </SearchBox>
+      {found.length === 0 ? (
+        <Empty
+          title={sought ? 'There is no such topic' : 'There is no topic that you can see'}
+          command={`dlog topic create -p 3 ${lastWord(sought || 'orders')}`}
+        />
+      ) : (
+        <Table
+          label="Topics"
+          isLong
+          rows={found}
+          open={({ name }) => (location.hash = to('topics', name))}
+          columns={isKnown ? columns : columns.slice(0, 3)}
+        />
+      )}
+      {isCreating && <NewTopic first={sought} close={() => setCreating(false)} />}
+    </main>
+  );
+}
+
+export default function Topics(props: PageProps) {
+  const { value: topics, error } = useTopics(props);
+  if (props.item)
+    return (
+      <TopicPage
+        key={props.item}
+        name={props.item}
+        topic={topics?.find(({ name }) => name === props.item)}
+        isKnown={!!props.cluster}
+      />
+    );
+  return topics ? <AllTopics topics={topics} isKnown={!!props.cluster} /> : <Waiting title="Topics" error={error} />;
+}

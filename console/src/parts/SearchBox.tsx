@@ -1,0 +1,43 @@
+/// What is searched for stands in the address, so that a link finds the same.
+import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { change, usePlace } from '../route';
+
+export const useSought = () => usePlace().query.get('find') ?? '';
+
+/// `isInstant`: the page searches by itself, so each letter counts at once.
+export function SearchBox({
+  hint,
+  isInstant,
+  children,
+}: {
+  hint: string;
+  isInstant?: boolean;
+  children?: ComponentChildren;
+}) {
+  const sought = useSought();
+  const [find, setFind] = useState(sought);
+  useLayoutEffect(() => setFind(sought), [sought]);
+  const submit = (event: Event) => {
+    event.preventDefault();
+    change({ find });
+  };
+  return (
+    <form class="line" role="search" onSubmit={submit}>
+      <input
+        type="search"
+        class="wide"
+        aria-label="Find"
+        placeholder={hint}
+        value={find}
+        onInput={({ currentTarget: { value } }) => {
+          setFind(value);
+          // An empty box must not stand above what an earlier search has found.
+          if (isInstant || !value) change({ find: value }, isInstant);
+        }}
+      />
+      {!isInstant && <button type="submit">Find</button>}
+      {children}
+    </form>
+  );
+}

@@ -1,0 +1,61 @@
+/// Asks for a name and a password, or a token. The node answers with a cookie that no script can read.
+import { useState } from 'preact/hooks';
+import { type Refusal, send } from '../node';
+import { Command, Logo, Trouble } from './small';
+
+export function SignIn({ ways, done, cancel }: { ways: string[]; done: () => void; cancel?: () => void }) {
+  const [hasToken, setToken] = useState(!ways.includes('password'));
+  const [error, setError] = useState<Refusal>();
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget as HTMLFormElement);
+    send('POST', 'v1/sign-in', Object.fromEntries(form)).then(done, setError);
+  };
+  return (
+    <main class="alone">
+      <h1 class="line">
+        <Logo />
+        Sign in to DLog
+      </h1>
+      <form class="fields" key={hasToken} onSubmit={submit}>
+        {hasToken ? (
+          <label class="stack">
+            Token
+            <input name="token" type="password" required autofocus autocomplete="off" />
+          </label>
+        ) : (
+          <>
+            <label class="stack">
+              User
+              <input name="user" required autofocus autocomplete="username" autocapitalize="none" />
+            </label>
+            <label class="stack">
+              Password
+              <input name="password" type="password" required autocomplete="current-password" />
+            </label>
+          </>
+        )}
+        {error && <Trouble error={error} />}
+        <div class="line">
+          <button type="submit" class="main">
+            Sign in
+          </button>
+          {ways.length > 1 && (
+            <button type="button" class="plain" onClick={() => setToken(!hasToken)}>
+              {hasToken ? 'With a password' : 'With a token'}
+            </button>
+          )}
+          {cancel && (
+            <button type="button" class="plain" onClick={cancel}>
+              Cancel
+            </button>
+          )}
+        </div>
+      </form>
+      <div class="stack small soft">
+        The users are those of Kafka’s clients. On the node’s machine, its owner adds one:
+        <Command text="dlog user add ann -b unix:data/dlog.sock" />
+      </div>
+    </main>
+  );
+}

@@ -1,0 +1,56 @@
+/// Lists topics, and follows the records of one.
+import { useEffect, useState } from 'preact/hooks';
+import type { PageProps } from './frame';
+import { type Answer, call, follow, type Refusal, useAnswer } from './node';
+import type { Bytes, LogRecord, News, Topic } from './shapes';
+
+/// The topics of the moment that the user looks at. Their records go further back than the node's history of the
+/// cluster: for such a time these are the topics of today.
+export function useTopics({ cluster, trouble }: PageProps): Answer<Topic[] | undefined> {
+  const isTooEarly = trouble?.status === 410;
+  const today = useAnswer<Topic[] | undefined>(
+    async (signal) =>
+      isTooEarly
+        ? (await (await call('v1/cluster', { signal, headers: { Accept: 'application/json' } })).json()).topics
+        : undefined,
+    [isTooEarly],
+  );
+  return isTooEarly ? today : { value: cluster?.topics, error: trouble };
+}
+
+/// What a live page keeps. More would only make it slow: the log has the rest.
+const liveMax = 1000;
+
+export interface Found {
+  /// The newest first. Undefined until the node has answered.
+  records?: LogRecord[];
+  /// Came faster than anybody reads, and were left out.
+  passedOver: number;
+  unsearched: number;
+  silentPartitions: number;
+  error?: Refusal;
+}
+
+const nothing: Found = { passedOver: 0, unsearched: 0, silentPartitions: 0 };
+
+/// `query` has the parameters of the route. While `isPaused`, the records stay as they are.
+export function useRecords(topic: string, query: Record<string, string>, isPaused = false): Found {
+  const path = `v1/topics/${encodeURIComponent(topic)}/live?${new URLSearchParams(query)}`;
+  const [found, setFound] = useState(nothing);
+  useEffect(() => setFound(nothing), [path]);
+  useEffect(() => {
+    if (isPaused) return;
+    const take = (news: News) =>
+      setFound(({ records = [], passedOver }) => ({
+        records: news.begins ? news.records : [...news.records, ...records].slice(0, liveMax),
+        passedOver: news.begins ? 0 : passedOver + news.passed_over,
+        unsearched: news.unsearched,
+        silentPartitions: news.silent_partitions,
+      }));
+    return follow(path, take, (error) => setFound((last) => ({ ...last, error })));
+  }, [path, isPaused]);
+  return found;
+}
+
+/// Bytes that are no text are shown as SQL writes them.
+export const shown = (bytes: Bytes) => (typeof bytes === 'string' ? bytes : `\\x${bytes.hex}`);

@@ -1,0 +1,248 @@
+#include "console/access_routes.h"
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "access/entries.h"
+#include "access/host.h"
+#include "base/assert.h"
+#include "base/json.h"
+#include "base/result.h"
+#include "console/access_past.h"
+#include "console/record_search.h"
+#include "kafka/permission.h"
+#include "metadata/topic_name.h"
+#include "port/clock.h"
+#include "web/json_answer.h"
+#include "web/user_client.h"
+
+namespace dlog::console {
+
+using access::Operation;
+using access::ResourceType;
+using http::Response;
+using port::Task;
+
+namespace {
+
+constexpr std::string_view kAudit = metadata::kAuditTopicName;
+
+bool reads_audit(const Question& question) {
+    return web::may(question.core(), question.caller, Operation::kRead, ResourceType::kTopic,
+                    kAudit);
+}
+
+bool describes_cluster(const Question& question) {
+    return web::may(question.core(), question.caller, Operation::kDescribe, ResourceType::kCluster,
+                    access::kClusterName);
+}
+
+/// The changes of access that the audit has after some time.
+struct Changes {
+    /// By offset, the last first.
+    std::map<Offset, access::Change, std::greater<>> known;
+    /// The time of the last one that is not spelled out.
+    std::optional<Timestamp> unknown;
+    /// The time of the oldest event that was read.
+    std::optional<Timestamp> oldest;
+};
+
+Task<client::Result<Changes>> read_changes(const Question* question, OffsetRange range) {
+    Changes changes;
+    const RecordSearch::Visit visit = [&](std::int32_t /*partition*/,
+                                          const record::Record& record) {
+        changes.oldest = std::min(record.timestamp, changes.oldest.value_or(record.timestamp));
+        // Nodes write their events in batches, so they are not quite in the order of their times.
+        if (record.timestamp <= *question->at) return true;
+        auto change = change_in(as_text(record.value.value_or(ByteView())));
+        if (!change)
+            changes.unknown =
+                std::max(record.timestamp, changes.unknown.value_or(record.timestamp));
+        if (change && *change != access::Change())
+            changes.known[record.offset] = *std::move(change);
+        return change.has_value();
+    };
+    RecordSearch search(question->context.turns, question->caller.principal.name,
+                        std::string(kAudit), {range});
+    while (!search.is_done()) DLOG_CO_TRY(co_await search.step(question->cluster, &visit));
+    co_return changes;
+}
+
+Task<Answered<Access>> access_asked(const Question* question) {
+    // Taken first: a change that the audit has beyond it is taken back without effect.
+    const node::ViewPtr view = question->core().view;
+    Access access(view->state());
+    if (!question->at || view->find(kAudit) == nullptr) co_return access;
+    if (!reads_audit(*question)) {
+        co_return unexpected(web::json_refusal(
+            403, "Earlier rights are worked out from the audit log, which only super users read.",
+            "The setting super.users names them."));
+    }
+    client::Cluster& cluster = question->cluster;
+    const auto topic = co_await cluster.topic(std::string(kAudit), false, question->deadline);
+    if (!topic) co_return unexpected(web::refusal_of(topic.error()));
+    const auto earlier = co_await ranges_of(cluster, *topic, question->at, question->deadline);
+    const auto all = co_await ranges_of(cluster, *topic, std::nullopt, question->deadline);
+    if (earlier.empty() || all.empty())
+        co_return unexpected(web::json_refusal(503, "The audit log has no leader now."));
+    const auto changes = co_await read_changes(
+        question, {.partition = 0, .first = earlier[0].end, .end = all[0].end});
+    if (!changes) co_return unexpected(web::refusal_of(changes.error()));
+    constexpr std::string_view kKnown = "Users and rules are known";
+    if (changes->unknown) {
+        co_return unexpected(
+            web::too_early(kKnown, *changes->unknown,
+                           "The audit log does not say all that was changed at that time."));
+    }
+    if (earlier[0].first > Offset{0} && earlier[0].end == earlier[0].first) {
+        co_return unexpected(web::too_early(
+            kKnown, changes->oldest.value_or(question->core().ports.clock.wall_now()),
+            "The setting retention.ms of the topic __audit says for how long."));
+    }
+    for (const auto& [offset, change] : changes->known) access.take_back(change);
+    co_return access;
+}
+
+std::string roles_json(const access::Rules& rules) {
+    std::vector<std::string> roles;
+    rules.roles().visit_all([&](std::string_view role, const access::NameSet& names) {
+        std::vector<std::string> members;
+        names.visit_all([&](std::string_view member, const auto& /*nothing*/) {
+            members.push_back(json_string(member));
+            return true;
+        });
+        roles.push_back(
+            json_object({{"name", json_string(role)}, {"members", json_array(members)}}));
+        return true;
+    });
+    return json_array(roles);
+}
+
+/// Those with a password here, and those whom rules, roles or the node's settings name.
+std::set<std::string> all_users(const Access& access, const std::vector<access::Rule>& rules,
+                                const access::Policy& policy) {
+    std::set<std::string> names = access.users;
+    const auto add = [&](std::string_view text) {
+        auto principal = access::parse_principal(text);
+        if (principal && principal->type == access::kUserType && text != access::kEveryUser)
+            names.insert(std::move(principal->name));
+        return true;
+    };
+    for (const access::Rule& rule : rules) add(rule.principal);
+    for (const access::Principal& user : policy.super_users) add(user.text());
+    access.rules.roles().visit_all([&](std::string_view /*role*/, const access::NameSet& members) {
+        return members.visit_all(
+            [&](std::string_view member, const auto& /*nothing*/) { return add(member); });
+    });
+    return names;
+}
+
+std::string access_json(const Access& access, const access::Policy& policy) {
+    const std::vector<access::Rule> rules = access.rules.matching({});
+    const auto user_json = [&](const std::string& name) {
+        const access::Caller user{.principal = {.name = name}};
+        const bool is_super =
+            access.rules.without_rules(policy, user) == access::Reason::kSuperUser;
+        return json_object(
+            {{"name", json_string(name)},
+             {"signs_in_by", json_string(access.users.contains(name) ? "password" : "other")},
+             {"is_super", json_bool(is_super)},
+             {"roles", json_array(access.rules.roles_of(user), json_string)}});
+    };
+    return json_object({{"users", json_array(all_users(access, rules, policy), user_json)},
+                        {"roles", roles_json(access.rules)},
+                        {"rules", json_array(rules, access::rule_json)},
+                        {"is_open", json_bool(rules.empty() && policy.is_open_without_rules)}});
+}
+
+std::string_view reason_name(access::Reason reason) {
+    switch (reason) {
+        case access::Reason::kRule:
+            return "rule";
+        case access::Reason::kNoRule:
+            return "no rule";
+        case access::Reason::kOwner:
+        case access::Reason::kSuperUser:
+            return "super user";
+        case access::Reason::kNoRulesAtAll:
+            return "no rules at all";
+    }
+    DLOG_UNREACHABLE();
+}
+
+Response refuse_description() {
+    return web::json_refusal(
+        403, "You may not describe the cluster, so you do not see its users and rules.",
+        "dlog acl add --allow NAME --operation describe --cluster");
+}
+
+}  // namespace
+
+Task<Response> tell_user(const Question* question) {
+    const node::Core& core = question->core();
+    const metadata::State& state = core.view->state();
+    const access::Principal& principal = question->caller.principal;
+    const node::SignInConfig& sign_in = core.config.sign_in;
+    const bool has_passwords = !state.scram_users().is_empty() || sign_in.directory != nullptr;
+    std::vector<std::string> ways;
+    if (has_passwords) ways.emplace_back("password");
+    if (sign_in.tokens != nullptr) ways.emplace_back("token");
+    co_return web::json_answer(
+        json_object({{"user", principal.is_anonymous() ? "null" : json_string(principal.name)},
+                     {"ways", json_array(ways, json_string)},
+                     {"has_audit", json_bool(core.view->find(kAudit) != nullptr)},
+                     {"reads_audit", json_bool(reads_audit(*question))}}));
+}
+
+Task<Response> tell_access(const Question* question) {
+    if (!describes_cluster(*question)) co_return refuse_description();
+    auto access = co_await access_asked(question);
+    if (!access) co_return std::move(access).error();
+    node::Core& core = question->core();
+    std::string json;
+    const ReadTurns::Turn turn =
+        co_await question->context.turns.take(question->caller.principal.name);
+    co_await core.ports.spawn.offload([&] { json = access_json(*access, core.config.access); });
+    co_return web::json_answer(std::move(json));
+}
+
+Task<Response> test_access(const Question* question) {
+    const http::RequestHead& head = question->request.head;
+    const std::string* const user = head.parameter("user");
+    const std::string* const topic = head.parameter("topic");
+    const std::string* const word = head.parameter("operation");
+    const auto operation = word == nullptr ? std::nullopt : access::parse_operation(*word);
+    const auto possible = access::operations_on(ResourceType::kTopic);
+    if (user == nullptr || topic == nullptr ||
+        std::ranges::find(possible, operation) == possible.end()) {
+        co_return web::json_refusal(
+            400, "Name a user, an operation and a topic.",
+            "An example: /v1/access/test?user=ann&operation=read&topic=orders");
+    }
+    if (!describes_cluster(*question)) co_return refuse_description();
+    auto access = co_await access_asked(question);
+    if (!access) co_return std::move(access).error();
+    const std::string* const host = head.parameter("host");
+    const access::Caller tested{
+        .principal = {.name = *user},
+        .host = host == nullptr ? question->caller.host : access::normal_host(*host)};
+    const access::Policy& policy = question->core().config.access;
+    const access::Verdict verdict =
+        access->rules.verdict(policy, tested, *operation, ResourceType::kTopic, *topic);
+    // The rules do not decide about the logs that nodes keep for themselves.
+    const bool is_allowed =
+        kafka::may({access->rules, policy, tested}, *operation, ResourceType::kTopic, *topic);
+    const bool is_by_rules = is_allowed == verdict.is_allowed;
+    co_return web::json_answer(json_object(
+        {{"is_allowed", json_bool(is_allowed)},
+         {"reason", json_string(is_by_rules ? reason_name(verdict.reason) : "own topic")},
+         {"rule", is_by_rules && verdict.rule ? access::rule_json(*verdict.rule) : "null"}}));
+}
+
+}  // namespace dlog::console

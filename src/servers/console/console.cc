@@ -1,0 +1,107 @@
+#include "console/console.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "console/access_routes.h"
+#include "console/cluster_routes.h"
+#include "console/context.h"
+#include "console/files.h"
+#include "console/group_route.h"
+#include "console/reporter.h"
+#include "console/topic_routes.h"
+#include "port/clock.h"
+#include "web/json_answer.h"
+#include "web/user_client.h"
+
+namespace dlog::console {
+
+namespace {
+
+using http::Response;
+using port::Task;
+
+constexpr Duration kPatience = seconds(10);
+constexpr std::size_t kBodyBytesMax = 64 << 10;
+
+struct Entry {
+    std::string_view method;
+    std::string_view path;
+    Task<Response> (*answer)(const Question*);
+    std::size_t body_bytes_max = 0;
+};
+
+constexpr Entry kEntries[] = {
+    {"GET", "/v1/sign-in", tell_user},
+    {"GET", "/v1/cluster", tell_cluster},
+    {"GET", "/v1/cluster/past", tell_past},
+    {"GET", "/v1/groups/", tell_group},
+    {"POST", "/v1/topics", create_topic, kBodyBytesMax},
+    {"GET", "/v1/topics/", tell_topic},
+    {"PATCH", "/v1/topics/", alter_topic, kBodyBytesMax},
+    {"DELETE", "/v1/topics/", delete_topic},
+    {"GET", "/v1/access", tell_access},
+    {"GET", "/v1/access/test", test_access},
+};
+
+Task<Response> answer(Context* context, const Entry* entry, http::Request request,
+                      access::Caller caller) {
+    node::Core& core = context->core;
+    auto at = web::time_asked(request.head, core.ports.clock.wall_now());
+    if (!at) co_return std::move(at).error();
+    // It connects only if the route uses it.
+    web::UserClient client(core, caller, *request.gone);
+    const Question question{.context = *context,
+                            .request = request,
+                            .caller = caller,
+                            .cluster = client.cluster(),
+                            .rest = request.head.path.substr(entry->path.size()),
+                            .at = *at,
+                            .deadline = core.ports.clock.now() + kPatience};
+    Response response = co_await entry->answer(&question);
+    co_await client.close();
+    co_return response;
+}
+
+Task<Response> answer_with_file(http::Request request) {
+    co_return serve_file(request.head);
+}
+
+}  // namespace
+
+Console::Console(node::Core& home, const std::function<Duration()>& cpu_time)
+    : context_(std::make_unique<Context>(home)) {
+    for (node::Core* const core : home.shared.cores) core->parts.add<Reporter>(*core, cpu_time);
+}
+
+Console::~Console() = default;
+
+void Console::start() {
+    context_->watcher.start();
+}
+
+std::vector<web::Route> Console::routes() {
+    std::vector<web::Route> routes;
+    // The files have nothing of the cluster in them.
+    for (const char* const path : {"/", "/assets/"}) {
+        routes.push_back({.method = "GET",
+                          .path = path,
+                          .is_open = true,
+                          .answer = [](http::Request request, const auto& /*caller*/) {
+                              return answer_with_file(std::move(request));
+                          }});
+    }
+    for (const Entry& entry : kEntries) {
+        routes.push_back({.method = std::string(entry.method),
+                          .path = std::string(entry.path),
+                          .body_bytes_max = entry.body_bytes_max,
+                          .answer = [context = context_.get(), &entry](http::Request request,
+                                                                       access::Caller caller) {
+                              return answer(context, &entry, std::move(request), std::move(caller));
+                          }});
+    }
+    return routes;
+}
+
+}  // namespace dlog::console

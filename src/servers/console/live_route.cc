@@ -1,0 +1,232 @@
+#include "console/live_route.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/json.h"
+#include "base/result.h"
+#include "client/admin.h"
+#include "console/record_list.h"
+#include "console/record_search.h"
+#include "port/clock.h"
+#include "web/json_answer.h"
+#include "web/user_client.h"
+
+namespace dlog::console {
+
+using http::Response;
+using port::Task;
+
+namespace {
+
+constexpr std::int64_t kFirstRecords = 300;
+constexpr std::size_t kLaterRecords = 100;
+constexpr Duration kPace = seconds(1);
+/// New records are read for so long in each second. Those that are left then are only counted.
+constexpr Duration kReadMost = milliseconds(300);
+constexpr Duration kPatience = seconds(5);
+
+/// A search, and the records that it has found.
+class Finding {
+  public:
+    Finding(RecordSearch search, const Filter& filter, std::size_t count_max)
+        : search_(std::move(search)), filter_(filter), count_max_(count_max), list_(count_max) {}
+
+    /// With `takes_any`, it ends as soon as the list is full, even if other records are newer.
+    Task<client::Result<void>> go_on(client::Cluster& cluster, Instant until, bool takes_any) {
+        const RecordSearch::Visit visit = [this](std::int32_t partition,
+                                                 const record::Record& record) {
+            if (!filter_.takes(record)) return true;
+            ++found_;
+            // Timestamps need not be in order, so a partition also ends when it could fill the
+            // list.
+            return list_.add(partition, record) && ++found_in_[partition] < count_max_;
+        };
+        while (!search_.is_done() && cluster.ports().clock.now() < until &&
+               !(takes_any && list_.is_full())) {
+            DLOG_CO_TRY(co_await search_.step(cluster, &visit));
+        }
+        co_return client::Result<void>();
+    }
+
+    [[nodiscard]] const RecordSearch& search() const { return search_; }
+    [[nodiscard]] const RecordList& list() const { return list_; }
+    /// The records that were found and not kept, and the offsets that were not read.
+    [[nodiscard]] std::int64_t left_out() const {
+        return static_cast<std::int64_t>(found_ - list_.size()) + search_.unread();
+    }
+
+  private:
+    RecordSearch search_;
+    const Filter& filter_;
+    const std::size_t count_max_;
+    RecordList list_;
+    std::size_t found_ = 0;
+    std::map<std::int32_t, std::size_t> found_in_;
+};
+
+struct Wanted {
+    Filter filter;
+    std::size_t first_count = 0;
+};
+
+/// First it searches back until it has the newest records, and then it looks for new ones.
+class LiveStream final : public EventStream {
+  public:
+    LiveStream(const Question& question, OpenStreams::Place place, client::TopicInfoPtr topic,
+               Wanted wanted, const std::vector<OffsetRange>& ranges)
+        : EventStream(question.core(), std::move(place), question.request.gone),
+          turns_(question.context.turns),
+          caller_(question.caller),
+          topic_(std::move(topic)),
+          filter_(std::move(wanted.filter)),
+          is_past_(question.at.has_value()),
+          silent_count_(topic_->partitions.size() - ranges.size()) {
+        for (const OffsetRange& range : ranges) ends_[range.partition] = range.end;
+        first_.emplace(search_in(ranges), filter_, wanted.first_count);
+    }
+
+  private:
+    Task<std::optional<Instant>> produce() override {
+        const Instant next = core().ports.clock.now() + kPace;
+        web::UserClient client(core(), caller_, gone());
+        const auto sent = co_await send_news(client.cluster(), next);
+        co_await client.close();
+        if (gone().is_raised()) co_return std::nullopt;
+        if (!sent) send(json_object({{"error", json_string(sent.error().text())}}));
+        if (!sent || (is_past_ && !first_)) co_return std::nullopt;
+        co_return next;
+    }
+
+    Task<client::Result<void>> send_news(client::Cluster& cluster, Instant until) {
+        const Instant deadline = core().ports.clock.now() + kPatience;
+        DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
+                           co_await cluster.shape_of(topic_->name, deadline));
+        if (topic->id != topic_->id) {
+            co_return unexpected(
+                client::Error{.kind = client::ErrorKind::kRefused,
+                              .detail = "the topic was deleted, and another one has its name"});
+        }
+        if (first_) co_return co_await send_first(cluster, until);
+        const std::vector<OffsetRange> ranges =
+            co_await ranges_of(cluster, topic, std::nullopt, deadline);
+        const std::size_t silent_before =
+            std::exchange(silent_count_, topic->partitions.size() - ranges.size());
+        Finding later(search_in(new_parts_of(ranges)), filter_, kLaterRecords);
+        DLOG_CO_TRY(co_await later.go_on(cluster, core().ports.clock.now() + kReadMost, true));
+        if (later.list().size() > 0 || later.left_out() > 0 || silent_count_ != silent_before) {
+            send_event(false, later.list().json(), later.left_out(), 0);
+        }
+        co_return client::Result<void>();
+    }
+
+    Task<client::Result<void>> send_first(client::Cluster& cluster, Instant until) {
+        DLOG_CO_TRY(co_await first_->go_on(cluster, until, false));
+        const RecordList& list = first_->list();
+        const bool is_done = first_->search().is_done();
+        const bool has_changed = std::exchange(sent_version_, list.version()) != list.version();
+        send_event(has_changed, has_changed ? list.json() : "[]", 0,
+                   is_done ? 0 : first_->search().unread());
+        if (is_done) first_.reset();
+        co_return client::Result<void>();
+    }
+
+    /// Each time another partition comes first, since there may be more news than is read.
+    std::vector<OffsetRange> new_parts_of(std::vector<OffsetRange> ranges) {
+        for (OffsetRange& range : ranges) {
+            Offset& end = ends_[range.partition];
+            range.first = std::max(range.first, end);
+            end = std::max(range.end, end);
+        }
+        if (!ranges.empty())
+            std::ranges::rotate(
+                ranges, ranges.begin() + static_cast<std::ptrdiff_t>(round_++ % ranges.size()));
+        return ranges;
+    }
+
+    RecordSearch search_in(const std::vector<OffsetRange>& ranges) const {
+        return {turns_, caller_.principal.name, topic_->name, ranges};
+    }
+
+    void send_event(bool begins, std::string records, std::int64_t passed_over,
+                    std::int64_t unsearched) {
+        send(json_object({{"begins", json_bool(begins)},
+                          {"records", std::move(records)},
+                          {"passed_over", std::to_string(passed_over)},
+                          {"unsearched", std::to_string(unsearched)},
+                          {"silent_partitions", std::to_string(silent_count_)}}));
+    }
+
+    ReadTurns& turns_;
+    const access::Caller caller_;
+    const client::TopicInfoPtr topic_;
+    const Filter filter_;
+    const bool is_past_;
+    /// The partitions whose leader did not answer the last time.
+    std::size_t silent_count_;
+    /// By partition: records from here on are new.
+    std::map<std::int32_t, Offset> ends_;
+    /// The search for the newest records, until it is done.
+    std::optional<Finding> first_;
+    std::optional<std::uint64_t> sent_version_;  ///< of its list
+    std::size_t round_ = 0;
+};
+
+/// An empty answer would look as if nothing had been written by then.
+bool has_lost_all(const std::vector<OffsetRange>& ranges) {
+    return std::ranges::all_of(ranges,
+                               [](const OffsetRange& range) { return range.first == range.end; }) &&
+           std::ranges::any_of(ranges,
+                               [](const OffsetRange& range) { return range.first > Offset{0}; });
+}
+
+Task<Response> refuse_too_early(const Question* question, std::string name,
+                                std::vector<OffsetRange> ranges) {
+    std::vector<std::int32_t> partitions;
+    for (const OffsetRange& range : ranges) partitions.push_back(range.partition);
+    const auto oldest = co_await client::list_offsets(
+        question->cluster, name, std::move(partitions), Timestamp{0}, question->deadline);
+    if (!oldest) co_return web::refusal_of(oldest.error());
+    Timestamp earliest = question->core().ports.clock.wall_now();
+    for (const client::ListedOffset& one : *oldest) {
+        if (one.offset != kNoOffset) earliest = std::min(earliest, one.timestamp);
+    }
+    co_return web::too_early(
+        "The topic has records", earliest,
+        "Its settings retention.ms and retention.bytes say how long they are kept.");
+}
+
+}  // namespace
+
+Task<Response> follow_topic(const Question* question, std::string name) {
+    const std::string* const find = question->request.head.parameter("find");
+    if (find != nullptr && find->size() > Filter::kBytesMax) {
+        co_return web::json_refusal(
+            400, "find has at most " + std::to_string(Filter::kBytesMax) + " bytes.");
+    }
+    auto limit = number_asked(*question, "limit", kFirstRecords, kFirstRecords);
+    if (!limit) co_return std::move(limit).error();
+    Wanted wanted{Filter(find == nullptr ? "" : *find), static_cast<std::size_t>(*limit)};
+    if (!web::may(question->core(), question->caller, access::Operation::kRead,
+                  access::ResourceType::kTopic, name)) {
+        co_return web::refusal_of(
+            client::broker_error(protocol::ErrorCode::kTopicAuthorizationFailed, "topic " + name));
+    }
+    OpenStreams::Place place = question->context.streams.enter(question->caller.principal.name);
+    if (place == nullptr) co_return OpenStreams::refusal();
+    const auto topic = co_await question->cluster.shape_of(name, question->deadline);
+    if (!topic) co_return web::refusal_of(topic.error());
+    const std::vector<OffsetRange> ranges =
+        co_await ranges_of(question->cluster, *topic, question->at, question->deadline);
+    if (question->at && has_lost_all(ranges))
+        co_return co_await refuse_too_early(question, name, ranges);
+    co_return EventStream::respond(std::make_unique<LiveStream>(*question, std::move(place), *topic,
+                                                                std::move(wanted), ranges));
+}
+
+}  // namespace dlog::console

@@ -1,0 +1,341 @@
+#include "console/topic_routes.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/json.h"
+#include "base/result.h"
+#include "client/admin.h"
+#include "client/descriptions.h"
+#include "client/overview.h"
+#include "client/topic_check.h"
+#include "console/live_route.h"
+#include "kafka/internal_topics.h"
+#include "metadata/topic_name.h"
+#include "port/clock.h"
+#include "sasl/json.h"
+#include "web/json_answer.h"
+#include "web/user_client.h"
+
+namespace dlog::console {
+
+using access::Operation;
+using http::Response;
+using port::Task;
+using protocol::ErrorCode;
+
+namespace {
+
+constexpr std::int64_t kHourMs = 3'600'000;
+constexpr std::int64_t kHoursMax = 24 * 366 * 10;
+constexpr std::int64_t kStepsMax = 200;
+
+// ---- Describing
+
+/// The history has neither replicas, nor the settings that the topic took from its node.
+Task<Response> tell_earlier(const Question* question, std::string name) {
+    auto looks = co_await looks_asked(question);
+    if (!looks) co_return std::move(looks).error();
+    const auto may_do = [&](Operation operation) {
+        return web::may(question->core(), question->caller, operation, access::ResourceType::kTopic,
+                        name);
+    };
+    if (!may_do(Operation::kDescribe) || !may_do(Operation::kDescribeConfigs)) {
+        co_return web::refusal_of(
+            client::broker_error(ErrorCode::kTopicAuthorizationFailed, "topic " + name));
+    }
+    const monitor::Look& look = *looks->now;
+    const auto place = look.topics->find(name);
+    if (!place) co_return web::json_refusal(404, "There was no such topic at that time.");
+    const monitor::Topic& topic = look.topics->all()[*place];
+    client::TopicInfo info{.name = name, .id = topic.id};
+    client::TopicDescription described;
+    for (const monitor::PartitionLook& partition : look.partitions_of(topic)) {
+        info.partitions.push_back({.leader = partition.leader});
+        described.first.push_back({.offset = partition.first});
+        described.last.push_back({.offset = partition.end});
+    }
+    described.topic = std::make_shared<const client::TopicInfo>(std::move(info));
+    for (const auto& [key, value] : *topic.settings)
+        described.settings.push_back({key, value, client::ConfigOrigin::kTopic});
+    co_return web::json_answer(client::topic_json(described));
+}
+
+/// Counts the records that were written before given times, by the time index of each partition.
+class TimeCounts {
+  public:
+    TimeCounts(const Question& question, client::TopicInfoPtr topic, std::vector<Timestamp> times)
+        : question_(question),
+          topic_(std::move(topic)),
+          times_(std::move(times)),
+          counts_(times_.size()) {}
+
+    /// Returns one count for each time. Only their differences mean anything.
+    Task<client::Result<std::vector<std::int64_t>>> count() {
+        ends_ = co_await offsets_at(client::kLatestOffset);
+        DLOG_CO_TRY(co_await count_at(0));
+        DLOG_CO_TRY(co_await count_at(times_.size() - 1));
+        DLOG_CO_TRY(co_await count_between(0, times_.size() - 1));
+        co_return counts_;
+    }
+
+  private:
+    using Offsets = std::map<client::PartitionName, Offset>;
+
+    Task<Offsets> offsets_at(Timestamp time) {
+        co_return co_await client::offsets_everywhere(question_.cluster, {&topic_, 1}, time,
+                                                      question_.deadline);
+    }
+
+    Task<client::Result<void>> count_at(std::size_t i) {
+        const Offsets later = co_await offsets_at(times_[i]);
+        for (const auto& [partition, end] : ends_) {
+            const auto found = later.find(partition);
+            if (found == later.end()) {
+                co_return unexpected(client::Error{.kind = client::ErrorKind::kTimedOut,
+                                                   .detail = "times of topic " + topic_->name});
+            }
+            counts_[i] += (found->second == kNoOffset ? end : std::min(found->second, end)).value;
+        }
+        co_return client::Result<void>();
+    }
+
+    /// A stretch of time without records takes no further question.
+    Task<client::Result<void>> count_between(std::size_t from, std::size_t to) {
+        if (counts_[from] == counts_[to]) {
+            for (std::size_t i = from; i < to; ++i) counts_[i] = counts_[to];
+        } else if (to - from > 1) {
+            const std::size_t middle = (from + to) / 2;
+            DLOG_CO_TRY(co_await count_at(middle));
+            DLOG_CO_TRY(co_await count_between(from, middle));
+            DLOG_CO_TRY(co_await count_between(middle, to));
+        }
+        co_return client::Result<void>();
+    }
+
+    const Question& question_;
+    const client::TopicInfoPtr topic_;
+    const std::vector<Timestamp> times_;
+    Offsets ends_;
+    std::vector<std::int64_t> counts_;
+};
+
+Task<Answered<Response>> tell_times(const Question* question, std::string name) {
+    DLOG_CO_TRY_ASSIGN(const std::int64_t hours, number_asked(*question, "hours", 24, kHoursMax));
+    DLOG_CO_TRY_ASSIGN(const std::int64_t steps, number_asked(*question, "steps", 96, kStepsMax));
+    const auto topic = co_await question->cluster.shape_of(name, question->deadline);
+    if (!topic) co_return web::refusal_of(topic.error());
+    // Steps end at round times, and the last one has the time that is asked about.
+    const std::int64_t step_ms = hours * kHourMs / steps;
+    const Timestamp until = question->at.value_or(question->core().ports.clock.wall_now());
+    const std::int64_t from_ms = (until.ms / step_ms + 1 - steps) * step_ms;
+    std::vector<Timestamp> times;
+    for (std::int64_t i = 0; i <= steps; ++i)
+        times.push_back({std::clamp<std::int64_t>(from_ms + i * step_ms, 0, until.ms + 1)});
+    TimeCounts counter(*question, *topic, std::move(times));
+    const auto counts = co_await counter.count();
+    if (!counts) co_return web::refusal_of(counts.error());
+    std::vector<std::string> records;
+    // Retention may take records between two questions.
+    for (std::size_t i = 1; i < counts->size(); ++i)
+        records.push_back(
+            std::to_string(std::max<std::int64_t>((*counts)[i] - (*counts)[i - 1], 0)));
+    co_return web::json_answer(json_object({{"from_ms", std::to_string(from_ms)},
+                                            {"step_ms", std::to_string(step_ms)},
+                                            {"records", json_array(records)}}));
+}
+
+// ---- Changing
+
+struct Change {
+    sasl::Json body;
+    bool is_dry_run = false;
+};
+
+/// A wrong word must not turn a dry run into a change.
+Answered<bool> is_dry_run(const Question& question) {
+    if (question.at) return unexpected(web::json_refusal(400, "The past cannot be changed."));
+    for (const auto& [name, value] : question.request.head.query) {
+        if (name == "id" || (name == "dry_run" && (value == "true" || value == "false"))) continue;
+        return unexpected(web::json_refusal(400, "The parameter " + name + " is not understood.",
+                                            "A change is only checked with dry_run=true."));
+    }
+    const std::string* const value = question.request.head.parameter("dry_run");
+    return value != nullptr && *value == "true";
+}
+
+Answered<Change> change_in(const Question& question) {
+    DLOG_TRY_ASSIGN(const bool is_dry, is_dry_run(question));
+    auto body = sasl::Json::parse(question.request.body);
+    if (!body) return unexpected(web::json_refusal(400, "The body is no JSON object."));
+    return Change{*std::move(body), is_dry};
+}
+
+Answered<std::vector<std::string>> texts_in(const sasl::Json& body, const std::string& name) {
+    if (!body.has(name)) return std::vector<std::string>();
+    if (auto texts = body.texts(name)) return *std::move(texts);
+    return unexpected(web::json_refusal(400, name + " is a list of texts."));
+}
+
+Answered<std::vector<std::pair<std::string, std::string>>> settings_in(const sasl::Json& body) {
+    DLOG_TRY_ASSIGN(const std::vector<std::string> texts, texts_in(body, "config"));
+    std::vector<std::pair<std::string, std::string>> settings;
+    for (const std::string& text : texts) {
+        const std::size_t equals = text.find('=');
+        if (equals == text.npos)
+            return unexpected(web::json_refusal(400, '"' + text + "\" is not KEY=VALUE.",
+                                                "An example: retention.ms=86400000"));
+        settings.emplace_back(text.substr(0, equals), text.substr(equals + 1));
+    }
+    return settings;
+}
+
+/// Returns -1, the node's default, if the member is missing.
+Answered<std::int16_t> count_in(const sasl::Json& body, const std::string& name,
+                                std::int16_t most) {
+    if (!body.has(name)) return -1;
+    const double number = body.number(name).value_or(0);
+    if (number >= 1 && number <= most && number == std::floor(number))
+        return static_cast<std::int16_t>(number);
+    return unexpected(web::json_refusal(
+        400, name + " is a whole number from 1 to " + std::to_string(most) + '.'));
+}
+
+Response outcome_of(const client::Result<void>& result, const std::string& name, bool is_dry) {
+    if (!result) return web::refusal_of(result.error());
+    return web::json_answer(
+        json_object({{"name", json_string(name)}, {"is_dry_run", json_bool(is_dry)}}));
+}
+
+client::Result<void> only_one(client::Result<std::vector<client::TopicOutcome>> outcomes) {
+    if (!outcomes) return unexpected(std::move(outcomes).error());
+    if (outcomes->size() == 1) return outcomes->front().result;
+    return unexpected(client::Error{.kind = client::ErrorKind::kBadResponse, .detail = "topics"});
+}
+
+Task<Answered<Response>> create(const Question* question) {
+    DLOG_CO_TRY_ASSIGN(const Change change, change_in(*question));
+    client::NewTopic topic{.name = change.body.text("name").value_or("")};
+    DLOG_CO_TRY_ASSIGN(topic.partition_count, count_in(change.body, "partitions", 10'000));
+    DLOG_CO_TRY_ASSIGN(topic.replication_factor, count_in(change.body, "replication_factor", 16));
+    DLOG_CO_TRY_ASSIGN(topic.configs, settings_in(change.body));
+    client::Cluster& cluster = question->cluster;
+    if (change.is_dry_run)
+        co_return outcome_of(co_await client::check_new_topic(cluster, topic, question->deadline),
+                             topic.name, true);
+    std::vector<client::NewTopic> topics(1, topic);
+    co_return outcome_of(
+        only_one(co_await client::create_topics(cluster, std::move(topics), question->deadline)),
+        topic.name, false);
+}
+
+Task<Answered<Response>> alter(const Question* question) {
+    DLOG_CO_TRY_ASSIGN(const Change change, change_in(*question));
+    DLOG_CO_TRY_ASSIGN(const auto settings, settings_in(change.body));
+    DLOG_CO_TRY_ASSIGN(const auto deleted, texts_in(change.body, "delete_config"));
+    std::vector<client::SettingChange> changes;
+    for (const auto& [name, value] : settings) changes.push_back({name, value});
+    for (const std::string& name : deleted) changes.push_back({name, std::nullopt});
+    if (changes.empty())
+        co_return web::json_refusal(400,
+                                    "There is nothing to alter: give config or delete_config.");
+    const std::string& name = question->rest;
+    co_return outcome_of(co_await client::alter_settings(
+                             question->cluster, {client::ConfigTarget::Kind::kTopic, name},
+                             std::move(changes), change.is_dry_run, question->deadline),
+                         name, change.is_dry_run);
+}
+
+/// The groups that have committed offsets of the topic, as far as the user sees them.
+Task<std::vector<std::string>> readers_of(const Question* question, std::string name) {
+    const monitor::LookPtr look = (co_await question->context.watcher.look()).now;
+    const monitor::Sight sight = sight_of(question->core(), question->caller);
+    const auto place = look->topics->find(name);
+    std::vector<std::string> readers;
+    for (const monitor::GroupLook& group : *look->groups) {
+        const bool reads = std::ranges::any_of(
+            group.commits, [&](const monitor::Commit& commit) { return commit.topic == place; });
+        if (reads && sight.sees_group(group.id)) readers.push_back(group.id);
+    }
+    co_return readers;
+}
+
+Task<Answered<std::string>> id_of(const Question* question) {
+    const auto topic = co_await question->cluster.shape_of(question->rest, question->deadline);
+    if (!topic) co_return unexpected(web::refusal_of(topic.error()));
+    co_return client::topic_id_text((*topic)->id);
+}
+
+Task<Answered<Response>> remove(const Question* question) {
+    DLOG_CO_TRY_ASSIGN(const bool is_dry, is_dry_run(*question));
+    client::Cluster& cluster = question->cluster;
+    const std::string& name = question->rest;
+    if (metadata::is_internal_topic(name))
+        co_return web::json_refusal(400, kafka::kInternalTopicText);
+    if (!question->core().config.delete_topic_enable)
+        co_return web::json_refusal(400, "delete.topic.enable is false on this node.");
+    if (const std::string* const wanted = question->request.head.parameter("id")) {
+        DLOG_CO_TRY_ASSIGN(const std::string id, co_await id_of(question));
+        if (*wanted != id)
+            co_return web::json_refusal(409, "This is another topic of the same name.",
+                                        "Look at it first.");
+    }
+    if (!is_dry) {
+        co_return outcome_of(only_one(co_await client::delete_topics(cluster, std::vector(1, name),
+                                                                     question->deadline)),
+                             name, false);
+    }
+    const auto checked = co_await client::check_topic_deletion(cluster, name, question->deadline);
+    if (!checked) co_return web::refusal_of(checked.error());
+    DLOG_CO_TRY_ASSIGN(const std::string id, co_await id_of(question));
+    const std::vector<std::string> groups = co_await readers_of(question, name);
+    co_return web::json_answer(json_object({{"name", json_string(name)},
+                                            {"is_dry_run", "true"},
+                                            {"id", json_string(id)},
+                                            {"groups", json_array(groups, json_string)}}));
+}
+
+Task<Response> either(Task<Answered<Response>> answer) {
+    Answered<Response> answered = co_await std::move(answer);
+    co_return answered ? *std::move(answered) : std::move(answered).error();
+}
+
+}  // namespace
+
+Task<Response> tell_topic(const Question* question) {
+    const std::size_t slash = std::min(question->rest.find('/'), question->rest.size());
+    const std::string name = question->rest.substr(0, slash);
+    const std::string_view below = std::string_view(question->rest).substr(slash);
+    if (below == "/times") co_return co_await either(tell_times(question, name));
+    if (below == "/live") co_return co_await follow_topic(question, name);
+    if (!below.empty() || name.empty())
+        co_return web::json_refusal(404, "There is no such path.",
+                                    "There are /v1/topics/NAME, NAME/times and NAME/live.");
+    if (question->at) co_return co_await tell_earlier(question, name);
+    const auto described =
+        co_await client::describe_topic(question->cluster, name, question->deadline);
+    co_return described ? web::json_answer(client::topic_json(*described))
+                        : web::refusal_of(described.error());
+}
+
+Task<Response> create_topic(const Question* question) {
+    return either(create(question));
+}
+
+Task<Response> alter_topic(const Question* question) {
+    return either(alter(question));
+}
+
+Task<Response> delete_topic(const Question* question) {
+    return either(remove(question));
+}
+
+}  // namespace dlog::console
