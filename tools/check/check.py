@@ -15,6 +15,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import form  # noqa: E402
 import layers  # noqa: E402
+import page  # noqa: E402
 import paths  # noqa: E402
 import ratchets  # noqa: E402
 import rooms  # noqa: E402
@@ -27,6 +28,7 @@ CHECKS = {
     "rooms": rooms.check,
     "paths": paths.check,
     "format": form.check,
+    "page": page.check,
     "tidy": tidy.check,
 }
 

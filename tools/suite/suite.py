@@ -44,9 +44,9 @@ def build() -> Outcome:
 
 @group(minutes=1)
 def checks() -> Outcome:
-    """layers, ratchets, rooms, paths, format, and the tests of the tools and of the message schemas"""
+    """layers, ratchets, rooms, paths, format, the console's sources, and the tests of the tools and the schemas"""
     tests = programs.pytest("tools") + programs.pytest("src/format/protocol")
-    return programs.checks("layers", "ratchets", "rooms", "paths", "format") + tests
+    return programs.checks("layers", "ratchets", "rooms", "paths", "format", "page") + tests
 
 
 @group(minutes=1)
@@ -71,6 +71,12 @@ def clients() -> Outcome:
 def faults() -> Outcome:
     """kill -9 under load, hostile bytes on raw sockets"""
     return programs.pytest_files("tests/faults", at_once=2)
+
+
+@group(minutes=2)
+def console() -> Outcome:
+    """the console's routes, and its page in Chromium, on one node and on three"""
+    return programs.pytest_files("tests/console", "-m", "not nightly", at_once=3)
 
 
 @group(minutes=0.5)
@@ -163,6 +169,12 @@ def more_clients() -> Outcome:
     """what `clients` shows with one client, with the others, and with Apache Kafka as the broker of ours"""
     built = programs.build("release", "dlog")
     return built + programs.pytest_files("tests/clients", "-m", "nightly", at_once=3, name="-nightly")
+
+
+@group(minutes=10, is_nightly=True)
+def more_console() -> Outcome:
+    """what viewers cost with 10,000 topics, and a page that follows a busy topic for as many records as hours bring"""
+    return programs.build("release", "dlog") + programs.pytest("tests/console", "-m", "nightly", name="-nightly")
 
 
 @group(minutes=10, is_nightly=True)
