@@ -16,11 +16,13 @@ port::Task<bool> Incoming::read() {
     is_reading_ = true;
     std::vector<std::uint8_t> chunk(kChunkBytes);
     const auto count = co_await connection_.read(chunk);
-    has_ended_ = !count || *count == 0;
-    if (!has_ended_) unread.append(reinterpret_cast<const char*>(chunk.data()), *count);
+    const bool has_come = count && *count > 0;
+    if (has_come) unread.append(reinterpret_cast<const char*>(chunk.data()), *count);
+    has_ended_ = !has_come;
     is_reading_ = false;
+    // The next request may begin, and read again, before this returns.
     changed_.notify_all();
-    co_return !has_ended_;
+    co_return has_come;
 }
 
 port::Task<bool> Incoming::more() {
@@ -33,7 +35,7 @@ void Incoming::watch(port::Spawn& spawn, port::Clock& clock,
                      std::shared_ptr<port::StopSignal> gone) {
     is_watching_ = true;
     // Requests that a client has sent already show that it is still there.
-    if (ahead_.held() > 0 || has_ended_ || !unread.empty()) return;
+    if (is_reading_ || has_ended_ || !unread.empty()) return;
     spawn.spawn(read_ahead(ahead_.enter(), this, &clock, std::move(gone)));
 }
 

@@ -1,5 +1,6 @@
 #include "http/server.h"
 
+#include <algorithm>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -72,13 +73,36 @@ port::Task<bool> send_response(Line line, Response response, bool is_head_only, 
     co_return co_await send_stream(line, response.stream.get(), in_chunks) && keeps_alive;
 }
 
+std::string host_of(const port::Connection& connection) {
+    return connection.peer().substr(0, connection.peer().rfind(':'));
+}
+
 }  // namespace
 
 void Server::serve(port::ConnectionPtr connection, std::unique_ptr<Handler> handler) {
     // Dropping it closes it.
-    if (gate_.is_closed() || connections_.size() >= kConnectionsMax) return;
+    if (gate_.is_closed()) return;
+    if (connections_.size() >= kConnectionsMax && !make_room_for(host_of(*connection))) return;
     ports_.spawn.spawn(serve_all(
         gate_.enter(), {.connection = std::move(connection), .handler = std::move(handler)}));
+}
+
+bool Server::make_room_for(const std::string& host) {
+    const auto size_of = [](const auto& entry) { return entry.second.size(); };
+    const auto largest = std::ranges::max_element(by_host_, {}, size_of);
+    const auto own = by_host_.find(host);
+    if (size_of(*largest) <= (own == by_host_.end() ? 0 : size_of(*own)) + 1) return false;
+    port::Connection* const connection = *largest->second.begin();
+    forget(connection);
+    connection->close();
+    return true;
+}
+
+void Server::forget(port::Connection* connection) {
+    if (connections_.erase(connection) == 0) return;
+    const auto own = by_host_.find(host_of(*connection));
+    own->second.erase(connection);
+    if (own->second.empty()) by_host_.erase(own);
 }
 
 void Server::close() {
@@ -96,13 +120,14 @@ port::Task<void> Server::drain() {
 
 port::Task<void> Server::serve_all([[maybe_unused]] port::Gate::Hold hold, Client client) {
     connections_.insert(client.connection.get());
+    by_host_[host_of(*client.connection)].insert(client.connection.get());
     Incoming incoming(*client.connection);
     client.incoming = &incoming;
     bool is_open = co_await serve_one(&client);
     while (is_open && !gate_.is_closed() && co_await await_request(&client)) {
         is_open = co_await serve_one(&client);
     }
-    connections_.erase(client.connection.get());
+    forget(client.connection.get());
     client.connection->close();
     co_await incoming.finished();
 }

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <expected>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -46,7 +47,8 @@ class Handler {
 
 /// Belongs to one core. A request's head has to be there kTimeout after its first byte, or after
 /// the connection came, and its body kTimeout later; a connection that is kept open may rest for
-/// kIdleMost. At most kConnectionsMax are open: further ones are closed at once.
+/// kIdleMost. At most kConnectionsMax are open: beyond that, the address that has the most loses
+/// one.
 class Server {
   public:
     static constexpr std::size_t kHeadBytesMax = 16 << 10;
@@ -71,6 +73,9 @@ class Server {
         std::unique_ptr<Handler> handler;
         Incoming* incoming = nullptr;
     };
+    /// Returns false if no other address has more connections than its share.
+    [[nodiscard]] bool make_room_for(const std::string& host);
+    void forget(port::Connection* connection);
     /// `hold` comes first so that it is dropped last.
     port::Task<void> serve_all(port::Gate::Hold hold, Client client);
     /// Returns false when the connection is of no further use.
@@ -84,6 +89,8 @@ class Server {
     const port::Ports& ports_;
     port::Gate gate_;
     std::set<port::Connection*> connections_;
+    /// The same connections, by their peers' addresses. No set is empty.
+    std::map<std::string, std::set<port::Connection*>> by_host_;
 };
 
 }  // namespace dlog::http

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -36,6 +37,11 @@ struct Pages {
         if (path == "/page" && request.head.method != "GET") co_return method_not_allowed("GET");
         if (path == "/page") co_return Response{.body = "hello\n"};
         if (path == "/echo") co_return Response{.body = std::move(request.body)};
+        if (path == "/wait") {
+            (void)co_await request.gone->pause_for(*clock, seconds(100));
+            co_await port::sleep_for(*clock, milliseconds(1));
+            has_missed_client = request.gone->is_raised();
+        }
         if (path == "/count" || path == "/break") {
             Response response{.body = "from "};
             response.stream = std::make_unique<Countdown>(path == "/break");
@@ -43,12 +49,15 @@ struct Pages {
         }
         co_return refusal(404);
     }
+    port::Clock* clock = nullptr;
     int requests = 0;
+    bool has_missed_client = false;
 };
 
 struct Exchange {
     std::vector<std::string> pieces;  ///< sent one after another, a millisecond apart
     std::string answer;
+    bool hangs_up = false;  ///< without reading
     bool is_done = false;
 };
 
@@ -80,6 +89,7 @@ port::Task<void> accept_for([[maybe_unused]] port::Gate::Hold hold, Server& serv
 
 port::Task<void> serve_for(port::Ports& ports, Pages& pages, Duration span, bool& is_stopped) {
     Server server(ports);
+    pages.clock = &ports.clock;
     const auto listener = co_await ports.net.listen({"web", 80});
     REQUIRE(listener.has_value());
     port::Gate accepting;
@@ -103,7 +113,7 @@ port::Task<void> ask(port::Ports& ports, Exchange& exchange) {
         co_await port::sleep_for(ports.clock, milliseconds(1));
     }
     std::uint8_t chunk[256];
-    for (;;) {
+    while (!exchange.hangs_up) {
         const auto count = co_await (*connection)->read(chunk);
         if (!count || *count == 0) break;
         exchange.answer += as_text(ByteView(chunk, *count));
@@ -213,6 +223,44 @@ TEST_CASE("a client that says nothing is let go after a while") {
     CHECK(answer_to({"GET /page HTTP/1.1\r\n\r\n"}, &took).ends_with("hello\n"));
     CHECK(took >= Server::kIdleMost);
     CHECK(took < Server::kIdleMost + seconds(5));
+}
+
+TEST_CASE("each request of a connection learns that its client has gone") {
+    for (const std::size_t earlier : {0, 1, 2, 3}) {
+        CAPTURE(earlier);
+        Pages pages;
+        Exchange exchange{.pieces = {earlier, "GET /page HTTP/1.1\r\n\r\n"}, .hangs_up = true};
+        exchange.pieces.push_back(get("/wait"));
+        bool is_stopped = false;
+        sim::World world(3);
+        sim::Host& web = world.add_host("web");
+        sim::Host& client = world.add_host("client");
+        web.ports().spawn.spawn(serve_for(web.ports(), pages, seconds(20), is_stopped));
+        client.ports().spawn.spawn(ask(client.ports(), exchange));
+        CHECK(world.run_until([&] { return pages.has_missed_client; }, seconds(10)));
+        CHECK(world.run_until([&] { return is_stopped; }, seconds(200)));
+    }
+}
+
+TEST_CASE("an address that has taken all connections does not keep another one out") {
+    Pages pages;
+    std::vector<Exchange> silent(Server::kConnectionsMax + 5);
+    Exchange probe{.pieces = {get("/page")}};
+    bool is_stopped = false;
+    sim::World world(4);
+    sim::Host& web = world.add_host("web");
+    sim::Host& greedy = world.add_host("greedy");
+    sim::Host& client = world.add_host("client");
+    web.ports().spawn.spawn(serve_for(web.ports(), pages, seconds(5), is_stopped));
+    for (Exchange& exchange : silent) greedy.ports().spawn.spawn(ask(greedy.ports(), exchange));
+    world.run_for(seconds(1));
+    CHECK(std::ranges::count(silent, true, &Exchange::is_done) == 5);
+    client.ports().spawn.spawn(ask(client.ports(), probe));
+    world.run_for(seconds(1));
+    CHECK(probe.answer.ends_with("hello\n"));
+    CHECK(std::ranges::count(silent, true, &Exchange::is_done) == 6);
+    world.run_for(seconds(5));
+    CHECK(is_stopped);
 }
 
 TEST_CASE("a stop does not wait for a client that holds its connection") {
