@@ -145,5 +145,34 @@ TEST_CASE("of a flood of refusals most are counted") {
     cluster.stop();
 }
 
+Task<ErrorCode> delete_topics(Wire& wire, std::vector<std::string> names) {
+    protocol::DeleteTopicsRequest deletion;
+    for (std::string& name : names) deletion.topics.emplace_back().name = std::move(name);
+    deletion.timeout_ms = 1'000;
+    const auto deleted = co_await call(wire, 6, std::move(deletion));
+    co_return deleted.message.responses.at(0).error_code;
+}
+
+Task<void> hide_a_change_in_a_flood(Wire& wire) {
+    co_await create_topic(wire, "orders", 1);
+    co_await add_rule(&wire, "orders", access::Operation::kDelete);
+    std::vector<std::string> names{std::string(9'000, 'x')};
+    for (int i = 0; i < 500; ++i) {
+        const ErrorCode error = co_await delete_topics(wire, names);
+        CHECK(error == ErrorCode::kTopicAuthorizationFailed);
+    }
+    names.emplace_back("orders");
+    (void)co_await delete_topics(wire, names);
+}
+
+TEST_CASE("changes that are refused do not fill the disk, nor hide one that is allowed") {
+    Cluster cluster;
+    cluster.run(hide_a_change_in_a_flood);
+    const std::string text = text_of_audit(cluster);
+    CHECK(text.size() < 200'000);
+    CHECK(has(text, R"("action":"DeleteTopics","resources":"topic:orders, topic:xxx)"));
+    cluster.stop();
+}
+
 }  // namespace
 }  // namespace dlog::broker

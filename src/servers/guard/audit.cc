@@ -20,8 +20,10 @@ using port::Task;
 
 namespace {
 
-/// The most events that no request waits for, in a second of one core.
+/// The most sign-ins and refusals in a second of one core, and the bytes that a client chooses in
+/// each of their texts.
 constexpr std::uint32_t kNotedMost = 100;
+constexpr std::size_t kNotedBytesMost = 300;
 constexpr std::size_t kEntriesOfBatch = 500;
 /// A larger change of access is written as null: its record would be too large for the topic.
 constexpr std::size_t kChangeBytesMost = 256 << 10;
@@ -45,7 +47,10 @@ bool Audit::is_on() const {
 }
 
 void Audit::note(const AuditEvent& event) {
-    if (!is_on()) return;
+    if (is_on()) (void)add_bounded(event);
+}
+
+bool Audit::add_bounded(AuditEvent event) {
     const Instant now = core_.ports.clock.now();
     if (now - second_began_ >= seconds(1)) {
         second_began_ = now;
@@ -53,10 +58,13 @@ void Audit::note(const AuditEvent& event) {
     }
     if (taken_ >= kNotedMost) {
         ++passed_over_;
-        return;
+        return false;
     }
     ++taken_;
+    event.client_id = event.client_id.substr(0, kNotedBytesMost);
+    event.resources = event.resources.substr(0, kNotedBytesMost);
     add(event);
+    return true;
 }
 
 Task<void> Audit::write(AuditEvent event) {
@@ -64,7 +72,11 @@ Task<void> Audit::write(AuditEvent event) {
     const bool has_removed = event.access != nullptr && (!event.access->removed.rules.empty() ||
                                                          !event.access->removed.users.empty());
     if (!is_on() && !has_removed) co_return;
-    add(event);
+    if (!event.is_refused) {
+        add(event);
+    } else if (!add_bounded(event)) {
+        co_return;
+    }
     const std::uint64_t number = next_added_ - 1;
     while (next_written_ <= number) co_await written_.wait();
 }

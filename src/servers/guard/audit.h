@@ -28,6 +28,9 @@ struct AuditEvent {
     std::string_view outcome = {};    ///< `done`, or why not.
     /// Set for a request about users, roles or rules, even if it has changed nothing.
     const access::Change* access = nullptr;
+    /// A change of which the rules have allowed nothing. Anybody can ask for such, so it is bounded
+    /// like what is noted.
+    bool is_refused = false;
 };
 
 /// Writes one core's events to the audit topic as JSON, one record each, a batch at a time. A
@@ -40,7 +43,8 @@ class Audit {
 
     /// The cluster has rules or users.
     [[nodiscard]] bool is_on() const;
-    /// Written soon. Of a flood of events most are only counted, and the next one says how many.
+    /// Written soon, with long texts cut. Of a flood of events most are only counted, and the next
+    /// one says how many.
     void note(const AuditEvent& event);
     /// Returns once the event is written; after kPatience in any case, with a line in the log.
     [[nodiscard]] port::Task<void> write(AuditEvent event);
@@ -51,6 +55,8 @@ class Audit {
         std::string text;
     };
 
+    /// Returns false, and counts the event, if this second has had too many.
+    [[nodiscard]] bool add_bounded(AuditEvent event);
     void add(const AuditEvent& event);
     static port::Task<void> run(Audit* self);
     /// The number of entries that are written next.

@@ -113,13 +113,16 @@ port::Task<Response> handle_audited(Request request) {
                   .removed = only_in(before->state(), core.view->state(), *trail.touched)};
     }
     const std::string resources = joined(trail.resources);
+    const bool is_refused =
+        is_forbidden(trail.outcome) && !trail.is_partly_allowed && core.view == before;
     co_await audit.write({.event = "change",
                           .caller = caller,
                           .client_id = client_id,
                           .action = api.name,
                           .resources = resources,
                           .outcome = is_done ? "done" : protocol::error_code_name(trail.outcome),
-                          .access = change ? &*change : nullptr});
+                          .access = change ? &*change : nullptr,
+                          .is_refused = is_refused});
     co_return response;
 }
 

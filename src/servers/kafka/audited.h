@@ -24,6 +24,8 @@ struct Trail {
     /// its rules too.
     std::optional<access::Entries> touched;
     bool is_dry_run = false;
+    /// The rules have allowed it more than to describe something.
+    bool is_partly_allowed = false;
 };
 
 /// Adds to the trail what no rule was asked about, such as a user's name.

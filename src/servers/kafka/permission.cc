@@ -46,6 +46,7 @@ bool demand(const Request& request, Operation operation, ResourceType type, std:
     const std::string resource = std::string(access::name_of(type)) + ":" + std::string(name);
     if (request.trail != nullptr) {
         note_subject(request, resource);
+        request.trail->is_partly_allowed |= is_allowed && operation != Operation::kDescribe;
         return is_allowed;
     }
     request.gateway->guard().audit.note(
