@@ -31,7 +31,7 @@ export const verbs: Record<string, [string, string]> = {
   AlterConfigs: ['change settings of', 'changed settings of'],
   AlterPartitionReassignments: ['move partitions in', 'moved partitions in'],
   AlterUserScramCredentials: ['set the password of', 'set the password of'],
-  CreateAcls: ['add a rule:', 'added a rule:'],
+  CreateAcls: ['add rules to', 'added rules to'],
   CreatePartitions: ['add partitions to', 'added partitions to'],
   CreateTopics: ['create', 'created'],
   DeleteAcls: ['delete rules of', 'deleted rules of'],
@@ -66,7 +66,13 @@ export function ruleWords({
 /// A request that is allowed for the whole cluster names that too.
 function things(resources = ''): string {
   const named = resources.split(', ').filter((one) => one && one !== 'cluster:kafka-cluster');
-  return named.map((one) => one.replace(/^([a-z-]+):/, '$1 ')).join(', ') || 'the cluster';
+  // Whoever is refused has chosen the name, and must not write the rest of the sentence with it.
+  const inWords = (one: string) =>
+    one.replace(
+      /^([a-z-]+:)?(.*)$/s,
+      (_, type = '', name) => type.replace(':', ' ') + (/^[\w.@-]+$/.test(name) ? name : JSON.stringify(name)),
+    );
+  return named.map(inWords).join(', ') || 'the cluster';
 }
 
 function entryWords({ users = [], roles = [], members = [], rules = [] }: Entries, isAdded: boolean): string[] {
@@ -93,8 +99,7 @@ function predicate({ event, action, resources, outcome, access }: Deed): string 
   return `could not ${wanted} ${things(resources)}: ${outcome}`;
 }
 
-export const subject = ({ principal, is_owner }: Deed) =>
-  is_owner ? 'The node’s owner' : principal === 'User:ANONYMOUS' ? 'Somebody without a name' : nameOf(principal);
+export const subject = ({ principal, is_owner }: Deed) => (is_owner ? 'The node’s owner' : nameOf(principal));
 
 /// Who deleted the topic: one sentence has it all.
 export function Sentence({ deed }: { deed: Deed }) {

@@ -11,7 +11,9 @@ import { restoreTheme } from './theme';
 function Console() {
   const [round, setRound] = useState(0);
   const [isSigningIn, setSigningIn] = useState(false);
-  const { value: session, error } = useAnswer(() => send<Session>('GET', 'v1/sign-in'), [round], 30_000);
+  // On a new node the first user may be added at any moment.
+  const pace = (last?: Session) => (last && !last.has_audit ? 3000 : 30_000);
+  const { value: session, error } = useAnswer(() => send<Session>('GET', 'v1/sign-in'), [round], pace);
   const askAgain = () => {
     setSigningIn(false);
     setRound((last) => last + 1);

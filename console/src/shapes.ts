@@ -55,7 +55,8 @@ export interface TopicDetail {
     first_offset: number;
     next_offset: number;
   }[];
-  settings: Setting[];
+  /// Null for a user who may not see them.
+  settings: Setting[] | null;
 }
 
 export interface Setting {

@@ -91,9 +91,13 @@ port::Task<Result<TopicDescription>> describe_topic(Cluster& cluster, std::strin
     if (described.first.size() != partitions.size() || described.last.size() != partitions.size()) {
         co_return unexpected(Error{.kind = ErrorKind::kBadResponse, .detail = "ListOffsets"});
     }
-    DLOG_CO_TRY_ASSIGN(
-        described.settings,
-        co_await describe_settings(cluster, {ConfigTarget::Kind::kTopic, name}, deadline));
+    auto settings =
+        co_await describe_settings(cluster, {ConfigTarget::Kind::kTopic, name}, deadline);
+    if (settings) {
+        described.settings = *std::move(settings);
+    } else if (settings.error().code != protocol::ErrorCode::kTopicAuthorizationFailed) {
+        co_return unexpected(std::move(settings).error());
+    }
     const auto files = co_await list_column_files(
         cluster, name, static_cast<std::int32_t>(partitions.size()), deadline);
     if (!files) co_return described;
@@ -123,7 +127,7 @@ std::string topic_json(const TopicDescription& described) {
         {{"name", json_string(topic.name)},
          {"id", json_string(topic_id_text(topic.id))},
          {"partitions", json_array(partitions)},
-         {"settings", json_array(described.settings, setting_json)},
+         {"settings", described.settings ? json_array(*described.settings, setting_json) : "null"},
          {"column_files", described.columns ? column_files_json(*described.columns) : "null"}});
 }
 

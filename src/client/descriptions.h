@@ -35,7 +35,8 @@ struct TopicDescription {
     /// Both have one offset for each partition.
     std::vector<ListedOffset> first;
     std::vector<ListedOffset> last;
-    std::vector<Setting> settings;
+    /// Not known to a user who may not describe the topic's settings.
+    std::optional<std::vector<Setting>> settings;
     /// Not known to a user who may not read the topic, nor from another kind of broker.
     std::optional<ColumnFiles> columns;
 };

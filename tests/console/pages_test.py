@@ -70,7 +70,7 @@ def test_a_receipt_from_a_file_is_checked_in_the_page(ann, shop):
     for text, verdict in [
         (receipt, "Proven:"), (wrong_path, "NOT proven"), (receipt[:60], "This receipt is damaged."),
         (receipt.replace("index 7", "index 6"), "NOT proven"), ("hello", "This is no receipt of DLog."),
-        (receipt.replace("\ntime 1", "\ntime 2"), "wrong signature"),
+        (receipt.replace("\ntime 1", "\ntime 2"), "Wrong"),
     ]:
         file = {"name": "a.receipt", "mimeType": "text/plain", "buffer": text.encode()}
         window.page.locator("[type=file]").set_input_files(file)
@@ -85,7 +85,7 @@ def test_markup_in_keys_values_and_names_stays_text(ann, shop):
     expect(window.page.locator(".detail pre")).to_have_text(MARKUP)
     window.go("groups/" + urllib.parse.quote(MARKUP, safe=""))
     expect(window.rows("Partitions")).to_have_count(1)
-    window.shows(f"dlog group reset --to end --dry-run '{MARKUP}'")
+    window.shows(f"dlog group describe '{MARKUP}'")
     window.go("sql")
     window.run("SELECT _key, _value FROM comments WHERE _offset = 0")
     expect(window.rows("Rows")).to_have_text([MARKUP * 2])
@@ -115,8 +115,8 @@ def test_the_past_is_one_switch_for_all_pages(ann, shop):
     window.shows(f"the last records until {earlier[11:19]}")
     window.review("past")
     window.page.get_by_role("link", name="Groups").click()
-    window.button("Go to that time").click()
-    window.shows("Nobody reads as a group yet")
+    window.button("Go to the earliest time").click()
+    window.shows("There is no group that you can see")
 
 
 def test_a_topic_is_made_changed_and_deleted_each_after_its_dry_run(ann, shop):
@@ -196,7 +196,9 @@ def test_what_was_written_outlives_a_reload_and_a_link_and_a_link_runs_nothing(a
     window = ann("sql")
     editor = window.page.get_by_role("textbox", name="Statement")
     window.run("SELECT 1")
+    window.shows("1 row in")
     editor.fill("SELECT 'hours of work'")
+    expect(window.page).to_have_url(re.compile("#/sql$"))
     window.page.reload()
     expect(editor).to_have_text("SELECT 'hours of work'")
     window.go("sql?text=DROP TABLE stock")
@@ -269,7 +271,9 @@ def test_the_first_screen_says_which_group_lags_and_who_deleted_a_topic(ann, sho
     expect(window.rows("Changes")).to_contain_text(sentences)
     expect(window.rows("Groups, by their lag").filter(has_text="reports-2025")).to_contain_text("nobody reads")
     loaded = window.page.evaluate("performance.getEntries().map((one) => [one.name, one.encodedBodySize ?? 0])")
-    assert 50_000 < sum(size for name, size in loaded if "/v1/" not in name) <= 150_000
+    page_bytes = sum(size for name, size in loaded if "/v1/" not in name)
+    print(f"the first screen has {page_bytes} bytes")
+    assert 50_000 < page_bytes <= 150_000
     window.review("overview")
 
 

@@ -83,6 +83,8 @@ def test_a_user_sees_and_does_only_what_the_rules_allow(node):
         cluster, past, _ = told
         assert [(group["id"], group["lag"]) for group in cluster["groups"]] == [("billing", 2)]
         assert past["lag"]["billing"][-1] == 2
+        orders = bob.get(f"/v1/topics/orders{query}")
+        assert (orders["partitions"][0]["next_offset"], orders["settings"]) == (2, None)
         assert (cluster["requests"], cluster["nodes"][0]["free_bytes"]) == ([], None)
         for route in (
             "topics/salaries", "topics/salaries/live", "topics/salaries/times", "topics/nothing/live", "groups/payroll",
@@ -99,6 +101,14 @@ def test_a_user_sees_and_does_only_what_the_rules_allow(node):
         assert bob.ask("DELETE", f"/v1/topics/orders{query}").status == 403
     # Everybody else may describe the cluster here, but not read its audit.
     assert Visitor(node).status(f"/v1/access?at={at}") == 403
+
+    # A right to a topic's successor opens nothing of its past.
+    dlog(node, "topic", "delete", "salaries")
+    dlog(node, "topic", "create", "salaries")
+    dlog(node, "acl", "add", "--allow", "bob", "--operation", "all", "--topic", "salaries")
+    assert bob.status(f"/v1/topics/salaries?at={at}") == 404
+    assert "salaries" not in json.dumps([bob.get(f"/v1/{route}?at={at}") for route in ("cluster", "groups/billing")])
+    dlog(node, "acl", "add", "--deny", "bob", "--operation", "all", "--topic", "salaries")
 
     records, cluster = bob.events("/v1/topics/orders/live"), bob.events("/v1/cluster")
     assert len(next(records)["records"]) == 2 and next(cluster)["topics"]
@@ -225,7 +235,8 @@ def test_every_kind_of_statement_reads_the_past_and_none_changes_it(node):
     for statement in (
         "INSERT INTO l VALUES (3)", "UPDATE t SET n = 0 WHERE id = 1", "TRUNCATE l", "DROP TABLE l",
         "DROP INDEX t_n_idx", "CREATE TABLE c AS SELECT 1", "SELECT nextval('s')",
-        "CALL sparql('f', 'INSERT DATA { <a> <p> 2 }')", "CALL cypher('g', 'CREATE ()')", "EXPLAIN ANALYZE DELETE FROM t",
+        "CALL sparql('f', 'INSERT DATA { <a> <p> 2 }')", "CALL cypher('g', 'CREATE ()')",
+        "EXPLAIN ANALYZE DELETE FROM t",
     ):
         assert visitor.lines(statement, f"/v1/sql?at={at}")[-1].get("sqlstate") == "25006", statement
 

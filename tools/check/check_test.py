@@ -13,6 +13,7 @@ sys.path.insert(0, str(HERE))
 
 import form  # noqa: E402
 import layers  # noqa: E402
+import page  # noqa: E402
 import paths  # noqa: E402
 import ratchets  # noqa: E402
 import rooms  # noqa: E402
@@ -174,6 +175,22 @@ def test_a_machine_path_is_found(tree, path):
 def test_a_file_that_is_not_formatted_is_found(tree):
     write(tree, "src/upper/log/ugly.cc", "int   x  ;\n")
     only(form.check(tree), "src/upper/log/ugly.cc")
+
+
+@pytest.mark.parametrize(
+    "text, words",
+    [
+        ("export const size: number = 'large';\n", "not assignable"),
+        ("export const size   = 1;\n", "format"),
+        ("// A line.\n" * 301, "301 lines"),
+    ],
+    ids=["type", "format", "length"],
+)
+def test_a_fault_in_the_page_is_found(tree, text, words):
+    write(tree, "console/src/word.ts", text)
+    for name in ("biome.json", "tsconfig.json"):
+        shutil.copy(HERE.parents[1] / "console" / name, tree / "console")
+    only(page.check(tree), words)
 
 
 COROUTINE = """#include <coroutine>

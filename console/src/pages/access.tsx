@@ -118,7 +118,7 @@ const Rules = ({ rules }: { rules: Rule[] }) => (
         },
       ]}
     />
-    <Command text="dlog acl add --allow loader --produce --topic 'orders*'" />
+    <Command text="dlog acl add --allow loader --produce --topic 'orders*' -b unix:data/dlog.sock" />
   </>
 );
 
@@ -135,9 +135,10 @@ export default function AccessPage({ cluster }: PageProps) {
         {access.is_open ? (
           <Empty
             title="Everybody may do everything"
-            command="dlog acl add --allow ann --operation all --cluster --topic '*' --group '*'"
+            command="dlog acl add --allow ann --operation all --cluster --topic '*' --group '*' -b unix:data/dlog.sock"
           >
-            From the first rule on, what no rule allows is refused: so the first one says who administers.
+            From the first rule on, everything else is refused, also to clients that are running now and to your
+            terminal. The owner of the node’s data folder can always connect by its socket, as this command does.
           </Empty>
         ) : (
           <div class="stack">
@@ -172,7 +173,7 @@ export default function AccessPage({ cluster }: PageProps) {
               },
             ]}
           />
-          <Command text="dlog user add ann" />
+          <Command text="dlog user add ann -b unix:data/dlog.sock" />
         </div>
       </div>
     </main>

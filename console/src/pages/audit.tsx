@@ -94,7 +94,7 @@ function Deeds() {
           )}
         </div>
       )}
-      <Command text="dlog consume __audit" />
+      <Command text="dlog consume __audit -b unix:data/dlog.sock" />
     </>
   );
 }

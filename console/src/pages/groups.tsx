@@ -78,7 +78,7 @@ function OneGroup({ id, group }: { id: string; group?: Group }) {
         />
       )}
       {detail && <Partitions detail={detail} />}
-      <Command text={`dlog group reset --to end --dry-run ${lastWord(id)}`} />
+      <Command text={`dlog group describe ${lastWord(id)}`} />
     </section>
   );
 }
@@ -121,7 +121,7 @@ export default function Groups({ item, cluster, trouble }: PageProps) {
       </div>
       {groups.length > 0 && <SearchBox hint="Part of a group’s name" isInstant />}
       {groups.length === 0 && !item ? (
-        <Empty title="Nobody reads as a group yet" command="dlog consume orders --group billing">
+        <Empty title="There is no group that you can see" command="dlog consume orders --group billing">
           A group shares the partitions of its topics, and remembers how far it is.
         </Empty>
       ) : (

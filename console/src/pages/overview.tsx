@@ -7,7 +7,7 @@ import { PastChart, usePast } from '../parts/PastChart';
 import { Command, State, Trouble, Waiting } from '../parts/small';
 import { Table } from '../parts/Table';
 import { shown, useRecords } from '../records';
-import { to } from '../route';
+import { momentSeen, to } from '../route';
 import type { Cluster, ClusterNode } from '../shapes';
 import { bytes, moment, plural, rough, span } from '../text';
 
@@ -33,8 +33,12 @@ function Figures({
   const { p50_ms, p99_ms } = requests.find(({ api }) => api === 'Produce') ?? {};
   const figures = [
     ['Records written, a second', rough(records_in_per_second), all((node) => node.bytes_in_per_second, '/s')],
-    ['Read by groups, a second', rough(records_out_per_second), all((node) => node.bytes_out_per_second, '/s')],
-    ['99 of 100 writes within', p99_ms && span(p99_ms * 1000), p50_ms && `half within ${span(p50_ms * 1000)}`],
+    [
+      'Read by groups, a second',
+      rough(records_out_per_second),
+      all((node) => node.bytes_out_per_second, '/s to all readers'),
+    ],
+    ['Time of a write, p99', p99_ms && span(p99_ms * 1000), p50_ms && `median ${span(p50_ms * 1000)}`],
     ['Disk', all((node) => node.size_bytes), all((node) => node.free_bytes, ' free')],
   ];
   return (
@@ -128,7 +132,7 @@ export default function Overview({ cluster, trouble, session }: PageProps) {
           ))}
         </ul>
       )}
-      {topics.length === 0 && (
+      {topics.length === 0 && !momentSeen() && (
         <div class="line">
           <p>
             There is no topic that you can see. <a href={to('topics')}>Create one</a>, or write to it:
@@ -171,7 +175,7 @@ export default function Overview({ cluster, trouble, session }: PageProps) {
             </a>
           </div>
           {groups.length === 0 ? (
-            <p class="soft">Nobody reads as a group yet.</p>
+            <p class="soft">There is no group that you can see.</p>
           ) : (
             <Table
               label="Groups, by their lag"

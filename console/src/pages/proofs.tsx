@@ -73,7 +73,7 @@ function OneProof({ place }: { place: string }) {
           and check it elsewhere, today or in ten years:
         </p>
       )}
-      <Command text={value ? `dlog verify ${lastWord(file)}` : `dlog prove ${lastWord(place)}`} />
+      {topic && <Command text={value ? `dlog verify ${lastWord(file)}` : `dlog prove ${lastWord(place)}`} />}
     </main>
   );
 }
@@ -94,6 +94,8 @@ function AllProofs(props: PageProps) {
   };
   const verified = useTopics(props).value?.filter(({ is_verified }) => is_verified);
   const routes = new URL('v1/proofs', location.href);
+  // `dlog audit` knows neither TLS nor passwords.
+  const isOpen = routes.protocol === 'http:' && props.session.user === null;
   return (
     <main
       onDragOver={(event) => event.preventDefault()}
@@ -134,7 +136,7 @@ function AllProofs(props: PageProps) {
           title="No topic can prove its records yet"
           command="dlog topic create payments --config verification=true"
         >
-          It is chosen when a topic is made.
+          Proofs are turned on when a topic is created.
         </Empty>
       )}
       {!!verified?.length && (
@@ -150,11 +152,14 @@ function AllProofs(props: PageProps) {
               cell: (row) => <a href={to('topics', row.name)}>{row.name}</a>,
             },
             {
-              name: 'Somebody else can watch it',
+              name: isOpen ? 'An auditor can watch it' : 'This gives a record’s receipt',
               width: 'minmax(0, 3fr)',
               isData: true,
               isMinor: true,
-              cell: (row) => `dlog audit ${word(`${routes}/${row.name}/0`)} --state auditor`,
+              cell: ({ name }) =>
+                isOpen
+                  ? `dlog audit ${word(`${routes}/${name}/0`)} --state auditor`
+                  : `dlog prove ${lastWord(`${name}:0@0`)}`,
             },
           ]}
         />

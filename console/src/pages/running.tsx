@@ -37,7 +37,7 @@ function Sessions({ node }: { node?: number }) {
   };
   const columns: Column<Activity>[] = [
     {
-      name: 'For',
+      name: 'Time',
       width: '60px',
       isNumber: true,
       order: (row) => row.took_ms,
@@ -52,7 +52,7 @@ function Sessions({ node }: { node?: number }) {
       cell: (row) => (row.state === 'active' ? row.query : <State is="idle">{row.state}</State>),
     },
     {
-      name: 'End it',
+      name: 'Action',
       width: '84px',
       cell: (row) => (
         <button

@@ -43,7 +43,7 @@ function Alter({
       tell={() => (
         <div class="stack">
           <State is="ok">
-            It can go from {said(before)} to {isReset ? 'what the node has' : said(value)}.
+            It can go from {said(before)} to {isReset ? 'the default' : said(value)}.
           </State>
           {mayDelete && <State is="warn">Records that the new value does not keep are deleted for good.</State>}
         </div>
@@ -57,7 +57,7 @@ function Alter({
       {source === 'topic' && (
         <label class="line">
           <input type="checkbox" checked={isReset} onChange={(event) => setReset(event.currentTarget.checked)} />
-          Take the node’s value again
+          Go back to the default
         </label>
       )}
     </Change>
@@ -117,17 +117,20 @@ export function Settings({ name }: { name: string }) {
   if (!detail) return error ? <Trouble error={error} /> : null;
   const isPast = !!momentSeen();
   const isOwn = (setting: Setting) => +(setting.source === 'topic');
-  const settings = detail.settings
+  const settings = (detail.settings ?? [])
     .filter((one) => one.name.includes(sought))
     .sort((a, b) => isOwn(b) - isOwn(a) || a.name.localeCompare(b.name));
   const records = detail.partitions.reduce((sum, row) => sum + row.next_offset - row.first_offset, 0);
   const close = () => setOpen(undefined);
+  const advice = !detail.settings
+    ? 'To see them you need the right describe-configs.'
+    : isPast
+      ? 'Of the past, only the topic’s own settings are known.'
+      : 'Choose a setting to change it.';
   return (
     <>
       <SearchBox hint="Part of a setting’s name" isInstant>
-        <span class="soft small">
-          {isPast ? 'Of the past, only the topic’s own settings are known.' : 'Choose a setting to change it.'}
-        </span>
+        <span class="soft small">{advice}</span>
       </SearchBox>
       <div class="split fill open">
         <Table

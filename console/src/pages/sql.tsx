@@ -27,12 +27,13 @@ interface Result {
   took_ms?: number;
   /// Set while it runs.
   rowsSoFar?: number;
+  isStopped?: boolean;
 }
 
 const historyMax = 200;
 const lettersShown = 64_000;
 /// Statements with a password go neither into the browser's memory nor into the address.
-const hasPassword = (text: string) => /\bpassword\s*'/i.test(text);
+const hasPassword = (text: string) => /\b(user|role)\b.*\bpassword\b|\bpassword\s*'/is.test(text);
 
 /// Each user has a draft and a history, which all windows share.
 function useNotes(user: string) {
@@ -199,7 +200,7 @@ export default function Sql({ session }: PageProps) {
     } catch (error) {
       note({ text, outcome: signal.aborted ? 'stopped' : 'failed', isFailed: !signal.aborted });
       if (running.current.signal === signal)
-        setResult({ text, error: signal.aborted ? undefined : (error as Refusal) });
+        setResult(signal.aborted ? { text, isStopped: true } : { text, error: error as Refusal });
     }
   };
   const save = (type: string, name: string) =>
@@ -238,7 +239,9 @@ export default function Sql({ session }: PageProps) {
             </button>
             <kbd>Ctrl Enter</kbd>
             <span class="soft" role="status">
-              {isRunning && `${result.rowsSoFar ? plural(result.rowsSoFar, 'row') : 'runs'} …`}
+              {isRunning &&
+                `${result.rowsSoFar ? plural(result.rowsSoFar, 'row') : 'runs'} … It stops if you leave this page.`}
+              {result.isStopped && 'stopped'}
               {answer && `${outcomeOf(answer)} in ${span(result.took_ms! * 1000)}`}
             </span>
             <span class="line right">
@@ -273,7 +276,7 @@ export default function Sql({ session }: PageProps) {
           )}
           {isChart && chart}
           {!!answer?.columns.length && <RowTable key={answer} answer={answer} chosen={chosen} choose={setChosen} />}
-          {!answer && !result.error && !isRunning && (
+          {!result.text && (
             <Empty title="Every topic is a table" command='dlog sql -c "SELECT * FROM orders LIMIT 10"'>
               Write one statement, or use one of the history again. Any PostgreSQL client can ask the same.
             </Empty>

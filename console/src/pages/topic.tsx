@@ -28,11 +28,18 @@ function statement(name: string, topic: Topic | undefined, find: string): string
   return `SELECT _partition, _offset, _timestamp, _key, _value\nFROM ${named(name)}\n${find && `WHERE ${condition}\n`}ORDER BY _timestamp DESC LIMIT 500`;
 }
 
+/// A day, or an hour if that has all of the day's records.
+async function timesOf(topic: string, signal: AbortSignal): Promise<Times> {
+  const ask = (query: string) => get<Times>(`v1/topics/${encodeURIComponent(topic)}/times?${query}`, signal);
+  const ofDay = await ask('hours=24&steps=96');
+  return ofDay.records.slice(0, -3).some(Boolean) ? ofDay : ask('hours=1&steps=60');
+}
+
 function TimeBars({ topic }: { topic: string }) {
   const { value: times } = useAnswer(
-    (signal) => get<Times>(`v1/topics/${encodeURIComponent(topic)}/times?hours=24&steps=96`, signal),
+    (signal) => timesOf(topic, signal),
     [],
-    60_000,
+    (last) => (last?.step_ms ?? 300_000) / 10,
   );
   if (!times) return <div class="no-times" />;
   const { from_ms, step_ms, records } = times;
@@ -56,7 +63,7 @@ function TimeBars({ topic }: { topic: string }) {
       <div class="ends">
         <span>{moment(new Date(from_ms))}</span>
         <span>
-          {rough(Math.max(...records))} at most in {step_ms / 60_000} min
+          a bar is {step_ms / 60_000} min, the highest {rough(Math.max(...records))}
         </span>
         <span>{at ? clock(at) : 'now'}</span>
       </div>
@@ -109,12 +116,8 @@ function OneRecord({
         <span class="soft small">{bytes(record.value_bytes)}</span>
         {record._value !== null && !record.is_cut && <Copy text={shown(record._value)} />}
       </div>
-      {record.is_cut && (
-        <div class="stack">
-          <State is="warn">Only its beginning is shown. This prints all of it:</State>
-          <Command text={`dlog consume -p ${record._partition} --from ${record._offset} -n 1 ${lastWord(topic)}`} />
-        </div>
-      )}
+      {record.is_cut && <State is="warn">Only its beginning is shown. The command prints all of it.</State>}
+      <Command text={`dlog consume -p ${record._partition} --from ${record._offset} -n 1 ${lastWord(topic)}`} />
       {record._value === null ? (
         <State is="idle">none: it deletes its key</State>
       ) : (
@@ -237,7 +240,7 @@ function Records({ name, topic }: { name: string; topic?: Topic }) {
               <OneRecord topic={name} record={open} isVerified={topic?.is_verified} close={() => setOpen(undefined)} />
             )}
           </div>
-          <Command text={`dlog consume --follow ${lastWord(name)}`} />
+          {!at && !sought && <Command text={`dlog consume --from end-10 --follow ${lastWord(name)}`} />}
         </>
       )}
     </>

@@ -85,14 +85,7 @@ function NewTopic({ first, close }: { first: string; close: () => void }) {
       <Field label="Name" value={name} set={setName} required autofocus autocomplete="off" class="data" />
       <div class="pair">
         <Field label="Partitions" value={partitions} set={setPartitions} type="number" min="1" required />
-        <Field
-          label="Replicas"
-          value={replicas}
-          set={setReplicas}
-          type="number"
-          min="1"
-          placeholder="as the node has it"
-        />
+        <Field label="Replicas" value={replicas} set={setReplicas} type="number" min="1" placeholder="the default" />
       </div>
       <label class="line">
         <input type="checkbox" checked={isVerified} onChange={(event) => setVerified(event.currentTarget.checked)} />

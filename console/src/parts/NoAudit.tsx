@@ -5,16 +5,12 @@ import { Command } from './small';
 
 export const NoAudit = ({ session: { has_audit, user } }: { session: Session }) => (
   <div class="stack soft narrow">
-    {has_audit ? (
-      <>
-        <p>Only super users read the audit log. Sign in as one. The node’s settings name them:</p>
-        <Command text={`dlog serve --super-users ${word(`User:${user ?? 'ann'}`)}`} />
-      </>
-    ) : (
-      <>
-        <p>The cluster writes down who did what once it has a user or a rule.</p>
-        <Command text="dlog user add ann" />
-      </>
-    )}
+    <p>
+      {has_audit
+        ? 'Only super users read the audit log. Name one when you start the node, and sign in as that user:'
+        : 'The audit log begins with the first user. Start the node with a super user, add that user, and sign in:'}
+    </p>
+    <Command text={`dlog serve --super-users ${word(`User:${user ?? 'ann'}`)}`} />
+    {!has_audit && <Command text="dlog user add ann" />}
   </div>
 );

@@ -90,23 +90,26 @@ export function Checked({ receipt }: { receipt: Receipt }) {
           <li>
             <State is={isInTree ? 'ok' : 'bad'} />
             <strong>
-              {isInTree ? `is one of ${count(size)} in the log’s tree` : 'is NOT in the tree that was signed'}
+              {isInTree
+                ? `It is in the log’s tree of ${plural(size, 'record')}`
+                : 'It is NOT in the tree that was signed'}
             </strong>
             <span />
-            <span class="soft">{plural(path.length, 'hash', 'hashes')} lead from it to the root.</span>
+            <span class="soft">The way to the root has {plural(path.length, 'hash', 'hashes')}.</span>
           </li>
           <li>
             <State is={signers.every(({ isGood }) => isGood) ? 'ok' : 'bad'} />
             <strong>
-              whose root {plural(signers.length, 'key')} signed{signedAt && `, ${moment(signedAt)}`}
+              The root has {plural(signers.length, 'signature')}
+              {signedAt && `, of ${moment(signedAt)}`}
             </strong>
             <span />
             <div class="stack">
               {signers.map((signer) => (
                 <div class="line" key={signer.key}>
-                  <State is={signer.isGood ? 'ok' : 'bad'}>{signer.isGood ? 'signed' : 'wrong signature'}</State>
+                  <State is={signer.isGood ? 'ok' : 'bad'}>{signer.isGood ? 'Valid' : 'Wrong'}</State>
                   <span>
-                    {signer.isWitness ? 'a witness' : 'the log'} <span class="soft">{signer.name}</span>
+                    {signer.isWitness ? 'by the witness' : 'by the log'} <span class="soft">{signer.name}</span>
                   </span>
                   <Copy text={signer.key}>Copy the key</Copy>
                 </div>

@@ -60,7 +60,7 @@ export const Trouble = ({ error }: { error: Refusal }) => (
     {error.hint && <span>{error.hint}</span>}
     {error.earliest && (
       <button type="button" onClick={() => change({ at: error.earliest })}>
-        Go to that time
+        Go to the earliest time
       </button>
     )}
   </div>

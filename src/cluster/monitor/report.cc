@@ -136,9 +136,10 @@ class Comparison {
         std::span<const PartitionLook> before;
         if (earlier != nullptr) before = before_.partitions_of(*earlier);
         TopicRow row{.name = {}, .partitions = partitions.size(), .records_out = read_[place]};
-        for (std::size_t i = 0; i < partitions.size(); ++i) {
-            add_partition(row, i < before.size() ? before[i] : PartitionLook(), partitions[i]);
-        }
+        // All that a new partition has was written since the look before.
+        const PartitionLook empty{.end = Offset{0}};
+        for (std::size_t i = 0; i < partitions.size(); ++i)
+            add_partition(row, i < before.size() ? before[i] : empty, partitions[i]);
         report_.records_in += row.records_in;
         if (rows == TopicRows::kNone) return;
         row.name = topic.name;

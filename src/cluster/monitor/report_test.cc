@@ -40,7 +40,7 @@ TEST_CASE("a report holds what happened a second between two looks") {
     CHECK_FALSE(report.has_metrics);
 }
 
-TEST_CASE("what is new, gone, deleted by retention or without a leader makes no rates") {
+TEST_CASE("what is gone, deleted by retention or without a leader makes no rates") {
     Scene before = shop(100, 50);
     Scene now = shop(100, 20);  // a reset has moved the group back
     now.topics["orders"][0].leader_bytes = 7;
@@ -62,7 +62,7 @@ TEST_CASE("a later topic of the same name is not compared with the earlier one")
     Scene now = shop(900, 800);
     now.generation = 2;
     const Report report = compare(shop(100, 50).at(0), now.at(1));
-    CHECK(report.records_in == 0);
+    CHECK(report.records_in == 910);
     CHECK(report.records_out == 0);
 }
 
@@ -105,7 +105,7 @@ TEST_CASE("no sum has a topic or a group that the user may not see") {
         return all;
     };
     const auto is_open = [](std::string_view name) { return name != "secret"; };
-    Sight sight(is_open, is_open, false);
+    Sight sight([&](const Topic& topic) { return is_open(topic.name); }, is_open, false);
     const LookPtr before = scene(0).at(0);
     const LookPtr now = scene(100).at(1);
     const Report report = compare({.earlier = {before}, .before = before, .now = now}, sight);

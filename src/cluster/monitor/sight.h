@@ -14,12 +14,13 @@ namespace dlog::monitor {
 /// For one thread at a time. A copy may go to another.
 class Sight {
   public:
-    using Test = std::function<bool(std::string_view name)>;
+    using TopicTest = std::function<bool(const Topic&)>;
+    using GroupTest = std::function<bool(std::string_view id)>;
 
     /// Sees everything.
     Sight() = default;
     /// `sees_nodes`: the load and the disks of the nodes, and the sizes of logs.
-    Sight(Test sees_topic, Test sees_group, bool sees_nodes)
+    Sight(TopicTest sees_topic, GroupTest sees_group, bool sees_nodes)
         : sees_topic_(std::move(sees_topic)),
           sees_group_(std::move(sees_group)),
           sees_nodes_(sees_nodes) {}
@@ -34,13 +35,13 @@ class Sight {
         topics_ = look.topics;
         seen_.clear();
         for (const Topic& topic : topics_->all())
-            seen_.push_back(!sees_topic_ || sees_topic_(topic.name));
+            seen_.push_back(!sees_topic_ || sees_topic_(topic));
         return seen_;
     }
 
   private:
-    Test sees_topic_;
-    Test sees_group_;
+    TopicTest sees_topic_;
+    GroupTest sees_group_;
     bool sees_nodes_ = true;
     std::shared_ptr<const Topics> topics_;
     std::vector<bool> seen_;  ///< by the place in `topics_`

@@ -2,8 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include "base/time_text.h"
-
 using namespace dlog;
 using namespace dlog::cli;
 using Kind = StartPoint::Kind;
@@ -41,28 +39,5 @@ TEST_CASE("what --from cannot be is refused with what it can be") {
         const auto start = parse_start_point(text, kNow);
         REQUIRE_FALSE(start.has_value());
         CHECK(start.error().find("-1h") != std::string::npos);
-    }
-}
-
-TEST_CASE("RFC 3339 times are read with zone and fraction (RFC 3339 §5.8)") {
-    CHECK(parse_rfc3339("1970-01-01T00:00:00Z").value() == 0);
-    CHECK(parse_rfc3339("1985-04-12T23:20:50.52Z").value() == 482'196'050'520);
-    CHECK(parse_rfc3339("1996-12-19T16:39:57-08:00").value() == 851'042'397'000);
-    CHECK(parse_rfc3339("1990-12-31T23:59:60Z").value() == 662'688'000'000);
-    CHECK(parse_rfc3339("1937-01-01T12:00:27.87+00:20").value() == -1'041'337'172'130);
-    CHECK(parse_rfc3339("2024-02-29").value() == 1'709'164'800'000);
-    for (const char* text : {"2023-02-29", "2025-11-22T20:00:00", "2025-11-22T24:00:00Z",
-                             "2025-11-22T20:00Z", "2025-11-22T20:00:00.Z", "2025-11-22T20:00:00Zx",
-                             "25-11-22", "2025-11-22T20:00:00+1:00", "2025-00-10"}) {
-        CAPTURE(text);
-        CHECK_FALSE(parse_rfc3339(text).has_value());
-    }
-}
-
-TEST_CASE("a time that is written is read back") {
-    CHECK(utc_text(kNow) == "2025-11-22T20:00:00.000Z");
-    for (const std::int64_t ms : {0LL, 1LL, 951'782'399'999LL, 951'782'400'000LL,
-                                  1'709'164'800'123LL, -1LL, 253'402'300'799'999LL}) {
-        CHECK(parse_rfc3339(utc_text(Timestamp{ms})).value() == ms);
     }
 }

@@ -48,13 +48,15 @@ Task<Response> tell_earlier(const Question* question, std::string name) {
         return web::may(question->core(), question->caller, operation, access::ResourceType::kTopic,
                         name);
     };
-    if (!may_do(Operation::kDescribe) || !may_do(Operation::kDescribeConfigs)) {
+    if (!may_do(Operation::kDescribe)) {
         co_return web::refusal_of(
             client::broker_error(ErrorCode::kTopicAuthorizationFailed, "topic " + name));
     }
     const monitor::Look& look = *looks->now;
     const auto place = look.topics->find(name);
-    if (!place) co_return web::json_refusal(404, "There was no such topic at that time.");
+    monitor::Sight sight = sight_of(question->core(), question->caller);
+    if (!place || !sight.topics_of(look)[*place])
+        co_return web::json_refusal(404, "There was no such topic at that time.");
     const monitor::Topic& topic = look.topics->all()[*place];
     client::TopicInfo info{.name = name, .id = topic.id};
     client::TopicDescription described;
@@ -64,8 +66,11 @@ Task<Response> tell_earlier(const Question* question, std::string name) {
         described.last.push_back({.offset = partition.end});
     }
     described.topic = std::make_shared<const client::TopicInfo>(std::move(info));
-    for (const auto& [key, value] : *topic.settings)
-        described.settings.push_back({key, value, client::ConfigOrigin::kTopic});
+    if (may_do(Operation::kDescribeConfigs)) {
+        described.settings.emplace();
+        for (const auto& [key, value] : *topic.settings)
+            described.settings->push_back({key, value, client::ConfigOrigin::kTopic});
+    }
     co_return web::json_answer(client::topic_json(described));
 }
 

@@ -39,7 +39,14 @@ monitor::Sight sight_of(const node::Core& core, const access::Caller& caller) {
                               name);
         };
     };
-    return {test_of(ResourceType::kTopic), test_of(ResourceType::kGroup),
+    // A rule for a topic of today says nothing about an earlier one of the same name.
+    const auto sees_topic = [view = core.view, may_describe = test_of(ResourceType::kTopic)](
+                                const monitor::Topic& topic) {
+        if (!may_describe(topic.name)) return false;
+        const metadata::TopicPtr present = view->state().topic(topic.name);
+        return present == nullptr || present->id == topic.id;
+    };
+    return {sees_topic, test_of(ResourceType::kGroup),
             test_of(ResourceType::kCluster)(access::kClusterName)};
 }
 

@@ -125,9 +125,10 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
                             std::string_view what) {
     const LedgerPtr ledger = core->part<ledger::Ledgers>().find(topic, partition);
     if (ledger == nullptr) {
-        co_return say(404,
-                      "No tree of this partition is here: its topic is not made with "
-                      "verification=true, or other nodes have it.");
+        co_return say(
+            404,
+            "This node has no proofs of the partition. Either its topic was created without "
+            "verification=true, or it is on other nodes.");
     }
     if (what == "key") co_return tell_key(*core, *ledger);
     if (what == "keys") co_return tell_keys(*core);

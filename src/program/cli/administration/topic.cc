@@ -228,7 +228,8 @@ std::string description_text(const client::TopicDescription& described) {
            "  partitions=" + std::to_string(topic.partitions.size()) + '\n' +
            partition_table(topic, described.first, described.last) +
            (described.columns ? column_files_line(*described.columns) : "") +
-           setting_lines(described.settings);
+           (described.settings ? setting_lines(*described.settings)
+                               : "  settings: not shown without the right describe-configs\n");
 }
 
 port::Task<int> describe(Session& session, std::vector<std::string> names, bool is_json) {
