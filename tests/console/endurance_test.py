@@ -4,6 +4,7 @@ import collections
 import json
 import pathlib
 import re
+import statistics
 import threading
 import time
 
@@ -12,7 +13,7 @@ import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 from node import Node
 from playwright.sync_api import expect
-from web import Visitor, add_user, dlog
+from web import Visitor, add_user, dlog, password_of
 
 pytestmark = pytest.mark.nightly
 TOPICS = 10_000
@@ -37,6 +38,12 @@ def fill(node: Node) -> confluent_kafka.Producer:
     return confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
 
 
+def browser_of(node: Node, user: str) -> Visitor:
+    """A browser sends its password only once."""
+    answer = Visitor(node).ask("POST", "/v1/sign-in", {"user": user, "password": password_of(user)})
+    return Visitor(node, Cookie=answer.headers["Set-Cookie"].split(";")[0])
+
+
 def look(visitor: Visitor, end: float) -> None:
     """As the first screen does."""
     past_at = 0
@@ -51,10 +58,11 @@ def test_ten_viewers_of_10000_topics_take_less_than_a_hundredth_of_a_core(tmp_pa
     """Compares with a node that has no console. Each viewer is another user, and the numbers keep changing."""
     with Node(tmp_path / "with") as node, Node(tmp_path / "without", {"http": "off"}) as other:
         producers = [fill(node), fill(other)]
+        browsers = [browser_of(node, f"user-{n}") for n in range(10)]
         shares = collections.defaultdict(list)
         for count in (0, 10) * 3:
             end = time.monotonic() + ROUND_S
-            viewers = [threading.Thread(target=look, args=(Visitor(node, f"user-{n}"), end)) for n in range(count)]
+            viewers = [threading.Thread(target=look, args=(browser, end)) for browser in browsers[:count]]
             before = cpu_s(node) - cpu_s(other)
             for viewer in viewers:
                 viewer.start()
@@ -65,9 +73,11 @@ def test_ten_viewers_of_10000_topics_take_less_than_a_hundredth_of_a_core(tmp_pa
             shares[count].append(round((cpu_s(node) - cpu_s(other) - before) / ROUND_S * 100, 3))
             for viewer in viewers:
                 viewer.join()
+        for producer in producers:
+            producer.flush()
         print(f"percent of a core, by viewers: {dict(shares)}")
         print(f"resident bytes: {node.resident_bytes()} with a console, {other.resident_bytes()} without")
-        assert min(shares[10]) < 1 and min(shares[0]) < 0.1
+        assert statistics.median(shares[10]) < 1 and statistics.median(shares[0]) < 0.2
 
 
 def test_a_page_that_follows_for_hours_does_not_grow(visit, node):

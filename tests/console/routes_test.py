@@ -75,7 +75,9 @@ def test_a_user_sees_and_does_only_what_the_rules_allow(node):
             dlog(node, "group", "reset", group, "--topic", topic, "--to", "beginning")
     add_people(node)
     bob = Visitor(node, "bob")
-    wait_until(lambda: [group["lag"] for group in Visitor(node).get("/v1/cluster")["groups"]] == [4, 4], "a look")
+    # Only the history has a look that is older than the newest.
+    noted = lambda: Visitor(node).ask("GET", "/v1/cluster?at=-3s", Accept="application/json").json.get("groups", [])
+    wait_until(lambda: [group["lag"] for group in noted()] == [4, 4], "a look in the history")
     at = now()
     for query in ("", f"?at={at}"):
         told = [bob.get(f"/v1/{route}{query}") for route in ("cluster", "cluster/past", "groups/billing")]

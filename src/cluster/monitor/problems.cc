@@ -78,6 +78,7 @@ constexpr PartitionCheck kPartitionChecks[] = {
 
 void check_partitions(const Look& look, const std::vector<bool>& is_seen,
                       const PartitionCheck& check, std::vector<Problem>& problems) {
+    if (std::ranges::none_of(*look.partitions, check.is_affected)) return;
     const Topic* first = nullptr;
     std::size_t topics = 0;
     std::size_t partitions = 0;

@@ -183,7 +183,7 @@ TEST_CASE("the past of a graph can be asked") {
     CHECK(graph
               .sql("SELECT * FROM cypher('social', 'MATCH (u:User) RETURN u.age ORDER BY u.age', "
                    "at => TIMESTAMPTZ '2020-01-01 00:00:05Z')")
-              .starts_with("22023 "));
+              .starts_with("72000 "));
 }
 
 TEST_CASE("all changes of a query are one transaction") {
@@ -431,7 +431,7 @@ TEST_CASE("a query that looks at few nodes of a large graph gives the columns an
     CHECK(sql(call("large", "MATCH (a:N {i: 5}) RETURN a.i[0]")).starts_with("42804 "));
     CHECK(sql("CALL cypher('large', 'MATCH (a:N {i: 5}) RETURN a', "
               "at => TIMESTAMPTZ '2020-01-01 00:00:05Z')")
-              .starts_with("22023 "));
+              .starts_with("72000 "));
 }
 
 TEST_CASE("a statement for few nodes of a large graph runs again after changes") {

@@ -18,9 +18,9 @@ namespace {
 constexpr Duration kPaceLeast = seconds(2);
 constexpr Duration kHistoryPaceLeast = seconds(10);
 constexpr Duration kHistoryPaceMost = seconds(600);
-/// A look takes about half a microsecond for each entry. With these pauses that is a quarter of a
-/// percent of a core while somebody is looking, and less than a hundredth of one otherwise.
-constexpr Duration kPaceOfEntry = microseconds(200);
+/// A look takes about two microseconds for each entry (decisions/0030). With these pauses that is a
+/// fifth of a percent of a core while somebody is looking.
+constexpr Duration kPaceOfEntry = milliseconds(1);
 constexpr Duration kHistoryPaceOfEntry = milliseconds(6);
 /// A node that takes longer to answer is shown without its numbers.
 constexpr Duration kPatience = seconds(1);

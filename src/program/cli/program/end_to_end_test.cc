@@ -636,7 +636,8 @@ TEST_CASE("top shows topics, and groups with their lag") {
               R"("bytes_in_per_second":0.0,"records_out_per_second":0.0,"size_bytes":)"));
     CHECK(number_in(outcome.output, "size_bytes") > 0);
     CHECK(has(R"("groups":[{"id":"billing","state":"Empty","members":0,"lag":6,)"
-              R"("lag_per_second":0.0,"records_out_per_second":0.0}],"requests":[]})"
+              R"("lag_per_second":0.0,"records_out_per_second":0.0,"is_new":true,)"
+              R"("falls_behind":false}],"requests":[]})"
               "\n"));
     outcome = fixture.command({"top", "--iterations", "2", "--interval", "0.05"});
     const std::string group =
