@@ -4,7 +4,7 @@ import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { keep, kept } from './kept';
 import { Refusal, useAnswer, useLatest } from './node';
 import { type Choice, Palette } from './parts/Palette';
-import { Logo, State, Trouble } from './parts/small';
+import { Logo, State, Waiting } from './parts/small';
 import { Times } from './parts/Times';
 import { change, momentSeen, to, usePlace } from './route';
 import type { Cluster, Session } from './shapes';
@@ -58,7 +58,7 @@ function Shown({ page, ...props }: PageProps & { page: Page }) {
   const [fault] = useErrorBoundary((thrown) => reportError(thrown));
   if (View && !fault) return <View {...props} />;
   const trouble = fault ? new Refusal('This page has a fault.', { hint: String(fault) }) : error;
-  return <main aria-busy={!trouble}>{trouble && [<h1>{page.name}</h1>, <Trouble error={trouble} />]}</main>;
+  return <Waiting title={page.name} error={trouble} />;
 }
 
 /// Says when the page does not show what is so now.

@@ -7,7 +7,6 @@ export interface Signer {
   key: string;
   isWitness: boolean;
   isGood: boolean;
-  time?: Date;
 }
 
 export interface Receipt {
@@ -17,7 +16,6 @@ export interface Receipt {
   key: string | null;
   value: string | null;
   leaf: string;
-  index: number;
   size: number;
   /// From the leaf's sibling up, each with the side on which it lies.
   path: { hash: string; isLeft: boolean }[];
@@ -34,7 +32,7 @@ const keyForm = /^([^\s+]+)\+([0-9a-f]{8})\+(\S+)$/;
 const nodeKey = utf8.encode('dlog merkle tree node, version 1');
 
 const bytesOf = (base64: string) => Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
-export const hex = (bytes: Uint8Array) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+const hex = (bytes: Uint8Array) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 function join(left: Uint8Array, right: Uint8Array): Uint8Array {
   const both = new Uint8Array(left.length + right.length);
   both.set(left);
@@ -43,7 +41,7 @@ function join(left: Uint8Array, right: Uint8Array): Uint8Array {
 }
 
 /// Says why a receipt cannot be checked here. That is not to say that it is wrong.
-export class Unchecked extends Error {}
+class Unchecked extends Error {}
 
 function readRecord(bytes: Uint8Array) {
   if (!/^DL[RC]1$/.test(String.fromCharCode(...bytes.subarray(0, 4)))) throw new RangeError();
@@ -109,7 +107,7 @@ async function checkSigner(key: string, text: string, signatures: string[], isWi
     signature.slice(isWitness ? 8 : 0),
     utf8.encode(signed),
   );
-  return { ...signer, isGood, time: isWitness ? new Date(Number(seconds) * 1000) : undefined };
+  return { ...signer, isGood };
 }
 
 async function check(text: string): Promise<Receipt> {
@@ -140,7 +138,6 @@ async function check(text: string): Promise<Receipt> {
     log,
     ...read,
     leaf: hex(leaf),
-    index: place,
     size: Number(size),
     path: sides,
     root: hex(bytesOf(root)),

@@ -16,7 +16,7 @@ export interface Rows {
   error?: Refusal;
 }
 
-export const rowsMax = 100_000;
+const rowsMax = 100_000;
 const lettersMax = 32_000_000;
 
 /// A number whose text JavaScript would change, such as 12.50 or a long id, becomes an object that keeps it.

@@ -30,6 +30,7 @@ TEST_CASE("RFC 3339 times are read with zone and fraction (RFC 3339 §5.8)") {
 }
 
 TEST_CASE("a time that is written is read back") {
+    CHECK(utc_text(Timestamp{1'763'841'600'000}) == "2025-11-22T20:00:00.000Z");
     for (const std::int64_t ms : {0LL, 1LL, 951'782'399'999LL, 951'782'400'000LL,
                                   1'709'164'800'123LL, -1LL, 253'402'300'799'999LL}) {
         CHECK(parse_rfc3339(utc_text(Timestamp{ms})).value() == ms);

@@ -2,7 +2,6 @@
 
 import collections
 import json
-import pathlib
 import re
 import statistics
 import threading
@@ -11,18 +10,13 @@ import time
 import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
-from node import Node
+from node import Node, cpu_s
 from playwright.sync_api import expect
 from web import Visitor, add_user, dlog, password_of
 
 pytestmark = pytest.mark.nightly
 TOPICS = 10_000
 ROUND_S = 60
-
-
-def cpu_s(node: Node) -> float:
-    threads = pathlib.Path(f"/proc/{node.pid}/task").glob("*/schedstat")
-    return sum(int(thread.read_text().split()[0]) for thread in threads) / 1e9
 
 
 def fill(node: Node) -> confluent_kafka.Producer:
@@ -63,14 +57,14 @@ def test_ten_viewers_of_10000_topics_take_less_than_a_hundredth_of_a_core(tmp_pa
         for count in (0, 10) * 3:
             end = time.monotonic() + ROUND_S
             viewers = [threading.Thread(target=look, args=(browser, end)) for browser in browsers[:count]]
-            before = cpu_s(node) - cpu_s(other)
+            before = cpu_s(node.pid) - cpu_s(other.pid)
             for viewer in viewers:
                 viewer.start()
             while time.monotonic() < end:
                 for producer in producers:
                     producer.produce("topic-7", "a record")
                 time.sleep(1)
-            shares[count].append(round((cpu_s(node) - cpu_s(other) - before) / ROUND_S * 100, 3))
+            shares[count].append(round((cpu_s(node.pid) - cpu_s(other.pid) - before) / ROUND_S * 100, 3))
             for viewer in viewers:
                 viewer.join()
         for producer in producers:

@@ -5,7 +5,7 @@ import type { PageProps } from '../frame';
 import { useAnswer } from '../node';
 import { NoAudit } from '../parts/NoAudit';
 import { SearchBox, useSought } from '../parts/SearchBox';
-import { Command, Empty, Json, State, Tabs, Trouble } from '../parts/small';
+import { CloseButton, Command, Empty, Json, State, Tabs, Trouble } from '../parts/small';
 import { Table } from '../parts/Table';
 import { usePlace } from '../route';
 import { quoted, sql } from '../statements';
@@ -82,9 +82,7 @@ function Deeds() {
             <section class="detail" aria-label="Event" tabIndex={0}>
               <div class="line">
                 <h2>Event</h2>
-                <button type="button" class="plain right" onClick={() => setOpen(undefined)}>
-                  Close
-                </button>
+                <CloseButton close={() => setOpen(undefined)} />
               </div>
               <p class="wraps">
                 <Sentence deed={open.deed} />

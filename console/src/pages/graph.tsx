@@ -5,7 +5,7 @@ import type { PageProps } from '../frame';
 import type { Refusal } from '../node';
 import { Drawing } from '../parts/Drawing';
 import { Editor } from '../parts/Editor';
-import { Empty, Json, State, Trouble, Waiting } from '../parts/small';
+import { CloseButton, Empty, Json, RunButton, State, Trouble, Waiting } from '../parts/small';
 import { Table } from '../parts/Table';
 import { cypher, draw, type Language, nodesMax, type Picture, sparql, type Vertex } from '../pictures';
 import { useTopics } from '../records';
@@ -75,14 +75,7 @@ function OneGraph({ graph, language, children }: { graph: string; language: Lang
       </div>
       <Editor label="Query" language={language.name} text={query} change={setQuery} run={run} />
       <div class="line">
-        <button
-          type="button"
-          class={isRunning ? '' : 'main'}
-          onClick={isRunning ? () => running.current!.abort() : run}
-        >
-          {isRunning ? 'Stop' : 'Run'}
-        </button>
-        <kbd>Ctrl Enter</kbd>
+        <RunButton isRunning={isRunning} run={run} stop={() => running.current!.abort()} />
         {picture?.isCut && (
           <State is="warn">
             There is more than is drawn: at most {nodesMax} nodes are. A narrower query shows the rest.
@@ -99,9 +92,7 @@ function OneGraph({ graph, language, children }: { graph: string; language: Lang
               <div class="line">
                 <h2 class="wraps">{chosen.name.slice(0, 200)}</h2>
                 <span class="soft">{chosen.kind}</span>
-                <button type="button" class="plain right" onClick={() => setChosen(undefined)}>
-                  Close
-                </button>
+                <CloseButton close={() => setChosen(undefined)} />
               </div>
               {language.neighbours(chosen) && (
                 <div>

@@ -5,7 +5,7 @@ import { keep, kept } from '../kept';
 import { call, Refusal, useAnswer } from '../node';
 import { Editor } from '../parts/Editor';
 import { planOf, RowChart } from '../parts/RowChart';
-import { Copy, Empty, Json, State, Trouble } from '../parts/small';
+import { CloseButton, Copy, Empty, Json, RunButton, State, Trouble } from '../parts/small';
 import { Table } from '../parts/Table';
 import { asOf, change, queryNow, usePlace } from '../route';
 import { ask, isNumber, type Rows, sql, textOf } from '../statements';
@@ -107,9 +107,7 @@ const OneRow = ({ answer, row, close }: { answer: Rows; row: unknown[]; close: (
   <aside class="detail" aria-label="Row">
     <div class="line">
       <h2>Row</h2>
-      <button type="button" class="plain right" onClick={close}>
-        Close
-      </button>
+      <CloseButton close={close} />
     </div>
     {answer.columns.map(({ name, type }, i) => (
       <div>
@@ -230,14 +228,7 @@ export default function Sql({ session }: PageProps) {
             position={result.error?.position}
           />
           <div class="line">
-            <button
-              type="button"
-              class={isRunning ? '' : 'main'}
-              onClick={isRunning ? () => running.current!.abort() : run}
-            >
-              {isRunning ? 'Stop' : 'Run'}
-            </button>
-            <kbd>Ctrl Enter</kbd>
+            <RunButton isRunning={isRunning} run={run} stop={() => running.current!.abort()} />
             <span class="soft" role="status">
               {isRunning &&
                 `${result.rowsSoFar ? plural(result.rowsSoFar, 'row') : 'runs'} … It stops if you leave this page.`}

@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { get, useAnswer } from '../node';
 import { SearchBox, useSought } from '../parts/SearchBox';
-import { Command, Copy, Empty, Json, State, Tabs, Trouble } from '../parts/small';
+import { CloseButton, Command, Copy, Empty, Json, State, Tabs, Trouble } from '../parts/small';
 import { type Column, Table } from '../parts/Table';
 import { type Found, shown, useRecords } from '../records';
 import { change, momentSeen, to, usePlace } from '../route';
@@ -91,9 +91,7 @@ function OneRecord({
     <section class="detail" aria-label={`Record ${place}`}>
       <div class="line">
         <h2 class="data wraps">{place}</h2>
-        <button type="button" class="plain right" onClick={close}>
-          Close
-        </button>
+        <CloseButton close={close} />
       </div>
       <dl class="facts">
         <dt>Written</dt>

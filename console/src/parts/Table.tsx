@@ -24,14 +24,13 @@ interface Props<Row> {
   isLong?: boolean;
   isOpen?: (row: Row) => boolean;
   open?: (row: Row) => void;
-  class?: string;
 }
 
 const rowHeight = 30;
 const spare = 8;
 const narrow = matchMedia('(max-width: 760px)');
 
-export function Table<Row>({ label, columns: all, rows, isLong, isOpen, open, class: name = '' }: Props<Row>) {
+export function Table<Row>({ label, columns: all, rows, isLong, isOpen, open }: Props<Row>) {
   const id = useId();
   const box = useRef<HTMLDivElement>(null);
   const [view, setView] = useState({ top: 0, height: 0 });
@@ -88,7 +87,7 @@ export function Table<Row>({ label, columns: all, rows, isLong, isOpen, open, cl
 
   return (
     <div
-      class={`table ${open ? 'opens' : ''} ${isLong ? 'fill' : ''} ${name}`}
+      class={`table ${open ? 'opens' : ''} ${isLong ? 'fill' : ''}`}
       ref={box}
       onScroll={look}
       role="grid"

@@ -71,6 +71,23 @@ export const Waiting = ({ title, error }: { title: string; error?: Refusal }) =>
   <main aria-busy={!error}>{error && [<h1>{title}</h1>, <Trouble error={error} />]}</main>
 );
 
+/// Runs the editor's statement, or stops it while it runs.
+export const RunButton = ({ isRunning, run, stop }: { isRunning: boolean; run: () => void; stop: () => void }) => (
+  <>
+    <button type="button" class={isRunning ? '' : 'main'} onClick={isRunning ? stop : run}>
+      {isRunning ? 'Stop' : 'Run'}
+    </button>
+    <kbd>Ctrl Enter</kbd>
+  </>
+);
+
+/// Closes a panel of details. It stands at the end of the panel's heading.
+export const CloseButton = ({ close }: { close: () => void }) => (
+  <button type="button" class="plain right" onClick={close}>
+    Close
+  </button>
+);
+
 /// A field of a form.
 export const Field = ({
   label,

@@ -56,6 +56,7 @@ TEST_CASE("what is gone, deleted by retention or without a leader makes no rates
     CHECK(report.topics[1].records_out == 0);
     CHECK(report.groups[0].lag_change == 0);
     CHECK(report.groups[1].lag == 0);
+    CHECK(report.groups[1].lag_change == 0);
 }
 
 TEST_CASE("a later topic of the same name is not compared with the earlier one") {

@@ -61,12 +61,13 @@ Task<client::Result<Changes>> read_changes(const Question* question, OffsetRange
         // Nodes write their events in batches, so they are not quite in the order of their times.
         if (record.timestamp <= *question->at) return true;
         auto change = change_in(as_text(record.value.value_or(ByteView())));
-        if (!change)
+        if (!change) {
             changes.unknown =
                 std::max(record.timestamp, changes.unknown.value_or(record.timestamp));
-        if (change && *change != access::Change())
-            changes.known[record.offset] = *std::move(change);
-        return change.has_value();
+            return false;
+        }
+        if (*change != access::Change()) changes.known[record.offset] = *std::move(change);
+        return true;
     };
     RecordSearch search(question->context.turns, question->caller.principal.name,
                         std::string(kAudit), {range});

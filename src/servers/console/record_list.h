@@ -22,7 +22,6 @@ class Filter {
     static constexpr std::size_t kBytesMax = 1'000;
 
     explicit Filter(std::string_view text);
-    [[nodiscard]] bool takes_all() const { return !is_key_ && text_.empty(); }
     /// Takes a time that grows with the record's size alone.
     [[nodiscard]] bool takes(const record::Record& record) const;
 
