@@ -66,7 +66,7 @@ export function ruleWords({
 /// A request that is allowed for the whole cluster names that too.
 function things(resources = ''): string {
   const named = resources.split(', ').filter((one) => one && one !== 'cluster:kafka-cluster');
-  // Whoever is refused has chosen the name, and must not write the rest of the sentence with it.
+  // A refused user can choose any name. Unusual names are quoted, so that they cannot pass for part of the sentence.
   const inWords = (one: string) =>
     one.replace(
       /^([a-z-]+:)?(.*)$/s,
@@ -101,7 +101,7 @@ function predicate({ event, action, resources, outcome, access }: Deed): string 
 
 export const subject = ({ principal, is_owner }: Deed) => (is_owner ? 'The node’s owner' : nameOf(principal));
 
-/// Who deleted the topic: one sentence has it all.
+/// Shows an event as one sentence, such as "bob deleted topic orders".
 export function Sentence({ deed }: { deed: Deed }) {
   const words = predicate(deed).slice(0, 2000);
   return (

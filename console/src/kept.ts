@@ -1,4 +1,4 @@
-/// What this browser keeps between visits. It may refuse to, and then the page goes on without.
+/// Stores values in the browser between visits. If the browser refuses, the page works without them.
 
 export function kept<T>(name: string, otherwise: T): T {
   try {

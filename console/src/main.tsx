@@ -32,7 +32,7 @@ function Console() {
     );
   if (isSigningIn) return <SignIn ways={session.ways} done={askAgain} cancel={() => setSigningIn(false)} />;
   const signOut = () => send('DELETE', 'v1/sign-in').then(askAgain, askAgain);
-  // Nothing that one user has seen stays for the next.
+  // The key discards the state of all pages when the user changes.
   return <Frame key={session.user} session={session} signIn={() => setSigningIn(true)} signOut={signOut} />;
 }
 

@@ -176,7 +176,7 @@ export function follow<T>(path: string, take: (event: T) => void, fail: (refusal
   };
 }
 
-/// What a stream has told so far: a member that an event leaves out has not changed.
+/// Merges the events of a stream into one object. A member that an event leaves out keeps its value.
 export function useLatest<T extends object>(path: string): Answer<T> {
   const address = asOf(path);
   const [answer, setAnswer] = useState<Answer<T> & { address?: string }>({});

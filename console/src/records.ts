@@ -18,7 +18,7 @@ export function useTopics({ cluster, trouble }: PageProps): Answer<Topic[] | und
   return isTooEarly ? today : { value: cluster?.topics, error: trouble };
 }
 
-/// What a live page keeps. More would only make it slow: the log has the rest.
+/// A live page keeps at most this many records. More would make it slow.
 const liveMax = 1000;
 
 export interface Found {

@@ -4,7 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 
 export interface Place {
   page: string;
-  /// What the page shows: a topic's name, a group's id.
+  /// The name of the topic, group or record that the page shows.
   item: string;
   query: URLSearchParams;
 }

@@ -1,4 +1,4 @@
-/// Who did what: the topic `__audit`, newest first.
+/// Lists the events of the topic `__audit`, newest first.
 import { useState } from 'preact/hooks';
 import { changeMark, type Deed, Sentence, subject, verbs } from '../deeds';
 import type { PageProps } from '../frame';

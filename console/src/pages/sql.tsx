@@ -53,7 +53,7 @@ function useNotes(user: string) {
     // A reload must bring this text back, and not the one that the address has.
     if (written !== queryNow().get('text')) change({ text: '' }, true);
   };
-  /// Nothing that the user has written is lost to a link or a click.
+  /// Replaces the editor's text. If the old text was never run, it is saved in the history first.
   const replace = (other: string) => {
     if (text.trim() && text !== other && !history.some((run) => run.text === text)) note({ text, outcome: 'not run' });
     write(other);

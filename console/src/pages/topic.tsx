@@ -18,7 +18,7 @@ interface Times {
   records: number[];
 }
 
-/// The same search in SQL.
+/// Returns a SELECT that finds the records that the search box finds for `find`.
 function statement(name: string, topic: Topic | undefined, find: string): string {
   if (topic && topic.model !== 'log' && !find) return `SELECT * FROM ${named(name)} LIMIT 500`;
   const part = quoted(find.toLowerCase());

@@ -6,7 +6,7 @@ import { Command, Trouble } from './small';
 
 interface Props<Checked> {
   title: string;
-  /// The same for a terminal. If it changes, the check no longer counts.
+  /// The command that makes this change in a terminal. If it changes, the user has to check again.
   command: string;
   check: () => Promise<Checked>;
   /// Says what the change will do.

@@ -24,7 +24,7 @@ export function Palette({ choices, close }: { choices: Choice[]; close: () => vo
   const [active, setActive] = useState(0);
   useEffect(() => dialog.current!.showModal(), []);
 
-  // What begins with the text comes first.
+  // Names that begin with the typed text come first.
   const begins = ({ name }: Choice) => +!name.toLowerCase().startsWith(typed.toLowerCase());
   const found = choices
     .filter(({ name }) => fits(name, typed))

@@ -1,4 +1,4 @@
-/// What is searched for stands in the address, so that a link finds the same.
+/// A search box. It keeps its text in the address, so that a link repeats the search.
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { change, usePlace } from '../route';

@@ -7,7 +7,7 @@ export interface Column<Row> {
   /// As in `grid-template-columns`.
   width: string;
   cell: (row: Row) => ComponentChildren;
-  /// What the column sorts by. Without it, it does not sort.
+  /// Returns the row's sort key. A column without it cannot be sorted.
   order?: (row: Row) => number | string;
   isNumber?: boolean;
   /// Text from records and identifiers, in the font where no two letters look alike.

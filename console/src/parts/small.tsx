@@ -46,7 +46,7 @@ export function Copy({ text, children = 'Copy' }: { text: string; children?: str
   );
 }
 
-/// The same as what the page shows or does, for a terminal or a script.
+/// Shows a command for the terminal, with a button that copies it.
 export const Command = ({ text }: { text: string }) => (
   <div class="command">
     <code title={text}>{text}</code>

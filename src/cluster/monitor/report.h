@@ -94,7 +94,7 @@ struct Looks {
 /// Whether a report has a row for each topic. Its sums have all topics in either case.
 enum class TopicRows : std::uint8_t { kAll, kNone };
 
-/// New objects have no rates yet.
+/// All records of a new partition count as written since `before`. New groups have no rates yet.
 [[nodiscard]] Report compare(const Looks& looks, Sight& sight, TopicRows rows = TopicRows::kAll);
 /// For a user who sees everything.
 [[nodiscard]] Report compare(const LookPtr& before, const LookPtr& now);
