@@ -111,7 +111,10 @@ if [ "$level" != build ]; then
     install_jars copy clients console-tools frameworks broker
 fi
 case $level in
-nightly | bench) pip_install nightly-requirements.txt ;;
+nightly | bench)
+    pip_install nightly-requirements.txt
+    install_jars copy flink
+    ;;
 esac
 [ "$level" != nightly ] || install_jars unpack keycloak
 [ "$level" != nightly ] || install_jars copy spark sql-frameworks

@@ -214,6 +214,12 @@ def spark() -> Outcome:
     return programs.build("release", "dlog") + programs.pytest("tests/spark")
 
 
+@group(minutes=3, is_nightly=True)
+def flink() -> Outcome:
+    """a live view, Flink SQL and Kafka Streams answer the same question over one topic"""
+    return programs.build("release", "dlog") + programs.pytest("tests/flink")
+
+
 @group(minutes=5, is_nightly=True)
 def frameworks() -> Outcome:
     """the first steps of Rails, Django, Hibernate, Flyway and their kin, on a node and on PostgreSQL"""
