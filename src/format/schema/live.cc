@@ -1,0 +1,32 @@
+#include "schema/live.h"
+
+#include <algorithm>
+
+#include "base/joined.h"
+#include "base/split.h"
+#include "base/trim.h"
+
+namespace dlog::schema {
+
+std::string inputs_text(const std::vector<LiveInput>& inputs) {
+    return joined(inputs, ",", [](const LiveInput& input) {
+        return input.view_hash.empty() ? input.topic : input.topic + ':' + input.view_hash;
+    });
+}
+
+std::vector<LiveInput> parse_inputs(std::string_view text) {
+    std::vector<LiveInput> inputs;
+    for (const std::string_view item : split_at(text, ',')) {
+        const std::vector<std::string_view> parts = split_at(trim(item), ':');
+        if (parts.empty()) continue;
+        inputs.push_back({.topic = std::string(parts[0])});
+        if (parts.size() > 1) inputs.back().view_hash = parts[1];
+    }
+    return inputs;
+}
+
+bool has_input(std::string_view text, std::string_view topic) {
+    return std::ranges::count(parse_inputs(text), topic, &LiveInput::topic) > 0;
+}
+
+}  // namespace dlog::schema

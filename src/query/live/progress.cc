@@ -1,0 +1,81 @@
+#include "live/progress.h"
+
+#include <charconv>
+#include <cstddef>
+#include <initializer_list>
+#include <span>
+#include <system_error>
+
+#include "base/split.h"
+
+namespace dlog::live {
+
+namespace {
+
+constexpr std::int64_t kVersion = 1;
+
+void append(std::string& text, std::initializer_list<std::int64_t> numbers) {
+    for (const std::int64_t number : numbers) text.append(" ").append(std::to_string(number));
+}
+
+/// Numbers beyond those that `progress_text` writes could overflow in sums.
+std::optional<std::vector<std::int64_t>> parse_numbers(std::span<const std::string_view> words) {
+    std::vector<std::int64_t> numbers;
+    for (const std::string_view word : words) {
+        std::int64_t& number = numbers.emplace_back();
+        const auto [end, error] = std::from_chars(word.begin(), word.end(), number);
+        if (error != std::errc() || end != word.end()) return std::nullopt;
+        if (number < kNoTime || number > -kNoTime) return std::nullopt;
+    }
+    return numbers;
+}
+
+bool parse_part(std::string_view part, Progress& progress) {
+    const std::vector<std::string_view> words = split_at(part, ' ');
+    const auto parsed =
+        words.size() < 2 ? std::nullopt : parse_numbers(std::span(words).subspan(2));
+    if (!parsed) return false;
+    const std::vector<std::int64_t>& numbers = *parsed;
+    const std::string name(words[1]);
+    if (words[0] == "i" && numbers.size() % 2 == 0) {
+        for (std::size_t i = 0; i < numbers.size(); i += 2)
+            progress.inputs[name].push_back({.first = numbers[i], .end = numbers[i + 1]});
+        return true;
+    }
+    if (words[0] != "t" || numbers.size() % 4 != 0) return false;
+    for (std::size_t i = 0; i < numbers.size(); i += 4)
+        progress.times[name].push_back(
+            TimeIndex({numbers[i], numbers[i + 1]}, {numbers[i + 2], numbers[i + 3]}));
+    return true;
+}
+
+}  // namespace
+
+std::string progress_text(const Progress& progress) {
+    std::string text = std::to_string(kVersion);
+    append(text, {progress.shape, progress.closed, progress.late, progress.missed});
+    for (const auto& [id, partitions] : progress.inputs) {
+        text += ";i " + id;
+        for (const Covered& covered : partitions) append(text, {covered.first, covered.end});
+    }
+    for (const auto& [name, partitions] : progress.times) {
+        text += ";t " + name;
+        for (const TimeIndex& index : partitions)
+            append(text, {index.used().offset, index.used().newest, index.last().offset,
+                          index.last().newest});
+    }
+    return text;
+}
+
+std::optional<Progress> parse_progress(std::string_view text) {
+    const std::vector<std::string_view> parts = split_at(text, ';');
+    const auto head = parts.empty() ? std::nullopt : parse_numbers(split_at(parts[0], ' '));
+    if (!head || head->size() != 5 || head->front() != kVersion) return std::nullopt;
+    Progress progress{
+        .shape = (*head)[1], .closed = (*head)[2], .late = (*head)[3], .missed = (*head)[4]};
+    for (std::size_t i = 1; i < parts.size(); ++i)
+        if (!parse_part(parts[i], progress)) return std::nullopt;
+    return progress;
+}
+
+}  // namespace dlog::live

@@ -1,0 +1,43 @@
+/// How far a live query has read its inputs. With the rows that it has written, this is all of its
+/// state.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "live/time_index.h"
+
+namespace dlog::live {
+
+/// The records of a partition that the rows are computed from.
+struct Covered {
+    std::int64_t first = 0;
+    std::int64_t end = 0;
+
+    bool operator==(const Covered&) const = default;
+};
+
+struct Progress {
+    /// A hash of the query and of its inputs' columns. 0 before the first refresh.
+    std::int64_t shape = 0;
+    /// Windows that end at this time or before are closed.
+    std::int64_t closed = kNoTime;
+    /// The records that came after their windows were closed.
+    std::int64_t late = 0;
+    /// The offsets that retention has deleted before they were read.
+    std::int64_t missed = 0;
+    /// Both have an element for each partition. The names have no blank and no semicolon.
+    std::map<std::string, std::vector<Covered>> inputs = {};  ///< by the topic's id
+    std::map<std::string, std::vector<TimeIndex>> times = {};
+};
+
+/// `1 shape closed late missed;i ID first end ...;t NAME offset newest offset newest ...`
+[[nodiscard]] std::string progress_text(const Progress& progress);
+/// Returns nothing for a text of another form or version.
+[[nodiscard]] std::optional<Progress> parse_progress(std::string_view text);
+
+}  // namespace dlog::live

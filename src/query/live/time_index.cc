@@ -1,0 +1,62 @@
+#include "live/time_index.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <optional>
+
+#include "base/assert.h"
+
+namespace dlog::live {
+
+namespace {
+
+/// To read so many records too many costs less than a mark.
+constexpr std::int64_t kOffsetsApartLeast = 256;
+constexpr std::size_t kMarksMost = 128;
+
+}  // namespace
+
+TimeIndex::TimeIndex(Mark used, Mark last) {
+    add(used);
+    used_ = marks_.back();
+    add(last);
+}
+
+void TimeIndex::add(Mark block) {
+    const Mark before = marks_.back();
+    if (block.offset <= before.offset) return;
+    const std::size_t count = marks_.size();
+    const bool is_close = count > 1 && before != used_ &&
+                          before.offset - marks_[count - 2].offset < kOffsetsApartLeast;
+    if (is_close) marks_.pop_back();
+    marks_.push_back({.offset = block.offset, .newest = std::max(before.newest, block.newest)});
+    if (marks_.size() <= kMarksMost) return;
+    // Every second mark of the older half goes, so marks lie further apart the older they are.
+    std::size_t place = 0;
+    std::erase_if(marks_, [&](const Mark& /*mark*/) {
+        const std::size_t at = place++;
+        return at < kMarksMost / 2 && at % 2 == 1;
+    });
+    DLOG_ASSERT(marks_.front() == Mark());
+}
+
+std::int64_t TimeIndex::first_offset(std::int64_t time) {
+    const auto later = std::ranges::lower_bound(marks_, time, {}, &Mark::newest);
+    used_ = later == marks_.begin() ? Mark() : *std::prev(later);
+    return used_.offset;
+}
+
+std::int64_t watermark_of(std::span<const TimeIndex> partitions, std::int64_t now) {
+    std::optional<std::int64_t> slowest;
+    std::int64_t fastest = kNoTime;
+    for (const TimeIndex& partition : partitions) {
+        const std::int64_t newest = partition.last().newest;
+        fastest = std::max(fastest, newest);
+        if (now - partition.active_at < kIdleUs)
+            slowest = std::min(slowest.value_or(newest), newest);
+    }
+    return std::min(slowest.value_or(fastest), now);
+}
+
+}  // namespace dlog::live
