@@ -17,6 +17,7 @@
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
+#include "metadata/view_names.h"
 
 namespace dlog::metadata {
 
@@ -205,6 +206,11 @@ class Alteration {
         }
         if (auto check = check_mode_stays(topic->configs, *next); !check) {
             return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
+        if (is_view(*next) && !is_view(topic->configs)) {
+            if (auto check = ViewNames(state_).check(topic->name, *next); !check) {
+                return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+            }
         }
         record_difference(topic->configs, *next, [&](const std::string& name, auto value) {
             TopicConfigRecord record;

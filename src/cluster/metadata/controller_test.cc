@@ -151,6 +151,25 @@ TEST_CASE("a request that names a topic twice, or two that collide, refuses them
     CHECK(collide.reply[1].second.error().code == ErrorCode::kInvalidTopicException);
 }
 
+TEST_CASE("no view has the name of another topic in other capitals") {
+    State state;
+    start_node(state);
+    const auto view = [](std::string name) {
+        return NewTopic{.name = std::move(name), .configs = {{"view", "SELECT 1"}}};
+    };
+    apply_all(state, create(state, {{.name = "Orders"}, view("Report")}).records);
+    const auto made = create(state, {view("orders"),
+                                     {.name = "report"},
+                                     {.name = "ORDERS"},
+                                     view("new"),
+                                     {.name = "NEW"},
+                                     {.name = "last"},
+                                     view("Last")});
+    std::string accepted;
+    for (const auto& [name, outcome] : made.reply) accepted += outcome ? name + ' ' : "";
+    CHECK(accepted == "ORDERS new last ");
+}
+
 TEST_CASE("a topic is deleted by name or id, and its name is free again") {
     State state;
     start_node(state);

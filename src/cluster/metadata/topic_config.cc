@@ -11,6 +11,7 @@
 #include "schema/comments.h"
 #include "schema/constraints.h"
 #include "schema/indexes.h"
+#include "schema/live.h"
 #include "schema/sequence.h"
 
 namespace dlog::metadata {
@@ -125,7 +126,9 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Topic
             "Configuration model=document needs one column beside the PRIMARY KEY in schema.");
     }
     const std::string_view model = model_of(topic);
-    if ((model != "log") != has_key) {
+    // The rows of a materialized view are told apart by their records' keys alone.
+    const bool is_materialized = model == "table" && topic.contains(schema::kLiveQuerySetting);
+    if ((model != "log") != has_key && !is_materialized) {
         return std::unexpected(
             "Configuration model=" + std::string(model) +
             (has_key ? " allows no PRIMARY KEY in schema." : " needs a PRIMARY KEY in schema."));
@@ -133,6 +136,10 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Topic
     const auto indexes = topic.find(schema::kIndexesSetting);
     if (columns.empty() && indexes != topic.end() && !trim(indexes->second).empty()) {
         return std::unexpected("Configuration indexes needs columns in schema.");
+    }
+    if (topic.contains(schema::kLiveQuerySetting) &&
+        (!config.cleanup_compact || config.cleanup_delete)) {
+        return std::unexpected("Configuration live.query needs cleanup.policy=compact.");
     }
     if (has_key && (!config.cleanup_compact || config.cleanup_delete)) {
         return std::unexpected(
@@ -255,6 +262,14 @@ std::expected<void, std::string> check_mode_stays(const ConfigMap& present, cons
     if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;
     if (is_verified(present) != is_verified(next)) changed = "verification";
     if (encrypts_values(present) != encrypts_values(next)) changed = "encryption";
+    for (const std::string_view name :
+         {schema::kLiveQuerySetting, schema::kLiveInputsSetting, schema::kLiveOwnerSetting}) {
+        const auto before = present.find(name);
+        const auto after = next.find(name);
+        const bool stays = before == present.end() ? after == next.end()
+                                                   : after != next.end() && *before == *after;
+        if (!stays) changed = name;
+    }
     if (changed.empty()) return {};
     return std::unexpected("Configuration " + std::string(changed) +
                            " is chosen when a topic is made and stays.");

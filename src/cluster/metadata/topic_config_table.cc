@@ -22,9 +22,9 @@ constexpr std::string_view kNotTiered =
 constexpr std::string_view kNoEffect = "Without effect: there is no remote storage.";
 
 // Names, types, defaults and limits are those of Apache Kafka 4 (its "Topic Configs" reference), in
-// order of name. `clustering.columns`, `columns`, `encryption`, `flush.bytes`, `indexes`, `model`,
-// `schema`, `schema.validation`, `verification`, `view`, `write.caching` and `write.quorum` are
-// DLog's.
+// order of name. `clustering.columns`, `columns`, `encryption`, `flush.bytes`, `indexes`, `live.*`,
+// `model`, `schema`, `schema.validation`, `verification`, `view`, `write.caching` and
+// `write.quorum` are DLog's.
 constexpr TopicConfigDefinition kTable[] = {
     {.definition =
          {"cleanup.policy", kList, "delete",
@@ -121,6 +121,20 @@ constexpr TopicConfigDefinition kTable[] = {
      .synonyms = {},
      .is_hidden = true},
     {.definition = {"leader.replication.throttled.replicas", kList, "", kThrottled},
+     .synonyms = {}},
+    {.definition = {"live.error", kString, "",
+                    "Why the node cannot keep this live view up to date. The node sets and "
+                    "removes it."},
+     .synonyms = {}},
+    {.definition = {"live.inputs", kString, "",
+                    "The topics that live.query reads. Chosen when the topic is made."},
+     .synonyms = {}},
+    {.definition = {"live.owner", kString, "",
+                    "The user whose rights live.query has: the one who has made the topic."},
+     .synonyms = {}},
+    {.definition = {"live.query", kString, "",
+                    "The query whose answer the node keeps in this topic. CREATE MATERIALIZED VIEW "
+                    "and CREATE CONTINUOUS QUERY set it."},
      .synonyms = {}},
     {.definition = {"local.retention.bytes", kLong, "-2",
                     "How many bytes of a partition are kept on the nodes; -2 for retention.bytes.",

@@ -6,6 +6,7 @@
 
 #include "base/decimal.h"
 #include "base/text.h"
+#include "schema/live.h"
 
 namespace dlog::monitor {
 
@@ -98,6 +99,23 @@ void check_partitions(const Look& look, const std::vector<bool>& is_seen,
                         "dlog topic describe " + argument(first->name)});
 }
 
+void check_views(const Look& look, const std::vector<bool>& is_seen,
+                 std::vector<Problem>& problems) {
+    const Topic* first = nullptr;
+    std::size_t count = 0;
+    for (std::size_t i = 0; i < is_seen.size(); ++i) {
+        const Topic& topic = look.topics->all()[i];
+        const bool is_live = is_seen[i] && topic.model.starts_with("live");
+        if (is_live && topic.settings->contains(schema::kLiveErrorSetting) && count++ == 0)
+            first = &topic;
+    }
+    if (first == nullptr) return;
+    const std::string others =
+        count == 1 ? " has" : " and " + counted(count - 1, "other") + " have";
+    problems.push_back({Level::kFault, "The live view " + first->name + others + " stopped.",
+                        "dlog view describe " + argument(first->name)});
+}
+
 void check_groups(const Report& report, std::vector<Problem>& problems) {
     std::vector<GroupRow> behind;
     std::ranges::copy_if(report.groups, std::back_inserter(behind), &GroupRow::falls_behind);
@@ -129,6 +147,7 @@ std::vector<Problem> find_problems(const Look& look, const Report& report, Sight
         check_partitions(look, sight.topics_of(look), check, problems);
     for (const std::string& complaint : look.complaints)
         problems.push_back({Level::kWarning, complaint, std::string(kStatus)});
+    check_views(look, sight.topics_of(look), problems);
     check_groups(report, problems);
     std::vector<Problem> sorted;
     for (const Level level : {Level::kFault, Level::kWarning}) {

@@ -10,6 +10,7 @@
 #include "metadata/topic_config.h"
 #include "node/metrics.h"
 #include "port/net.h"
+#include "schema/live.h"
 
 namespace dlog::console {
 
@@ -19,6 +20,9 @@ using monitor::GroupLook;
 using monitor::PartitionLook;
 
 std::string model_of(const metadata::ConfigMap& settings) {
+    if (settings.contains(schema::kLiveQuerySetting)) {
+        return metadata::model_of(settings) == "table" ? "live view" : "live query";
+    }
     const auto view = settings.find("view");
     return view != settings.end() && !view->second.empty()
                ? "view"

@@ -16,6 +16,7 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/inner_produce.h"
 #include "kafka/internal_topics.h"
+#include "kafka/live_topics.h"
 #include "kafka/partition_leaders.h"
 #include "kafka/permission.h"
 #include "kafka/record_checks.h"
@@ -88,6 +89,7 @@ struct Work {
     std::int16_t version = 0;
     std::int16_t acks = 0;
     bool may_write_internal = false;
+    bool may_write_live = true;
     /// If not, a batch that would wait before its append gets a retriable error.
     bool may_wait = true;
     std::string transactional_id;
@@ -226,6 +228,13 @@ bool check_batch(node::Core& owner, Part& part, const Work& work, partition::Par
 /// False when the batch expects what is not so. That is answered once the log that says so is as
 /// safe as an append would be.
 bool meets_expectations(node::Core& owner, Part& part, const partition::PartitionPtr& partition) {
+    if (is_live(*part.topic)) {
+        // The writer reads the topic again after this, so the answer need not wait.
+        auto conflict =
+            find_other_end(part.batch.view(), partition->log_end_offset(), owner.scratch);
+        if (conflict) refuse(*part.answer, ErrorCode::kInvalidRecord, *conflict);
+        if (conflict) return false;
+    }
     if (!part.is_conditional()) return true;
     if (!partition->knows_keys()) {
         refuse(*part.answer, ErrorCode::kNotLeaderOrFollower);
@@ -456,6 +465,9 @@ void add_part(Work& work, const NamedTopic& named, Buffer& frame, const protocol
     if (topic->is_internal && !work.may_write_internal) {
         return refuse(answer, ErrorCode::kInvalidTopicException, std::string(kInternalTopicText));
     }
+    if (!work.may_write_live && is_live(*topic)) {
+        return refuse(answer, ErrorCode::kInvalidTopicException, std::string(kLiveTopicText));
+    }
     if (work.acks != kAcksAll && work.acks != kAcksLeader && work.acks != kAcksNone) {
         return refuse(answer, ErrorCode::kInvalidRequiredAcks);
     }
@@ -626,6 +638,7 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
         work.may_use_transactional_id = may_use_transactional_id(request, work.transactional_id);
     }
     work.may_write_internal = may_change_internal_topics(request);
+    work.may_write_live = request.caller->is_owner;
     // As in Kafka the time is the one to await all replicas; acks=1 waits as long as the disk
     // takes.
     if (work.acks == kAcksAll) {

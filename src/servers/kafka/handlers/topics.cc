@@ -10,6 +10,7 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
+#include "kafka/live_topics.h"
 #include "kafka/permission.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
@@ -104,6 +105,7 @@ metadata::Refusal check(const Request& request, const metadata::MorePartitions& 
     const node::TopicView* const found = request.core->view->find(more.name);
     if (found == nullptr || more.count <= found->partition_count()) return {};
     if (found->is_internal && !may_change_internal_topics(request)) return internal_topic();
+    if (is_live(*found)) return {ErrorCode::kInvalidTopicException, std::string(kLiveTopicText)};
     const auto added = static_cast<std::size_t>(more.count - found->partition_count());
     const bool is_admitted =
         validate_only ||
@@ -179,7 +181,7 @@ port::Task<Response> handle_create_topics(Request request) {
     metadata::CreateTopicsReply refused;
     for (auto& asked : body->topics) {
         metadata::NewTopic topic = new_topic(asked);
-        if (!may_change_topic(request, topic.name)) {
+        if (!may_change_topic(request, topic.name) || !name_owner(request, topic)) {
             refused.emplace_back(std::move(topic.name), std::unexpected(not_allowed()));
         } else if (body->validate_only || admit(request, topic)) {
             creation.topics.push_back(std::move(topic));

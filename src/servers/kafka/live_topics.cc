@@ -1,0 +1,52 @@
+#include "kafka/live_topics.h"
+
+#include <algorithm>
+
+#include "access/caller_text.h"
+#include "kafka/request.h"
+#include "metadata/config_definition.h"
+#include "node/core.h"
+#include "record/expectation.h"
+#include "schema/live.h"
+
+namespace dlog::kafka {
+
+bool is_live(const node::TopicView& topic) {
+    return topic.config.cleanup_compact && topic.topic->configs.contains(schema::kLiveQuerySetting);
+}
+
+bool name_owner(const Request& request, metadata::NewTopic& topic) {
+    const auto has = [&](std::string_view name) {
+        return std::ranges::any_of(topic.configs,
+                                   [&](const auto& config) { return config.first == name; });
+    };
+    if (has(schema::kLiveOwnerSetting)) {
+        const node::Core& core = *request.core;
+        const access::Reason reason =
+            core.view->state().rules().without_rules(core.config.access, *request.caller);
+        return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
+    }
+    if (has(schema::kLiveQuerySetting)) {
+        topic.configs.emplace_back(schema::kLiveOwnerSetting, access::caller_text(*request.caller));
+    }
+    return true;
+}
+
+std::optional<std::string> find_other_end(ByteView batch, Offset log_end,
+                                          record::ReaderScratch& scratch) {
+    record::Conflict conflict{.key = "", .expected = kNoOffset, .actual = log_end};
+    auto reader = record::BatchReader::open(batch, scratch);
+    record::Record first;
+    // Only memory may be lacking, and then the writer tries again.
+    if (!reader || !reader->next(first).value_or(false)) return record::conflict_text(conflict);
+    while (first.headers.count() > 0) {
+        const record::RecordHeader header = first.headers.next();
+        if (as_text(header.key) != schema::kExpectEndHeader) continue;
+        const auto expected = metadata::parse_integer(as_text(header.value.value_or(ByteView())));
+        conflict.expected = Offset(std::max<std::int64_t>(expected.value_or(-1), -1));
+        if (conflict.expected != log_end) return record::conflict_text(conflict);
+    }
+    return std::nullopt;
+}
+
+}  // namespace dlog::kafka
