@@ -94,6 +94,10 @@ class Client {
     /// for libraries that have one.
     [[nodiscard]] Result<QueryBytes> query_arrow(std::string_view statement,
                                                  std::initializer_list<SqlValue> parameters = {});
+    /// Returns the rows of a SELECT or of a table, and then each change of them, without end:
+    /// `next` waits for it. Behind the query's columns, `_change` is "upsert" or "delete", and
+    /// `_row` tells which earlier row is meant. docs/live.md has windows and joins.
+    [[nodiscard]] Result<QueryRows> stream_sql(std::string_view query);
 
     /// Runs a query of openCypher on a graph. All its changes are one transaction.
     /// `parameters` is a JSON object with the values of $name and so on. Include <dlog/query.h> for

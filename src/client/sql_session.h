@@ -45,6 +45,8 @@ class SqlSession {
     /// Returns the next part of the answer. The views of a row are valid until the next call. An
     /// error means that the connection is lost; a statement's failure is a message.
     [[nodiscard]] port::Task<Result<SqlMessage>> next();
+    /// Whether bytes have arrived that `next` has not returned yet.
+    [[nodiscard]] bool has_input() const { return handled_ < filled_; }
     /// These answer SqlCopyWanted: any number of pieces, then the end or a failure.
     [[nodiscard]] port::Task<Result<void>> copy_data(std::string_view bytes);
     [[nodiscard]] port::Task<Result<void>> copy_done();

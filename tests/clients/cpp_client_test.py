@@ -422,6 +422,22 @@ def test_the_example_asks_in_sql(example, broker):
     assert again.returncode == 1 and "already exists" in again.stderr
 
 
+def test_the_example_follows_a_query(example, own_broker):
+    def sql(statement: str) -> None:
+        run([str(BINARY), "sql", "-b", own_broker.bootstrap, "-c", statement])
+
+    command = [str(example / "stream"), own_broker.bootstrap, "2"]
+    assert "events does not exist" in subprocess.run(command, capture_output=True, text=True, timeout=60).stderr
+    sql("CREATE TABLE events (user_id TEXT)")
+    event = "INSERT INTO events (user_id, _timestamp) VALUES ('ann', '2026-01-01 10:00:30')"
+    sql(event)
+    with subprocess.Popen(["timeout", "60", *command], stdout=subprocess.PIPE, text=True) as stream:
+        assert stream.stdout.readline() == "ann: 1 in the minute from 2026-01-01 10:00:00+00\n"
+        sql(event)
+        assert stream.stdout.readline() == "ann: 2 in the minute from 2026-01-01 10:00:00+00\n"
+    assert stream.returncode == 0
+
+
 def test_the_example_asks_a_graph(example, broker):
     assert run([str(example / "graph"), broker.bootstrap]) == "Ada knows Bob\n"
 

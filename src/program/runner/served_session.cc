@@ -1,23 +1,39 @@
 #include "runner/served_session.h"
 
 #include <utility>
+#include <variant>
 
 #include "channel/log_messages.h"
 #include "channel/session_messages.h"
+#include "schema/live.h"
 #include "wire/messages.h"
 
 namespace dlog::runner {
+
+namespace {
+
+/// A user's views have a share of the threads of their own, or slow ones would keep their owner
+/// from dropping them.
+std::string queue_of(const std::string& user, const wire::SessionKind& kind) {
+    const auto* const statement = std::get_if<wire::HttpStatement>(&kind);
+    const bool keeps_view =
+        statement != nullptr && statement->text.ends_with(schema::kKeepingEnding);
+    return keeps_view ? user + "\nviews" : user;
+}
+
+}  // namespace
 
 ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::string user,
                              wire::SessionKind kind)
     : home_(home),
       number_(number),
       user_(std::move(user)),
+      queue_(queue_of(user_, kind)),
       node_(std::make_shared<remote::RemoteNode>(
           home.log, number,
           remote::RemoteNode::Hooks{
-              .begin_wait = [this] { return home_.threads.begin_wait(user_); },
-              .end_wait = [this] { home_.threads.end_wait(user_); },
+              .begin_wait = [this] { return home_.threads.begin_wait(queue_); },
+              .end_wait = [this] { home_.threads.end_wait(queue_); },
               .give_connection_back = [this] { recall(); }})),
       log_(std::make_shared<remote::RemoteLog>(home.log, number, home.pages, node_)),
       conversation_(answers::make_conversation(std::move(kind))) {}
@@ -69,7 +85,7 @@ void ServedSession::interrupt(wire::Interrupt reason) {
 
 void ServedSession::close() {
     // Its end may wait for the log, as its statements do.
-    home_.threads.add(user_, [self = shared_from_this()] {
+    home_.threads.add(queue_, [self = shared_from_this()] {
         if (self->session_ != nullptr) self->conversation_->close(*self->session_);
     });
 }
@@ -84,7 +100,7 @@ void ServedSession::start(std::int64_t topics_version, Buffer input) {
         });
     }
     home_.threads.add(
-        user_, [self = shared_from_this(), topics_version, input = std::move(input)]() mutable {
+        queue_, [self = shared_from_this(), topics_version, input = std::move(input)]() mutable {
             self->run(topics_version, std::move(input));
         });
 }
@@ -118,8 +134,8 @@ void ServedSession::run(std::int64_t topics_version, Buffer input) {
 bool ServedSession::answer_client(wire::Answer& answer) {
     const bool needs_input = answer.next == wire::Next::kInput;
     const std::size_t size = answer.bytes.size();
-    // The node closes the connection, so it gets the last words.
-    const bool is_end = answer.next == wire::Next::kEnd;
+    // The node closes the connection, so it gets the last words. It also waits out a pause.
+    const bool is_end = answer.next == wire::Next::kEnd || answer.pause.has_value();
     const ByteView bytes = answer.bytes.view();
     const std::size_t written = is_end ? 0 : client_->write(bytes, wire::ends_ready(bytes));
     if (is_end || written < size) {

@@ -81,6 +81,7 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
     const SessionHome& home_;
     const std::int64_t number_;
     const std::string user_;
+    const std::string queue_;  ///< the name by which it takes turns for `threads`
     const std::shared_ptr<remote::RemoteNode> node_;
     const std::shared_ptr<remote::RemoteLog> log_;
 

@@ -40,12 +40,18 @@ struct Begun {
     Session session;
     std::vector<QueryColumn> columns;
     Page page;
+    bool is_endless = false;
 };
 
+/// The page of an answer that `is_endless` ends with the rows that have arrived.
 port::Task<client::Result<Page>> read_page(client::SqlSession* session,
-                                           std::vector<QueryColumn>* columns) {
+                                           std::vector<QueryColumn>* columns,
+                                           bool is_endless = false) {
     Page page;
+    const bool had_columns = !columns->empty();
     for (std::size_t bytes = 0; bytes < kPageBytes;) {
+        const bool has_news = had_columns ? !page.values.empty() : !columns->empty();
+        if (is_endless && has_news && !session->has_input()) break;
         DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await session->next());
         if (const auto* const row = std::get_if<client::SqlRow>(&message)) {
             for (const auto& value : row->values) {
@@ -84,6 +90,16 @@ port::Task<client::Result<Begun>> begin(client::Cluster* cluster, std::string st
                                         Values values, Instant deadline) {
     DLOG_CO_TRY_ASSIGN(Session session, co_await client::SqlSession::open(cluster, deadline));
     co_return co_await begin_in(std::move(session), std::move(statement), std::move(values));
+}
+
+port::Task<client::Result<Begun>> begin_endless(client::Cluster* cluster, std::string statement,
+                                                Instant deadline) {
+    Begun begun;
+    begun.is_endless = true;
+    DLOG_CO_TRY_ASSIGN(begun.session, co_await client::SqlSession::open(cluster, deadline));
+    DLOG_CO_TRY(co_await begun.session->ask(std::move(statement), {}));
+    DLOG_CO_TRY_ASSIGN(begun.page, co_await read_page(begun.session.get(), &begun.columns, true));
+    co_return begun;
 }
 
 port::Task<client::Result<Begun>> begin_again(IdleSession idle, Values values) {
@@ -144,14 +160,16 @@ struct RowsCore {
     /// Behind the values of the present row.
     std::size_t next = 0;
     std::optional<Error> error;
+    bool is_endless = false;
 
     bool advance() {
         if (columns.empty() || error) return false;
         while (next >= page.values.size()) {
             if (page.failure) error = failure_of(*page.failure);
             if (page.is_last || page.failure) return false;
-            auto more = core->call<Page>(
-                [this](client::Cluster&, Instant) { return read_page(session.get(), &columns); });
+            auto more = core->call<Page>([this](client::Cluster&, Instant) {
+                return read_page(session.get(), &columns, is_endless);
+            });
             next = 0;
             page = Page();
             if (!more) {
@@ -180,6 +198,7 @@ Result<QueryRows> rows_of(Core* owner, Result<Begun> begun) {
     core->session = std::move(begun->session);
     core->columns = std::move(begun->columns);
     core->page = std::move(begun->page);
+    core->is_endless = begun->is_endless;
     // A statement that fails before its first row has failed.
     std::optional<client::SqlFailure> failure;
     if (core->page.values.empty()) failure = core->page.failure;
@@ -263,6 +282,13 @@ double QueryRows::number(std::string_view text) {
 Result<QueryRows> Client::query_sql(std::string_view statement,
                                     std::initializer_list<SqlValue> parameters) {
     return sdk::ask(core_, std::string(statement), parameters);
+}
+
+Result<QueryRows> Client::stream_sql(std::string_view query) {
+    return sdk::rows_of(
+        core_, core_->call<sdk::Begun>([&](client::Cluster& cluster, Instant deadline) {
+            return sdk::begin_endless(&cluster, "SUBSCRIBE " + std::string(query), deadline);
+        }));
 }
 
 Result<QueryBytes> Client::query_arrow(std::string_view statement,

@@ -196,7 +196,7 @@ class Server {
         const auto postgres = co_await node_.serve_sql(&sql_, security_.postgres);
         if (postgres) postgres_text_ = postgres->text();
         cores_[0].spawn.spawn(sql_.clean_up());
-        sql_.keep_columns();
+        sql_.keep_topics();
         if (security_.http) console_.start();
         co_return std::expected<void, std::string>();
     }

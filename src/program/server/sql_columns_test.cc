@@ -48,7 +48,7 @@ struct ColumnNode : Node {
     }
     Task<void> serve() {
         (void)co_await cluster.program().node->serve_sql(&*service, std::nullopt);
-        service->keep_columns();
+        service->keep_topics();
     }
     void wait(std::int64_t count) { cluster.world.run_for(seconds(count)); }
 

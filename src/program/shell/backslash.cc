@@ -16,16 +16,23 @@ constexpr std::string_view kBlanks = " \t\r\n;";
 
 std::string list_topics() {
     return "SELECT table_name AS topic FROM information_schema.tables WHERE table_schema NOT IN "
-           "('pg_catalog', 'information_schema') AND NOT starts_with(table_name, '__') ORDER BY 1;";
+           "('pg_catalog', 'information_schema') AND NOT starts_with(table_name, '__') "
+           "UNION ALL SELECT matviewname FROM pg_matviews ORDER BY 1;";
 }
 
 std::string describe(std::string_view topic) {
     if (topic.starts_with('"') && topic.ends_with('"') && topic.size() > 1) {
         topic = topic.substr(1, topic.size() - 2);
     }
-    return "SELECT column_name AS \"column\", data_type AS type FROM information_schema.columns "
+    // As in PostgreSQL, `information_schema` has no materialized views.
+    const std::string name = in_quotes(topic, '\'');
+    return "SELECT \"column\", type FROM (SELECT column_name AS \"column\", data_type AS type, "
+           "ordinal_position AS place FROM information_schema.columns "
            "WHERE table_schema NOT IN ('pg_catalog', 'information_schema') AND table_name = " +
-           in_quotes(topic, '\'') + " ORDER BY ordinal_position;";
+           name +
+           " UNION ALL SELECT attname, format_type(atttypid, NULL), attnum FROM pg_attribute "
+           "JOIN pg_class c ON c.oid = attrelid WHERE relkind = 'm' AND attnum > 0 AND relname = " +
+           name + ") ORDER BY place;";
 }
 
 bool is_period(std::string_view text) {

@@ -82,7 +82,7 @@ wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Out
     begin_session(session);
     bool is_flushed = false;
     while (!has_ended_ && !is_stopped_) {
-        if (output.size() >= kOutputBytesMost) return wire::Next::kOutput;
+        if (pause_ || output.size() >= kOutputBytesMost) return wire::Next::kOutput;
         if (running_ != nullptr) {
             if (Done sent = send_rows(turn); !sent) fail(turn, std::move(sent).error());
             continue;
@@ -520,6 +520,13 @@ Backend::Done Backend::send_rows(Turn& turn) {
             if (portal.is_done) continue;
         }
         DLOG_TRY_ASSIGN(const bool has_row, portal.rows->has_row());
+        // FETCH ALL returns the rows that are there. Fewer rows than a number would mean the end.
+        const auto& fetch = portal.prepared->fetch;
+        const bool has_fetched = fetch && fetch->count == Fetch::kCountMax && portal.sent > 0;
+        if (!has_row && portal.rows->pause() != nullptr && !has_fetched) {
+            pause_ = *portal.rows->pause();
+            return {};
+        }
         if (!has_row) {
             portal.is_done = true;
             continue;

@@ -12,6 +12,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "answers/copy_writer.h"
@@ -52,6 +53,8 @@ class Backend {
     /// input when the next message is not there as a whole.
     [[nodiscard]] wire::Next advance(engine::Session& session, ByteView& input,
                                      wire::Output& output);
+    /// The wait before the next `advance`, if the last one has ended for lack of rows.
+    [[nodiscard]] std::optional<engine::Pause> take_pause() { return std::exchange(pause_, {}); }
     /// Any thread: `advance` begins nothing more.
     void stop() { is_stopped_ = true; }
     /// Any thread: whether the statement is interrupted because it has taken too long, so that its
@@ -217,6 +220,7 @@ class Backend {
     /// Sends its rows, at most `left_`.
     PortalPtr running_;
     std::uint64_t left_ = 0;
+    std::optional<engine::Pause> pause_;
     std::unique_ptr<CopyWriter> copy_in_;
     wire::Output copy_scratch_;
 

@@ -37,7 +37,8 @@ class PostgresConversation final : public Conversation {
         return {.bytes = output.take(),
                 .next = next,
                 .is_in_transaction = session.transaction() != engine::TransactionState::kNone,
-                .statement_timeout = backend_.statement_timeout()};
+                .statement_timeout = backend_.statement_timeout(),
+                .pause = next == wire::Next::kOutput ? backend_.take_pause() : std::nullopt};
     }
     void interrupted(wire::Interrupt reason) override {
         if (reason == wire::Interrupt::kTimedOut) backend_.set_timed_out(true);
@@ -126,6 +127,10 @@ class HttpConversation final : public Conversation {
         do {
             DLOG_TRY_ASSIGN(const engine::Chunk* const rows, rows_->next());
             has_more = writer_->add(rows, output);
+            if (has_more && rows->row_count == 0 && rows_->pause() != nullptr) {
+                return wire::Answer{
+                    .bytes = output.take(), .next = wire::Next::kOutput, .pause = *rows_->pause()};
+            }
         } while (has_more && output.empty());
         if (!has_more) writer_->end(statement_->tag(), rows_->affected(), output);
         return wire::Answer{.bytes = output.take(),

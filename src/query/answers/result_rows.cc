@@ -112,13 +112,17 @@ engine::Result<bool> ResultRows::has_row() {
     while (chunk_ == nullptr || row_ == chunk_->row_count) {
         DLOG_TRY(next_chunk());
         is_past_end_ = chunk_ == nullptr;
-        if (is_past_end_) return false;
+        if (is_past_end_ || (chunk_->row_count == 0 && pause() != nullptr)) return false;
     }
     return true;
 }
 
 engine::Result<void> ResultRows::keep_all() {
     DLOG_ASSERT(chunk_ == nullptr && rows_ != nullptr && position_ == 0);
+    if (pause() != nullptr) {
+        return unexpected(
+            engine::Error{.sqlstate = "0A000", .message = "a cursor over SUBSCRIBE cannot scroll"});
+    }
     detach();
     if (!end_ && end_.error().sqlstate == "54000") {
         end_.error().message = "a SCROLL cursor has at most 16 MiB of rows";
@@ -146,7 +150,7 @@ engine::Result<void> ResultRows::move_to(std::int64_t position) {
 }
 
 void ResultRows::detach() {
-    if (rows_ == nullptr) return;
+    if (rows_ == nullptr || pause() != nullptr) return;
     // The first is what `next_chunk` drops.
     kept_.emplace_back();
     if (chunk_ != nullptr) {

@@ -20,6 +20,10 @@ class ResultRows {
 
     /// Whether there is a row at `chunk()` and `row()`. Waits for the engine.
     [[nodiscard]] engine::Result<bool> has_row();
+    /// Not null if the rows have no end. Then `has_row` returns false until this pause is over.
+    [[nodiscard]] const engine::Pause* pause() const {
+        return rows_ == nullptr ? nullptr : rows_->pause();
+    }
     [[nodiscard]] const engine::Chunk& chunk() const { return *chunk_; }
     [[nodiscard]] std::size_t row() const { return row_; }
     void step() {

@@ -151,6 +151,40 @@ class LinesWriter final : public BodyWriter {
     std::uint64_t count_ = 0;
 };
 
+/// Writes `wire::RowFormat::kEvents` (HTML Living Standard §9.2). If the statement fails, the node
+/// writes the last event.
+class EventWriter final : public BodyWriter {
+  public:
+    void begin(std::span<const engine::Column> columns, wire::Output& output) override {
+        texts_.emplace(columns);
+        printer_ = rows::make_printer(rows::Format::kJson, columns_of(columns), false);
+        output.text(kComment);
+    }
+
+    bool add(const engine::Chunk* rows, wire::Output& output) override {
+        if (rows == nullptr) return false;
+        // Proxies close a connection that is silent for long.
+        pauses_ = rows->row_count == 0 ? pauses_ + 1 : 0;
+        if (pauses_ % kSilentPausesMost == kSilentPausesMost - 1) output.text(kComment);
+        for (std::size_t row = 0; row < rows->row_count; ++row) {
+            std::string line = printer_->row(texts_->of(*rows, row));
+            line.pop_back();
+            // A value of the type JSON may have line ends, though only between its parts.
+            std::ranges::replace_if(line, [](char c) { return c == '\n' || c == '\r'; }, ' ');
+            output.text("data: " + line + "\n\n");
+        }
+        return true;
+    }
+
+  private:
+    static constexpr std::string_view kComment = ":\n\n";
+    static constexpr std::uint64_t kSilentPausesMost = 15;
+
+    std::optional<RowTexts> texts_;
+    std::unique_ptr<rows::Printer> printer_;
+    std::uint64_t pauses_ = 0;  ///< since the last row
+};
+
 /// Passes on the pieces of a file that the engine makes.
 class FileWriter final : public BodyWriter {
   public:
@@ -175,6 +209,8 @@ std::unique_ptr<BodyWriter> make_row_writer(wire::RowFormat format) {
             return std::make_unique<TextWriter>(rows::Format::kCsv, false);
         case wire::RowFormat::kRows:
             return std::make_unique<LinesWriter>();
+        case wire::RowFormat::kEvents:
+            return std::make_unique<EventWriter>();
         case wire::RowFormat::kParquet:
         case wire::RowFormat::kArrow:
             return std::make_unique<FileWriter>();

@@ -15,6 +15,9 @@ constexpr Family kFamilies[] = {
     {"ts_* *_tsvector *tsquery tsvector_* tsquery_* setweight strip numnode querytree "
      "get_current_ts_config",
      "There is no full-text search. ILIKE, ~* and jaro_winkler_similarity() find texts."},
+    {"tumble* hop hop_* session session_start session_end",
+     "A window stands in GROUP BY, as TUMBLE(time, INTERVAL '1' MINUTE). Select window_start and "
+     "window_end."},
     {"jsonb_path_*",
      "jsonpath(document, path) and jsonpath_exists(document, path) take the paths of RFC 9535."},
     {"json_populate_* jsonb_populate_*",

@@ -90,6 +90,10 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->constraints = text_in(message.constraints);
     topic->comments = text_in(message.comments);
     topic->sequence = text_in(message.sequence);
+    topic->live = {.query = text_in(message.live_query),
+                   .inputs = text_in(message.live_inputs),
+                   .error = text_in(message.live_error),
+                   .is_own = message.is_own};
     if (message.schema.empty()) return topic;
     if (const auto columns = schema::parse_columns(as_text(message.schema))) {
         for (const auto& [name, type, is_key, is_required, default_value] : *columns) {

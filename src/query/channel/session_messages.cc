@@ -75,7 +75,7 @@ std::optional<wire::HttpStatement> statement_in(const OpenStatement& message, st
         statement.format = wire::SparqlFormat{.format = *format, .variables = message.variables};
         return statement;
     }
-    const auto format = value_of(message.format, wire::RowFormat::kRows);
+    const auto format = value_of(message.format, wire::RowFormat::kEvents);
     if (!format) return std::nullopt;
     statement.format = *format;
     return statement;
@@ -87,6 +87,10 @@ Piece to_message(const wire::Answer& answer) {
     message.is_in_transaction = answer.is_in_transaction;
     message.statement_timeout_ms = answer.statement_timeout.ms();
     if (answer.changed_rows) message.changed_rows = static_cast<std::int64_t>(*answer.changed_rows);
+    if (!answer.pause) return message;
+    message.pause_ms = answer.pause->least_ms;
+    for (const auto& [topic, ends] : answer.pause->watched)
+        message.watched.push_back({topic, ends});
     return message;
 }
 
@@ -100,6 +104,11 @@ std::optional<wire::Answer> answer_in(const Piece& message, Buffer bytes) {
     if (message.changed_rows >= 0) {
         answer.changed_rows = static_cast<std::uint64_t>(message.changed_rows);
     }
+    if (message.pause_ms < 0) return answer;
+    if (answer.next != wire::Next::kOutput || !is_time(message.pause_ms)) return std::nullopt;
+    answer.pause = engine::Pause{.least_ms = message.pause_ms};
+    for (const auto& [topic, ends] : message.watched)
+        answer.pause->watched.push_back({topic, ends});
     return answer;
 }
 

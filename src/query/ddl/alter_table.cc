@@ -9,6 +9,7 @@
 #include "ddl/rewrites.h"
 #include "ddl/sequences.h"
 #include "ddl/tables.h"
+#include "ddl/views.h"
 #include "ddl/words.h"
 #include "schema/sql_parts.h"
 
@@ -304,6 +305,7 @@ Done alter_table(Database& database, SqlReader& reader, const std::string& text)
     }
     // pg_dump and Rails write ALTER TABLE for sequences too.
     if (!topic->sequence.empty()) return alter_sequence(database, sequence);
+    DLOG_TRY(check_not_live(*topic));
     return Alteration(database, reader, table_of(topic)).run();
 }
 

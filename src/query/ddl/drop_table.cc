@@ -5,6 +5,7 @@
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
 #include "ddl/tables.h"
+#include "ddl/views.h"
 #include "ddl/words.h"
 
 namespace dlog::ddl {
@@ -42,8 +43,12 @@ Result<std::vector<std::string>> find_topics(Database& database,
 
 Done drop_table(Database& database, const std::string& name, const std::vector<std::string>& all,
                 bool cascades) {
-    if (!cascades) DLOG_TRY(check_no_view(database, name));
-    DLOG_TRY_ASSIGN(Table table, load_table(database, name));
+    DLOG_TRY_ASSIGN(const engine::TopicPtr topic, database.find(name));
+    // It was a view of an earlier table of the list.
+    if (topic == nullptr) return {};
+    DLOG_TRY(check_is_table(*topic));
+    DLOG_TRY(cascades ? drop_views_of(database, name) : check_no_view(database, name));
+    Table table = table_of(topic);
     DLOG_TRY(drop_referring_keys(
         database, table, "table " + name, cascades,
         [&](const Table& referring, const Constraint&) { return !has(all, referring.name); }));
@@ -75,21 +80,6 @@ Done add_referring(Database& database, std::vector<std::string>& names, bool cas
 }
 
 }  // namespace
-
-Done check_no_view(Database& database, const std::string& table, const std::string& column) {
-    DLOG_TRY_ASSIGN(const auto topics, database.topics());
-    for (const engine::TopicPtr& topic : topics) {
-        if (topic->name == table || !mentions(topic->view, table)) continue;
-        if (!column.empty() && !mentions(topic->view, column)) continue;
-        const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
-        return fail("2BP01",
-                    "cannot drop " + part + "table " + quoted(table) + " because the view " +
-                        quoted(topic->name) + " reads it",
-                    "With CASCADE at its end the statement drops it all the same. The view cannot "
-                    "be read then.");
-    }
-    return {};
-}
 
 Done drop_tables(Database& database, SqlReader& reader) {
     const bool is_optional = reader.take({"if", "exists"});

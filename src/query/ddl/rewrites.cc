@@ -8,6 +8,7 @@
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
 #include "ddl/tables.h"
+#include "ddl/views.h"
 #include "ddl/words.h"
 
 namespace dlog::ddl {

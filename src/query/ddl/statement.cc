@@ -10,6 +10,7 @@
 #include "ddl/indexes.h"
 #include "ddl/sequences.h"
 #include "ddl/tables.h"
+#include "ddl/views.h"
 #include "ddl/words.h"
 #include "schema/sql_parts.h"
 
@@ -49,7 +50,8 @@ Result<Table> read_commented(Database& database, SqlReader& reader, schema::Comm
     if (reader.take({"constraint"})) {
         DLOG_TRY_ASSIGN(comment.name, read_name(reader));
         if (!reader.take({"on"})) return syntax_error(reader);
-    } else if (reader.take({"table"}) || reader.take({"view"}) || reader.take({"sequence"})) {
+    } else if (reader.take({"table"}) || reader.take({"view"}) ||
+               reader.take({"materialized", "view"}) || reader.take({"sequence"})) {
         comment.kind = "table";
     } else {
         return refuse("only tables, sequences, columns, indexes and constraints keep a comment");
@@ -151,7 +153,20 @@ bool defines_columns(SqlReader reader) {
     return reader.is_at_end();
 }
 
+template <bool kReplaces>
+Done create_stored_view(const Call& call) {
+    return create_view(call.database, call.reader, kReplaces);
+}
+
+template <ViewKind kKind>
+Done drop_views_of_kind(const Call& call) {
+    return drop_views(call.database, call.reader, kKind);
+}
+
 std::optional<Form> read_create(SqlReader& reader) {
+    if (reader.take({"view"})) return Form{{"CREATE VIEW"}, create_stored_view<false>};
+    if (reader.take({"or", "replace", "view"}))
+        return Form{{"CREATE VIEW"}, create_stored_view<true>};
     if (!reader.take({"local"})) reader.take({"global"});
     const bool is_temporary = reader.take({"temp"}) || reader.take({"temporary"});
     // Every table is a log.
@@ -200,6 +215,16 @@ std::optional<Form> read_form(SqlReader& reader) {
     if (reader.take({"drop", "table"})) return Form{{"DROP TABLE"}, with_reader<drop_tables>};
     if (reader.take({"drop", "sequence"}))
         return Form{{"DROP SEQUENCE"}, with_reader<drop_sequences>};
+    if (reader.take({"alter", "view"}) || reader.take({"alter", "materialized", "view"}))
+        return Form{{"ALTER VIEW"}, [](const Call& call) {
+                        return alter_view(call.database, call.reader, call.text);
+                    }};
+    if (reader.take({"drop", "view"}))
+        return Form{{"DROP VIEW"}, drop_views_of_kind<ViewKind::kStored>};
+    if (reader.take({"drop", "materialized", "view"}))
+        return Form{{"DROP MATERIALIZED VIEW"}, drop_views_of_kind<ViewKind::kMaterialized>};
+    if (reader.take({"drop", "continuous", "query"}))
+        return Form{{"DROP CONTINUOUS QUERY"}, drop_views_of_kind<ViewKind::kContinuous>};
     if (reader.take({"drop", "index"})) return Form{{"DROP INDEX"}, with_reader<drop_indexes>};
     if (reader.take({"truncate"})) return Form{{"TRUNCATE TABLE"}, with_reader<truncate_tables>};
     if (reader.take({"comment", "on"})) return Form{{"COMMENT"}, comment_on};

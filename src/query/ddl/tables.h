@@ -17,8 +17,5 @@ namespace dlog::ddl {
 /// Reads `(partitions = 3, "retention.ms" = 7 * 86400000)`. Leaves out what only tells PostgreSQL
 /// how to store a table.
 [[nodiscard]] Result<Settings> read_settings(Database& database, SqlReader& reader);
-/// Fails with 2BP01 if a view reads the table, or this column of it.
-[[nodiscard]] Done check_no_view(Database& database, const std::string& table,
-                                 const std::string& column = {});
 
 }  // namespace dlog::ddl

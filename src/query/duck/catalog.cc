@@ -7,16 +7,21 @@
 #include <duckdb/planner/operator/logical_merge_into.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
 
+#include "ddl/views.h"
+#include "duck/column_names.h"
 #include "duck/errors.h"
 #include "duck/keyed_table.h"
 #include "duck/keyed_write.h"
 #include "duck/missing_entries.h"
+#include "duck/operand_types.h"
 #include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
 #include "duck/schema_changes.h"
+#include "duck/statement_walk.h"
 #include "duck/table_expressions.h"
 #include "duck/transaction.h"
 #include "duck/truncation.h"
+#include "duck/windows.h"
 #include "pgcatalog/catalog.h"
 
 namespace dlog::duck {
@@ -34,6 +39,41 @@ constexpr const char* kNeverChange = "rows of a table without a PRIMARY KEY neve
 [[noreturn]] void refuse_form(const std::string& statement) {
     refuse("this " + statement + " is not possible for a topic",
            "Write it as PostgreSQL does, without OR REPLACE, EXPLAIN or PREPARE.");
+}
+
+/// A view means the same to all its readers: it divides as PostgreSQL does, and its columns have
+/// PostgreSQL's names. Throws unless the text is one SELECT.
+duckdb::unique_ptr<duckdb::SelectStatement> parse_view(const std::string& text) {
+    duckdb::ParserOptions options;
+    options.integer_division = true;
+    duckdb::Parser parser(options);
+    parse_with_free_words(parser, text);
+    if (parser.statements.size() != 1 ||
+        parser.statements[0]->type != duckdb::StatementType::SELECT_STATEMENT)
+        refuse("a view is one SELECT");
+    auto view = duckdb::unique_ptr_cast<duckdb::SQLStatement, duckdb::SelectStatement>(
+        std::move(parser.statements[0]));
+    if (view->node->type != duckdb::QueryNodeType::SELECT_NODE) return view;
+    for (const auto& output : view->node->Cast<duckdb::SelectNode>().select_list)
+        if (!output->HasAlias() &&
+            output->GetExpressionClass() == duckdb::ExpressionClass::FUNCTION)
+            output->SetAlias(column_name(*output));
+    return view;
+}
+
+/// DuckDB would find the reader's temporary table before the topic that a view names.
+void pass_temporary_tables(ClientContext& context, duckdb::SelectStatement& view) {
+    StatementWalk walk;
+    walk.at_table = [&](const StatementWalk::TablePtr& from) {
+        if (from->type != duckdb::TableReferenceType::BASE_TABLE) return;
+        auto& table = from->Cast<duckdb::BaseTableRef>();
+        if (!table.schema_name.empty() || walk.is_of_with(table)) return;
+        const duckdb::EntryLookupInfo lookup(CatalogType::TABLE_ENTRY, table.table_name);
+        if (duckdb::Catalog::GetCatalog(context, TEMP_CATALOG)
+                .GetEntry(context, DEFAULT_SCHEMA, lookup, duckdb::OnEntryNotFound::RETURN_NULL))
+            table.schema_name = "public";
+    };
+    walk.visit(view);
 }
 
 class LogSchema : public duckdb::SchemaCatalogEntry {
@@ -97,10 +137,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
     }
     optional_ptr<CatalogEntry> CreateView(CatalogTransaction /*transaction*/,
                                           duckdb::CreateViewInfo& /*info*/) override {
-        refuse(
-            "CREATE VIEW is not possible: a view that lasts is the setting \"view\" of a topic",
-            "dlog topic create NAME --config \"view=SELECT ...\" makes one, and CREATE TEMP VIEW "
-            "one for this session.");
+        refuse_form("CREATE VIEW");
     }
     optional_ptr<CatalogEntry> CreateFunction(CatalogTransaction /*transaction*/,
                                               duckdb::CreateFunctionInfo& /*info*/) override {
@@ -137,13 +174,16 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         duckdb::CreateViewInfo info(*this, topic.name);
         const PostgresSql sql(topic.view);
         try {
-            info.query = duckdb::CreateViewInfo::ParseSelect(sql.for_parser());
+            info.query = parse_view(sql.for_parser());
         } catch (const std::exception&) {
             return nullptr;
         }
         check_view_calls(context, topic);
         resolve_names(context, *info.query);
+        pass_temporary_tables(context, *info.query);
         sql.translate(*info.query);
+        give_literals_types(*info.query);
+        expand_windows(context, *info.query);
         return std::make_unique<duckdb::ViewCatalogEntry>(catalog, *this, info);
     }
 
@@ -222,6 +262,7 @@ duckdb::PhysicalOperator& LogCatalog::PlanDelete(ClientContext& /*context*/,
                                                  duckdb::PhysicalPlanGenerator& planner,
                                                  duckdb::LogicalDelete& op,
                                                  duckdb::PhysicalOperator& plan) {
+    check_writable(op.table);
     if (is_keyed(op.table)) return plan_keyed_delete(planner, op, plan);
     if (auto* const emptying = plan_truncation(planner, op, plan)) return *emptying;
     refuse(std::string(kNeverChange) + ": DELETE is not possible with WHERE or RETURNING",
@@ -232,6 +273,7 @@ duckdb::PhysicalOperator& LogCatalog::PlanUpdate(ClientContext& /*context*/,
                                                  duckdb::PhysicalPlanGenerator& planner,
                                                  duckdb::LogicalUpdate& op,
                                                  duckdb::PhysicalOperator& plan) {
+    check_writable(op.table);
     if (is_keyed(op.table)) return plan_keyed_update(planner, op, plan);
     refuse(std::string(kNeverChange) + ": UPDATE is not possible",
            "INSERT a record that says what is new.");
@@ -241,8 +283,13 @@ duckdb::PhysicalOperator& LogCatalog::PlanMergeInto(ClientContext& context,
                                                     duckdb::PhysicalPlanGenerator& planner,
                                                     duckdb::LogicalMergeInto& op,
                                                     duckdb::PhysicalOperator& plan) {
+    check_writable(op.table);
     if (is_keyed(op.table)) return plan_keyed_merge(context, planner, op, plan);
     refuse(std::string(kNeverChange) + ": MERGE is not possible");
+}
+
+void check_writable(duckdb::TableCatalogEntry& table) {
+    value_or_raise(ddl::check_not_live(*table.Cast<LogTable>().topic()));
 }
 
 void reserve_server_names(duckdb::DatabaseInstance& database) {

@@ -16,6 +16,9 @@ void register_log(duckdb::DBConfig& config);
 /// called once they are there.
 void reserve_server_names(duckdb::DatabaseInstance& database);
 
+/// Throws 42809 if only the node writes to the table.
+void check_writable(duckdb::TableCatalogEntry& table);
+
 class LogCatalog : public duckdb::Catalog {
   public:
     /// Its name, and the only database of which all sessions see something.

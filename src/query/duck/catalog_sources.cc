@@ -22,8 +22,10 @@
 #include "duck/sequences.h"
 #include "duck/statement_walk.h"
 #include "duck/transaction.h"
+#include "live/definition.h"
 #include "schema/comments.h"
 #include "schema/foreign_sql.h"
+#include "schema/live.h"
 
 namespace dlog::duck {
 namespace {
@@ -253,6 +255,18 @@ bool read_query(RelationSource& source) {
     return copies <= kCopiesMost;
 }
 
+/// A materialized view has its columns already. Its query needs the schemas of its tables.
+void read_live_query(RelationSource& source) {
+    auto definition = live::read_definition(source.topic->live.query).value_or(live::Definition());
+    RelationSource plain{.topic = std::make_shared<const engine::Topic>(
+                             engine::Topic{.name = "", .view = definition.query})};
+    read_query(plain);
+    definition.query = plain.qualified_view;
+    source.qualified_view = live::definition_text(definition);
+    for (const schema::LiveInput& input : schema::parse_inputs(source.topic->live.inputs))
+        source.reads.push_back(input.topic);
+}
+
 /// Returns none if the query has an error.
 std::vector<engine::Field> columns_of(duckdb::ClientContext& context, const std::string& view) {
     std::vector<engine::Field> fields;
@@ -297,6 +311,8 @@ void add_temporary_sources(duckdb::ClientContext& context, std::vector<RelationS
 }
 
 void describe_views(duckdb::ClientContext& context, std::span<RelationSource> topics) {
+    for (RelationSource& source : topics)
+        if (source.topic->is_materialized() && source.topic->view.empty()) read_live_query(source);
     std::vector<RelationSource*> views;
     for (RelationSource& source : topics)
         if (!source.topic->view.empty() && read_query(source)) views.push_back(&source);

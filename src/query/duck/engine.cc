@@ -34,6 +34,7 @@
 #include "duck/spill_cipher.h"
 #include "duck/spill_space.h"
 #include "duck/tail_scan.h"
+#include "duck/windows.h"
 #include "duck/written_rows.h"
 #include "engine/engine.h"
 
@@ -187,6 +188,7 @@ class DuckEngine : public engine::Engine {
         add_sparql_functions(*database->instance);
         add_sparql_function(*database->instance);
         watch_functions(*database->instance);
+        add_window_functions(*database->instance);
         duckdb::DBConfig::GetConfig(*database->instance)
             .AddExtensionOption("default_transaction_read_only", "as in PostgreSQL",
                                 duckdb::LogicalType::BOOLEAN, duckdb::Value::BOOLEAN(false));

@@ -135,6 +135,7 @@ void drop_defaults(duckdb::LogicalInsert& op) {
 duckdb::PhysicalOperator& LogCatalog::PlanInsert(
     ClientContext& /*context*/, duckdb::PhysicalPlanGenerator& planner, duckdb::LogicalInsert& op,
     duckdb::optional_ptr<duckdb::PhysicalOperator> plan) {
+    check_writable(op.table);
     const bool has_key = is_keyed(op.table);
     auto& table = op.table.Cast<LogTable>();
     if (op.return_chunk && std::ranges::count(table.sources(), Source::kOffset) > 0)

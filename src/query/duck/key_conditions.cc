@@ -103,7 +103,7 @@ KeyConditions::KeyConditions(duckdb::LogicalFilter* filter, const LogicalGet& sc
         if (const auto column = fixed_column(*condition, scan)) fixed.insert(*column);
         conditions_.push_back(condition->Copy());
     }
-    is_one_key_ = fixed.size() == key.size();
+    is_one_key_ = !key.empty() && fixed.size() == key.size();
 }
 
 void KeyConditions::add_to(duckdb::unique_ptr<duckdb::LogicalOperator>& rows) const {

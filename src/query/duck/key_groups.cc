@@ -81,6 +81,7 @@ class Completion {
 
     void add_columns(SelectNode& select, const KeyedTable& table, const std::string& alias) {
         const duckdb::vector<std::string> columns = table.GetColumns().GetColumnNames();
+        if (table.key_columns().empty()) return;
         for (const std::size_t key : table.key_columns())
             if (!is_grouped(select, alias, columns.at(key))) return;
         auto& groups = select.groups.group_expressions;

@@ -184,6 +184,7 @@ void KeyedRows::read_document(std::string_view value, std::size_t row) {
 }
 
 void KeyedRows::read_key(std::string_view key, std::size_t row) {
+    if (key_.empty()) return;  // a materialized view
     for (const auto& part : key_) FlatVector::SetNull(*part.vector, row, false);
     const std::string misfit = fill_key(key, row);
     if (misfit.empty()) return;

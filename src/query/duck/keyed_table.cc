@@ -7,6 +7,7 @@
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
 
+#include "duck/errors.h"
 #include "duck/past.h"
 #include "duck/transaction.h"
 #include "duck/written_rows.h"
@@ -53,6 +54,14 @@ duckdb::TableFunction KeyedTable::GetScanFunction(
     const duckdb::EntryLookupInfo& lookup) {
     auto function = GetScanFunction(context, bind_data);
     if (const auto at = lookup.GetAtClause()) bind_data->Cast<KeyedScanData>().at = point_of(*at);
+    if (!topic()->live.error.empty() && !bind_data->Cast<KeyedScanData>().at) {
+        // Only its readers may learn the reason.
+        (void)LogTransaction::of(context, catalog).snapshot(topic());
+        raise({.sqlstate = "55000",
+               .message = "materialized view \"" + name + "\" has stopped: " + topic()->live.error,
+               .hint = "It goes on by itself once that is mended. AT (TIMESTAMP => now()) behind "
+                       "its name reads the rows that it has."});
+    }
     return function;
 }
 
@@ -70,7 +79,7 @@ duckdb::TableStorageInfo KeyedTable::GetStorageInfo(duckdb::ClientContext& conte
     key.is_primary = true;
     key.is_foreign = false;
     for (const std::size_t column : key_columns()) key.column_set.insert(column);
-    info.index_info.push_back(key);
+    if (!key.column_set.empty()) info.index_info.push_back(key);
     const Constraints constraints = constraints_of(context, *topic());
     if (!constraints) return info;
     key.is_primary = false;
@@ -121,7 +130,9 @@ std::unique_ptr<LogTable> make_keyed_table(duckdb::Catalog& catalog,
         info.constraints.push_back(
             duckdb::make_uniq<duckdb::NotNullConstraint>(duckdb::LogicalIndex(i)));
     }
-    info.constraints.push_back(duckdb::make_uniq<duckdb::UniqueConstraint>(std::move(key), true));
+    if (!key.empty())
+        info.constraints.push_back(
+            duckdb::make_uniq<duckdb::UniqueConstraint>(std::move(key), true));
     return std::make_unique<KeyedTable>(catalog, schema, info, std::move(topic),
                                         std::move(sources));
 }

@@ -144,7 +144,7 @@ class Reader {
 
     bool find(const std::string& schema, const std::string& name) {
         table_ = find_keyed_table(context_, schema, name);
-        if (table_ == nullptr) return false;
+        if (table_ == nullptr || table_->topic()->is_live()) return false;
         types_ = table_->GetTypes();
         to_.schema = schema;
         to_.table = name;

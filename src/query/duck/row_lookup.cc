@@ -42,9 +42,9 @@ RowLookup::RowLookup(duckdb::ClientContext& context, const KeyedTable& table, co
       view_(view),
       end_(end),
       columns_(std::move(columns)),
-      key_column_(table.key_columns().at(0)),
       parts_(ViewPart::all(context, view, end)) {
     DLOG_ASSERT(view.indexes != nullptr);
+    if (const auto key = table.key_columns(); !key.empty()) key_column_ = key.front();
 }
 
 std::vector<RowLookup::Candidates> RowLookup::no_candidates() {
@@ -139,8 +139,8 @@ void RowLookup::read(std::vector<Candidates> all, std::optional<idx_t> column,
     std::vector<idx_t> columns = columns_;
     const std::size_t value = column ? add_column(columns, *column) : 0;
     // A key that is no UTF-8 is stored as a text that a row's key could be. Its columns are NULL.
-    const bool is_by_key = column == view_.place_of(RowPart::kKey);
-    const std::size_t own_key = is_by_key ? add_column(columns, key_column_) : 0;
+    const bool is_by_key = key_column_ && column == view_.place_of(RowPart::kKey);
+    const std::size_t own_key = is_by_key ? add_column(columns, *key_column_) : 0;
     const auto use_wanted = [&](duckdb::DataChunk& rows, std::span<const idx_t> seen) {
         for (const idx_t row : seen) {
             if (column && !is_among(values, bytes_at(rows.data[value], row))) continue;

@@ -33,6 +33,8 @@ class RowLookup {
     RowLookup(duckdb::ClientContext& context, const KeyedTable& table, const ViewState& view,
               std::int64_t end, std::vector<duckdb::idx_t> columns);
 
+    /// From now on keys also find the rows whose records have a key that fits no row's columns.
+    void include_misfits() { key_column_.reset(); }
     /// `keys` are as `RowKeys` writes them.
     [[nodiscard]] bool find_keys(std::vector<std::string_view> keys, Making making, const Use& use);
     /// Like `find_keys`, but reads all keys of the table if there is no index.
@@ -70,7 +72,7 @@ class RowLookup {
     const ViewState& view_;
     const std::int64_t end_;
     const std::vector<duckdb::idx_t> columns_;
-    const duckdb::idx_t key_column_;  ///< the first of the PRIMARY KEY
+    std::optional<duckdb::idx_t> key_column_;  ///< the first of the PRIMARY KEY
     std::vector<ViewPart> parts_;
 };
 

@@ -242,7 +242,7 @@ TEST_CASE("what is refused says what to do instead") {
         return answer.error->message + " / " + answer.error->hint;
     };
     for (const auto& [text, words] :
-         {std::pair("CREATE VIEW big AS SELECT * FROM open", "view=SELECT"),
+         {std::pair("CREATE VIEW big WITH (security_barrier) AS FROM open", "no options"),
           std::pair("PIVOT open ON n USING count(*)", "IN ('a', 'b')"),
           std::pair("SELECT * FROM read_parquet('x.parquet')", "COPY ... FROM STDIN"),
           std::pair("SELECT * FROM 'x.parquet'", "does not exist"),

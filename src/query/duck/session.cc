@@ -10,6 +10,7 @@
 #include "duck/import_statement.h"
 #include "duck/index_statement.h"
 #include "duck/literals.h"
+#include "duck/live_statement.h"
 #include "duck/model_statement.h"
 #include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
@@ -17,6 +18,7 @@
 #include "duck/rules.h"
 #include "duck/sparql_statement.h"
 #include "duck/statement.h"
+#include "duck/subscription.h"
 #include "duck/transaction_block.h"
 
 namespace dlog::duck {
@@ -85,6 +87,8 @@ Result<std::unique_ptr<engine::Statement>> DuckSession::prepare(std::string_view
         const std::string sql = mark_row_locks(expand_models(spell_bytes(std::string(text))));
         refuse_long_numbers(sql);
         if (auto definition = prepare_ddl(*this, sql)) return definition;
+        if (auto live = prepare_live_statement(*this, sql)) return live;
+        if (auto subscription = prepare_subscription(*this, sql)) return subscription;
         if (auto import = prepare_import(*this, sql)) return import;
         if (const auto call = parse_call(context(), sql)) {
             if (auto index = prepare_index_statement(*this, *call)) return index;
@@ -94,7 +98,9 @@ Result<std::unique_ptr<engine::Statement>> DuckSession::prepare(std::string_view
         return DuckStatement::prepare(*this, sql);
     } catch (const std::exception& thrown) {
         note_failure();
-        return std::unexpected(error_from(duckdb::ErrorData(thrown), text));
+        engine::Error error = error_from(duckdb::ErrorData(thrown), text);
+        if (error.sqlstate == "42601" && error.hint.empty()) error.hint = hint_for_streams(text);
+        return std::unexpected(std::move(error));
     }
 }
 
@@ -133,7 +139,22 @@ Result<std::string> DuckSession::run(const duckdb::TransactionStatement& stateme
 }
 
 void DuckSession::interrupt() {
+    was_ever_interrupted_ = true;
     block_->interrupt();
+    const std::lock_guard lock(inner_mutex_);
+    for (const auto& weak : inner_)
+        if (const auto inner = weak.lock()) inner->interrupt();
+}
+
+std::shared_ptr<DuckSession> DuckSession::open_inner(std::shared_ptr<engine::Log> log) {
+    auto inner =
+        std::make_shared<DuckSession>(database_, state_->views, std::move(log), state_->user);
+    inner->state().columns = state_->columns;
+    const std::lock_guard lock(inner_mutex_);
+    std::erase_if(inner_, [](const auto& weak) { return weak.expired(); });
+    inner_.push_back(inner);
+    if (context().IsInterrupted()) inner->interrupt();
+    return inner;
 }
 
 void DuckSession::expect_no_failure() const {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "duck/duckdb.h"
 #include "duck/transaction.h"
@@ -26,6 +27,12 @@ class DuckSession : public engine::Session {
     /// Defined in client_functions.cc.
     void set_client(engine::Client* client) override;
     engine::Node* node() override { return state_->log->node(); }
+
+    /// Opens a session for the statements of one statement, with settings and transactions of its
+    /// own. An interrupt of this session interrupts it too.
+    std::shared_ptr<DuckSession> open_inner(std::shared_ptr<engine::Log> log);
+    /// Unlike DuckDB's own flag, the next statement does not clear this one.
+    bool was_ever_interrupted() const { return was_ever_interrupted_; }
 
     duckdb::ClientContext& context() { return *connection_.context; }
     SessionState& state() { return *state_; }
@@ -55,6 +62,9 @@ class DuckSession : public engine::Session {
     duckdb::shared_ptr<SessionState> state_;
     std::uint64_t damage_count_ = 0;
     std::unique_ptr<TransactionBlock> block_;
+    std::atomic<bool> was_ever_interrupted_ = false;
+    std::mutex inner_mutex_;
+    std::vector<std::weak_ptr<DuckSession>> inner_;
 };
 
 }  // namespace dlog::duck

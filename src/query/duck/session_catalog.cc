@@ -24,7 +24,7 @@ bool is_same(const RelationSource& first, const RelationSource& second) {
         const engine::Topic& topic = *source.topic;
         return std::tie(topic.name, topic.fields, topic.is_internal, topic.is_readable, topic.view,
                         topic.indexes, topic.constraints, topic.comments, topic.sequence,
-                        source.is_temporary);
+                        topic.live.query, source.is_temporary);
     };
     return parts(first) == parts(second) &&
            (!first.is_temporary || first.view_columns == second.view_columns);

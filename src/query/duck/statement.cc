@@ -220,6 +220,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     read_row_locks(context, *statement->parsed_);
     if (!is_transaction && statement->describe_point()) return statement;
     if (text.contains('\'')) give_literals_types(*statement->parsed_);
+    if (may_have_windows(text)) statement->window_ = expand_windows(context, *statement->parsed_);
     if (statement->parsed_->type == StatementType::INSERT_STATEMENT)
         name_all_columns(context, statement->parsed_->Cast<duckdb::InsertStatement>());
     if (!is_transaction) statement->plan();

@@ -12,6 +12,7 @@
 #include "duck/duckdb.h"
 #include "duck/entity_statement.h"
 #include "duck/point_statement.h"
+#include "duck/windows.h"
 #include "engine/engine.h"
 
 namespace dlog::duck {
@@ -45,6 +46,12 @@ class DuckStatement : public engine::Statement {
         std::span<const std::optional<std::string>> values) override;
     engine::Result<std::unique_ptr<engine::Rows>> run_as_file(
         engine::FileFormat format, std::span<const std::optional<std::string>> values) override;
+
+    /// The statement as DuckDB gets it, with what a live query needs to vary it.
+    const duckdb::SQLStatement& parsed() const { return *parsed_; }
+    bool has_plain_names() const { return has_plain_names_; }
+    /// The window by which its outermost SELECT groups.
+    std::optional<Window> take_window() { return std::move(window_); }
 
   private:
     explicit DuckStatement(DuckSession& session) : session_(session) {}
@@ -93,6 +100,7 @@ class DuckStatement : public engine::Statement {
     duckdb::unique_ptr<duckdb::SQLStatement> parsed_;
     std::unique_ptr<PointStatement> point_;    ///< null for most statements
     std::unique_ptr<EntityStatement> entity_;  ///< likewise
+    std::optional<Window> window_;
     std::string tag_;
     bool is_writing_ = false;
     /// As `SessionState::has_plain_names`.

@@ -58,7 +58,7 @@ std::vector<TableIndex> usable_indexes(const KeyedTable& table) {
         }
     }
     std::erase_if(all, [&](const TableIndex& index) {
-        return index.columns.size() > schema::kIndexColumnsMost ||
+        return index.columns.empty() || index.columns.size() > schema::kIndexColumnsMost ||
                !std::ranges::all_of(index.columns, [&](const SortColumn& part) {
                    return is_sortable(table.GetColumn(duckdb::LogicalIndex(part.column)).Type());
                });

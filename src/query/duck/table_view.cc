@@ -43,18 +43,24 @@ std::string in_quotes(const std::string& name) {
 }
 
 std::string column_definitions(const RowShape& shape) {
+    const bool has_key = std::ranges::any_of(shape.fields, &engine::Field::is_key);
     std::string definitions;
     for (std::size_t i = 0; i < shape.fields.size(); ++i) {
         definitions += "c" + std::to_string(i) + " " + shape.types[i].ToString();
         // The ids of elements are random, so packing saves little. To read one that is packed,
         // DuckDB unpacks up to 2,048.
         const bool is_id = shape.is_graph && shape.types[i] == duckdb::LogicalType::BIGINT;
-        definitions += is_id ? " USING COMPRESSION uncompressed, " : ", ";
+        // To unpack one number of 128 bits takes DuckDB 200 microseconds. Each refresh of a
+        // materialized view, which has no key columns, reads rows one by one.
+        const bool is_wide = shape.types[i].InternalType() == duckdb::PhysicalType::INT128;
+        const bool is_refreshed = !has_key && !shape.types[i].IsNested();
+        definitions +=
+            is_id || is_wide || is_refreshed ? " USING COMPRESSION uncompressed, " : ", ";
     }
     // No two keys are equal. Finding that out would cost an eighth of a merge.
-    return definitions +
-           "key VARCHAR USING COMPRESSION uncompressed, rest JSON, error VARCHAR, "
-           "moment TIMESTAMPTZ, pos BIGINT";
+    const std::string packing = has_key ? "" : " USING COMPRESSION uncompressed";
+    return definitions + "key VARCHAR USING COMPRESSION uncompressed, rest JSON" + packing +
+           ", error VARCHAR, moment TIMESTAMPTZ" + packing + ", pos BIGINT" + packing;
 }
 
 /// The first offset that AT may still ask for, and somewhat before it.

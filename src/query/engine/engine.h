@@ -14,6 +14,7 @@
 
 #include "engine/error.h"
 #include "engine/log.h"
+#include "engine/pause.h"
 
 namespace dlog::engine {
 
@@ -78,6 +79,9 @@ class Rows {
     [[nodiscard]] virtual Result<const Chunk*> next() = 0;
     /// Known at the end: how many rows a statement without columns has changed, or a file holds.
     [[nodiscard]] virtual std::uint64_t affected() const = 0;
+    /// Null unless the rows have no end. Then a chunk without rows means that the next call is due
+    /// after this pause. Such rows outlive the session's later statements.
+    [[nodiscard]] virtual const Pause* pause() const { return nullptr; }
 };
 
 /// A file that holds all rows of an answer.

@@ -24,6 +24,9 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
         if (name == "constraints") topic.constraints = value;
         if (name == "comments") topic.comments = value;
         if (name == "sequence") topic.sequence = value;
+        if (name == "live.query") topic.live.query = value;
+        if (name == "live.inputs") topic.live.inputs = value;
+        if (name == "live.error") topic.live.error = value;
         if (name == "min.compaction.lag.ms") {
             topic.history_ms = 0;
             std::from_chars(value.data(), value.data() + value.size(), topic.history_ms);

@@ -38,6 +38,17 @@ enum class ColumnPolicy : std::uint8_t {
     kAlways,
 };
 
+/// The settings of a topic that the node keeps up to date by a query (schema/live.h).
+struct Live {
+    std::string query = {};  ///< empty for all other topics
+    std::string inputs = {};
+    std::string error = {};
+    /// The session's user is its owner.
+    bool is_own = false;
+
+    bool operator==(const Live&) const = default;
+};
+
 struct Topic {
     std::string name;
     std::int32_t partition_count = 1;
@@ -70,9 +81,15 @@ struct Topic {
     std::string constraints = {};
     std::string comments = {};
     std::string sequence = {};
+    Live live = {};
 
+    [[nodiscard]] bool is_live() const { return !live.query.empty(); }
+    /// It is keyed, but no column is part of the key.
+    [[nodiscard]] bool is_materialized() const { return is_live() && model == "table"; }
     /// The newest record of each key is a row of the table; else each record is one.
-    [[nodiscard]] bool is_keyed() const { return std::ranges::any_of(fields, &Field::is_key); }
+    [[nodiscard]] bool is_keyed() const {
+        return std::ranges::any_of(fields, &Field::is_key) || is_materialized();
+    }
     /// The one column beside the key is the record's value as it is, not a member of it.
     [[nodiscard]] bool is_document() const { return model == "document"; }
     /// Finds a field as SQL does, in upper or lower case. Returns null if there is none.

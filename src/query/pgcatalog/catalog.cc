@@ -116,8 +116,9 @@ class CatalogMaker {
         for (const RelationSource& source : sources)
             if (!is_hidden(*source.topic, names)) made.emplace_back(&source, &add_topic(source));
         for (const auto& [source, relation] : made) {
-            if (relation->kind == Kind::kTable) add_rules(*relation, *source->topic);
-            if (relation->kind == Kind::kView) link_view(*relation, *source);
+            if (relation->kind == Kind::kTable || relation->kind == Kind::kMaterializedView)
+                add_rules(*relation, *source->topic);
+            if (relation->rule != 0) link_view(*relation, *source);
             if (relation->kind == Kind::kSequence) link_sequence(*relation);
         }
         for (Constraint& constraint : catalog_.constraints_)
@@ -135,7 +136,8 @@ class CatalogMaker {
   private:
     static bool is_hidden(const engine::Topic& topic, const std::set<std::string_view>& names) {
         const std::string_view name = topic.name;
-        return topic.is_internal ||
+        // The topic of a continuous query has nothing but its progress.
+        return topic.is_internal || (topic.is_live() && !topic.is_materialized()) ||
                (name.ends_with(schema::kCompanionEnding) &&
                 names.contains(name.substr(0, name.size() - schema::kCompanionEnding.size())));
     }
@@ -167,7 +169,7 @@ class CatalogMaker {
         catalog_.has_temporary_ |= source.is_temporary;
         Relation& relation = add(
             {.oid = new_oid(schema, "relation", topic.name), .name = topic.name, .schema = schema});
-        for (const std::string* text : {&topic.name, &topic.view, &topic.indexes,
+        for (const std::string* text : {&topic.name, &topic.view, &topic.live.query, &topic.indexes,
                                         &topic.constraints, &topic.comments, &topic.sequence})
             version_ = hash_of(*text, version_);
         if (!topic.sequence.empty())
@@ -184,6 +186,13 @@ class CatalogMaker {
             relation.rule = owned_oid(relation, "rule");
             relation.query = schema::self_contained(topic.view).value_or(source.qualified_view);
             relation.qualified_query = source.qualified_view;
+        } else if (topic.is_materialized()) {
+            relation.kind = Kind::kMaterializedView;
+            relation.rule = owned_oid(relation, "rule");
+            // A dump has this text as a part of a statement that a super user may run.
+            relation.query = schema::self_contained(topic.live.query).value_or("SELECT NULL");
+            relation.qualified_query =
+                schema::self_contained(source.qualified_view).value_or(relation.query);
         }
         add_columns(relation, source.view_columns    ? *source.view_columns
                               : topic.fields.empty() ? record_fields()
@@ -306,7 +315,7 @@ class CatalogMaker {
         auto rules = schema::parse_constraints(topic.constraints)
                          .value_or(std::vector<schema::Constraint>());
         std::erase_if(rules, [](schema::Constraint& rule) { return !make_showable(rule); });
-        if (topic.is_keyed()) add_key(table, topic, rules);
+        if (topic.is_keyed() && !topic.is_materialized()) add_key(table, topic, rules);
         std::set<std::string_view> with_index;
         for (const schema::Constraint& rule : rules) {
             if (rule.kind == ConstraintKind::kUnique || rule.kind == ConstraintKind::kIndex)

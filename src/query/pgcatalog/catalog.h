@@ -102,7 +102,13 @@ struct Constraint {
 };
 
 /// The letters of `pg_class.relkind`.
-enum class Kind : char { kTable = 'r', kView = 'v', kSequence = 'S', kIndex = 'i' };
+enum class Kind : char {
+    kTable = 'r',
+    kView = 'v',
+    kMaterializedView = 'm',
+    kSequence = 'S',
+    kIndex = 'i',
+};
 
 struct Relation {
     Oid oid = 0;

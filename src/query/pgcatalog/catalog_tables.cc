@@ -334,6 +334,17 @@ Rows listed_views(const Catalog& catalog) {
     return rows;
 }
 
+Rows listed_materialized_views(const Catalog& catalog) {
+    Rows rows("schemaname matviewname hasindexes definition");
+    for (const Relation* each : catalog.relations())
+        if (each->kind == Kind::kMaterializedView)
+            rows.add({schema_name(each->schema), each->name, each->has_index,
+                      view_text({catalog}, *each)});
+    rows.fill("matviewowner", kOwner);
+    rows.fill("ispopulated", true);
+    return rows;
+}
+
 Rows listed_indexes(const Catalog& catalog) {
     Rows rows("schemaname tablename indexname indexdef");
     for (const Relation* each : catalog.relations())
@@ -364,7 +375,7 @@ Rows database_statistics(const Catalog& /*catalog*/) {
     return rows;
 }
 
-constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 19> kTables = {{
+constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 20> kTables = {{
     {"pg_class", classes},
     {"pg_attribute", attributes},
     {"pg_attrdef", defaults},
@@ -381,6 +392,7 @@ constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 19> 
     {"pg_sequences", sequences},
     {"pg_tables", listed_tables},
     {"pg_views", listed_views},
+    {"pg_matviews", listed_materialized_views},
     {"pg_indexes", listed_indexes},
     {"pg_stat_database", database_statistics},
     {"pg_stat_database_conflicts", database_statistics},

@@ -48,6 +48,7 @@ class TablePrinter final : public Printer {
         held_.push_back(std::move(cells));
         return held_.size() < kRowsToMeasure ? std::string() : lay_out();
     }
+    std::string flush() override { return held_.empty() ? "" : lay_out(); }
     std::string end() override {
         std::string text = is_laid_out_ ? "" : lay_out();
         if (shows_count_) text += count_text(count_) + "\n";

@@ -39,6 +39,8 @@ class Printer {
     virtual ~Printer() = default;
     /// `values` has one for each column.
     [[nodiscard]] virtual std::string row(const Values& values) = 0;
+    /// The rows that were held back to measure them. For answers that have no end.
+    [[nodiscard]] virtual std::string flush() { return {}; }
     [[nodiscard]] virtual std::string end() = 0;
 };
 /// `shows_count`: how many rows there were, for people. Statements that return no rows have no

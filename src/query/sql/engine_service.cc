@@ -50,7 +50,8 @@ EngineService::EngineService(std::vector<node::Core*> cores, InnerAccess access,
           first(), settings_.access,
           {.is_running = [this](const std::string& rights) { return find_host(rights) != nullptr; },
            .cleaning = cleaning_folders_,
-           .have_columns = settings_.runner.has_columns}) {
+           .have_columns = settings_.runner.has_columns}),
+      views_(first(), settings_.access, *this) {
     for (std::size_t i = 0; i < settings_.runner.engines_most; ++i) {
         hosts_.push_back(std::make_unique<EngineHost>(settings_));
     }
@@ -178,11 +179,12 @@ void EngineService::view_changed(CoreId core) {
     if (core == first().id() && seen_ != nullptr) follow_topics();
 }
 
-void EngineService::keep_columns() {
+void EngineService::keep_topics() {
     if (is_stopping_) return;
     follow_topics();
     first().ports.spawn.spawn(keep_standing());
     first().ports.spawn.spawn(sweep_columns());
+    first().ports.spawn.spawn(keep_views());
 }
 
 void EngineService::follow_topics() {
@@ -194,9 +196,11 @@ void EngineService::follow_topics() {
                             if (before != nullptr && always_has_columns(*before)) --always_count_;
                             if (after != nullptr && always_has_columns(*after)) ++always_count_;
                             sweeper_.note_change(before, after);
+                            views_.note_change(before, after);
                         });
     DLOG_ASSERT(always_count_ >= 0, always_count_);
     hosts_.front()->set_standing(always_count_ > 0 && settings_.runner.has_columns);
+    views_.wake();
     changed_.notify_all();
 }
 
@@ -232,6 +236,11 @@ port::Task<void> EngineService::sweep_columns() {
     co_await sweeper_.run();
 }
 
+port::Task<void> EngineService::keep_views() {
+    const port::Gate::Hold hold = work_.enter();
+    co_await views_.run();
+}
+
 void EngineService::measure(CoreId core, node::MetricSums& sums) const {
     const bool is_first = core == first().id();
     std::uint64_t engines = 0;
@@ -263,6 +272,7 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
     sums.gauge("dlog_sql_tail_bytes", "Memory of records that are not in their table's file yet.",
                tail_bytes);
     columns.measure(sums);
+    if (is_first) views_.measure(sums);
 }
 
 port::Task<void> EngineService::clean_folders() {
@@ -287,6 +297,7 @@ port::Task<void> EngineService::clean_up() {
 void EngineService::interrupt() {
     is_stopping_ = true;
     if (cleaner_ != nullptr) cleaner_->cluster().close();
+    views_.interrupt();
     for (const auto& host : hosts_) host->interrupt();
     sweeper_.interrupt();
     changed_.notify_all();

@@ -16,6 +16,7 @@
 #include "sql/inner_client.h"
 #include "sql/service.h"
 #include "sql/shared_services.h"
+#include "sql/view_keeper.h"
 #include "sql/writer.h"
 
 namespace dlog::sql {
@@ -36,10 +37,10 @@ class EngineService final : public Service {
     /// on the first core once clients are served.
     [[nodiscard]] port::Task<void> clean_up();
 
-    /// From now on the engine for all rights runs while a topic always has column files, and no
-    /// such file outlives its records. To be called once, on the first core, when clients are
-    /// served.
-    void keep_columns();
+    /// From now on the engine for all rights runs while a topic always has column files, no such
+    /// file outlives its records, and live views are refreshed. To be called once, on the first
+    /// core, when clients are served.
+    void keep_topics();
 
     /// Ends the engines, and so all statements. To be called on the first core.
     void interrupt();
@@ -79,6 +80,7 @@ class EngineService final : public Service {
     /// Starts the engine for all rights whenever topics need it and there is room for it.
     [[nodiscard]] port::Task<void> keep_standing();
     [[nodiscard]] port::Task<void> sweep_columns();
+    [[nodiscard]] port::Task<void> keep_views();
 
     TransactionNames names_;
     ColumnCounts ended_counts_;
@@ -91,7 +93,8 @@ class EngineService final : public Service {
     port::Gate work_;
     port::Gate cleaning_folders_;
     ColumnSweeper sweeper_;
-    node::ViewPtr seen_;  ///< null before `keep_columns`
+    ViewKeeper views_;
+    node::ViewPtr seen_;  ///< null before `keep_topics`
     /// The topics that always have column files.
     std::int64_t always_count_ = 0;
     port::Notifier changed_;

@@ -12,6 +12,7 @@
 #include "grants/roles.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "sql/pauses.h"
 #include "sql/shared_services.h"
 #include "wire/messages.h"
 #include "wire/output.h"
@@ -95,8 +96,22 @@ void EngineSession::begin(Buffer input) {
 }
 
 port::Task<wire::Answer> EngineSession::advance(Buffer input) {
-    DLOG_ASSERT(!loan_ && (!is_advancing_ || input.empty()), input.size());
     const std::shared_ptr<EngineSession> self = shared_from_this();
+    for (;;) {
+        if (pause_) {
+            const auto is_cut = [this] { return !pause_ || loss_.has_value(); };
+            co_await wait_out(*pause_, &log_.log(), &changed_, is_cut);
+        }
+        pause_.reset();
+        wire::Answer answer = co_await next_piece(std::exchange(input, {}));
+        const bool is_paused = answer.pause.has_value();
+        if (!interrupt_) pause_ = std::move(answer.pause);
+        if (!is_paused || !answer.bytes.empty()) co_return answer;
+    }
+}
+
+port::Task<wire::Answer> EngineSession::next_piece(Buffer input) {
+    DLOG_ASSERT(!loan_ && (!is_advancing_ || input.empty()), input.size());
     // It may have been opened behind the end.
     if (lane_->link().has_ended()) lose_engine();
     if (!is_advancing_ && !loss_) begin(std::move(input));
@@ -245,10 +260,11 @@ port::Task<void> EngineSession::release(std::shared_ptr<EngineSession> self) {
 
 void EngineSession::interrupt(wire::Interrupt reason) {
     if (has_lost_engine_) return;
-    log_.set_interrupted(is_advancing_);
+    log_.set_interrupted(is_advancing_ || pause_.has_value());
     channel::Interrupt message;
     message.reason = static_cast<std::int8_t>(reason);
     (void)lane_->link().send({.session = number_}, message);
+    if (std::exchange(pause_, std::nullopt)) return changed_.notify_all();
     if (!is_advancing_) return;
     if (!std::exchange(interrupt_, reason)) {
         interrupted_at_ = lane_->core().ports.clock.now();

@@ -67,6 +67,8 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
 
   private:
     static port::Task<void> enforce(std::shared_ptr<EngineSession> self);
+    /// Like `advance`, but the piece may be empty and ask for a pause.
+    [[nodiscard]] port::Task<wire::Answer> next_piece(Buffer input);
     /// Asks the engine for the next piece; with a loan, for all that the client wants.
     void begin(Buffer input);
     /// The engine writes to the client no more. Its note says what the client has got.
@@ -91,6 +93,8 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     std::optional<wire::Answer> answer_;
     /// The engine owes a piece, or has the connection.
     bool is_advancing_ = false;
+    /// The last piece has asked for it. An interrupt ends it.
+    std::optional<engine::Pause> pause_;
     std::optional<std::int32_t> loan_;
     std::optional<wire::Returned> returned_;
     /// The client may have got a part of a message, so that it would not understand an error.

@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "access/caller_text.h"
 #include "access/rules.h"
 #include "base/ascii.h"
 #include "base/bytes.h"
@@ -27,6 +28,7 @@
 #include "schema/comments.h"
 #include "schema/constraints.h"
 #include "schema/indexes.h"
+#include "schema/live.h"
 #include "schema/sequence.h"
 #include "sql/column_policy.h"
 #include "sql/errors.h"
@@ -115,6 +117,13 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
     topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
     topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
+    topic.live_query = as_bytes(setting_of(view, schema::kLiveQuerySetting));
+    if (const auto owner = access::parse_caller(setting_of(view, schema::kLiveOwnerSetting))) {
+        topic.live_inputs = as_bytes(setting_of(view, schema::kLiveInputsSetting));
+        topic.live_error = as_bytes(setting_of(view, schema::kLiveErrorSetting));
+        topic.is_own = owner->principal == rights_.caller().principal &&
+                       owner->is_owner == rights_.caller().is_owner;
+    }
     if (view.config.encrypts_values) {
         topic.secrecy = core_.part<keyrings::Keyrings>().version_of(view.topic->id);
     }

@@ -25,15 +25,18 @@ class TransactionNames {
     /// All names of all nodes begin so.
     static constexpr std::string_view kPrefix = "dlog-sql-";
 
-    explicit TransactionNames(NodeId node)
-        : prefix_(std::string(kPrefix) + std::to_string(node.value) + "-") {}
+    /// All names of the node begin so, and a number follows.
+    [[nodiscard]] static std::string prefix_of(NodeId node) {
+        return std::string(kPrefix) + std::to_string(node.value) + "-";
+    }
+
+    explicit TransactionNames(NodeId node) : prefix_(prefix_of(node)) {}
     [[nodiscard]] std::string take();
     void give_back(std::string name);
     /// Takes a name that an earlier process of the node has made. False for all others.
     [[nodiscard]] bool take_left(std::string_view name);
 
   private:
-    /// All names of the node begin so, and a number follows.
     const std::string prefix_;
     std::mutex mutex_;
     std::set<std::string> free_;

@@ -11,6 +11,7 @@
 
 #include "base/buffer.h"
 #include "base/time.h"
+#include "engine/pause.h"
 #include "sparql/results.h"
 #include "wire/error.h"
 #include "wire/messages.h"
@@ -35,6 +36,7 @@ enum class RowFormat : std::uint8_t {
     /// A line with the columns, an array for each row, and a line that says how the statement
     /// ended.
     kRows,
+    kEvents,  ///< server-sent events, each with an object for a row
 };
 
 /// One of SPARQL's formats for results.
@@ -81,6 +83,9 @@ struct Answer {
     /// The number of rows that a statement with the format NoRows has changed. It is missing if the
     /// statement returns rows, as a SELECT does.
     std::optional<std::uint64_t> changed_rows = {};
+    /// The next piece is due after this wait. `bytes` may be empty then. No door sees it: the
+    /// session waits.
+    std::optional<engine::Pause> pause = {};
 };
 
 /// The state in which the engine gives back a connection that it was lent.

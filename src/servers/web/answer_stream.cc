@@ -40,11 +40,9 @@ http::Response refusal_of(const wire::Error& error) {
 }  // namespace
 
 AnswerStream::AnswerStream(port::Spawn& home, std::unique_ptr<sql::Session> session,
-                           std::shared_ptr<port::StopSignal> gone, bool has_last_line)
-    : home_(home),
-      gone_(std::move(gone)),
-      has_last_line_(has_last_line),
-      session_(std::move(session)) {
+                           std::shared_ptr<port::StopSignal> gone,
+                           std::optional<wire::RowFormat> format)
+    : home_(home), gone_(std::move(gone)), format_(format), session_(std::move(session)) {
     if (gone_->is_raised())
         notified();
     else
@@ -75,8 +73,10 @@ port::Task<std::optional<Buffer>> AnswerStream::next() {
     if (answer_.bytes.empty() && answer_.next == wire::Next::kOutput) {
         answer_ = co_await session_->advance({});
     }
-    if (answer_.error && has_last_line_) {
-        const std::string line = error_json(*answer_.error);
+    const bool has_events = format_ == wire::RowFormat::kEvents;
+    if (answer_.error && (has_events || format_ == wire::RowFormat::kRows)) {
+        std::string line = error_json(*answer_.error);
+        if (has_events) line = "event: error\ndata: " + line + '\n';
         answer_ = {};
         co_return Buffer::copy_of(as_bytes(line));
     }
@@ -90,11 +90,10 @@ port::Task<std::expected<std::unique_ptr<AnswerStream>, http::Response>> run_sta
     sql::Service* service, port::Spawn* home, access::Caller caller, wire::HttpStatement statement,
     std::shared_ptr<port::StopSignal> gone) {
     const auto* const format = std::get_if<wire::RowFormat>(&statement.format);
-    const bool has_last_line = format != nullptr && *format == wire::RowFormat::kRows;
+    const auto rows = format == nullptr ? std::nullopt : std::optional(*format);
     auto session = co_await service->connect(*home, std::move(caller), std::move(statement));
     if (!session) co_return std::unexpected(refusal_of(session.error()));
-    auto stream =
-        std::make_unique<AnswerStream>(*home, *std::move(session), std::move(gone), has_last_line);
+    auto stream = std::make_unique<AnswerStream>(*home, *std::move(session), std::move(gone), rows);
     const auto begun = co_await stream->begin();
     if (!begun) co_return std::unexpected(refusal_of(begun.error()));
     co_return stream;

@@ -22,9 +22,9 @@ namespace dlog::web {
 class AnswerStream final : public http::BodySource, private port::Notifier::Listener {
   public:
     /// `session` is that of a `wire::HttpStatement`. `home` outlives it. `gone` ends the statement.
-    /// `has_last_line`: the format can say that the statement has failed after its first rows.
+    /// Some formats can say that the statement has failed after its first rows.
     AnswerStream(port::Spawn& home, std::unique_ptr<sql::Session> session,
-                 std::shared_ptr<port::StopSignal> gone, bool has_last_line);
+                 std::shared_ptr<port::StopSignal> gone, std::optional<wire::RowFormat> format);
     AnswerStream(const AnswerStream&) = delete;
     AnswerStream& operator=(const AnswerStream&) = delete;
     ~AnswerStream() override;
@@ -42,7 +42,7 @@ class AnswerStream final : public http::BodySource, private port::Notifier::List
 
     port::Spawn& home_;
     const std::shared_ptr<port::StopSignal> gone_;
-    const bool has_last_line_;
+    const std::optional<wire::RowFormat> format_;
     std::unique_ptr<sql::Session> session_;
     wire::Answer answer_;  ///< the last one, without the bytes that were sent
 };

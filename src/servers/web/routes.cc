@@ -55,6 +55,7 @@ std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string
             sign_in_route(home.part<guard::CoreGuard>()),
             sign_out_route(home.part<guard::CoreGuard>()),
             sql_route(sql, home.ports),
+            subscribe_route(sql, home.ports),
             sparql_route(sql, spawn, "GET"),
             sparql_route(sql, spawn, "POST"),
             cypher_route(sql, home.ports),

@@ -70,7 +70,36 @@ port::Task<http::Response> answer_cypher(sql::Service* service, const port::Port
     co_return co_await answer(service, home, std::move(request), std::move(caller));
 }
 
+port::Task<http::Response> subscribe(sql::Service* service, const port::Ports* home,
+                                     http::Request request, access::Caller caller) {
+    const std::string* const query = request.head.parameter("query");
+    const std::string* const snapshot = request.head.parameter("snapshot");
+    if (query == nullptr) {
+        co_return http::say(400, "name a table or a SELECT, as in /v1/subscribe?query=orders");
+    }
+    if (snapshot != nullptr && *snapshot != "true" && *snapshot != "false") {
+        co_return http::say(400, "snapshot is true or false");
+    }
+    const std::string options = snapshot == nullptr ? "" : "WITH (snapshot = " + *snapshot + ") ";
+    auto rows = co_await run_statement(service, &home->spawn, std::move(caller),
+                                       wire::HttpStatement{.text = "SUBSCRIBE " + options + *query,
+                                                           .format = wire::RowFormat::kEvents},
+                                       std::move(request.gone));
+    if (!rows) co_return std::move(rows).error();
+    http::Response response{.content_type = "text/event-stream"};
+    response.stream = *std::move(rows);
+    co_return response;
+}
+
 }  // namespace
+
+Route subscribe_route(sql::Service& service, const port::Ports& home) {
+    return {.method = "GET",
+            .path = "/v1/subscribe",
+            .answer = [&service, &home](http::Request request, access::Caller caller) {
+                return subscribe(&service, &home, std::move(request), std::move(caller));
+            }};
+}
 
 Route cypher_route(sql::Service& service, const port::Ports& home) {
     return {.method = "POST",

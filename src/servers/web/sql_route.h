@@ -13,5 +13,7 @@ namespace dlog::web {
 [[nodiscard]] Route sql_route(sql::Service& service, const port::Ports& home);
 /// `POST /v1/cypher?graph=NAME` asks a graph in openCypher, as `sql_route` asks tables.
 [[nodiscard]] Route cypher_route(sql::Service& service, const port::Ports& home);
+/// `GET /v1/subscribe?query=SELECT...`: the changes of the query's rows, as server-sent events.
+[[nodiscard]] Route subscribe_route(sql::Service& service, const port::Ports& home);
 
 }  // namespace dlog::web

@@ -45,6 +45,7 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> access_commands();
 /// The command `txn`.
 [[nodiscard]] std::vector<Command> transaction_commands();
+[[nodiscard]] std::vector<Command> view_commands();
 /// The commands `produce`, `consume`, `forget`, `bench` and `top`.
 [[nodiscard]] std::vector<Command> record_commands();
 /// The command `kv`.

@@ -253,8 +253,8 @@ const std::vector<Command>& commands() {
             log_check(),      completion()};
         for (const auto& family :
              {administration_commands(), transaction_commands(), access_commands(),
-              record_commands(), sql_commands(), graph_commands(), key_value_commands(),
-              proof_commands(), nodes}) {
+              record_commands(), sql_commands(), view_commands(), graph_commands(),
+              key_value_commands(), proof_commands(), nodes}) {
             all.insert(all.end(), family.begin(), family.end());
         }
         for (Command& command : all) {

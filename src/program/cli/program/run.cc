@@ -19,6 +19,7 @@
 #include "cli/administration/topic.h"
 #include "cli/administration/transaction.h"
 #include "cli/administration/user.h"
+#include "cli/administration/view.h"
 #include "cli/administration/whoami.h"
 #include "cli/bench/bench.h"
 #include "cli/command.h"
@@ -166,6 +167,8 @@ constexpr Handler kHandlers[] = {
     {"group describe", group_describe},
     {"group reset", group_reset},
     {"group delete", group_delete},
+    {"view list", view_list},
+    {"view describe", view_describe},
     {"txn list", txn_list},
     {"txn describe", txn_describe},
     {"txn find-hanging", txn_find_hanging},

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/sql_lexer.h"
 #include "base/text.h"
 #include "base/trim.h"
 #include "cli/session.h"
@@ -65,9 +66,8 @@ class Output {
         if (pager_ != nullptr) {
             std::fwrite(text_.data(), 1, text_.size(), pager_);
             std::fflush(pager_);
-        } else {
-            // If the reader has gone, ignore it: the broker notices when this process ends.
-            static_cast<void>(write_out(text_));
+        } else if (!write_out(text_)) {
+            has_reader_ = false;
         }
         text_.clear();
     }
@@ -75,6 +75,8 @@ class Output {
         flush();
         if (pager_ != nullptr) ::pclose(std::exchange(pager_, nullptr));
     }
+
+    [[nodiscard]] bool has_reader() const { return has_reader_; }
 
   private:
     void open_pager() {
@@ -90,6 +92,7 @@ class Output {
     }
 
     bool wants_pager_;
+    bool has_reader_ = true;
     std::string text_;
     std::FILE* pager_ = nullptr;
 };
@@ -133,6 +136,12 @@ class Answer {
     }
     void take(const client::SqlReady& /*ready*/) { output_.finish(); }
     void take(const client::SqlCancelKey& /*key*/) {}
+    /// Prints all that has come. Returns false if nobody reads it any more.
+    [[nodiscard]] bool flush() {
+        if (printer_ != nullptr) output_.add(printer_->flush());
+        output_.flush();
+        return output_.has_reader();
+    }
     [[nodiscard]] bool is_good() const { return is_good_; }
 
   private:
@@ -158,13 +167,26 @@ std::string explanation(std::string_view head, std::string_view text) {
     return shown;
 }
 
+/// Whether the answer may have no end, so that its rows are printed as they come.
+bool has_subscription(std::string_view text) {
+    SqlLexer lexer(text);
+    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
+        if (token.is("subscribe")) return true;
+    }
+    return false;
+}
+
 }  // namespace
 
 port::Task<client::Result<bool>> run_sql(client::SqlSession* session, std::string text,
                                          AnswerStyle style, RowWatcher watcher) {
     DLOG_CO_TRY(co_await session->ask(text));
+    const bool is_endless = has_subscription(text);
+    if (is_endless) style.has_pager = false;
     Answer answer(text, style, std::move(watcher));
     for (;;) {
+        // The broker ends the statement when this process ends.
+        if (is_endless && !session->has_input() && !answer.flush()) co_return true;
         DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await session->next());
         std::visit([&](const auto& part) { answer.take(part); }, message);
         if (std::holds_alternative<client::SqlCopyWanted>(message)) {

@@ -37,6 +37,7 @@ using Kind = shell::BackslashCommand::Kind;
 /// For a cluster of very many topics completion has some of them.
 constexpr std::string_view kNames =
     "SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' UNION "
+    "SELECT matviewname FROM pg_matviews UNION "
     "SELECT column_name FROM information_schema.columns WHERE table_schema = 'public' LIMIT 20000";
 
 std::string history_file() {

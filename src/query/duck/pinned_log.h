@@ -1,0 +1,98 @@
+/// The log as the statements of one refresh see it: each input as of one moment, and parts of the
+/// inputs as topics of their own. Nothing can be written to it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "engine/log.h"
+
+namespace dlog::duck {
+
+/// A row of a keyed table, with all its columns in a JSON object.
+struct RowImage {
+    std::string key;
+    std::string value;
+    std::int64_t offset = 0;
+    std::int64_t timestamp_ms = 0;
+};
+
+/// Any thread of a statement may read it. Only between statements it is changed.
+class PinnedLog final : public engine::Log {
+  public:
+    using Ranges = std::vector<engine::OffsetRange>;
+    using Done = engine::Result<void>;
+
+    explicit PinnedLog(std::shared_ptr<engine::Log> log) : log_(std::move(log)) {}
+
+    /// Forgets all topics. Until `end_planning`, statements find those of the log. Afterwards they
+    /// find only these again, so a query reads nothing that its plan does not name.
+    void begin_planning();
+    /// Returns the topics that were found, in order of name.
+    std::vector<engine::TopicPtr> end_planning();
+    /// Whether one of these names means something else now. Throws.
+    [[nodiscard]] bool is_outdated();
+
+    /// Statements find the topic from now on, and see these records of it.
+    void pin(const engine::TopicPtr& topic, Ranges ranges);
+    /// These two show records as a topic without a key that has the columns of `topic`. They return
+    /// its name, which is the same for each `slot`.
+    std::string show(const std::string& slot, const engine::TopicPtr& topic, Ranges ranges);
+    std::string show(const std::string& slot, const engine::TopicPtr& topic,
+                     std::vector<RowImage> rows);
+    /// Frees the rows that were shown.
+    void hide_parts();
+
+    engine::Result<std::vector<engine::TopicPtr>> topics() override;
+    engine::Result<engine::TopicPtr> find(std::string_view name) override;
+    engine::Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
+    engine::Result<std::vector<Ranges>> ranges(std::span<const engine::TopicPtr> topics) override;
+    engine::Result<std::vector<std::int64_t>> first_at(const engine::TopicPtr& topic,
+                                                       std::int64_t timestamp_ms) override;
+    std::unique_ptr<engine::Cursor> read(engine::Scan scan) override;
+    engine::Result<bool> still_has(const engine::TopicPtr& topic, std::int32_t partition,
+                                   const engine::ReadMark& read) override;
+    std::unique_ptr<engine::TableCopy> find_copy(const engine::TopicPtr& topic,
+                                                 const std::string& version,
+                                                 std::int64_t least) override;
+    void charge(std::int64_t bytes) override { log_->charge(bytes); }
+
+    std::unique_ptr<engine::Writer> write() override;
+    Done create(engine::NewTopic /*topic*/) override { return only_reads(); }
+    Done drop(const engine::TopicPtr& /*topic*/) override { return only_reads(); }
+    Done alter(const engine::TopicPtr& /*topic*/, engine::TopicChange /*change*/) override {
+        return only_reads();
+    }
+    Done delete_before(const engine::TopicEnds& /*ends*/) override { return only_reads(); }
+    Done check_create(const engine::NewTopic& /*topic*/) override { return only_reads(); }
+    Done check_drop(const engine::TopicPtr& /*topic*/) override { return only_reads(); }
+    Done check_alter(const engine::TopicPtr& /*topic*/, engine::TopicChange /*change*/) override {
+        return only_reads();
+    }
+    static Done only_reads();
+
+  private:
+    class Rows;
+    struct Part {
+        engine::TopicPtr shown;
+        engine::TopicPtr source;
+        /// In order of offset. Null for a range of the source.
+        std::shared_ptr<const std::vector<RowImage>> rows = nullptr;
+    };
+    Part& part_of(const std::string& slot, const engine::TopicPtr& topic);
+
+    const std::shared_ptr<engine::Log> log_;
+    bool is_planning_ = false;
+    /// By the name that a statement has asked for.
+    std::map<std::string, engine::TopicPtr, std::less<>> found_;
+    /// These three by the topic's name.
+    std::map<std::string, engine::TopicPtr, std::less<>> pinned_;
+    std::map<std::string, Ranges> ranges_;
+    std::map<std::string, Part, std::less<>> parts_;
+};
+
+}  // namespace dlog::duck
