@@ -36,7 +36,7 @@ export interface ClusterNode {
 
 export interface Topic {
   name: string;
-  model: 'log' | 'table' | 'document' | 'graph' | 'facts' | 'view';
+  model: 'log' | 'table' | 'document' | 'graph' | 'facts' | 'view' | 'live view' | 'live query';
   partitions: number;
   records: number;
   records_in_per_second: number;

@@ -198,3 +198,15 @@ def test_of_1000_streams_one_user_gets_100_and_all_get_200(node):
     for connection, _ in streams[50:]:
         connection.close()
     wait_until(lambda: ann.status("/v1/cluster") == 200, "streams whose clients have gone end")
+
+
+def test_a_live_view_shows_its_lag_and_that_it_has_stopped(visit, node):
+    dlog(node, "sql", "-c", "CREATE TABLE parts (n INT)")
+    dlog(node, "sql", "-c", "CREATE MATERIALIZED VIEW shares AS SELECT 6 / n AS share FROM parts")
+    window = visit(node, "topics")
+    lag = window.rows("Topics").filter(has_text="live view").get_by_role("gridcell").last
+    expect(lag).to_have_text("0")
+    dlog(node, "sql", "-c", "INSERT INTO parts VALUES (1), (0), (2)")
+    expect(lag).to_have_text("3")
+    window.go("")
+    window.shows("The live view shares has stopped.")

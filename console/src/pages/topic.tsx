@@ -265,6 +265,7 @@ export function TopicPage({ name, topic, isKnown }: { name: string; topic?: Topi
         )}
         <span class="right line small">
           {(topic?.model === 'graph' || topic?.model === 'facts') && <a href={to('graph', name)}>Draw it</a>}
+          {topic?.model.startsWith('live') && <a href={to('groups', `dlog-view-${name}`)}>Its lag</a>}
           <a href={inSql}>Open in SQL</a>
         </span>
       </div>

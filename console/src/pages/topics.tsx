@@ -8,7 +8,7 @@ import { Empty, Field, State, Waiting } from '../parts/small';
 import { type Column, Table } from '../parts/Table';
 import { useTopics } from '../records';
 import { momentSeen, to } from '../route';
-import type { Topic } from '../shapes';
+import type { Group, Topic } from '../shapes';
 import { bytes, count, lastWord, plural, rough, word } from '../text';
 import { TopicPage } from './topic';
 
@@ -47,6 +47,14 @@ const columns: Column<Topic>[] = [
   figure('In, a second', '96px', (row) => row.records_in_per_second, rough, false),
   figure('Size', '80px', (row) => row.size_bytes, bytes),
 ];
+
+/// The node commits how far a live view has read to a group with the view's name. Without such views there is no column.
+function lagColumn(topics: Topic[], groups: Group[]): Column<Topic>[] {
+  if (!topics.some(({ model }) => model.startsWith('live'))) return [];
+  const lags = new Map(groups.map(({ id, lag }) => [id, lag]));
+  const lag = ({ name, model }: Topic) => (model.startsWith('live') ? (lags.get(`dlog-view-${name}`) ?? null) : null);
+  return [figure('Lag', '64px', lag, rough, false)];
+}
 
 function NewTopic({ first, close }: { first: string; close: () => void }) {
   const [name, setName] = useState(first);
@@ -105,8 +113,8 @@ function NewTopic({ first, close }: { first: string; close: () => void }) {
   );
 }
 
-/// Unless `isKnown`, the topics are those of today, and their figures are not those of the moment in view.
-function AllTopics({ topics, isKnown }: { topics: Topic[]; isKnown: boolean }) {
+/// Without `groups`, the topics are those of today, and their figures are not those of the moment in view.
+function AllTopics({ topics, groups }: { topics: Topic[]; groups?: Group[] }) {
   const sought = useSought();
   const [isCreating, setCreating] = useState(false);
   const found = useMemo(
@@ -127,9 +135,7 @@ function AllTopics({ topics, isKnown }: { topics: Topic[]; isKnown: boolean }) {
         )}
       </div>
       <SearchBox hint="Part of a topic’s name" isInstant>
-        {!isKnown && (
-          <span class="soft small">These are the topics of today. Each shows its records of that time.</span>
-        )}
+        {!groups && <span class="soft small">These are the topics of today. Each shows its records of that time.</span>}
       </SearchBox>
       {found.length === 0 ? (
         <Empty
@@ -142,7 +148,7 @@ function AllTopics({ topics, isKnown }: { topics: Topic[]; isKnown: boolean }) {
           isLong
           rows={found}
           open={({ name }) => (location.hash = to('topics', name))}
-          columns={isKnown ? columns : columns.slice(0, 3)}
+          columns={groups ? [...columns, ...lagColumn(topics, groups)] : columns.slice(0, 3)}
         />
       )}
       {isCreating && <NewTopic first={sought} close={() => setCreating(false)} />}
@@ -161,5 +167,9 @@ export default function Topics(props: PageProps) {
         isKnown={!!props.cluster}
       />
     );
-  return topics ? <AllTopics topics={topics} isKnown={!!props.cluster} /> : <Waiting title="Topics" error={error} />;
+  return topics ? (
+    <AllTopics topics={topics} groups={props.cluster?.groups} />
+  ) : (
+    <Waiting title="Topics" error={error} />
+  );
 }
