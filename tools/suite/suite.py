@@ -79,6 +79,12 @@ def console() -> Outcome:
     return programs.pytest_files("tests/console", "-m", "not nightly", at_once=3)
 
 
+@group(minutes=2)
+def live() -> Outcome:
+    """live views and subscriptions: random queries against their answers, with kills and failovers in between"""
+    return programs.pytest_files("tests/live", "-m", "not nightly")
+
+
 @group(minutes=0.5)
 def differential() -> Outcome:
     """random statements on topics and on DuckDB's own tables"""
@@ -175,6 +181,12 @@ def more_clients() -> Outcome:
 def more_console() -> Outcome:
     """what viewers cost with 10,000 topics, and a page that follows a busy topic for as many records as hours bring"""
     return programs.build("release", "dlog") + programs.pytest("tests/console", "-m", "nightly", name="-nightly")
+
+
+@group(minutes=10, is_nightly=True)
+def more_live() -> Outcome:
+    """live views and subscriptions with more seeds, and with 30 failovers"""
+    return programs.build("release", "dlog") + programs.pytest("tests/live", "-m", "nightly", name="-nightly")
 
 
 @group(minutes=10, is_nightly=True)

@@ -1,0 +1,111 @@
+"""The ways in which a test follows a view: by SQL, by the command, by Kafka's protocol and by server-sent events."""
+
+import collections
+import http.client
+import json
+import os
+import queue
+import socket
+import subprocess
+import threading
+import time
+import urllib.parse
+
+import confluent_kafka
+import psycopg
+from node import BINARY, Node
+
+PATIENCE_S = int(os.environ.get("DLOG_PATIENCE_MS", "60000")) / 1000
+
+
+def dlog(node: Node, *words: str, **options) -> subprocess.CompletedProcess:
+    command = [BINARY, *words, "--bootstrap", node.bootstrap]
+    return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, **options)
+
+
+def described(node: Node, view: str) -> dict:
+    ran = dlog(node, "view", "describe", view, "--json")
+    assert ran.returncode == 0, ran.stderr
+    return json.loads(ran.stdout)
+
+
+def rows(sql: psycopg.Connection, query: str) -> collections.Counter:
+    """Sums of floating-point numbers depend on their order, so these are rounded."""
+    found = sql.execute(query).fetchall()
+    return collections.Counter(tuple(round(v, 6) if isinstance(v, float) else v for v in row) for row in found)
+
+
+def error_of(sql, statement: str) -> str:
+    try:
+        sql.execute(statement)
+    except psycopg.Error as error:
+        return f"{error.sqlstate} {error.diag.message_primary}"
+    return ""
+
+
+def eventually(get, expected, what: str = "") -> None:
+    end = time.monotonic() + PATIENCE_S
+    while (got := get()) != expected and time.monotonic() < end:
+        time.sleep(0.02)
+    assert got == expected, what
+
+
+def records(bootstrap: str, topic: str) -> list[confluent_kafka.Message]:
+    """All committed records of a topic with one partition."""
+    settings = {"bootstrap.servers": bootstrap, "group.id": "unused", "enable.partition.eof": True, "log_level": 0}
+    consumer = confluent_kafka.Consumer(settings | {"enable.auto.commit": False})
+    consumer.assign([confluent_kafka.TopicPartition(topic, 0, confluent_kafka.OFFSET_BEGINNING)])
+    found = []
+    while (message := consumer.poll(PATIENCE_S)) is not None:
+        if not message.error():
+            found.append(message)
+        elif message.error().code() == confluent_kafka.KafkaError._PARTITION_EOF:
+            consumer.close()
+            return found
+    raise TimeoutError(topic)
+
+
+class Events:
+    """A subscription by `GET /v1/subscribe`."""
+
+    def __init__(self, node: Node, query: str, **options: str):
+        self.connection = http.client.HTTPConnection(node.host, node.http_port, timeout=PATIENCE_S * 10)
+        self.connection.request("GET", "/v1/subscribe?" + urllib.parse.urlencode({"query": query, **options}))
+        self.socket = self.connection.sock
+        self.response = self.connection.getresponse()
+        assert self.response.status == 200, self.response.read()
+        assert self.response.headers["Content-Type"] == "text/event-stream"
+        self.events, self.folded = queue.Queue(), {}
+        threading.Thread(target=self.read, daemon=True).start()
+
+    def read(self) -> None:
+        try:
+            for line in self.response:
+                if line.startswith(b"data: "):
+                    self.events.put(json.loads(line[6:]))
+        except (OSError, http.client.HTTPException):
+            pass
+
+    def next(self) -> dict:
+        return self.events.get(timeout=PATIENCE_S)
+
+    def rows(self) -> list[dict]:
+        """The answer that the changes so far make."""
+        while not self.events.empty():
+            row = self.events.get()
+            assert "error" not in row, row
+            change, key = row.pop("_change"), row.pop("_row")
+            if change == "delete":
+                assert self.folded.pop(key) == row
+            else:
+                self.folded[key] = row
+        return list(self.folded.values())
+
+    def close(self) -> None:
+        self.socket.shutdown(socket.SHUT_RDWR)
+
+    def __enter__(self) -> "Events":
+        return self
+
+    def __exit__(self, *_) -> None:
+        self.close()

@@ -1,0 +1,417 @@
+"""Stored and materialized views, continuous queries and subscriptions as their users meet them, also with bad input."""
+
+import json
+import re
+import subprocess
+import time
+
+import confluent_kafka
+import pytest
+from following import Events, described, dlog, error_of, eventually, records, rows
+from node import BINARY, Node, wait_until
+from sql_clients import connect
+
+BY_MINUTE = "GROUP BY TUMBLE(t, INTERVAL '1' MINUTE)"
+
+
+def listed(sql, query: str) -> list[tuple]:
+    return sorted(rows(sql, query).elements())
+
+
+def test_stored_views_are_made_replaced_and_dropped_as_in_postgresql(sql):
+    sql.execute("CREATE TABLE base (a INT); INSERT INTO base VALUES (1), (2)")
+    sql.execute("CREATE VIEW one (b) AS SELECT a FROM base WHERE a = 1")
+    sql.execute("CREATE VIEW two AS SELECT b + 1 AS c FROM one;")
+    assert listed(sql, "SELECT c FROM two") == [(2,)]
+    sql.execute("CREATE OR REPLACE VIEW one AS SELECT a AS b FROM base")
+    assert listed(sql, "SELECT c FROM two") == [(2,), (3,)]
+    sql.execute("CREATE TEMP TABLE mine (a INT)")
+    for statement, sqlstate in {
+        "CREATE VIEW one AS SELECT 1": "42P07",
+        'CREATE VIEW "BASE" AS SELECT 1': "42P07",
+        "CREATE OR REPLACE VIEW base AS SELECT 1": "42809",
+        "CREATE VIEW bad AS SELECT nope FROM base": "42703",
+        "CREATE VIEW bad AS DELETE FROM base": "42601",
+        "CREATE VIEW bad AS SELECT * FROM mine": "0A000",
+        "CREATE VIEW bad AS SELECT a FROM": "42601",
+        "DROP VIEW base": "42809",
+        "DROP VIEW one": "2BP01",
+        "DROP VIEW nope": "42P01",
+    }.items():
+        assert error_of(sql, statement)[:5] == sqlstate, statement
+    assert error_of(sql, "CREATE OR REPLACE VIEW one AS SELECT c AS b FROM two")
+    sql.execute("DROP TABLE base CASCADE")
+    assert error_of(sql, "FROM two").startswith("42P01")
+
+
+def test_a_stored_view_means_the_same_to_every_reader(sql):
+    sql.execute("CREATE TABLE halves (a INT); INSERT INTO halves VALUES (2), (3), (4)")
+    sql.execute("CREATE VIEW ones AS SELECT count(*) FROM halves WHERE a / 2 = 1 AND a = ANY ('{2,3}')")
+    sql.execute("CREATE TEMP TABLE halves (a INT)")
+    assert listed(sql, "SELECT count FROM ones") == [(2,)]
+    assert error_of(sql, "DROP TABLE ones").startswith("42809")
+
+
+@pytest.mark.parametrize(
+    ("kind", "key", "one", "other"),
+    [
+        ("jsonb", "v", "1", "1.0"),
+        ("interval", "v", "1 day", "24 hours"),
+        ("text", "v COLLATE nocase", "a", "A"),
+        ("float8", "v", "0", "-0"),
+    ],
+)
+def test_equal_values_with_other_texts_are_one_group(sql, kind, key, one, other):
+    sql.execute(
+        f"CREATE TABLE equal_{kind} (id INT PRIMARY KEY, v {kind}); INSERT INTO equal_{kind} VALUES (1, '{one}')"
+    )
+    sql.execute(f"CREATE MATERIALIZED VIEW groups_{kind} AS SELECT count(*) FROM equal_{kind} GROUP BY {key}")
+    for change, count in [
+        (f"INSERT INTO equal_{kind} VALUES (2, '{other}')", 2),
+        (f"DELETE FROM equal_{kind} WHERE id = 1", 1),
+    ]:
+        sql.execute(change)
+        sql.execute(f"REFRESH MATERIALIZED VIEW groups_{kind}")
+        assert listed(sql, f"FROM groups_{kind}") == [(count,)]
+
+
+def test_a_column_may_have_the_name_of_a_hidden_state(sql):
+    sql.execute("CREATE TABLE marks (n INT); INSERT INTO marks VALUES (2)")
+    sql.execute("CREATE MATERIALIZED VIEW mean AS SELECT avg(n) AS _state0 FROM marks")
+    sql.execute("INSERT INTO marks VALUES (7)")
+    eventually(lambda: listed(sql, "FROM mean"), [(4.5,)])
+
+
+def test_slow_views_do_not_keep_their_owner_from_dropping_them():
+    with Node(settings={"sql-statements-max": "4"}) as node, connect(node) as sql:
+        sql.execute("CREATE TABLE one AS SELECT 1 AS n")
+        for i in range(3):
+            sql.execute(f"CREATE MATERIALIZED VIEW slow{i} AS SELECT pg_sleep(1000)::TEXT AS t FROM one WITH NO DATA")
+        assert described(node, "slow0")["state"] == "filling"
+        assert dlog(node, "sql", "-c", "DROP MATERIALIZED VIEW slow0, slow1, slow2").returncode == 0
+        eventually(lambda: node.metric("dlog_sql_sessions"), 1)
+        assert node.metric("dlog_sql_engines_lost_total") == 0
+
+
+def test_a_dump_has_views_behind_what_they_read():
+    with Node() as node, connect(node) as sql:
+        sql.execute("CREATE TABLE z (n INT)")
+        sql.execute("CREATE MATERIALIZED VIEW m AS SELECT n, count(*) FROM z GROUP BY n")
+        sql.execute("CREATE MATERIALIZED VIEW a AS SELECT max(n) FROM m")
+        sql.execute("CREATE CONTINUOUS QUERY q INTO y AS FROM z")
+        dump = subprocess.run(
+            ["pg_dump", "-h", node.host, "-p", str(node.postgres_port), "dlog"],
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
+        assert re.findall(r"FROM (public\.\w+)", dump.stdout) == ["public.z", "public.m"], dump.stderr
+        assert "public.q" not in dump.stdout
+        assert (
+            dlog(node, "sql", "--format", "csv", "-c", "\\d", "-c", "\\d a").stdout
+            == "topic\na\nm\ny\nz\ncolumn,type\nmax,integer\n"
+        )
+
+
+def test_no_topic_becomes_a_view_in_front_of_another(node):
+    assert dlog(node, "topic", "create", "ledger", "LEDGER").returncode == 0
+    for words in (["create", "Ledger"], ["alter", "LEDGER"]):
+        refused = dlog(node, "topic", *words, "--config", "view=SELECT 1")
+        assert refused.returncode == 1 and "differs only in capitals" in refused.stderr
+
+
+def test_a_view_is_a_topic_of_its_changes_that_only_the_node_writes(node, sql):
+    sql.execute(
+        "CREATE TABLE stock (id INT PRIMARY KEY, shelf TEXT, n INT); INSERT INTO stock VALUES (1, 'a', 5), (2, NULL, 7)"
+    )
+    sql.execute("CREATE MATERIALIZED VIEW shelves AS SELECT shelf, max(n) AS most FROM stock GROUP BY shelf")
+    for change in [
+        "INSERT INTO stock VALUES (3, 'a', 1)",
+        "UPDATE stock SET n = 6 WHERE id = 1",
+        "DELETE FROM stock WHERE id = 2",
+    ]:
+        sql.execute(change)
+        sql.execute("REFRESH MATERIALIZED VIEW shelves")
+    changes = [(record.key(), record.value()) for record in records(node.bootstrap, "shelves")]
+    assert sorted(changes[:2]) == [(b"\\N", b'{"shelf":null,"most":7}'), (b"a", b'{"shelf":"a","most":5}')]
+    assert changes[2:] == [(b"a", b'{"shelf":"a","most":6}'), (b"\\N", None)]
+    for statement in [
+        "INSERT INTO shelves VALUES ('b', 1)",
+        "UPDATE shelves SET most = 1",
+        "TRUNCATE shelves",
+        "ALTER TABLE shelves ADD x INT",
+        "DROP TABLE shelves",
+        "DROP VIEW shelves",
+    ]:
+        assert error_of(sql, statement).startswith("42809"), statement
+    assert "only the node writes" in dlog(node, "produce", "shelves", "--key-separator", ":", input="a:{}\n").stderr
+    assert "stays" in dlog(node, "topic", "alter", "shelves", "--config", "live.query=SELECT 1").stderr
+    assert dlog(node, "topic", "alter", "shelves", "--partitions", "2").returncode == 1
+    assert dlog(node, "topic", "alter", "shelves", "--config", "live.error=made up").returncode == 0
+    eventually(lambda: described(node, "shelves")["state"], "live")
+    assert listed(sql, "SELECT matviewname FROM pg_matviews WHERE matviewname = 'shelves'") == [("shelves",)]
+    eventually(lambda: described(node, "shelves")["inputs"], [{"topic": "stock", "lag": 0}])
+    sql.execute("DROP MATERIALIZED VIEW shelves")
+    eventually(lambda: "dlog-view-shelves" in dlog(node, "group", "list").stdout, False)
+
+
+def test_a_refresh_of_an_older_state_is_refused_and_a_forged_row_is_mended(node, sql):
+    sql.execute("CREATE TABLE truth (n INT); INSERT INTO truth VALUES (1)")
+    sql.execute("CREATE MATERIALIZED VIEW told AS SELECT sum(n) AS n FROM truth")
+
+    def write_as_owner(end: int) -> subprocess.CompletedProcess:
+        command = [
+            BINARY,
+            "produce",
+            "told",
+            "-b",
+            f"unix:{node.data}/dlog.sock",
+            "--key-separator",
+            ":",
+            "--header",
+            f"dlog-expect-end={end}",
+        ]
+        return subprocess.run(command, input='[]:{"n":100}\n', capture_output=True, text=True, timeout=60)
+
+    assert "expected offset 0, found 1" in write_as_owner(0).stderr
+    assert write_as_owner(1).returncode == 0
+    sql.execute("INSERT INTO truth VALUES (2)")
+    eventually(lambda: listed(sql, "FROM told"), [(3,)])
+
+
+def test_the_node_chooses_the_cheapest_way(node, sql):
+    sql.execute("CREATE TABLE l (k INT, x INT, f DOUBLE PRECISION, t TIMESTAMP)")
+    sql.execute("CREATE TABLE p (k INT PRIMARY KEY, y INT, g DOUBLE PRECISION)")
+    ways = {
+        "SELECT k, count(*), avg(f), min(t) FROM l GROUP BY 1": "merge",
+        f"SELECT window_end, sum(x) FROM l {BY_MINUTE}": "merge",
+        "SELECT DISTINCT x FROM l": "merge",
+        "SELECT y, sum(x) FROM l JOIN p USING (k) GROUP BY ALL": "merge",
+        "SELECT k + 1 AS n, median(x) FROM l GROUP BY n": "touched groups",
+        "SELECT y, sum(g) FROM p GROUP BY y": "touched groups",
+        "SELECT * FROM l LEFT JOIN p USING (k)": "touched groups",
+        "SELECT x FROM l ORDER BY x LIMIT 3": "whole",
+        "SELECT count(*) FROM l WHERE timestamp > now() - INTERVAL '1' HOUR": "whole",
+        "SELECT max(age(t)) FROM l": "whole",
+        "SELECT x FROM l WHERE t > localtimestamp": "whole",
+        "SELECT x FROM l WHERE t > current_date": "whole",
+        "SELECT x FROM l WHERE t::TIME > localtime": "whole",
+        "SELECT k % 2 AS a, x / 2 AS b, lower(x::TEXT) FROM l": "merge",
+    }
+    for i, query in enumerate(ways):
+        sql.execute(f"CREATE MATERIALIZED VIEW way{i} AS {query}")
+    for i, (query, way) in enumerate(ways.items()):
+        eventually(lambda: described(node, f"way{i}")["refresh"], way, query)  # noqa: B023
+    sql.execute("DROP TABLE l, p CASCADE")
+
+
+def test_a_view_follows_the_clock_and_deleted_records_but_windows_stay(sql):
+    sql.execute("CREATE TABLE brief (t TIMESTAMP); INSERT INTO brief VALUES ('2026-01-01')")
+    sql.execute("CREATE MATERIALIZED VIEW kept AS SELECT count(*) FROM brief")
+    sql.execute(f"CREATE MATERIALIZED VIEW windowed AS SELECT count(*) FROM brief {BY_MINUTE}")
+    sql.execute("CREATE MATERIALIZED VIEW clock AS SELECT now() AS t")
+    first = listed(sql, "FROM clock")
+    sql.execute("TRUNCATE brief")
+    eventually(lambda: listed(sql, "FROM kept"), [(0,)])
+    sql.execute("REFRESH MATERIALIZED VIEW windowed")
+    assert listed(sql, "FROM windowed") == [(1,)]
+    wait_until(lambda: listed(sql, "FROM clock") > first, "the clock moves")
+    sql.execute("DROP MATERIALIZED VIEW clock")
+
+
+@pytest.mark.parametrize("emit", ["FINAL", "CHANGES"])
+def test_an_idle_partition_stops_nobody_and_late_records_are_kept_aside(node, sql, emit):
+    log, view = f"times_{emit.lower()}", f"minutes_{emit.lower()}"
+
+    def write(partition: int, *times: str) -> None:
+        sql.execute(
+            f"INSERT INTO {log} (_partition, t) VALUES " + ", ".join(f"({partition}, '2026-01-01 {t}')" for t in times)
+        )
+        sql.execute(f"REFRESH MATERIALIZED VIEW {view}")
+
+    sql.execute(f"CREATE TABLE {log} (t TIMESTAMP) WITH (partitions = 2)")
+    sql.execute(
+        f"CREATE MATERIALIZED VIEW {view} AS SELECT minute(window_start) AS m, count(*) FROM {log} {BY_MINUTE} "
+        f"EMIT {emit} WITHIN INTERVAL '10' SECOND"
+    )
+    write(0, "10:00:01", "10:01:20")
+    # The other partition has had nothing yet, so its records are not late.
+    write(1, "10:00:02")
+    eventually(lambda: (described(node, view)["closed_ms"] or 0) % 3_600_000, 70_000)
+    write(1, "10:00:03", "10:01:30")
+    eventually(lambda: listed(sql, f"FROM {view}"), [(0, 2)] if emit == "FINAL" else [(0, 2), (1, 2)])
+    eventually(lambda: listed(sql, f'SELECT source_partition, source_offset FROM "{view}.late"'), [(1, 1)])
+    eventually(lambda: described(node, view)["late"], 1)
+    sql.execute(f"DROP MATERIALIZED VIEW {view}")
+    assert view not in dlog(node, "topic", "list").stdout
+
+
+def test_what_cannot_be_kept_is_refused_and_leaves_no_topic(node, sql):
+    sql.execute("CREATE TABLE a (n INT, t TIMESTAMP); CREATE TABLE b (m INT); INSERT INTO a VALUES (0, now())")
+    sql.execute("CREATE CONTINUOUS QUERY forth INTO b AS SELECT n AS m FROM a")
+    assert dlog(node, "topic", "create", "private", "--config", "encryption=per-key").returncode == 0
+    view, query = "CREATE MATERIALIZED VIEW refused AS SELECT", "CREATE CONTINUOUS QUERY refused"
+    for statement, words in {
+        f"{view} * FROM refused": "42P17",
+        f"{query} INTO a AS SELECT m AS n FROM b": "42P17",
+        f"{view} count(*) FROM a GROUP BY TUMBLE(t, INTERVAL '1' YEAR)": "cannot be 1 year long",
+        f"{view} count(*) FROM a GROUP BY TUMBLE(t, INTERVAL '365' DAY)": "at most 31 days",
+        f"{view} count(*) FROM a GROUP BY TUMBLE(t, INTERVAL '0' DAY)": "longer than 0",
+        f"{view} count(*) FROM a GROUP BY HOP(t, INTERVAL '1' SECOND, INTERVAL '1' DAY)": "1000 windows",
+        f"{view} count(*) FROM a GROUP BY TUMBLE(n::TEXT, INTERVAL '1' DAY)": "42804",
+        f"{view} * FROM a, b": "cross join",
+        f"{view} * FROM a JOIN b ON n > 1": "cross join",
+        "SUBSCRIBE SELECT * FROM a CROSS JOIN b": "cross join",
+        f"{view} count(*) FROM a EMIT FINAL": "need a window",
+        f"{view} relname FROM pg_class": "catalog",
+        f"{view} n, n FROM a": "42701",
+        f"{view} 1 / n FROM a": "22012",
+        f"{view} key FROM private": "encrypted",
+        f"{query} INTO c AS SELECT count(*) FROM a": "can only add rows",
+        f"{query} AS SELECT n FROM a": "needs INTO",
+        f"{query} INTO b AS SELECT t FROM a": "42703",
+        f"{view} count(*) FROM a GROUP BY HOP(t, INTERVAL '5' MINUTE, INTERVAL '1' MINUTE)": "leave records out",
+    }.items():
+        assert words in error_of(sql, statement), statement
+    assert "refused" not in dlog(node, "topic", "list").stdout
+
+
+@pytest.mark.parametrize(
+    ("name", "breaking", "reason", "mending"),
+    [
+        (
+            "deleted",
+            ["topic", "delete", "{}"],
+            "does not exist",
+            ["topic", "create", "{}", "--config", "schema=n INTEGER"],
+        ),
+        (
+            "retyped",
+            ["topic", "alter", "{}", "--config", "schema=n VARCHAR"],
+            "other columns",
+            ["topic", "alter", "{}", "--config", "schema=n INTEGER"],
+        ),
+        (
+            "swapped",
+            ["topic", "alter", "{}", "--config", "view=SELECT 7 AS n"],
+            "not the table",
+            ["topic", "alter", "{}", "--config", "view="],
+        ),
+    ],
+)
+def test_a_view_whose_input_changes_says_so_until_that_is_mended(node, sql, name, breaking, reason, mending):
+    sql.execute(f"CREATE TABLE {name} (n INT)")
+    sql.execute(f"CREATE MATERIALIZED VIEW of_{name} AS SELECT max(n) AS n FROM {name}")
+    sql.execute(f"CREATE MATERIALIZED VIEW over_{name} AS SELECT n FROM of_{name}")
+    assert dlog(node, *[word.format(name) for word in breaking]).returncode == 0
+    for view in (f"of_{name}", f"over_{name}"):
+        wait_until(lambda: reason in error_of(sql, f"FROM {view}"), f"{view} stops")  # noqa: B023
+        assert described(node, view)["state"] == "broken"
+    assert listed(sql, f"FROM of_{name} AT (TIMESTAMP => now())") == [(None,)]
+    assert node.metric("dlog_live_views_broken") == 2
+    assert dlog(node, *[word.format(name) for word in mending]).returncode == 0
+    sql.execute(f"INSERT INTO {name} VALUES (4)")
+    wait_until(lambda: not error_of(sql, f"FROM over_{name}"), "the views go on")
+    eventually(lambda: listed(sql, f"FROM over_{name}"), [(4,)])
+
+
+def test_a_record_that_fails_the_query_stops_the_view_and_stays_secret(node, sql):
+    sql.execute("CREATE TABLE texts (t TEXT)")
+    sql.execute("CREATE MATERIALIZED VIEW parsed AS SELECT sum(t::INT) FROM texts")
+    sql.execute("INSERT INTO texts VALUES ('pin-4711')")
+    wait_until(lambda: "SQLSTATE 22P02" in error_of(sql, "FROM parsed"), "it stops")
+    assert "4711" not in error_of(sql, "FROM parsed") + node.log
+    assert "4711" in error_of(sql, "REFRESH MATERIALIZED VIEW parsed")
+    sql.execute("DROP MATERIALIZED VIEW parsed")
+
+
+def test_a_view_may_be_made_with_its_table_in_one_transaction(sql):
+    with sql.transaction():
+        sql.execute("CREATE TABLE migrated (id INT PRIMARY KEY); INSERT INTO migrated VALUES (1), (2)")
+        sql.execute("CREATE MATERIALIZED VIEW migrated_count AS SELECT count(*) FROM migrated")
+    eventually(lambda: listed(sql, "FROM migrated_count"), [(2,)])
+
+
+def test_a_continuous_query_copies_committed_records_and_looks_tables_up(node, sql):
+    assert dlog(node, "topic", "create", "raw").returncode == 0
+    sql.execute("CREATE TABLE names (id TEXT PRIMARY KEY, name TEXT); INSERT INTO names VALUES ('k', 'old')")
+    sql.execute("CREATE CONTINUOUS QUERY passing AS SELECT * FROM raw WHERE value LIKE 'yes%' INTO passed")
+    sql.execute("CREATE CONTINUOUS QUERY naming INTO named AS SELECT name FROM raw r LEFT JOIN names ON id = r._key")
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "raw"})
+    producer.init_transactions()
+    for value, end in [
+        ("yes 1", producer.commit_transaction),
+        ("yes 2", producer.abort_transaction),
+        ("no", producer.commit_transaction),
+    ]:
+        producer.begin_transaction()
+        producer.produce("raw", value, "k", timestamp=1_700_000_000_000)
+        producer.flush()
+        end()
+        if value == "yes 1":
+            eventually(lambda: listed(sql, "FROM named"), [("old",)])
+            sql.execute("UPDATE names SET name = 'new'")
+    eventually(lambda: listed(sql, "FROM named"), [("new",), ("old",)])
+    sql.execute("REFRESH CONTINUOUS QUERY passing")
+    assert [(r.key(), r.value(), r.timestamp()[1]) for r in records(node.bootstrap, "passed")] == [
+        (b"k", b"yes 1", 1_700_000_000_000)
+    ]
+
+
+def test_each_client_gets_a_subscription_as_it_comes_and_can_end_it(node, sql):
+    sql.execute("CREATE TABLE ticks (n INT); INSERT INTO ticks VALUES (1)")
+    query = "SELECT sum(n) AS total FROM ticks"
+    psql = [
+        "stdbuf",
+        "-oL",
+        "psql",
+        "-X",
+        "-h",
+        node.host,
+        "-p",
+        str(node.postgres_port),
+        "-c",
+        f"COPY (SUBSCRIBE {query}) TO STDOUT",
+    ]
+    shell = [BINARY, "sql", "-b", node.bootstrap, "--format", "json", "-c", f"SUBSCRIBE {query}"]
+    copying, printing = (
+        subprocess.Popen(["timeout", "60", *each], stdout=subprocess.PIPE, text=True) for each in (psql, shell)
+    )
+    with connect(node) as streaming, connect(node) as fetching, Events(node, "ticks", snapshot="false") as events:
+        stream = streaming.cursor().stream(f"SUBSCRIBE {query}")
+        fetching.execute(f"BEGIN; DECLARE c CURSOR FOR SUBSCRIBE {query}")
+        for total in (1, 3):
+            assert next(stream) == (total, "upsert", "[]")
+            assert fetching.execute("FETCH ALL FROM c").fetchall() == [(total, "upsert", "[]")]
+            assert fetching.execute("SELECT 1").fetchall() == [(1,)]
+            assert copying.stdout.readline() == f"{total}\tupsert\t[]\n"
+            assert json.loads(printing.stdout.readline())["total"] == total
+            if total == 1:
+                sql.execute("INSERT INTO ticks VALUES (2)")
+        assert events.next() == {"n": 2, "_change": "upsert", "_row": "[0,1]"}
+        stream.close()
+        assert streaming.execute("SELECT 2").fetchall() == [(2,)]
+        fetching.execute("SET statement_timeout = 200")
+        assert error_of(fetching, "FETCH 1 FROM c").startswith("57014")
+        sessions = node.metric("dlog_sql_sessions")
+        for process in (copying, printing):
+            process.terminate()
+            process.communicate()
+        eventually(lambda: node.metric("dlog_sql_sessions") <= sessions - 2, True)
+        sql.execute("DROP TABLE ticks")
+        assert events.next()["sqlstate"] == "42P01"
+
+
+def test_subscriptions_that_wait_hold_no_thread_and_do_not_keep_the_node_from_stopping():
+    with Node(settings={"sql-statements-max": "2"}) as node, connect(node) as sql:
+        sql.execute("CREATE TABLE rare (n INT)")
+        followers = [Events(node, "rare") for _ in range(8)]
+        time.sleep(0.2)
+        sql.execute("INSERT INTO rare VALUES (1)")
+        assert [events.next()["n"] for events in followers] == [1] * 8
+        assert node.stop() == 0
+
+
+def test_a_subscription_keeps_only_so_many_rows(sql):
+    sql.execute("CREATE TABLE wide AS SELECT range AS n FROM range(70)")
+    assert error_of(sql, "SUBSCRIBE SELECT n, repeat('x', 1000000) FROM wide GROUP BY n").startswith("54000")
