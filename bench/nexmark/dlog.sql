@@ -33,7 +33,7 @@ CREATE MATERIALIZED VIEW q4 AS SELECT category, avg(price) AS price FROM q4_winn
 
 -- q5: the auctions with the most bids in 10 seconds, every 2 seconds
 CREATE MATERIALIZED VIEW q5_counts AS
-    SELECT auction, window_start AS starts, count(*) AS bids
+    SELECT auction, epoch_ms(window_start) AS starts, count(*) AS bids
     FROM bid GROUP BY auction, HOP(date_time, INTERVAL '2' SECOND, INTERVAL '10' SECOND);
 CREATE MATERIALIZED VIEW q5_most AS SELECT starts, max(bids) AS bids FROM q5_counts GROUP BY starts;
 CREATE MATERIALIZED VIEW q5 AS
@@ -51,7 +51,7 @@ CREATE MATERIALIZED VIEW q6 AS
 
 -- q7: the highest bids of each 10 seconds
 CREATE MATERIALIZED VIEW q7_highest AS
-    SELECT window_start AS starts, window_end AS ends, max(price) AS price
+    SELECT epoch_ms(window_start) AS starts, epoch_ms(window_end) AS ends, max(price) AS price
     FROM bid GROUP BY TUMBLE(date_time, INTERVAL '10' SECOND);
 CREATE MATERIALIZED VIEW q7 AS
     SELECT b.auction, b.bidder, b.price, b.date_time, b.extra
@@ -60,9 +60,9 @@ CREATE MATERIALIZED VIEW q7 AS
 
 -- q8: the people who joined and opened an auction in the same 10 seconds
 CREATE MATERIALIZED VIEW q8_people AS
-    SELECT id, name, window_start AS starts FROM person GROUP BY id, name, TUMBLE(date_time, INTERVAL '10' SECOND);
+    SELECT id, name, epoch_ms(window_start) AS starts FROM person GROUP BY id, name, TUMBLE(date_time, INTERVAL '10' SECOND);
 CREATE MATERIALIZED VIEW q8_sellers AS
-    SELECT seller, window_start AS starts FROM auction GROUP BY seller, TUMBLE(date_time, INTERVAL '10' SECOND);
+    SELECT seller, epoch_ms(window_start) AS starts FROM auction GROUP BY seller, TUMBLE(date_time, INTERVAL '10' SECOND);
 CREATE MATERIALIZED VIEW q8 AS
     SELECT p.id, p.name, p.starts FROM q8_people p JOIN q8_sellers s ON p.id = s.seller AND p.starts = s.starts
     GROUP BY p.id, p.name, p.starts;
