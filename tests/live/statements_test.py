@@ -358,6 +358,28 @@ def test_a_continuous_query_copies_committed_records_and_looks_tables_up(node, s
     ]
 
 
+def test_a_continuous_query_keeps_the_bytes_that_it_passes_on(node, sql):
+    assert dlog(node, "topic", "create", "bytes_in", "--partitions", "2").returncode == 0
+    sent = [
+        (b"\x00\xff", b"\xfe'\\ avro", [("trace", b"\x80\x01"), ("empty", None)]),
+        (b"\\xFF", b"only \\xFF as text", None),
+        (None, b"\xff", None),
+        (b"\xfd", None, None),
+    ]
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
+    for partition in range(2):
+        for key, value, headers in sent:
+            producer.produce("bytes_in", value, key, partition, headers=[*(headers or []), ("dlog-progress", b"")])
+            for _ in range(5000 if key is None else 0):
+                producer.produce("bytes_in", "between", None, partition)
+    producer.flush()
+    query = "SELECT * FROM bytes_in WHERE value IS DISTINCT FROM 'between'"
+    sql.execute(f"CREATE CONTINUOUS QUERY copying WITH (partitions = 1) INTO copied AS {query}")
+    sql.execute("REFRESH CONTINUOUS QUERY copying")
+    copied = [(r.key(), r.value(), r.headers()) for r in records(node.bootstrap, "copied")]
+    assert sorted(copied, key=repr) == sorted(sent * 2, key=repr)
+
+
 def test_each_client_gets_a_subscription_as_it_comes_and_can_end_it(node, sql):
     sql.execute("CREATE TABLE ticks (n INT); INSERT INTO ticks VALUES (1)")
     query = "SELECT sum(n) AS total FROM ticks"

@@ -208,8 +208,8 @@ class Planning {
         ExpressionTrees keys;
         for (const LiveSource& source : plan_.sources) {
             if (plan_.is_continuous() && source.is_log()) {
-                keys.push_back(column_named(source.alias, "_key"));
-                keys.push_back(column_named(source.alias, "_timestamp"));
+                for (const char* const column : {"_key", "_timestamp", "_partition", "_offset"})
+                    keys.push_back(column_named(source.alias, column));
                 break;
             }
             if (plan_.is_continuous()) continue;

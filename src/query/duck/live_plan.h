@@ -40,8 +40,8 @@ struct LivePlan {
     bool is_timed = false;
 
     /// Selects the query's columns, then `key_count` columns that tell rows apart, then the hidden
-    /// states of `merge`. For a continuous query the two last columns are the key and the
-    /// timestamp of the record that a row is made from.
+    /// states of `merge`. For a continuous query the four last columns are the key, the timestamp,
+    /// the partition and the offset of the record that a row is made from, in the first log.
     QueryTree rows;
     std::size_t key_count = 0;
 

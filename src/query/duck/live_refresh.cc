@@ -10,6 +10,7 @@
 #include "duck/errors.h"
 #include "duck/json_fields.h"
 #include "duck/live_inputs.h"
+#include "duck/live_originals.h"
 #include "duck/scan_plan.h"
 
 namespace dlog::duck {
@@ -112,7 +113,9 @@ class Refresh {
     void add(duckdb::ColumnDataCollection& rows) {
         for (DataChunk& chunk : rows.Chunks()) {
             session_.check_interrupt();
-            store_.put(encoder_.encode(session_.context(), chunk));
+            std::vector<engine::NewRecord> records = encoder_.encode(session_.context(), chunk);
+            if (plan_.is_continuous()) restore_bytes(session_.pinned(), plan_, chunk, records);
+            store_.put(std::move(records));
         }
     }
 

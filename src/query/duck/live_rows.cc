@@ -5,6 +5,7 @@
 
 #include "base/row_key.h"
 #include "duck/errors.h"
+#include "duck/row_records.h"
 #include "duck/scan_plan.h"
 #include "duck/vectors.h"
 
@@ -31,6 +32,19 @@ class CastTexts {
     duckdb::Vector cells_;
     Texts texts_;
 };
+
+void copy_headers(duckdb::Vector& maps, std::vector<engine::NewRecord>& records) {
+    maps.Flatten(records.size());
+    for (idx_t row = 0; row < records.size(); ++row) {
+        if (duckdb::FlatVector::IsNull(maps, row) ||
+            duckdb::ListVector::GetData(maps)[row].length == 0)
+            continue;
+        add_headers(records[row], maps.GetValue(row));
+        // These were meant for the input's log. The target's would take them as conditions.
+        std::erase_if(records[row].headers,
+                      [](const auto& header) { return header.first.starts_with("dlog-"); });
+    }
+}
 
 }  // namespace
 
@@ -102,7 +116,9 @@ void RowEncoder::add_record_parts(const LivePlan& plan) {
             parts_->value = i;
         else if (name == "_timestamp" && plan.types[i] == LogicalType::TIMESTAMP_TZ)
             parts_->timestamp = i;
-        else if (!has_plain || (name != "_partition" && name != "_offset" && name != "_headers"))
+        else if (name == "_headers" && plan.types[i].id() == duckdb::LogicalTypeId::MAP)
+            parts_->headers = i;
+        else if (!has_plain || (name != "_partition" && name != "_offset"))
             add_member(plan.names[i], i);
     }
     if (parts_->value.has_value() == !members_.empty())
@@ -123,6 +139,7 @@ void RowEncoder::set_record_parts(duckdb::DataChunk& rows,
         if (times.validity.RowIsValid(cell) && duckdb::Timestamp::IsFinite(time) && time.value >= 0)
             records[row].timestamp_ms = milliseconds_before(time.value);
     }
+    if (parts_->headers) copy_headers(rows.data[*parts_->headers], records);
 }
 
 std::vector<engine::NewRecord> RowEncoder::encode(duckdb::ClientContext& context,

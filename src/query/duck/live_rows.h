@@ -56,6 +56,7 @@ class RowEncoder {
         std::size_t key = 0;
         std::size_t timestamp = 0;
         std::optional<std::size_t> value = {};
+        std::optional<std::size_t> headers = {};
     };
     void add_member(const std::string& name, std::size_t place);
     void add_record_parts(const LivePlan& plan);

@@ -44,12 +44,6 @@ void fill_text(Vector& vector, Chosen chosen, std::string_view engine::Record::*
     }
 }
 
-duckdb::Value text_value(std::string_view bytes) {
-    if (duckdb::Value::StringIsValid(bytes.data(), bytes.size())) return {std::string(bytes)};
-    return {
-        duckdb::Blob::ToString(string_t(bytes.data(), static_cast<std::uint32_t>(bytes.size())))};
-}
-
 /// A MAP has each key once and headers may repeat: the last one counts, as for most readers.
 void fill_headers(Vector& vector, Chosen chosen) {
     for (std::size_t i = 0; i < chosen.size(); ++i) {
@@ -61,8 +55,8 @@ void fill_headers(Vector& vector, Chosen chosen) {
         duckdb::vector<duckdb::Value> names;
         duckdb::vector<duckdb::Value> values;
         for (const engine::Header& header : chosen[i].headers) {
-            const duckdb::Value name = text_value(header.name);
-            auto value = header.value ? text_value(*header.value)
+            const duckdb::Value name(text_of_bytes(header.name));
+            auto value = header.value ? duckdb::Value(text_of_bytes(*header.value))
                                       : duckdb::Value(duckdb::LogicalType::VARCHAR);
             const auto known = std::ranges::find(names, name);
             if (known == names.end()) {
@@ -120,6 +114,11 @@ void set_text(Vector* vector, std::size_t row, const std::string& text) {
 }
 
 }  // namespace
+
+std::string text_of_bytes(std::string_view bytes) {
+    if (duckdb::Value::StringIsValid(bytes.data(), bytes.size())) return std::string(bytes);
+    return duckdb::Blob::ToString(string_t(bytes.data(), static_cast<std::uint32_t>(bytes.size())));
+}
 
 RecordColumns::RecordColumns(duckdb::ClientContext& context, engine::TopicPtr topic,
                              std::vector<Source> sources, std::vector<DeclaredColumn> declared)

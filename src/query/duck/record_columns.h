@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "duck/duckdb.h"
@@ -13,6 +14,9 @@
 #include "engine/log.h"
 
 namespace dlog::duck {
+
+/// A key, a value or a header as SQL shows it: with escapes such as `\xFF` if it is no UTF-8.
+std::string text_of_bytes(std::string_view bytes);
 
 /// A declared column, with its type as the reader knows it.
 struct DeclaredColumn {

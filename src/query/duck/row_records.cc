@@ -24,6 +24,15 @@ std::string_view text_at(const UnifiedVectorFormat& cells, idx_t cell) {
 
 }  // namespace
 
+void add_headers(engine::NewRecord& record, const Value& headers) {
+    for (const Value& entry : duckdb::MapValue::GetChildren(headers)) {
+        const auto& pair = duckdb::StructValue::GetChildren(entry);
+        record.headers.emplace_back(pair[0].ToString(), pair[1].IsNull()
+                                                            ? std::nullopt
+                                                            : std::optional(pair[1].ToString()));
+    }
+}
+
 std::string join_objects(std::string first, std::string_view second) {
     if (first.empty()) return second.empty() ? "{}" : std::string(second);
     if (second.size() <= 2) return first;
@@ -157,16 +166,9 @@ void RowRecords::set(engine::NewRecord& record, const Column& column, idx_t row)
         case Source::kValue:
             record.value = text_at(cells, cell);
             return;
-        case Source::kHeaders: {
-            const Value headers = rows_->GetValue(column.index, row);
-            for (const Value& entry : duckdb::MapValue::GetChildren(headers)) {
-                const auto& pair = duckdb::StructValue::GetChildren(entry);
-                record.headers.emplace_back(
-                    pair[0].ToString(),
-                    pair[1].IsNull() ? std::nullopt : std::optional(pair[1].ToString()));
-            }
+        case Source::kHeaders:
+            add_headers(record, rows_->GetValue(column.index, row));
             return;
-        }
         default:
             raise({.sqlstate = "428C9", .message = "the log gives a record its offset"});
     }

@@ -17,6 +17,9 @@ namespace dlog::duck {
 /// Returns {"a":1,"b":2} for {"a":1} and {"b":2}. An empty text is an object without members.
 std::string join_objects(std::string first, std::string_view second);
 
+/// `headers` is a MAP that is not NULL.
+void add_headers(engine::NewRecord& record, const duckdb::Value& headers);
+
 /// Raises 23502 for the column at this position among the table's own.
 [[noreturn]] void refuse_null_in(const LogTable& table, std::size_t column);
 
