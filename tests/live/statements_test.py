@@ -358,6 +358,13 @@ def test_a_continuous_query_copies_committed_records_and_looks_tables_up(node, s
     ]
 
 
+def test_what_a_view_reads_keeps_its_name(sql):
+    sql.execute("CREATE TABLE fixed (a INT, b INT); CREATE VIEW of_fixed AS SELECT a FROM fixed")
+    for change in ["RENAME TO moved", "RENAME COLUMN a TO c"]:
+        assert re.search("cannot rename .*of_fixed", error_of(sql, f"ALTER TABLE fixed {change}"))
+    sql.execute("ALTER TABLE fixed RENAME COLUMN b TO c")
+
+
 def test_a_continuous_query_keeps_the_bytes_that_it_passes_on(node, sql):
     assert dlog(node, "topic", "create", "bytes_in", "--partitions", "2").returncode == 0
     sent = [

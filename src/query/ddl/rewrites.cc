@@ -105,7 +105,7 @@ Done fill_column(Database& database, Table& table, const std::string& column) {
 
 Done rename_column(Database& database, Table& table, const std::string& from,
                    const std::string& to) {
-    DLOG_TRY(check_no_view(database, table.name, from));
+    DLOG_TRY(check_no_view_names(database, table.name, from));
     // Records may still have a member of the new name, from a column that was dropped.
     const std::string rest = table.topic->is_keyed() ? " OR _rest IS NOT NULL" : "";
     DLOG_TRY_ASSIGN(const bool has_values,
@@ -223,7 +223,7 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
         return refuse("only a plain table can be renamed: a new topic gets its rows",
                       "Create the new one, and fill it with INSERT INTO ... SELECT.");
     DLOG_TRY(check_free(database, name));
-    DLOG_TRY(check_no_view(database, old->name));
+    DLOG_TRY(check_no_view_names(database, old->name));
     DLOG_TRY(check_copy(database, table, "be renamed"));
     DLOG_TRY(database.check_deferred());
     DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {

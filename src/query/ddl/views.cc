@@ -85,6 +85,20 @@ std::string with_view_columns(std::string_view query, const std::string& columns
     return "SELECT * FROM (" + std::string(query) + ") AS named (" + columns + ')';
 }
 
+Done refuse_if_read(Database& database, const std::string& table, const std::string& column,
+                    const std::string& verb, const char* hint) {
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    for (const engine::TopicPtr& topic : topics) {
+        if (!reads(*topic, table, column)) continue;
+        const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
+        return fail("2BP01",
+                    "cannot " + verb + ' ' + part + "table " + quoted(table) + " because the " +
+                        name_of(*view_kind_of(*topic)) + ' ' + quoted(topic->name) + " reads it",
+                    hint);
+    }
+    return {};
+}
+
 }  // namespace
 
 std::string_view rest_of(SqlReader reader) {
@@ -179,18 +193,15 @@ Done drop_views_of(Database& database, const std::string& table) {
 }
 
 Done check_no_view(Database& database, const std::string& table, const std::string& column) {
-    DLOG_TRY_ASSIGN(const auto topics, database.topics());
-    for (const engine::TopicPtr& topic : topics) {
-        if (!reads(*topic, table, column)) continue;
-        const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
-        return fail("2BP01",
-                    "cannot drop " + part + "table " + quoted(table) + " because the " +
-                        name_of(*view_kind_of(*topic)) + ' ' + quoted(topic->name) + " reads it",
-                    column.empty() ? "With CASCADE at its end the statement drops both."
-                                   : "With CASCADE at its end the statement drops it all the same. "
-                                     "The view cannot be read then.");
-    }
-    return {};
+    return refuse_if_read(database, table, column, "drop",
+                          column.empty() ? "With CASCADE at its end the statement drops both."
+                                         : "With CASCADE at its end the statement drops it all the "
+                                           "same. The view cannot be read then.");
+}
+
+Done check_no_view_names(Database& database, const std::string& table, const std::string& column) {
+    return refuse_if_read(database, table, column, "rename",
+                          "Drop the view, and create it with the new name afterwards.");
 }
 
 Done check_is_table(const engine::Topic& topic) {

@@ -219,7 +219,8 @@ TEST_CASE("a topic can be a view, and hides no table whose name differs in case"
     CHECK(sql("SELECT * FROM itself").find("recursi") != std::string::npos);
     CHECK(sql("SELECT * FROM broken") == "42P01 table gone does not exist");
     CHECK(sql.run("INSERT INTO twice VALUES (1)").error.has_value());
-    CHECK(sql("DROP TABLE broken") == "");
+    CHECK(sql("DROP TABLE broken") == "42809 \"broken\" is not a table");
+    CHECK(sql("DROP VIEW broken") == "");
     log->hide("open");
     CHECK(TestingSession(log)("SELECT * FROM twice") == "42501 permission denied for table open");
 }
