@@ -6,6 +6,7 @@ import subprocess
 import time
 
 import confluent_kafka
+import confluent_kafka.admin
 import pytest
 from following import Events, described, dlog, error_of, eventually, records, rows
 from node import BINARY, Node, wait_until
@@ -356,6 +357,21 @@ def test_a_continuous_query_copies_committed_records_and_looks_tables_up(node, s
     assert [(r.key(), r.value(), r.timestamp()[1]) for r in records(node.bootstrap, "passed")] == [
         (b"k", b"yes 1", 1_700_000_000_000)
     ]
+
+
+def test_tools_can_copy_all_settings_of_a_topic_and_write_those_of_a_view_back(node, sql):
+    sql.execute("CREATE TABLE sample (n INT); CREATE MATERIALIZED VIEW of_sample AS SELECT count(*) AS n FROM sample")
+    admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap})
+
+    def all_of(topic: str) -> dict[str, str]:
+        [shown] = admin.describe_configs([confluent_kafka.admin.ConfigResource("topic", topic)]).values()
+        return {name: entry.value for name, entry in shown.result().items()}
+
+    admin.create_topics([confluent_kafka.admin.NewTopic("twin", 1, config=all_of("sample"))])["twin"].result()
+    change = confluent_kafka.admin.ConfigResource("topic", "of_sample", set_config=all_of("of_sample"))
+    admin.alter_configs([change])[change].result()
+    sql.execute("INSERT INTO twin VALUES (1); INSERT INTO sample VALUES (1)")
+    eventually(lambda: listed(sql, "FROM of_sample"), [(1,)])
 
 
 def test_what_a_view_reads_keeps_its_name(sql):

@@ -18,6 +18,7 @@
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "metadata/view_names.h"
+#include "schema/live.h"
 
 namespace dlog::metadata {
 
@@ -194,6 +195,9 @@ class Alteration {
         };
         auto next = changed(replaces_all_ ? ConfigMap() : topic->configs, resource, find);
         if (!next) return std::unexpected(std::move(next.error()));
+        std::erase_if(*next, [](const auto& entry) {
+            return schema::is_empty_live_setting(entry.first, entry.second);
+        });
         if (auto check = check_topic_configs(*next, broker_.effective()); !check) {
             return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
         }

@@ -17,6 +17,12 @@ inline constexpr std::string_view kLiveOwnerSetting = "live.owner";
 /// Why the topic is not kept up to date. It is not set while all is well.
 inline constexpr std::string_view kLiveErrorSetting = "live.error";
 
+/// Whether this is one of these settings at its default, as tools write it that copy all settings.
+/// It is not stored, so a topic has `live.query` only if it has a query.
+constexpr bool is_empty_live_setting(std::string_view name, std::string_view value) {
+    return name.starts_with("live.") && value.empty();
+}
+
 /// The header of a refresh's first record: the offset that this record must get. So of two
 /// refreshes that begin at the same state, the log takes one.
 inline constexpr std::string_view kExpectEndHeader = "dlog-expect-end";

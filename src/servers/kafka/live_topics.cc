@@ -16,6 +16,9 @@ bool is_live(const node::TopicView& topic) {
 }
 
 bool name_owner(const Request& request, metadata::NewTopic& topic) {
+    std::erase_if(topic.configs, [](const auto& config) {
+        return config.second && schema::is_empty_live_setting(config.first, *config.second);
+    });
     const auto has = [&](std::string_view name) {
         return std::ranges::any_of(topic.configs,
                                    [&](const auto& config) { return config.first == name; });

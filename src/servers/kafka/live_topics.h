@@ -22,7 +22,7 @@ inline constexpr std::string_view kLiveTopicText =
     "The topic holds the answer of a query, and only the node writes to it.";
 
 /// Makes the caller the owner of a new topic that has a query. Returns false if the topic names
-/// another owner, as only a super user may, who copies a cluster.
+/// another owner, as only a super user may, who copies a cluster. Removes empty `live.` settings.
 [[nodiscard]] bool name_owner(const Request& request, metadata::NewTopic& topic);
 
 /// Returns the text of a conflict if the batch expects to begin at another offset than `log_end`.
