@@ -97,7 +97,7 @@ def test_an_index_needs_the_right_to_alter_the_topic(guarded):
 def test_a_view_of_another_user_hides_no_table(guarded):
     guarded.ask("root", "CREATE TABLE orders (what VARCHAR)", "INSERT INTO orders VALUES ('real')")
     view = "CREATE TABLE \"ORDERS\" (i INT) WITH (view = 'SELECT ''forged'' AS what')"
-    assert guarded.ask("bob", view, 'SELECT what FROM "ORDERS"') == "forged\n"
+    assert "differs only in capitals" in guarded.ask("bob", view)
     assert guarded.ask("root", 'SELECT what FROM "orders"', "SELECT what FROM Orders") == "real\nreal\n"
     assert "permission denied for table orders" in guarded.ask("bob", "SELECT what FROM orders")
 

@@ -81,6 +81,8 @@ txn list
 user add ann --password-file facts.ttl
 user delete ann
 user list
+view describe lost
+view list
 whoami
 """
 # It goes on until it is stopped.

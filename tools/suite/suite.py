@@ -82,7 +82,7 @@ def console() -> Outcome:
 @group(minutes=2)
 def live() -> Outcome:
     """live views and subscriptions: random queries against their answers, with kills and failovers in between"""
-    return programs.pytest_files("tests/live", "-m", "not nightly")
+    return programs.pytest_files("tests/live", "-m", "not nightly", at_once=2)
 
 
 @group(minutes=0.5)
