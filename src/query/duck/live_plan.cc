@@ -171,7 +171,7 @@ class Planning {
         if (contents_.has_subquery ||
             contents_.scan_count != plan_.sources.size() * (plan_.has_sessions() ? 2 : 1))
             return "it has a subquery";
-        if (contents_.window_count > (plan_.has_sessions() ? 1 : 0))
+        if (contents_.window_count > (plan_.has_sessions() ? 2 : 0))
             return "it has a window function";
         if (contents_.has_unnest && !plan_.is_continuous()) return "it has unnest";
         if (has_modifier(select, ResultModifierType::LIMIT_MODIFIER) ||

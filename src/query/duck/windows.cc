@@ -181,17 +181,22 @@ void expand_sessions(SelectNode& select, Window& window, const ExpressionTrees& 
         select_of("SELECT * QUALIFY coalesce(dlog_micros(t) - lag(dlog_micros(t)) OVER (" +
                       partition + " ORDER BY t) >= " + gap + ", true)",
                   as_table(std::move(records), "r", names));
-    names = numbered_names("$session", names.size());
-    window.start = column_named("$session", names.back());
+    SelectTree spans = select_of("SELECT *, lead(dlog_micros(t), 1, 9223372036854775807) OVER (" +
+                                     partition + " ORDER BY t)",
+                                 as_table(std::move(starts), "s", names));
+    names = numbered_names("$session", names.size() + 1);
+    window.start = column_named("$session", names[groups.size()]);
     window.end = expression_of("dlog_window(max($1), 1, " + gap + ')', {time.get()});
-    ExpressionTree condition = expression_of("$1 >= $2", {time.get(), window.start.get()});
-    // DuckDB's ASOF JOIN drops rows whose key is NULL, whatever the comparison. A list is never
-    // NULL.
+    // An ASOF JOIN would cost less for a group with many sessions, but DuckDB's has lost rows on a
+    // busy machine.
+    ExpressionTree condition = expression_of(
+        "$1 >= $2 AND dlog_micros($1) < $3",
+        {time.get(), window.start.get(), column_named("$session", names.back()).get()});
     for (std::size_t i = 0; i < groups.size(); ++i)
         add_condition(condition,
-                      expression_of("[$1] IS NOT DISTINCT FROM [$2]",
+                      expression_of("$1 IS NOT DISTINCT FROM $2",
                                     {groups[i].get(), column_named("$session", names[i]).get()}));
-    add_join(select, as_table(std::move(starts), "$session", names), duckdb::JoinRefType::ASOF,
+    add_join(select, as_table(std::move(spans), "$session", names), duckdb::JoinRefType::REGULAR,
              duckdb::JoinType::INNER, std::move(condition));
 }
 
