@@ -3,7 +3,6 @@
 import json
 import re
 import subprocess
-import time
 
 import confluent_kafka
 import confluent_kafka.admin
@@ -451,7 +450,6 @@ def test_subscriptions_that_wait_hold_no_thread_and_do_not_keep_the_node_from_st
     with Node(settings={"sql-statements-max": "2"}) as node, connect(node) as sql:
         sql.execute("CREATE TABLE rare (n INT)")
         followers = [Events(node, "rare") for _ in range(8)]
-        time.sleep(0.2)
         sql.execute("INSERT INTO rare VALUES (1)")
         assert [events.next()["n"] for events in followers] == [1] * 8
         assert node.stop() == 0
