@@ -78,28 +78,22 @@ port::Task<client::Result<Page>> read_page(client::SqlSession* session,
 
 using Values = std::vector<std::optional<std::string>>;
 
-port::Task<client::Result<Begun>> begin_in(Session session, std::string statement, Values values) {
+port::Task<client::Result<Begun>> begin_in(Session session, std::string statement, Values values,
+                                           bool is_endless = false) {
     Begun begun;
+    begun.is_endless = is_endless;
     begun.session = std::move(session);
     DLOG_CO_TRY(co_await begun.session->ask(std::move(statement), std::move(values)));
-    DLOG_CO_TRY_ASSIGN(begun.page, co_await read_page(begun.session.get(), &begun.columns));
+    DLOG_CO_TRY_ASSIGN(begun.page,
+                       co_await read_page(begun.session.get(), &begun.columns, is_endless));
     co_return begun;
 }
 
 port::Task<client::Result<Begun>> begin(client::Cluster* cluster, std::string statement,
-                                        Values values, Instant deadline) {
+                                        Values values, Instant deadline, bool is_endless = false) {
     DLOG_CO_TRY_ASSIGN(Session session, co_await client::SqlSession::open(cluster, deadline));
-    co_return co_await begin_in(std::move(session), std::move(statement), std::move(values));
-}
-
-port::Task<client::Result<Begun>> begin_endless(client::Cluster* cluster, std::string statement,
-                                                Instant deadline) {
-    Begun begun;
-    begun.is_endless = true;
-    DLOG_CO_TRY_ASSIGN(begun.session, co_await client::SqlSession::open(cluster, deadline));
-    DLOG_CO_TRY(co_await begun.session->ask(std::move(statement), {}));
-    DLOG_CO_TRY_ASSIGN(begun.page, co_await read_page(begun.session.get(), &begun.columns, true));
-    co_return begun;
+    co_return co_await begin_in(std::move(session), std::move(statement), std::move(values),
+                                is_endless);
 }
 
 port::Task<client::Result<Begun>> begin_again(IdleSession idle, Values values) {
@@ -287,7 +281,7 @@ Result<QueryRows> Client::query_sql(std::string_view statement,
 Result<QueryRows> Client::stream_sql(std::string_view query) {
     return sdk::rows_of(
         core_, core_->call<sdk::Begun>([&](client::Cluster& cluster, Instant deadline) {
-            return sdk::begin_endless(&cluster, "SUBSCRIBE " + std::string(query), deadline);
+            return sdk::begin(&cluster, "SUBSCRIBE " + std::string(query), {}, deadline, true);
         }));
 }
 

@@ -27,7 +27,7 @@ enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
 /// Fails with 2BP01 if a view reads the table, or this column of it.
 [[nodiscard]] Done check_no_view(Database& database, const std::string& table,
                                  const std::string& column = {});
-/// The same for a change of the name. A view keeps the text of its query, with the old one.
+/// Fails likewise for a rename, because the view's query would still have the old name.
 [[nodiscard]] Done check_no_view_names(Database& database, const std::string& table,
                                        const std::string& column = {});
 /// Fails with 42809 for a view, unless it was a table before: then it has records.

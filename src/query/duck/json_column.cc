@@ -147,4 +147,12 @@ void JsonColumn::write_decimal(std::string_view text, std::string& to) const {
         to += text;
 }
 
+void write_object(std::span<const JsonColumn> columns, duckdb::idx_t row, std::string& to) {
+    for (const JsonColumn& column : columns) {
+        to += &column == columns.data() ? '{' : ',';
+        column.write(row, to);
+    }
+    to += '}';
+}
+
 }  // namespace dlog::duck

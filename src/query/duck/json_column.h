@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -47,5 +48,8 @@ class JsonColumn {
     duckdb::UnifiedVectorFormat cells_;
     std::unique_ptr<duckdb::Vector> cast_;
 };
+
+/// Appends an object with a member for each column, also for NULLs. There is at least one column.
+void write_object(std::span<const JsonColumn> columns, duckdb::idx_t row, std::string& to);
 
 }  // namespace dlog::duck

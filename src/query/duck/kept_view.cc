@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "base/quotes.h"
+#include "ddl/words.h"
 #include "duck/errors.h"
 #include "duck/live_rows.h"
 #include "duck/scan_plan.h"
@@ -19,16 +19,12 @@ namespace {
 using engine::NewRecord;
 using engine::TopicPtr;
 
-/// Another session is refreshing the view, or has just done so.
+/// A refresh waits so long before it tries again, if another session was faster.
 constexpr std::int64_t kTurnPauseMs = 20;
 /// A transaction of another node that is open for longer is most likely that of a dead one.
 constexpr std::int64_t kRefusedMostMs = 1000;
 /// A continuous query that finds no rows writes its progress so often.
 constexpr std::int64_t kQuietMostMs = 10'000;
-
-std::string named(const std::string& name) {
-    return in_quotes(name, '"');
-}
 
 [[noreturn]] void stop(std::string message, std::string hint) {
     raise({.sqlstate = "55000", .message = std::move(message), .hint = std::move(hint)});
@@ -38,7 +34,8 @@ std::string named(const std::string& name) {
 TopicPtr find_topic(engine::Log& log, const std::string& name) {
     TopicPtr topic = value_or_raise(log.find(name));
     if (topic == nullptr || topic->name != name)
-        raise({.sqlstate = "42P01", .message = "relation " + named(name) + " does not exist"});
+        raise(
+            {.sqlstate = "42P01", .message = "relation " + ddl::quoted(name) + " does not exist"});
     return topic;
 }
 
@@ -76,14 +73,14 @@ bool leads_back(engine::Log& log, const std::string& written, const LivePlan& pl
 
 void check_target(const engine::Topic& target, const LivePlan& plan) {
     if (target.is_keyed() || target.is_live() || !target.view.empty() || target.is_internal)
-        refuse("a continuous query writes only to a plain topic, and " + named(target.name) +
+        refuse("a continuous query writes only to a plain topic, and " + ddl::quoted(target.name) +
                    " is none",
                "CREATE MATERIALIZED VIEW keeps rows by their keys.");
     for (const engine::Field& field : fields_of(plan))
         if (!target.fields.empty() && target.find_field(field.name) == nullptr)
             raise({.sqlstate = "42703",
-                   .message = "column " + named(field.name) + " of relation " + named(target.name) +
-                              " does not exist"});
+                   .message = "column " + ddl::quoted(field.name) + " of relation " +
+                              ddl::quoted(target.name) + " does not exist"});
 }
 
 /// The view's topic as of one end. Records go to the log as they come, but for the newest one: it
@@ -101,9 +98,9 @@ class TopicStore final : public LiveStore {
     void keep_only(const std::vector<std::int64_t>& offsets) override {
         if (is_empty()) return;
         // With AT even a view that has stopped can be read.
-        const Collected all =
-            session_.run(select_of("SELECT v._key, v._offset FROM public." + named(view_->name) +
-                                   " AS v AT (VERSION => " + std::to_string(range_.end) + ')'));
+        const Collected all = session_.run(
+            select_of("SELECT v._key, v._offset FROM public." + ddl::quoted(view_->name) +
+                      " AS v AT (VERSION => " + std::to_string(range_.end) + ')'));
         for (duckdb::DataChunk& chunk : all->Chunks()) {
             chunk.Flatten();
             const Texts keys(chunk.data[0], chunk.size());
@@ -242,25 +239,25 @@ std::vector<engine::Field> fields_of(const LivePlan& plan) {
 void check_keepable(engine::Log& log, const std::string& name, const LivePlan& plan) {
     for (const TopicPtr& input : plan.inputs)
         if (!input->secrecy.empty())
-            refuse("the values of " + named(input->name) +
+            refuse("the values of " + ddl::quoted(input->name) +
                        " are encrypted, and a copy of them could not be forgotten",
                    "CREATE VIEW and SUBSCRIBE store no rows.");
     const TopicPtr target =
         plan.is_continuous() ? value_or_raise(log.find(plan.definition.target)) : nullptr;
     if (target != nullptr) check_target(*target, plan);
     if (leads_back(log, target != nullptr ? target->name : name, plan))
-        raise({.sqlstate = "42P17", .message = named(name) + " would read its own rows"});
+        raise({.sqlstate = "42P17", .message = ddl::quoted(name) + " would read its own rows"});
 }
 
 KeptView::KeptView(DuckSession& outer, TopicPtr view)
     : session_(outer, outer.state().log), view_(std::move(view)), memory_(memory_of(view_->id)) {
     if (!view_->live.is_own)
-        raise({.sqlstate = "42501", .message = "must be owner of " + named(view_->name)});
+        raise({.sqlstate = "42501", .message = "must be owner of " + ddl::quoted(view_->name)});
 }
 
 void KeptView::follow_topics() {
     const TopicPtr view = find_topic(session_.log(), view_->name);
-    if (view->id != view_->id) stop(named(view_->name) + " was dropped", "");
+    if (view->id != view_->id) stop(ddl::quoted(view_->name) + " was dropped", "");
     const bool is_same = view->fields == view_->fields && view->view == view_->view;
     view_ = view;
     if (plan_ && is_same && !session_.pinned().is_outdated()) return;
@@ -275,7 +272,7 @@ void KeptView::check_plan() {
     const auto allowed = schema::parse_inputs(view_->live.inputs);
     for (const schema::LiveInput& input : plan_->named)
         if (std::ranges::count(allowed, input) == 0)
-            stop("its input " + named(input.topic) +
+            stop("its input " + ddl::quoted(input.topic) +
                      " is not the table or view that it was created with",
                  kAnew);
     if (plan_->is_continuous() == view_->is_materialized() || view_->partition_count != 1 ||
@@ -344,7 +341,8 @@ bool KeptView::refresh_once() {
     if (!refused_since_ms_) refused_since_ms_ = steady_ms();
     if (steady_ms() - *refused_since_ms_ < kRefusedMostMs) return false;
     refused_since_ms_.reset();
-    raise({.sqlstate = "55006", .message = "another transaction is open in " + named(view_->name)});
+    raise({.sqlstate = "55006",
+           .message = "another transaction is open in " + ddl::quoted(view_->name)});
 }
 
 }  // namespace dlog::duck

@@ -38,7 +38,7 @@ class LiveInputs {
     [[nodiscard]] bool has_changed() const;
     [[nodiscard]] bool has_changed(std::size_t source) const;
     [[nodiscard]] bool is_trimmed() const;
-    /// What to wait for until the next refresh.
+    /// Returns the ends of the inputs. The next refresh is due when one of them moves.
     [[nodiscard]] std::vector<engine::Pause::Watched> watched() const;
 
     /// Adds the new records to the indexes of times.

@@ -358,7 +358,7 @@ class Planning {
             else
                 plan_.named.back().view_hash = hex(hash_of(topic->view)).substr(0, 32);
             described += '\n' + topic->id + '\t' + topic->secrecy + '\t' + topic->view;
-            // Another column is no reason to compute windows again whose records may be gone.
+            // Windows ignore unused columns, because a rebuild would lose their deleted records.
             for (const engine::Field& field : topic->fields)
                 if (!plan_.clock || field.is_key ||
                     ddl::mentions(plan_.definition.query, field.name))

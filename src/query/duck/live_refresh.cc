@@ -343,7 +343,7 @@ class Refresh {
             sessions->select_list.clear();
             sessions->select_list.push_back(
                 expression_of("dlog_micros($1)", {plan_.window->start.get()}));
-            // One that seems to begin so early may have records that were not read.
+            // A session that starts within one gap of the cut may have earlier records.
             const Collected cut = session_.run(
                 select_of("SELECT 1 WHERE t < " + std::to_string(time - back + gap) + " LIMIT 1",
                           as_table(std::move(sessions), "s", {"t"})));

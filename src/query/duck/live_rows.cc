@@ -157,11 +157,7 @@ std::vector<engine::NewRecord> RowEncoder::encode(duckdb::ClientContext& context
     std::string object;
     for (idx_t row = 0; row < rows.size(); ++row) {
         object.clear();
-        for (const JsonColumn& member : members_) {
-            object += object.empty() ? '{' : ',';
-            member.write(row, object);
-        }
-        object += '}';
+        write_object(members_, row, object);
         records[row].value = object;
     }
     return records;

@@ -17,12 +17,6 @@
 namespace dlog::duck {
 namespace {
 
-duckdb::unique_ptr<duckdb::SelectStatement> statement_of(QueryTree query) {
-    auto statement = duckdb::make_uniq<duckdb::SelectStatement>();
-    statement->node = std::move(query);
-    return statement;
-}
-
 /// Collects the rows that a lookup finds one by one, and writes them chunk by chunk.
 class ImageWriter {
   public:
@@ -69,12 +63,9 @@ class ImageWriter {
         const auto* const times = duckdb::FlatVector::GetData<std::int64_t>(chunk_.data[own + 3]);
         for (duckdb::idx_t row = 0; row < chunk_.size(); ++row) {
             std::string object;
-            for (const JsonColumn& column : columns_) {
-                object += object.empty() ? '{' : ',';
-                column.write(row, object);
-            }
+            write_object(columns_, row, object);
             images_.push_back({.key = std::string(keys.at(row).value_or("")),
-                               .value = join_objects(object + '}', rests.at(row).value_or("")),
+                               .value = join_objects(std::move(object), rests.at(row).value_or("")),
                                .offset = offsets[row],
                                .timestamp_ms = milliseconds_before(times[row])});
         }
@@ -92,6 +83,18 @@ class ImageWriter {
 
 std::string sqlstate_of(const std::exception& thrown) {
     return error_from(duckdb::ErrorData(thrown), {}).sqlstate;
+}
+
+engine::Result<std::unique_ptr<engine::Rows>> guarded(
+    DuckSession& session, const std::function<std::unique_ptr<engine::Rows>()>& run) {
+    try {
+        session.expect_no_failure();
+        session.context().ClearInterrupt();
+        return run();
+    } catch (const std::exception& thrown) {
+        session.note_failure();
+        return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+    }
 }
 
 LiveSession::LiveSession(DuckSession& outer, std::shared_ptr<engine::Log> log)

@@ -53,6 +53,10 @@ class LiveSession {
     bool has_plain_names_ = false;
 };
 
+/// Runs a statement of the user's session. If `run` throws, the session's transaction fails.
+engine::Result<std::unique_ptr<engine::Rows>> guarded(
+    DuckSession& session, const std::function<std::unique_ptr<engine::Rows>()>& run);
+
 /// The SQLSTATE of what a function of this room has thrown.
 std::string sqlstate_of(const std::exception& thrown);
 

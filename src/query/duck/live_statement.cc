@@ -34,18 +34,6 @@ constexpr const char* kHistoryMs = "3600000";
 constexpr std::int64_t kReportLeastMs = 900;
 constexpr std::int64_t kReportMostMs = 60'000;
 
-template <class Run>
-Result<RowsPtr> guarded(DuckSession& session, const Run& run) {
-    try {
-        session.expect_no_failure();
-        session.context().ClearInterrupt();
-        return run();
-    } catch (const std::exception& thrown) {
-        session.note_failure();
-        return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
-    }
-}
-
 void notice(DuckSession& session, std::string message) {
     if (engine::Client* const client = session.state().client)
         client->notice({.sqlstate = "00000", .message = std::move(message)});
@@ -103,15 +91,16 @@ class Reports final : public engine::Rows {
 
     void report() {
         if (steady_ms() - reported_at_ms_ < kReportLeastMs) return;
+        const std::string text = note();
         std::vector<std::string> cells;
         for (const TopicPtr& input : view_.plan().inputs) {
             const auto covered = view_.progress().inputs.find(input->id);
             if (covered == view_.progress().inputs.end()) return;
             for (std::size_t i = 0; i < covered->second.size(); ++i)
                 cells.insert(cells.end(), {input->name, std::to_string(i),
-                                           std::to_string(covered->second[i].end), note()});
+                                           std::to_string(covered->second[i].end), text});
         }
-        if (cells.empty()) cells = {"-", "0", "0", note()};
+        if (cells.empty()) cells = {"-", "0", "0", text};
         if (cells == cells_ && steady_ms() - reported_at_ms_ < kReportMostMs) return;
         reported_at_ms_ = steady_ms();
         cells_ = std::move(cells);

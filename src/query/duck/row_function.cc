@@ -38,14 +38,11 @@ void write_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector
     const Texts rests(input.data[1], count);
     for (duckdb::idx_t row = 0; row < count; ++row) {
         std::string object;
-        for (const JsonColumn& column : columns) {
-            object += object.empty() ? '{' : ',';
-            column.write(row, object);
-        }
+        write_object(columns, row, object);
         const std::string_view rest = rests.at(row).value_or("");
         if (!rest.empty() && !rest.starts_with('{'))
             raise({.sqlstate = "22023", .message = "dlog_row takes the column _rest of its table"});
-        set_text(result, row, join_objects(object + '}', rest));
+        set_text(result, row, join_objects(std::move(object), rest));
     }
 }
 

@@ -39,6 +39,12 @@ SelectTree select_of(const std::string& sql, duckdb::unique_ptr<duckdb::TableRef
     return select;
 }
 
+duckdb::unique_ptr<duckdb::SelectStatement> statement_of(QueryTree query) {
+    auto statement = duckdb::make_uniq<duckdb::SelectStatement>();
+    statement->node = std::move(query);
+    return statement;
+}
+
 SelectTree copy_of(const duckdb::SelectNode& select) {
     return duckdb::unique_ptr_cast<duckdb::QueryNode, duckdb::SelectNode>(select.Copy());
 }
@@ -61,9 +67,7 @@ duckdb::vector<std::string> numbered_names(const std::string& prefix, std::size_
 
 duckdb::unique_ptr<duckdb::TableRef> as_table(QueryTree query, const std::string& alias,
                                               duckdb::vector<std::string> columns) {
-    auto statement = duckdb::make_uniq<duckdb::SelectStatement>();
-    statement->node = std::move(query);
-    auto table = duckdb::make_uniq<duckdb::SubqueryRef>(std::move(statement), alias);
+    auto table = duckdb::make_uniq<duckdb::SubqueryRef>(statement_of(std::move(query)), alias);
     table->column_name_alias = std::move(columns);
     return table;
 }

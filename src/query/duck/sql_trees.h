@@ -22,6 +22,7 @@ ExpressionTree expression_of(const std::string& sql,
                              std::initializer_list<const duckdb::ParsedExpression*> parts = {});
 /// Parses a SELECT of the engine's own. With `from`, that is what it selects from.
 SelectTree select_of(const std::string& sql, duckdb::unique_ptr<duckdb::TableRef> from = nullptr);
+duckdb::unique_ptr<duckdb::SelectStatement> statement_of(QueryTree query);
 SelectTree copy_of(const duckdb::SelectNode& select);
 /// A copy without its alias.
 ExpressionTree copy_of(const duckdb::ParsedExpression& expression);

@@ -135,9 +135,9 @@ class MemoryStore final : public LiveStore {
         if (more > 0 && (bytes_ > kBytesMost || all > kAllBytesMost))
             raise({.sqlstate = "54000",
                    .message = "the rows of the subscription do not fit into its memory",
-                   .hint = "EMIT CHANGES WITHIN INTERVAL '1' HOUR lets it forget old windows. A "
-                           "materialized "
-                           "view may have any size, and Kafka's clients can follow it."});
+                   .hint =
+                       "EMIT CHANGES WITHIN INTERVAL '1' HOUR lets it forget old windows. A "
+                       "materialized view may have any size, and Kafka's clients can follow it."});
     }
 
     std::unordered_map<std::string, Row> rows_;
@@ -292,14 +292,9 @@ class Subscription final : public engine::Statement {
 
     Result<std::unique_ptr<engine::Rows>> run(
         std::span<const std::optional<std::string>> /*values*/) override {
-        try {
-            session_.expect_no_failure();
-            session_.context().ClearInterrupt();
+        return guarded(session_, [&] {
             return std::make_unique<Changes>(session_, asked_, types_, deep_lists_);
-        } catch (const std::exception& thrown) {
-            session_.note_failure();
-            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
-        }
+        });
     }
 
   private:

@@ -23,8 +23,8 @@
 
 namespace dlog::sql {
 
-/// Nothing here decides what a view holds: two keepers of one view only waste work, since the log
-/// takes one refresh of each state. Belongs to the first core. Its arguments outlive it.
+/// Two nodes may keep the same view during a failover. That is safe, because the log refuses an
+/// outdated refresh. Belongs to the first core. Its arguments outlive it.
 class ViewKeeper {
   public:
     ViewKeeper(node::Core& first, const InnerAccess& access, Service& service)

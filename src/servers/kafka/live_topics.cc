@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "access/caller_text.h"
+#include "kafka/permission.h"
 #include "kafka/request.h"
 #include "metadata/config_definition.h"
-#include "node/core.h"
 #include "record/expectation.h"
 #include "schema/live.h"
 
@@ -23,12 +23,7 @@ bool name_owner(const Request& request, metadata::NewTopic& topic) {
         return std::ranges::any_of(topic.configs,
                                    [&](const auto& config) { return config.first == name; });
     };
-    if (has(schema::kLiveOwnerSetting)) {
-        const node::Core& core = *request.core;
-        const access::Reason reason =
-            core.view->state().rules().without_rules(core.config.access, *request.caller);
-        return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
-    }
+    if (has(schema::kLiveOwnerSetting)) return is_super(request);
     if (has(schema::kLiveQuerySetting)) {
         topic.configs.emplace_back(schema::kLiveOwnerSetting, access::caller_text(*request.caller));
     }

@@ -1,4 +1,4 @@
-/// What Kafka's requests have to heed of topics that the node keeps up to date by a query.
+/// Checks Kafka requests that create or write the topics of live views.
 #pragma once
 
 #include <optional>
