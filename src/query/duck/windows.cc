@@ -169,7 +169,7 @@ void expand_hops(SelectNode& select, Window& window) {
 void expand_sessions(SelectNode& select, Window& window, const ExpressionTrees& groups) {
     const std::string gap = std::to_string(window.size_us);
     const ExpressionTree time = expression_of("dlog_window($1, 1, 0)", {window.time.get()});
-    SelectTree records = select_of("SELECT 1", select.from_table->Copy());
+    SelectTree records = select_of("SELECT DISTINCT 1", select.from_table->Copy());
     records->where_clause = select.where_clause->Copy();
     records->select_list.clear();
     for (const ExpressionTree& group : groups) records->select_list.push_back(copy_of(*group));
@@ -177,26 +177,25 @@ void expand_sessions(SelectNode& select, Window& window, const ExpressionTrees& 
     duckdb::vector<std::string> names = numbered_names("k", groups.size());
     const std::string partition = names.empty() ? "" : "PARTITION BY " + joined(names);
     names.emplace_back("t");
+    const std::string over = " OVER (" + partition + " ORDER BY t)";
+    SelectTree marked = select_of("SELECT *, coalesce(dlog_micros(t) - lag(dlog_micros(t))" + over +
+                                      " >= " + gap + ", true) AS is_start",
+                                  as_table(std::move(records), "r", names));
     SelectTree starts =
-        select_of("SELECT * QUALIFY coalesce(dlog_micros(t) - lag(dlog_micros(t)) OVER (" +
-                      partition + " ORDER BY t) >= " + gap + ", true)",
-                  as_table(std::move(records), "r", names));
-    SelectTree spans = select_of("SELECT *, lead(dlog_micros(t), 1, 9223372036854775807) OVER (" +
-                                     partition + " ORDER BY t)",
-                                 as_table(std::move(starts), "s", names));
+        select_of("SELECT " + joined(names) + ", max(CASE WHEN is_start THEN t END)" + over,
+                  as_table(std::move(marked), "m"));
     names = numbered_names("$session", names.size() + 1);
-    window.start = column_named("$session", names[groups.size()]);
+    window.start = column_named("$session", names.back());
     window.end = expression_of("dlog_window(max($1), 1, " + gap + ')', {time.get()});
-    // An ASOF JOIN would cost less for a group with many sessions, but DuckDB's has lost rows on a
-    // busy machine.
+    // DuckDB's ASOF JOIN has lost rows on a busy machine, and a join on a range of times compares
+    // each record with each session of its group. So this one joins on equal times.
     ExpressionTree condition = expression_of(
-        "$1 >= $2 AND dlog_micros($1) < $3",
-        {time.get(), window.start.get(), column_named("$session", names.back()).get()});
+        "$1 = $2", {time.get(), column_named("$session", names[groups.size()]).get()});
     for (std::size_t i = 0; i < groups.size(); ++i)
         add_condition(condition,
                       expression_of("$1 IS NOT DISTINCT FROM $2",
                                     {groups[i].get(), column_named("$session", names[i]).get()}));
-    add_join(select, as_table(std::move(spans), "$session", names), duckdb::JoinRefType::REGULAR,
+    add_join(select, as_table(std::move(starts), "$session", names), duckdb::JoinRefType::REGULAR,
              duckdb::JoinType::INNER, std::move(condition));
 }
 
