@@ -42,7 +42,7 @@ class Sources:
 def handler_for(node: str, sources: Sources):
     class Handler(http.server.BaseHTTPRequestHandler):
         def answer(self) -> None:
-            if self.path.startswith("/v1/"):
+            if self.path.startswith(("/v1/", "/api/")):
                 # The browser ends a stream by going away.
                 with contextlib.suppress(ConnectionError):
                     self.pass_on()
@@ -77,11 +77,13 @@ def handler_for(node: str, sources: Sources):
 @contextlib.contextmanager
 def made_up_shop():
     import shop
+    import signals
     import web
     from node import Node
 
     with Node(settings=shop.SETTINGS) as node:
         shop.open_shop(node)
+        signals.send_an_hour(node)
         print(f"A made-up shop trades on {node.bootstrap}. Its super user is ann, with '{web.password_of('ann')}'.")
         with shop.Trade(node.bootstrap):
             yield f"{node.host}:{node.http_port}"

@@ -11,7 +11,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests" / "support"))
 
 import confluent_kafka  # noqa: E402
-from node import Node, children_of  # noqa: E402
+from node import Node, exact_cpu_s  # noqa: E402
 from sql_clients import connect  # noqa: E402
 
 CHANGES = 2000
@@ -27,12 +27,7 @@ VIEWS = {
 
 def cpu_ms(node: Node) -> float:
     """Of the node and its engines, by the scheduler's count of nanoseconds."""
-    threads = [
-        file
-        for pid in (node.pid, *children_of(node.pid))
-        for file in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")
-    ]
-    return sum(int(file.read_text().split()[0]) for file in threads) / 1e6
+    return exact_cpu_s(node.pid) * 1000
 
 
 def spread(values: list[float]) -> str:

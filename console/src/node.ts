@@ -7,6 +7,8 @@ export class Refusal extends Error {
   hint = '';
   /// The status of HTTP. It is 0 if the node has not answered.
   status = 0;
+  /// The SQLSTATE of a statement, or the `errorType` of Prometheus' API.
+  code = '';
   /// Where in a statement, in characters from 1 on.
   position = 0;
   /// With 410: the earliest time that the node knows.
@@ -20,8 +22,9 @@ export class Refusal extends Error {
   }
 
   /// Of the JSON in which the node says what is wrong.
-  static of({ error, hint = '', position = 0, earliest = '' }: Record<string, any>, status: number): Refusal {
-    return new Refusal(error, { hint, position, earliest, status });
+  static of(json: Record<string, any>, status: number): Refusal {
+    const { error, hint = '', position = 0, earliest = '', sqlstate, errorType = '' } = json;
+    return new Refusal(error, { hint, position, earliest, status, code: sqlstate ?? errorType });
   }
 }
 
@@ -97,8 +100,8 @@ export interface Answer<T> {
   error?: Refusal;
 }
 
-/// Asks again when one of `keys` has changed, and after `everyMs` while the present is in view. The last answer stays
-/// until the next one is there.
+/// Asks again when one of `keys` has changed, and after `everyMs` while the present is in view, unless that is 0. The
+/// last answer stays until the next one is there.
 export function useAnswer<T>(
   question: (signal: AbortSignal) => Promise<T>,
   keys: unknown[],
@@ -117,10 +120,12 @@ export function useAnswer<T>(
         (error) => ({ error }),
       );
       if (asked.signal.aborted) return;
-      const mayPass = next.error?.status === 0 || next.error?.status === 503;
+      // A query that has taken too long would do so again.
+      const mayPass = next.error?.status === 0 || (next.error?.status === 503 && next.error.code !== 'timeout');
+      const pauseMs = typeof everyMs === 'function' ? everyMs(next.value) : everyMs;
       setAnswer((last) => (mayPass && last.value ? last : next));
       if (mayPass) askLater(2000);
-      else if (everyMs && !momentSeen()) askLater(typeof everyMs === 'number' ? everyMs : everyMs(next.value));
+      else if (pauseMs && !momentSeen()) askLater(pauseMs);
     };
     ask();
     return () => {

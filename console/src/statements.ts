@@ -38,12 +38,14 @@ export interface Asking {
   signal?: AbortSignal;
   /// Gets the rows so far. If it returns false, no more are read.
   watch?: (rows: unknown[][]) => boolean;
+  /// Reads the tables as they are now, whatever moment the user looks at.
+  isOfNow?: boolean;
 }
 
 /// Throws a Refusal if the statement fails before its first rows.
-export async function ask(path: string, statement: string, { signal, watch }: Asking = {}): Promise<Rows> {
+export async function ask(path: string, statement: string, { signal, watch, isOfNow }: Asking = {}): Promise<Rows> {
   const headers = { Accept: 'application/vnd.dlog.rows' };
-  const response = await call(asOf(path), { method: 'POST', body: statement, headers, signal });
+  const response = await call(isOfNow ? path : asOf(path), { method: 'POST', body: statement, headers, signal });
   const answer: Rows = { columns: [], rows: [] };
   const take = (lines: string[]) => {
     for (const line of lines) {
@@ -64,8 +66,8 @@ export async function ask(path: string, statement: string, { signal, watch }: As
 }
 
 /// For the page's own statements: returns an object for each row.
-export async function sql<T>(statement: string, signal?: AbortSignal): Promise<T[]> {
-  const { columns, rows, error } = await ask('v1/sql', statement, { signal });
+export async function sql<T>(statement: string, signal?: AbortSignal, isOfNow = false): Promise<T[]> {
+  const { columns, rows, error } = await ask('v1/sql', statement, { signal, isOfNow });
   if (error) throw error;
   return rows.map((row) => Object.fromEntries(columns.map(({ name }, i) => [name, row[i]])) as T);
 }

@@ -5,8 +5,11 @@ const short = new Intl.NumberFormat('en', { notation: 'compact', maximumSignific
 
 export const count = (value: number) => whole.format(Math.round(value));
 /// Three digits of a small or a large number, and all of those in between.
-export const rough = (value: number) =>
-  Math.abs(value) >= 100 && Math.abs(value) < 10_000 ? count(value) : short.format(value);
+export function rough(value: number): string {
+  const size = Math.abs(value);
+  if (size >= 1e15 || (size > 0 && size < 1e-4)) return Number(value.toPrecision(3)).toExponential();
+  return size >= 100 && size < 10_000 ? count(value) : short.format(value);
+}
 
 export function bytes(value: number): string {
   const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
@@ -38,6 +41,10 @@ export const instant = (text: string) =>
   new Date(text.includes(' ') ? text.replace(' ', 'T').replace(/(\+00)?$/, 'Z') : text);
 
 export const plural = (value: number, one: string, many = one + 's') => `${count(value)} ${value === 1 ? one : many}`;
+
+/// Returns the text as a trace's id, or '' if it is none. Older tracers have ids of 64 bits, which get zeros in front.
+export const traceIdIn = (text: string) =>
+  /^([\da-f]{16}){1,2}$/i.test(text.trim()) ? text.trim().toLowerCase().padStart(32, '0') : '';
 
 /// One word of a command for the shell. Others have chosen the names, and the user may paste the command.
 export function word(text: string): string {

@@ -59,6 +59,17 @@ struct ClientOptions {
     SecurityOptions security;
 };
 
+/// For a client that traces its own requests (docs/observe.md).
+struct ObservabilityConfig {
+    /// As for `Client::connect`.
+    Text bootstrap = "127.0.0.1:9092";
+    /// The program's name in its spans. If it is empty, the client's id is.
+    Text service = "";
+    /// So many produce requests a second are traced at most, from 1 to 1,000.
+    std::uint32_t traces_per_second = 5;
+    ClientOptions options = {};
+};
+
 /// Owns the connections to one cluster and the thread that serves them. Its producers, consumers
 /// and admins share both. Any thread may call it.
 class Client {
@@ -67,6 +78,10 @@ class Client {
     /// answers.
     [[nodiscard]] static Result<Client> connect(std::string_view bootstrap,
                                                 ClientOptions options = {});
+    /// Like `connect`. The client writes spans of some of its produce requests to the topic
+    /// `dlog_traces`, which it makes if need be. A node with `--observe` adds its own spans to the
+    /// same traces.
+    [[nodiscard]] static Result<Client> new_with_observability(ObservabilityConfig config);
     Client(Client&& other) noexcept;
     Client& operator=(Client&& other) noexcept;
     /// Closes its producers, consumers and admins: from then on their calls return kClosed. Flush

@@ -159,8 +159,19 @@ std::expected<std::int64_t, std::string> parse_rfc3339(std::string_view text) {
 
 std::expected<Timestamp, std::string> parse_time(std::string_view text, Timestamp now) {
     if (!text.starts_with('-')) {
-        DLOG_TRY_ASSIGN(const std::int64_t ms, parse_rfc3339(text));
-        return Timestamp{ms};
+        const auto ms = parse_rfc3339(text);
+        if (ms) return Timestamp{*ms};
+        const std::string given(text);
+        // PostgreSQL's clients print a zone of whole hours without its minutes.
+        if (const auto longer = parse_rfc3339(given + ":00")) return Timestamp{*longer};
+        if (parse_rfc3339(given + 'Z')) {
+            return unexpected('"' + given +
+                              "\" has no time zone: add Z for UTC, or an offset such as +01:00");
+        }
+        if (parse_span(text)) {
+            return unexpected('"' + given + "\" is not a time: for so long ago, write -" + given);
+        }
+        return unexpected(ms.error() + ", or a span before now such as -15m");
     }
     DLOG_TRY_ASSIGN(const std::int64_t span_ms, parse_span(text.substr(1)));
     return Timestamp{span_ms > now.ms ? 0 : now.ms - span_ms};

@@ -29,6 +29,14 @@ TEST_CASE("RFC 3339 times are read with zone and fraction (RFC 3339 §5.8)") {
     }
 }
 
+TEST_CASE("a time may be copied from psql, and an error names what it lacks") {
+    const Timestamp now{5'000'000};
+    CHECK(parse_time("1970-01-01 01:00:01.250042+01", now).value().ms == 1'250);
+    CHECK(parse_time("1970-01-01 00:00:01", now).error().contains("no time zone"));
+    CHECK(parse_time("15m", now).error().ends_with("write -15m"));
+    CHECK_FALSE(parse_time("1970-01-01T00:00", now).has_value());
+}
+
 TEST_CASE("a time that is written is read back") {
     CHECK(utc_text(Timestamp{1'763'841'600'000}) == "2025-11-22T20:00:00.000Z");
     for (const std::int64_t ms : {0LL, 1LL, 951'782'399'999LL, 951'782'400'000LL,

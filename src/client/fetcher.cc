@@ -210,7 +210,7 @@ Result<Fetched> Fetcher::take_answer(const Key& key, const Buffer& frame, const 
 record::Result<bool> Fetcher::must_skip(const record::BatchSplitter::Item& batch,
                                         AbortedTransactions& aborted) const {
     DLOG_TRY(record::verify_crc(batch.bytes));
-    if (config_.isolation == Isolation::kReadUncommitted) return false;
+    if (config_.isolation == Isolation::kReadUncommitted || config_.keeps_all_batches) return false;
     return aborted.must_skip(batch.header, batch.bytes);
 }
 

@@ -30,6 +30,9 @@ struct FetcherConfig {
     std::int32_t bytes_max = 50 << 20;
     std::int32_t partition_bytes_max = 1 << 20;
     Isolation isolation = Isolation::kReadUncommitted;
+    /// For copies of a log: under kReadCommitted it still reads up to the last stable offset only,
+    /// but returns markers and aborted batches too.
+    bool keeps_all_batches = false;
 };
 
 /// The fetched batches of one partition. The first batches may begin before the requested offset:

@@ -11,6 +11,8 @@
 #include "client/accumulator.h"
 #include "client/batch_queue.h"
 #include "client/partitioner.h"
+#include "client/send_tracer.h"
+#include "client/traced_produce.h"
 #include "client/transactions.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -101,6 +103,40 @@ Outcomes outcomes_of(const RequestBatches& request_batches,
         }
     }
     return outcomes;
+}
+
+/// Adds the request's batches and their outcomes.
+SentRequest with_batches(SentRequest sent, const RequestBatches& request_batches,
+                         const Result<Outcomes>& outcomes) {
+    sent.batch_count = request_batches.items.size();
+    sent.size_bytes = request_batches.size_bytes;
+    sent.gathered = sent.sent;
+    if (!outcomes) sent.error = &outcomes.error();
+    for (std::size_t i = 0; i < request_batches.items.size(); ++i) {
+        const RequestBatches::Item& item = request_batches.items[i];
+        sent.record_count += item.batch->record_count();
+        sent.gathered = std::min(sent.gathered, item.batch->created_at);
+        const bool fails_first = sent.error == nullptr && !(*outcomes)[i];
+        if (i > 0 && !fails_first) continue;
+        if (fails_first) sent.error = &(*outcomes)[i].error();
+        sent.topic = item.queue->topic;
+        sent.partition = item.queue->partition;
+        sent.tries = item.batch->tries;
+    }
+    return sent;
+}
+
+template <class Request>
+port::Task<Result<Outcomes>> send_request(ConnectionPtr connection, Request request,
+                                          CallOptions options,
+                                          const RequestBatches* request_batches) {
+    if (request.acks == static_cast<std::int16_t>(Acks::kNone)) {
+        DLOG_CO_TRY(co_await connection->send(std::move(request), std::move(options)));
+        co_return Outcomes(request_batches->items.size(), Result<Offset>(kNoOffset));
+    }
+    DLOG_CO_TRY_ASSIGN(const auto answer,
+                       co_await connection->call(std::move(request), std::move(options)));
+    co_return outcomes_of(*request_batches, answer.message);
 }
 
 }  // namespace
@@ -627,13 +663,19 @@ port::Task<Result<Outcomes>> Producer::Impl::exchange(ConnectionPtr connection,
     }
     request.acks = static_cast<std::int16_t>(config_.acks);
     request.timeout_ms = wire_ms(cluster_.config().request_timeout);
-    if (config_.acks == Acks::kNone) {
-        DLOG_CO_TRY(co_await connection->send(std::move(request), std::move(options)));
-        co_return Outcomes(request_batches->items.size(), Result<Offset>(kNoOffset));
+    const auto context = config_.tracer == nullptr ? std::nullopt : config_.tracer->begin();
+    if (!context) {
+        co_return co_await send_request(std::move(connection), std::move(request),
+                                        std::move(options), request_batches);
     }
-    DLOG_CO_TRY_ASSIGN(const auto answer,
-                       co_await connection->call(std::move(request), std::move(options)));
-    co_return outcomes_of(*request_batches, answer.message);
+    SentRequest sent{
+        .context = *context, .broker = connection->peer(), .sent = ports_.clock.exact_now()};
+    Result<Outcomes> outcomes =
+        co_await send_request(connection, TracedProduceRequest{std::move(request), *context},
+                              std::move(options), request_batches);
+    sent.ended = ports_.clock.exact_now();
+    config_.tracer->end(with_batches(sent, *request_batches, outcomes));
+    co_return outcomes;
 }
 
 void Producer::Impl::settle(RequestBatches::Item item, Result<Offset> outcome) {

@@ -27,6 +27,8 @@ namespace dlog::client {
 
 enum class Acks : std::int16_t { kNone = 0, kLeader = 1, kAll = -1 };
 
+class SendTracer;
+
 struct ProducerConfig {
     Acks acks = Acks::kAll;
     /// Number the batches so that the broker recognises one that comes twice (KIP-98). Needs kAll.
@@ -51,6 +53,8 @@ struct ProducerConfig {
     /// If set, the first batch may have been written already, under this identity and with the
     /// sequence 0. The producer goes on under it, so that the batch is not written twice.
     std::optional<ProducerIdentity> resumed = {};
+    /// May be null. It outlives the producer's requests.
+    SendTracer* tracer = nullptr;
 };
 
 class Transactions;

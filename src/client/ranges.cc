@@ -148,6 +148,56 @@ std::vector<Told> list_told(const TopicRanges& ranges, Producers RangeAnswer::* 
     return told;
 }
 
+/// Moves the ends that a transaction holds back to the high watermarks.
+port::Task<Result<void>> raise_ends(Cluster& cluster, const TopicSizes* topics, TopicRanges* ranges,
+                                    Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(const TopicRanges behind,
+                       co_await ask(cluster, {.topics = *topics, .ends = ranges}, deadline));
+    for (const auto& [name, partitions] : behind) {
+        std::vector<std::int32_t> held;
+        for (const RangeAnswer& one : partitions) {
+            if (!one.unseen.empty()) held.push_back(one.partition_index);
+        }
+        if (held.empty()) continue;
+        DLOG_CO_TRY_ASSIGN(const auto watermarks,
+                           co_await list_offsets(cluster, name, std::move(held), kLatestOffset,
+                                                 deadline, Isolation::kReadUncommitted));
+        for (const ListedOffset& one : watermarks) {
+            RangeAnswer& range = ranges->at(name).at(static_cast<std::size_t>(one.partition));
+            range.end = std::max(range.end, one.offset.value);
+            range.record_count = -1;
+        }
+    }
+    co_return {};
+}
+
+port::Task<Result<TopicRanges>> list_untorn(Cluster& cluster, TopicSizes topics,
+                                            Isolation isolation, Instant deadline) {
+    const Instant give_up = std::min(deadline, cluster.ports().clock.now() + kPatience);
+    for (;;) {
+        DLOG_CO_TRY_ASSIGN(TopicRanges ranges, co_await ask(cluster, {.topics = topics}, deadline));
+        if (isolation == Isolation::kReadUncommitted) {
+            DLOG_CO_TRY(co_await raise_ends(cluster, &topics, &ranges, deadline));
+        }
+        if (is_simple(ranges)) co_return ranges;
+        // A transaction that has ended in one partition has at least begun in its others by now.
+        DLOG_CO_TRY_ASSIGN(const TopicRanges unseen,
+                           co_await ask(cluster, {.topics = topics, .ends = &ranges}, deadline));
+        std::vector<std::int64_t> producers = unseen_producers(unseen);
+        if (producers.empty()) co_return ranges;
+        DLOG_CO_TRY_ASSIGN(
+            const TopicRanges seen,
+            co_await ask(cluster,
+                         {.topics = topics, .ends = &ranges, .producers = std::move(producers)},
+                         deadline));
+        const auto torn = find_torn(unseen, seen);
+        if (!torn) co_return ranges;
+        if (!co_await cluster.wait(kPause, give_up)) {
+            co_return unexpected(broker_error(ErrorCode::kConcurrentTransactions, *torn));
+        }
+    }
+}
+
 }  // namespace
 
 std::optional<std::string> find_torn(const TopicRanges& unseen, const TopicRanges& seen) {
@@ -209,26 +259,12 @@ port::Task<Result<std::vector<RangeAnswer>>> list_column_files(Cluster& cluster,
 }
 
 port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics, Instant deadline) {
-    const Instant give_up = std::min(deadline, cluster.ports().clock.now() + kPatience);
-    for (;;) {
-        DLOG_CO_TRY_ASSIGN(TopicRanges ranges, co_await ask(cluster, {.topics = topics}, deadline));
-        if (is_simple(ranges)) co_return ranges;
-        // A transaction that has ended in one partition has at least begun in its others by now.
-        DLOG_CO_TRY_ASSIGN(const TopicRanges unseen,
-                           co_await ask(cluster, {.topics = topics, .ends = &ranges}, deadline));
-        std::vector<std::int64_t> producers = unseen_producers(unseen);
-        if (producers.empty()) co_return ranges;
-        DLOG_CO_TRY_ASSIGN(
-            const TopicRanges seen,
-            co_await ask(cluster,
-                         {.topics = topics, .ends = &ranges, .producers = std::move(producers)},
-                         deadline));
-        const auto torn = find_torn(unseen, seen);
-        if (!torn) co_return ranges;
-        if (!co_await cluster.wait(kPause, give_up)) {
-            co_return unexpected(broker_error(ErrorCode::kConcurrentTransactions, *torn));
-        }
-    }
+    return list_untorn(cluster, std::move(topics), Isolation::kReadCommitted, deadline);
+}
+
+port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster, TopicSizes topics,
+                                                    Instant deadline) {
+    return list_untorn(cluster, std::move(topics), Isolation::kReadUncommitted, deadline);
 }
 
 }  // namespace dlog::client

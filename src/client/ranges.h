@@ -29,6 +29,12 @@ using TopicRanges = std::map<std::string, std::vector<RangeAnswer>>;
 [[nodiscard]] port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics,
                                                           Instant deadline);
 
+/// Like `list_ranges`, but each `end` is the high watermark. So an open transaction keeps out no
+/// records of others, and a transaction's markers are within all ranges or none.
+[[nodiscard]] port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster,
+                                                                  TopicSizes topics,
+                                                                  Instant deadline);
+
 /// Returns, for the partitions of one topic from 0 up to the greatest of `partitions`, how far
 /// transactions have come before the high watermark: `unseen` has those that are open, `seen` the
 /// last one of `producer` that ended.

@@ -438,6 +438,15 @@ def test_the_example_follows_a_query(example, own_broker):
     assert stream.returncode == 0
 
 
+def test_the_example_follows_its_order_into_the_node(example, tmp_path):
+    with Node(tmp_path, {"observe": "true"}) as node:
+        spans = re.findall(r"^(.*) took (\S+) ms$", run([str(example / "observe"), node.bootstrap]), re.MULTILINE)
+    took = {name: float(ms) for name, ms in spans}
+    steps = ["Produce", "socket", "append", "sync", "answer"]
+    assert set(took) == {"shop: send orders", "shop: batch", *(f"dlog: {step}" for step in steps)}
+    assert took["shop: send orders"] > took["dlog: sync"] > 0
+
+
 def test_the_example_asks_a_graph(example, broker):
     assert run([str(example / "graph"), broker.bootstrap]) == "Ada knows Bob\n"
 

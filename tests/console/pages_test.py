@@ -93,6 +93,19 @@ def test_markup_in_keys_values_and_names_stays_text(ann, shop):
     dlog(shop, "group", "delete", MARKUP)
 
 
+def test_the_editor_runs_what_it_shows_right_after_the_last_key(ann):
+    window = ann("sql")
+    window.run("SELECT 1")
+    expect(window.rows("Rows")).to_have_text(["1"])
+    # Both in one turn of the page's loop, as they come on a busy machine.
+    window.page.evaluate("""() => {
+        document.execCommand('insertText', false, '2');
+        const keys = {key: 'Enter', ctrlKey: true, bubbles: true, cancelable: true};
+        document.activeElement.dispatchEvent(new KeyboardEvent('keydown', keys));
+    }""")
+    expect(window.rows("Rows")).to_have_text(["12"])
+
+
 def test_the_past_is_one_switch_for_all_pages(ann, shop):
     before = now()
     dlog(shop, "sql", "-c", "UPDATE stock SET pieces = 0 WHERE item = 'pot'")

@@ -50,7 +50,9 @@ class Window:
         return self.page.get_by_role("grid", name=table, exact=True).locator("[role=rowgroup] [role=row]")
 
     def run(self, statement: str, editor: str = "Statement") -> None:
-        self.page.get_by_role("textbox", name=editor).fill(statement)
+        # `fill` selects by the browser. The editor may put its own selection back before it has noticed that.
+        self.page.get_by_role("textbox", name=editor).press("Control+a")
+        self.page.keyboard.insert_text(statement)
         self.page.keyboard.press("Control+Enter")
 
     def review(self, name: str) -> None:

@@ -16,6 +16,7 @@ from certificates import Authority  # noqa: E402
 from node import BINARY, ROOT, Node, NodeCluster, free_port  # noqa: E402
 
 CLUSTER_PAGE = "docs/cluster.md"
+MIRROR_PAGE = "docs/mirror.md"
 
 
 def pages_with_commands(texts: dict[str, str]) -> list[str]:
@@ -52,19 +53,21 @@ def reader(tmp_path_factory):
     """Of a node with an encrypted listener too, whose authority's certificate lies where the commands run."""
     folder = tmp_path_factory.mktemp("reader")
     authority = Authority(folder)
-    ports = [free_port(), free_port()]
+    ports = [free_port(), free_port(), free_port()]
     settings = {
         "listen": f"127.0.0.1:{ports[0]},tls://127.0.0.1:{ports[1]}",
         "ssl-keystore-location": str(authority.issue("given")),
+        "otlp-http": f"127.0.0.1:{ports[2]}",
     }
     with Node(tmp_path_factory.mktemp("node"), settings, port=ports[0]) as node:
         yield Reader(folder, {
             "127.0.0.1:9092": node.bootstrap, "127.0.0.1:9093": f"127.0.0.1:{ports[1]}",
             "127.0.0.1:9644": f"127.0.0.1:{node.http_port}", "127.0.0.1:5432": f"127.0.0.1:{node.postgres_port}",
+            "127.0.0.1:4318": f"127.0.0.1:{ports[2]}",
         })
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if page != CLUSTER_PAGE])
+@pytest.mark.parametrize("page", [page for page in PAGES if page not in (CLUSTER_PAGE, MIRROR_PAGE)])
 def test_the_commands_of_the_page_do_what_it_says(page, reader):
     """All on one node, as somebody does who reads one page after the other."""
     reader.follow(page)
@@ -75,6 +78,11 @@ def test_the_commands_for_a_cluster_do_what_the_page_says(tmp_path):
     with NodeCluster(tmp_path / "nodes") as cluster:
         addresses = {f"127.0.0.1:{9091 + number}": node.bootstrap for number, node in cluster.nodes.items()}
         Reader(tmp_path / "work", addresses).follow(CLUSTER_PAGE)
+
+
+def test_the_commands_for_a_second_site_do_what_the_page_says(tmp_path):
+    with Node(tmp_path / "first") as first, Node(tmp_path / "second") as second:
+        Reader(tmp_path, {"127.0.0.1:9092": first.bootstrap, "127.0.0.1:9192": second.bootstrap}).follow(MIRROR_PAGE)
 
 
 def test_readme_leads_to_every_page_with_commands():

@@ -20,6 +20,8 @@ acl add --allow ann --produce --topic lost
 acl delete --allow ann
 acl list
 acl test --user ann --produce --topic lost
+backup create saved
+backup restore nothing
 bench consume lost
 bench e2e lost -n 10
 bench produce lost -n 10
@@ -28,6 +30,7 @@ cluster balance
 cluster drain 3 --no-wait
 cluster loss
 cluster remove 3
+cluster rescue --yes
 cluster resume 3
 cluster rotate-key
 cluster status
@@ -47,6 +50,10 @@ kv erase lost a
 kv get lost a
 kv put lost a b
 kv scan lost
+mirror --from SITE --to SITE --once
+mirror return --from SITE --to SITE --once
+mirror status --from SITE --to SITE
+mirror takeover --from SITE --to SITE
 notarize facts.ttl
 produce lost facts.ttl
 prove lost:0@0
@@ -74,6 +81,7 @@ topic erase lost --partition 0 --before 1
 topic export lost --to exported
 topic infer lost
 topic list
+topic rewind lost --to -1s --yes
 txn abort billing
 txn describe billing
 txn find-hanging lost
@@ -107,7 +115,7 @@ def run_all(tmp_path):
 
     def run_one(line: str, bootstrap: str) -> subprocess.CompletedProcess | None:
         surroundings = os.environ | {"HOME": str(tmp_path), "DLOG_BOOTSTRAP": bootstrap}
-        words = [*shlex.split(line), "--timeout-ms", str(TIMEOUT_MS)]
+        words = [*shlex.split(line.replace("SITE", bootstrap)), "--timeout-ms", str(TIMEOUT_MS)]
         try:
             return dlog(*words, cwd=tmp_path, env=surroundings, timeout=PATIENCE_S)
         except subprocess.TimeoutExpired:

@@ -17,20 +17,13 @@ import pytest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "support"))
 
+from debian_sources import sources  # noqa: E402
 from node import BUILD, answers, free_port  # noqa: E402
 
 # How this machine reaches the registries: name servers, certificates, settings of pip and Maven.
 NETWORK = ["etc/resolv.conf", "etc/hosts", "etc/ssl/certs", "usr/local/share/ca-certificates", "etc/pip.conf",
            "etc/maven/settings.xml"]
 QUICK_GROUPS = ["build", "checks", "unit", "docs"]
-
-
-def sources() -> dict[str, str]:
-    """This machine's own sources of Debian 12, by their names: bookworm, bookworm-security and so on."""
-    line = "deb $(REPO_URI) $(RELEASE) $(COMPONENT)"
-    command = ["apt-get", "indextargets", "--format", line, "Created-By: Packages"]
-    lines = subprocess.run(command, capture_output=True, text=True, check=True).stdout.splitlines()
-    return {line.split()[2]: line for line in lines if line.split()[2].startswith("bookworm")}
 
 
 class Debian:

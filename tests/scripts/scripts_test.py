@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -86,6 +87,21 @@ def test_a_node_stops_in_order_when_its_terminal_goes_unless_nohup_started_it(tm
         assert node.process.wait(20) == 0
         assert ("signal=SIGHUP" in node.log) != is_ignored
         assert "INFO  stopped\n" in node.log
+
+
+@pytest.mark.parametrize("is_alone", [True, False], ids=["alone", "without the rest of its cluster"])
+def test_a_node_tells_systemd_when_it_has_started_and_when_it_stops(tmp_path, monkeypatch, is_alone):
+    name = f"dlog-test-{free_port()}"
+    monkeypatch.setenv("NOTIFY_SOCKET", f"@{name}")
+    settings = {} if is_alone else {"cluster-nodes": f"1=127.0.0.1:{free_port()},2=127.0.0.1:{free_port()}"}
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind(f"\0{name}")
+        manager.settimeout(90)
+        with Node(tmp_path, settings, waits=False) as node:
+            assert manager.recv(100) == b"READY=1\nSTATUS=" + (b"ready" if is_alone else b"joining the cluster")
+            assert node.is_ready() == is_alone
+            assert node.stop() == 0
+            assert manager.recv(100).startswith(b"STOPPING=1\n")
 
 
 def test_a_start_takes_less_than_100_ms_to_the_first_acknowledged_record(tmp_path):

@@ -86,6 +86,12 @@ def cpu_s(pid: int) -> float:
     return used
 
 
+def exact_cpu_s(pid: int) -> float:
+    """Of the living threads of a process and its children, to the nanosecond. `cpu_s` counts ticks of 10 ms."""
+    threads = pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")
+    return sum(int(file.read_text().split()[0]) for file in threads) * 1e-9 + sum(map(exact_cpu_s, children_of(pid)))
+
+
 def child_cpu_s() -> float:
     """User and system time of all processes that this one has started and that have ended."""
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -114,13 +120,14 @@ class Node:
         waits: bool = True,
         host: str = "127.0.0.1",
         within: tuple[str, ...] | list[str] = (),
+        program: pathlib.Path = BINARY,
     ):
         self.owned = tempfile.TemporaryDirectory(prefix="dlog-test-") if folder is None else None
         self.folder = pathlib.Path(self.owned.name) if self.owned else folder
         self.port = port or free_port()
         self.http_port = free_port()
         self.postgres_port = free_port()
-        self.host, self.within = host, list(within)
+        self.host, self.within, self.program = host, list(within), program
         self.settings = settings or {}
         self.process: subprocess.Popen | None = None
         self.start(60 if waits else 0)
@@ -149,7 +156,7 @@ class Node:
             **self.settings,
         }
         words = [word for key, value in flags.items() for word in (f"--{key}", value)]
-        return [*self.within, str(BINARY), "serve", *words]
+        return [*self.within, str(self.program), "serve", *words]
 
     def start(self, wait_s: float = 60) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)

@@ -96,7 +96,7 @@ C_HEADERS = {
     "assert.h", "dirent.h", "errno.h", "fcntl.h", "immintrin.h", "inttypes.h", "limits.h", "netdb.h", "nmmintrin.h",
     "poll.h", "pthread.h", "sched.h", "signal.h", "spawn.h", "stdarg.h", "stddef.h", "stdint.h", "stdio.h", "stdlib.h",
     "string.h", "termios.h", "time.h", "ucontext.h", "unistd.h", "execinfo.h", "getopt.h", "x86intrin.h", "cpuid.h",
-    "syslog.h", "glob.h", "malloc.h", "pwd.h", "sanitizer/asan_interface.h", "sanitizer/lsan_interface.h",
+    "syslog.h", "glob.h", "malloc.h", "nss.h", "pwd.h", "sanitizer/asan_interface.h", "sanitizer/lsan_interface.h",
 }
 
 

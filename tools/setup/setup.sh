@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# setup.sh build|test|nightly|bench: installs what that use of the tree needs on Debian 12, if anything is missing.
+# setup.sh build|package|test|nightly|bench: installs what that use of the tree needs on Debian 12, if it is missing.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
-# *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm). The
-# console lists its own, in console/package-lock.json (into .cache/console). A stamp
-# in .cache/setup holds a hash of those lists and of the machine's id: while it is unchanged a call costs a few
-# milliseconds. test includes build; nightly and bench include test.
+# *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm),
+# unpacked.txt (packages that are not installed, into .cache/unpacked). The console lists its own, in
+# console/package-lock.json (into .cache/console). A stamp in .cache/setup holds a hash of those lists and of the
+# machine's id: while it is unchanged a call costs a few milliseconds.
+# package and test include build; nightly and bench include test, and nightly also package.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
-level=${1:?usage: setup.sh build|test|nightly|bench}
+level=${1:?usage: setup.sh build|package|test|nightly|bench}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
@@ -53,6 +54,19 @@ install_packages() { # NAME...; a package list that is old or absent finds none
 }
 
 apt_get() { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends "$@"; }
+
+unpack_packages() { # those of unpacked.txt; installing them would start their servers, now and at every boot
+    local target=$root/.cache/unpacked names package
+    cmp -s "$setup/unpacked.txt" "$target/unpacked.txt" && return 0
+    mapfile -t names < <(awk '{ sub(/#.*/, ""); if (NF) print $1 }' "$setup/unpacked.txt")
+    rm -rf "$target" && mkdir -p "$target"
+    (cd "$target" && step "fetching ${#names[@]} packages" apt-get -qq download "${names[@]}") ||
+        die "apt-get could not download: ${names[*]}. If its lists are old, run as root: apt-get update"
+    for package in "$target"/*.deb; do
+        dpkg-deb --extract "$package" "$target" && rm "$package"
+    done
+    cp "$setup/unpacked.txt" "$target/unpacked.txt"
+}
 
 install_wheels() {
     local python=python3
@@ -98,15 +112,19 @@ stamp=$(stamp_of)
 mkdir -p "$stamps"
 case $level in
 build) install_apt build ;;
-test) install_apt build test ;;
-nightly | bench) install_apt build test "$level" ;;
+package | test) install_apt build "$level" ;;
+nightly) install_apt build package test nightly ;;
+bench) install_apt build test bench ;;
 *) die "unknown level '$level'" ;;
 esac
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
-[ "$level" = build ] && packages=build || packages=test
+if [[ $level =~ package|nightly ]]; then
+    step "fetching DuckDB's licences" "$setup/licences.sh" "$root/.cache/licences" || die "pip could not fetch DuckDB"
+fi
+[[ $level =~ build|package ]] && packages=build || packages=test
 step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console" "$packages" ||
     die "npm could not install the packages of console/package-lock.json"
-if [ "$level" != build ]; then
+if [ $packages = test ]; then
     install_wheels
     install_jars copy clients console-tools frameworks broker
 fi
@@ -114,6 +132,7 @@ case $level in
 nightly | bench)
     pip_install nightly-requirements.txt
     install_jars copy flink
+    unpack_packages
     ;;
 esac
 [ "$level" != nightly ] || install_jars unpack keycloak

@@ -22,7 +22,7 @@ DOCTEST = re.compile(r"\[doctest\] test cases:\s*(\d+) \|\s*(\d+) passed \|\s*(\
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 
 # Their tests meet threads, sockets, files or the clock, so that one pass says little about the next.
-REAL_WORLD = ("reactor", "peers", "tls", "sandbox", "runner", "server", "sdk", "cli")
+REAL_WORLD = ("reactor", "peers", "tls", "objects", "sandbox", "runner", "server", "sdk", "cli")
 # A third of the code, and the slowest to compile: what the SQL engine and the programs do to a node shows in `clients`.
 # The sanitizers look at them at night.
 SANITIZED_AT_NIGHT = ("duck", "sandbox", "runner", "server", "cli")
@@ -144,7 +144,7 @@ def doctests(preset: str, *rooms: str, files: str = "*", **settings: str) -> Out
     settings |= {"UBSAN_OPTIONS": "print_stacktrace=1", "TSAN_OPTIONS": "halt_on_error=1"}
     if preset != "release":
         # Of random lives a few show what sanitizers look for; each takes fourteen times as long there.
-        settings["DLOG_SEEDS"] = "5"
+        settings |= {"DLOG_SEEDS": "5", "DLOG_RESCUE_SEEDS": "1"}
 
     def one(name: str) -> Outcome:
         program = BUILD / preset / "src" / name

@@ -85,6 +85,18 @@ def live() -> Outcome:
     return programs.pytest_files("tests/live", "-m", "not nightly", at_once=2)
 
 
+@group(minutes=2)
+def telemetry() -> Outcome:
+    """traces, metrics and logs: in by OTLP and remote write, out by the APIs of Prometheus, Jaeger and Loki"""
+    return programs.pytest_files("tests/telemetry", "-m", "not nightly", at_once=2)
+
+
+@group(minutes=2)
+def copies() -> Outcome:
+    """backups, mirrors and rewinds of real nodes, with kills in between"""
+    return programs.pytest_files("tests/copies", "-m", "not nightly", at_once=2)
+
+
 @group(minutes=0.5)
 def differential() -> Outcome:
     """random statements on topics and on DuckDB's own tables"""
@@ -136,7 +148,9 @@ def every_tidy() -> Outcome:
 @group(minutes=25, is_nightly=True)
 def new_seeds() -> Outcome:
     """the simulator with seeds that no earlier commit has run: what they find was there before"""
-    return programs.build("release", "sim_seeds") + programs.new_seeds(times=4)
+    built = programs.build("release", "sim_seeds", "test_broker")
+    seeds = {"DLOG_SEED": str(programs.seeds_of_the_commit()), "DLOG_RESCUE_SEEDS": "300"}
+    return built + programs.new_seeds(times=4) + programs.doctests("release", "broker", files="*rescue_test*", **seeds)
 
 
 @group(minutes=35, is_nightly=True)
@@ -187,6 +201,20 @@ def more_console() -> Outcome:
 def more_live() -> Outcome:
     """live views and subscriptions with more seeds, and with 30 failovers"""
     return programs.build("release", "dlog") + programs.pytest("tests/live", "-m", "nightly", name="-nightly")
+
+
+@group(minutes=25, is_nightly=True)
+def more_telemetry() -> Outcome:
+    """SDKs for Go and JavaScript, the Collector, Prometheus and Alertmanager; a first run builds those in Go"""
+    built = programs.build("release", "dlog")
+    return built + programs.pytest("tests/telemetry", "-m", "nightly", name="-nightly", timeout_s=3600)
+
+
+@group(minutes=15, is_nightly=True)
+def more_copies() -> Outcome:
+    """mirrors and backups of Apache Kafka, backups into a real bucket, and more kills"""
+    built = programs.build("release", "dlog", "test_objects")
+    return built + programs.pytest("tests/copies", "-m", "nightly", name="-nightly", timeout_s=3600)
 
 
 @group(minutes=10, is_nightly=True)
@@ -252,6 +280,26 @@ def column_files() -> Outcome:
     seeds = {"DLOG_COLUMN_SEED": str(programs.seeds_of_the_commit()), "DLOG_COLUMN_SEEDS": "60"}
     built = programs.build("release", "test_duck")
     return built + programs.doctests("release", "duck", files="*column_files_test*", **seeds)
+
+
+@group(minutes=5, is_nightly=True)
+def long_mirror() -> Outcome:
+    """a takeover and a return that are killed at every step, and mirrors under many seeds of faults"""
+    built = programs.build("release", "test_mirror")
+    settings = {"DLOG_MIRROR_STRIDE": "1", "DLOG_MIRROR_SEEDS": "100"}
+    return built + programs.doctests("release", "mirror", files="*takeover_test*", **settings)
+
+
+@group(minutes=8, is_nightly=True)
+def packages() -> Outcome:
+    """the .deb on a Debian that is booted, the tarball in an empty root, and the image in a container"""
+    return programs.build("release", "dlog") + programs.pytest("tests/packages", timeout_s=3600)
+
+
+@group(minutes=5, is_nightly=True)
+def upgrade() -> Outcome:
+    """a cluster goes from an earlier version to this one and back, under load; a first run builds that version"""
+    return programs.build("release", "dlog") + programs.pytest("tests/upgrade", timeout_s=7200)
 
 
 @group(minutes=20, is_nightly=True)

@@ -52,9 +52,9 @@ function OneGraph({ graph, language, children }: { graph: string; language: Lang
     await draw(language, graph, text, signal, base).then(setFound, (refusal) => signal.aborted || setError(refusal));
     if (running.current.signal === signal) setRunning(false);
   };
-  const run = () => {
-    change({ text: query === language.first ? '' : query }, true);
-    find(query);
+  const run = (text: string) => {
+    change({ text: text === language.first ? '' : text }, true);
+    find(text);
   };
   useEffect(() => {
     // A query from a link may change the graph, so it waits for the user.
@@ -75,7 +75,7 @@ function OneGraph({ graph, language, children }: { graph: string; language: Lang
       </div>
       <Editor label="Query" language={language.name} text={query} change={setQuery} run={run} />
       <div class="line">
-        <RunButton isRunning={isRunning} run={run} stop={() => running.current!.abort()} />
+        <RunButton isRunning={isRunning} run={() => run(query)} stop={() => running.current!.abort()} />
         {picture?.isCut && (
           <State is="warn">
             There is more than is drawn: at most {nodesMax} nodes are. A narrower query shows the rest.

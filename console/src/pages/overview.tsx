@@ -1,6 +1,7 @@
 /// Is all well, who lags, what changed: answered without a click.
 import { changeMark, type Deed, Sentence } from '../deeds';
 import type { PageProps } from '../frame';
+import { Alerts, useFiring } from '../parts/Alerts';
 import { NoAudit } from '../parts/NoAudit';
 import { byLag, groupColumns } from '../parts/Outlook';
 import { PastChart, usePast } from '../parts/PastChart';
@@ -14,11 +15,12 @@ import { bytes, moment, plural, rough, span } from '../text';
 const rowsMax = 6;
 
 /// The state of everything in one sentence.
-function verdict({ nodes, problems }: Cluster): string {
+function verdict({ nodes, problems }: Cluster, alertCount: number): string {
+  const count = problems.length + alertCount;
   const lost = nodes.filter((node) => !node.is_heard).length;
   const all = nodes.length === 1 ? 'The node serves.' : `All ${nodes.length} nodes serve.`;
   const serving = lost ? `${lost} of ${plural(nodes.length, 'node')} cannot be heard.` : all;
-  return `${serving} ${problems.length ? `${plural(problems.length, 'thing')} to look at.` : 'Nothing needs you.'}`;
+  return `${serving} ${count ? `${plural(count, 'thing')} to look at.` : 'Nothing needs you.'}`;
 }
 
 function Figures({
@@ -116,11 +118,12 @@ const Nodes = ({ nodes }: { nodes: ClusterNode[] }) => (
 
 export default function Overview({ cluster, trouble, session }: PageProps) {
   const past = usePast();
+  const alerts = useFiring(!momentSeen() && !!cluster?.topics.some(({ name }) => name === 'dlog_metrics'));
   if (!cluster) return <Waiting title="Overview" error={trouble} />;
   const { groups, problems, topics } = cluster;
   return (
     <main>
-      <h1>{trouble ? 'This is not up to date.' : verdict(cluster)}</h1>
+      <h1>{trouble ? 'This is not up to date.' : verdict(cluster, alerts.length)}</h1>
       {problems.length > 0 && (
         <ul class="problems">
           {problems.map(({ level, text, command }) => (
@@ -132,6 +135,7 @@ export default function Overview({ cluster, trouble, session }: PageProps) {
           ))}
         </ul>
       )}
+      <Alerts alerts={alerts} />
       {topics.length === 0 && !momentSeen() && (
         <div class="line">
           <p>

@@ -176,7 +176,7 @@ export default function Sql({ session }: PageProps) {
   useLayoutEffect(() => void (given && given !== text && given !== result.text && replace(given)), [given]);
   useEffect(() => () => running.current?.abort(), []);
 
-  const run = async () => {
+  const run = async (text: string) => {
     if (!text.trim()) return;
     running.current?.abort();
     running.current = new AbortController();
@@ -228,7 +228,7 @@ export default function Sql({ session }: PageProps) {
             position={result.error?.position}
           />
           <div class="line">
-            <RunButton isRunning={isRunning} run={run} stop={() => running.current!.abort()} />
+            <RunButton isRunning={isRunning} run={() => run(text)} stop={() => running.current!.abort()} />
             <span class="soft" role="status">
               {isRunning &&
                 `${result.rowsSoFar ? plural(result.rowsSoFar, 'row') : 'runs'} … It stops if you leave this page.`}

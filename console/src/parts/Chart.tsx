@@ -11,6 +11,10 @@ interface Props {
   isPlain?: boolean;
   series: { name: string; values: Curve }[];
   height?: number;
+  /// Null interrupts a line. Otherwise the line goes on to the next value.
+  hasGaps?: boolean;
+  /// More lines, thin and without names.
+  others?: Curve[];
 }
 
 const dark = matchMedia('(prefers-color-scheme: dark)');
@@ -38,7 +42,13 @@ function ink(name: string): string {
   return color;
 }
 
-export function Chart({ label, places, isPlain, series, height = 190 }: Props) {
+/// The indexes of the values that have a gap on both sides. No line would show them.
+const lonely = (values: ArrayLike<number | null | undefined>) =>
+  Array.from(values, (_, i) => i).filter(
+    (i) => values[i] !== null && (values[i - 1] ?? values[i + 1] ?? null) === null,
+  );
+
+export function Chart({ label, places, isPlain, series, height = 190, hasGaps, others = [] }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(null);
   const [theme, setTheme] = useState(0);
@@ -55,10 +65,16 @@ export function Chart({ label, places, isPlain, series, height = 190 }: Props) {
     };
   }, []);
 
+  // The named lines come last, so they are drawn over the others.
+  const data = (): uPlot.AlignedData => [places, ...others, ...series.map(({ values }) => values)];
   const names = series.map(({ name }) => name).join();
   useEffect(() => {
     const soft = ink('--soft');
     const axis = { stroke: soft, font: '12px Text', ticks: { show: false }, grid: { stroke: ink('--rule'), width: 1 } };
+    const points: uPlot.Series.Points = hasGaps
+      ? { show: false, filter: (self, i) => lonely(self.data[i]!) }
+      : { show: places.length < 3 };
+    const faint = ink('--edge');
     const options: uPlot.Options = {
       width: box.current!.clientWidth,
       height,
@@ -81,6 +97,7 @@ export function Chart({ label, places, isPlain, series, height = 190 }: Props) {
       },
       series: [
         {},
+        ...others.map(() => ({ stroke: faint, width: 0.5, spanGaps: !hasGaps, points })),
         ...series.map(({ name }, i) => {
           const { color, dash } = looks[i % looks.length]!;
           return {
@@ -88,23 +105,25 @@ export function Chart({ label, places, isPlain, series, height = 190 }: Props) {
             stroke: ink(color),
             width: 1.5,
             dash,
-            spanGaps: true,
-            points: { show: places.length < 3 },
+            spanGaps: !hasGaps,
+            points,
           };
         }),
       ],
     };
-    plot.current = new uPlot(options, [places, ...series.map(({ values }) => values)], box.current!);
+    plot.current = new uPlot(options, data(), box.current!);
     const observer = new ResizeObserver(() => plot.current?.setSize({ width: box.current?.clientWidth ?? 0, height }));
     observer.observe(box.current!);
     return () => {
       observer.disconnect();
       plot.current?.destroy();
     };
-  }, [names, theme, isPlain]);
-  useEffect(() => plot.current?.setData([places, ...series.map(({ values }) => values)]), [places, series]);
+  }, [names, others.length, theme, isPlain]);
+  useEffect(() => plot.current?.setData(data()), [places, series]);
 
-  const last = series.map(({ name, values }) => `${name} ${rough(values.at(-1) ?? 0)}`).join(', ');
+  const last = series
+    .map(({ name, values }) => `${name} ${rough(values.findLast((value) => value !== null) ?? 0)}`)
+    .join(', ');
   const place = pointed === null ? undefined : places[pointed];
   return (
     <div class="chart">

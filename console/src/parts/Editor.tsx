@@ -12,7 +12,8 @@ interface Props {
   label: string;
   text: string;
   change: (text: string) => void;
-  run: () => void;
+  /// Gets the text, since the last key may not have reached `text` yet.
+  run: (text: string) => void;
   /// SQL, unless it is one of `dialects`.
   language?: string;
   /// Tables and their columns, for completion.
@@ -71,7 +72,7 @@ export function Editor({ label, text, change, run, language = '', tables, positi
   useLayoutEffect(() => {
     const run = (editor: EditorView) => {
       closeCompletion(editor);
-      latest.current.run();
+      latest.current.run(editor.state.doc.toString());
       return true;
     };
     view.current = new EditorView({

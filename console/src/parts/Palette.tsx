@@ -1,5 +1,7 @@
-/// Ctrl K: goes to any page, topic or group, and does what needs no page.
+/// Ctrl K: goes to any page, topic, group or trace, and does what needs no page.
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { to } from '../route';
+import { traceIdIn } from '../text';
 
 export interface Choice {
   name: string;
@@ -30,6 +32,8 @@ export function Palette({ choices, close }: { choices: Choice[]; close: () => vo
     .filter(({ name }) => fits(name, typed))
     .sort((a, b) => begins(a) - begins(b))
     .slice(0, 40);
+  const trace = traceIdIn(typed);
+  if (trace) found.push({ name: trace, kind: 'trace', run: () => to('traces', trace) });
 
   const run = (choice?: Choice) => {
     if (!choice) return;
@@ -66,7 +70,7 @@ export function Palette({ choices, close }: { choices: Choice[]; close: () => vo
         aria-controls="choices"
         aria-activedescendant={`choice-${active}`}
         aria-label="Go to"
-        placeholder="A page, topic or group"
+        placeholder="A page, topic, group or trace id"
         value={typed}
         onKeyDown={press}
         onInput={(event) => {

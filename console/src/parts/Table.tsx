@@ -24,17 +24,21 @@ interface Props<Row> {
   isLong?: boolean;
   isOpen?: (row: Row) => boolean;
   open?: (row: Row) => void;
+  /// Gets the left and the right arrow key, in a table whose rows are a tree.
+  fold?: (row: Row, isFolded: boolean) => void;
+  /// The index of the row that is in view at first.
+  startsAt?: number;
 }
 
 const rowHeight = 30;
 const spare = 8;
 const narrow = matchMedia('(max-width: 760px)');
 
-export function Table<Row>({ label, columns: all, rows, isLong, isOpen, open }: Props<Row>) {
+export function Table<Row>({ label, columns: all, rows, isLong, isOpen, open, fold, startsAt = -1 }: Props<Row>) {
   const id = useId();
   const box = useRef<HTMLDivElement>(null);
   const [view, setView] = useState({ top: 0, height: 0 });
-  const [active, setActive] = useState(-1);
+  const [active, setActive] = useState(startsAt);
   const [order, setOrder] = useState<{ by: number; isDown: boolean }>();
   const columns = narrow.matches ? all.filter((column) => !column.isMinor) : all;
 
@@ -48,6 +52,7 @@ export function Table<Row>({ label, columns: all, rows, isLong, isOpen, open }: 
 
   const look = () => box.current && setView({ top: box.current.scrollTop, height: box.current.clientHeight });
   useEffect(() => {
+    if (startsAt > 0) box.current!.scrollTop = (startsAt - 3) * rowHeight;
     const observer = new ResizeObserver(look);
     observer.observe(box.current!);
     return () => observer.disconnect();
@@ -69,6 +74,7 @@ export function Table<Row>({ label, columns: all, rows, isLong, isOpen, open }: 
     };
     const step = steps[event.key];
     if (event.key === 'Enter' && sorted[active]) open?.(sorted[active]);
+    if (/^Arrow(Left|Right)$/.test(event.key) && sorted[active]) fold?.(sorted[active], event.key === 'ArrowLeft');
     if (step === undefined) return;
     event.preventDefault();
     const next = Math.min(Math.max(active + step, 0), rows.length - 1);

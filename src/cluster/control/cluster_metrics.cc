@@ -46,7 +46,7 @@ void count_partitions(const node::View& view, const replicas::Leaders& leaders, 
             if (lead == nullptr || lead->leader != self) continue;
             ++metrics.led;
             const std::size_t in_sync = lead->in_sync.size();
-            if (in_sync < topic->partition(number).replicas.size()) ++metrics.under_replicated;
+            if (in_sync < topic->partition(number).assigned().size()) ++metrics.under_replicated;
             if (in_sync < static_cast<std::size_t>(topic->config.min_insync_replicas)) {
                 ++metrics.under_min_isr;
             }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "control/cluster_rescue.h"
 #include "control/controller_calls.h"
 #include "node/core.h"
 #include "replicas/cluster.h"
@@ -15,6 +16,11 @@ void ClusterSide::leadership_changed(const std::shared_ptr<replicas::Replica>& r
         for (const auto& part : core_.parts.all()) part->leadership_changed(topic);
     }
     if (replica->partition()->leadership().is_here) keeper_.leadership_changed(replica);
+}
+
+void ClusterSide::met_other_cluster(std::string_view cluster_id) {
+    // The heartbeats of this core meet every node.
+    if (core_.id() == node::kControllerCore) notice_rescue(core_, cluster_id);
 }
 
 port::Task<std::expected<Buffer, peers::CallError>> ClusterSide::answer(NodeId /*from*/,

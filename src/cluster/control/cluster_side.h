@@ -6,6 +6,7 @@
 #include <expected>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "base/buffer.h"
 #include "base/ids.h"
@@ -43,6 +44,7 @@ class ClusterSide final : public replicas::User {
 
     void leadership_changed(const std::shared_ptr<replicas::Replica>& replica) override;
     void peer_changed(NodeId node) override { preferred_leaders_.peer_changed(node); }
+    void met_other_cluster(std::string_view cluster_id) override;
     [[nodiscard]] port::Task<std::expected<Buffer, peers::CallError>> answer(NodeId from,
                                                                              std::uint16_t kind,
                                                                              Buffer body) override;

@@ -10,9 +10,12 @@
 #include "base/result.h"
 #include "control/install.h"
 #include "control/membership.h"
+#include "control/rescues.h"
 #include "metadata/acls.h"
+#include "metadata/imported_secrets.h"
 #include "metadata/log_keys.h"
 #include "metadata/records.h"
+#include "metadata/rescues.h"
 #include "metadata/scram_users.h"
 #include "metadata/snapshot.h"
 #include "metadata/topic_name.h"
@@ -100,6 +103,8 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
         co_return {};
     }
     std::vector<NodeId> voters = core_.shared.controllers;
+    const node::ClusterRescue& rescue = core_.shared.folder.meta.rescue;
+    if (voters.empty() && rescue.count > 0) voters = {rescue.survivor};
     if (voters.empty()) {
         std::vector<NodeId> nodes;
         for (const auto& [node, folder_id] : core_.shared.folder.meta.members) {
@@ -107,12 +112,13 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
         }
         voters = metadata::first_controllers(nodes);
     }
-    auto replica =
-        co_await cluster->at(node::kControllerCore)
-            .replicas()
-            .open(std::move(key), metadata_log_config(core_.config),
-                  {.voters = consensus::make_configuration(voters),
-                   .refills_among = consensus::make_configuration(voters, voters.size())});
+    auto replica = co_await cluster->at(node::kControllerCore)
+                       .replicas()
+                       .open(std::move(key), metadata_log_config(core_.config),
+                             {.voters = consensus::make_configuration(voters),
+                              .refills_among = consensus::make_configuration(voters, voters.size()),
+                              .rescue = {.id = consensus::raft::RescueId(rescue.id),
+                                         .survivor = rescue.survivor}});
     if (!replica) co_return failed(replica.error());
     log_ = (*replica)->partition();
     teach_others(core_, **replica);
@@ -227,7 +233,10 @@ port::Task<void> Controller::publish() {
         log_fold_.image(),
         metadata::broker_configs(state(), core_.config.node_id, core_.config.settings), viewer,
         old.get());
-    if (core_.shared.cluster != nullptr) stay_close(core_, *view_);
+    if (core_.shared.cluster != nullptr) {
+        stay_close(core_, *view_);
+        disown_old_leaders(core_, old.get(), *view_);
+    }
     co_await install_view(core_, old, view_);
     has_published_ = true;
     auto deleted = std::exchange(deleted_, {});
@@ -450,6 +459,9 @@ template port::Task<Refusal> Controller::change(metadata::RemoveNode);
 template port::Task<Refusal> Controller::change(metadata::UpgradeFeature);
 template port::Task<Refusal> Controller::change(metadata::FinishReassignment);
 template port::Task<Refusal> Controller::change(metadata::RotateLogKey);
+template port::Task<Refusal> Controller::change(metadata::RestoreReplicas);
+template port::Task<std::vector<Refusal>> Controller::change(metadata::RescuePartitions);
+template port::Task<std::vector<Refusal>> Controller::change(metadata::ImportSecrets);
 template port::Task<metadata::DeleteTopicsReply> Controller::change(metadata::DeleteTopics);
 template port::Task<metadata::CreateAclsReply> Controller::change(metadata::CreateAcls);
 template port::Task<metadata::DeleteAclsReply> Controller::change(metadata::DeleteAcls);

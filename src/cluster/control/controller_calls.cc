@@ -37,6 +37,9 @@ namespace {
 /// How long a client's request looks for a controller that answers.
 constexpr Duration kClientPatience = seconds(10);
 constexpr Duration kAskAgain = milliseconds(50);
+/// A node that starts without most of the others says so in its log.
+constexpr Duration kBeforeFirstWord = seconds(3);
+constexpr Duration kBetweenWords = seconds(30);
 /// After a change, for this node to hear of it too.
 constexpr Duration kFoldPatience = seconds(5);
 
@@ -311,7 +314,14 @@ template <class Change>
 Task<ControllerReply> change_anywhere(node::Core* core, std::uint16_t kind, Buffer call,
                                       Change wanted) {
     port::Clock& clock = core->ports.clock;
+    Instant next_word = clock.now() + kBeforeFirstWord;
     while (!core->stopping.is_raised()) {
+        if (kind == replicas::kRegistrationCall && clock.now() >= next_word) {
+            core->ports.log.info(
+                "waiting for a controller: start the other nodes, or see `dlog cluster rescue "
+                "--help` if most are lost for good");
+            next_word = clock.now() + kBetweenWords;
+        }
         std::optional<ControllerReply> reply = co_await change_here(core, wanted);
         if (core->shared.cluster != nullptr && is_open(*reply)) {
             const Asked asked = co_await ask(core, kind, call, clock.now() + seconds(2));

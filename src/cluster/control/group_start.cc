@@ -37,7 +37,9 @@ replicas::GroupStart group_start(const metadata::PartitionState& partition,
     return {.voters = first_voters(partition, self),
             .stands_first = partition.preferred_leader() == self,
             .refills_among = possible_voters(partition, config),
-            .spreads_records = config.spreads_records};
+            .spreads_records = config.spreads_records,
+            .rescue = partition.rescue,
+            .awaits_replicas = partition.awaits_replicas()};
 }
 
 }  // namespace dlog::control

@@ -100,7 +100,8 @@ void compare(const node::TopicView* before, const node::TopicView& topic,
         const bool was_here = partition < known && before->is_held(partition);
         if (!topic.is_held(partition)) {
             if (was_here) add_place(cores, &Changes::left, topic, partition);
-        } else if (!was_here) {
+        } else if (!was_here ||
+                   before->partition(partition).rescue.id != topic.partition(partition).rescue.id) {
             add_place(cores, &Changes::opened, topic, partition);
         } else if (has_other_config) {
             add_place(cores, &Changes::reconfigured, topic, partition);

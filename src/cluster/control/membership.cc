@@ -71,8 +71,13 @@ void look_at_controllers(node::Core& home, replicas::Replica& replica, Offset& m
     const consensus::Configuration& present = replica.group().history().configuration();
     if (present.is_joint() || !replica.partition()->leadership().knows_committed) return;
     const std::vector<NodeId> voters = present.nodes();
-    std::vector<NodeId> wanted =
-        metadata::choose_controllers(home.shared.controller->state(), voters);
+    const metadata::State& state = home.shared.controller->state();
+    // The nodes that were lost before a rescue must not keep others from becoming controllers.
+    std::vector<NodeId> absent;
+    for (const auto& [id, node] : state.nodes()) {
+        if (home.shared.folder.meta.rescue.count > 0 && !replica.is_live(id)) absent.push_back(id);
+    }
+    std::vector<NodeId> wanted = metadata::choose_controllers(state, voters, absent);
     const Offset had_to_have = std::exchange(mark, replica.partition()->high_watermark());
     if (wanted == voters) return;
     std::vector<NodeId> newcomers;

@@ -72,6 +72,10 @@ Task<void> ReplicaKeeper::open_again(GroupId group) {
 Task<void> ReplicaKeeper::open_now(GroupId group, const node::TopicView* described) {
     // The remains of the replica here are wanted again.
     departed_.erase(group);
+    const auto rescue = described->partition(group.partition.value).rescue.id;
+    if (const ReplicaPtr open = replicas().find(group); open && open->group().rescue() != rescue) {
+        co_await close_replica(group);
+    }
     if (replicas().find(group) == nullptr) {
         const std::string name = described->topic->name;
         const auto opened = co_await replicas().open(
@@ -92,6 +96,20 @@ Task<void> ReplicaKeeper::open_now(GroupId group, const node::TopicView* describ
     }
     unopened_.erase(group);
     if (renewed_.erase(group) > 0) replicas().find(group)->tell_refilling();
+}
+
+/// After a rescue, a replica may close while it leads.
+Task<void> ReplicaKeeper::close_replica(GroupId group) {
+    co_await replicas().leave(group);
+    if (core_.view == nullptr || is_stopping_) co_return;
+    for (const auto& part : core_.parts.all()) part->leadership_changed(group.topic);
+}
+
+Task<std::optional<consensus::raft::ReplicaReport>> ReplicaKeeper::report(
+    partition::PartitionKey key, storage::LogConfig config) {
+    const port::Gate::Hold hold = work_.enter();
+    const Turn turn = co_await turn_of({.topic = key.topic_id, .partition = key.partition});
+    co_return co_await replicas().report(std::move(key), config);
 }
 
 // Beginning anew.
@@ -171,7 +189,7 @@ Task<void> ReplicaKeeper::leave(TopicId topic, std::int32_t partition) {
     const GroupId group{.topic = topic, .partition = PartitionId(partition)};
     const Turn turn = co_await turn_of(group);
     unopened_.erase(group);
-    co_await replicas().leave(group);
+    co_await close_replica(group);
     if (core_.view != nullptr) find_departed(*core_.view);
 }
 
@@ -183,6 +201,13 @@ Task<partition::Result<void>> ReplicaKeeper::remove(TopicId topic, std::int32_t 
     co_return co_await replicas().remove(group);
 }
 
+/// When the files of a replica go that is not held here.
+Instant ReplicaKeeper::due_of(const node::TopicView& topic, std::int32_t partition) const {
+    const std::vector<NodeId>& awaited = topic.partition(partition).full_replicas;
+    if (std::ranges::find(awaited, core_.config.node_id) != awaited.end()) return kNever;
+    return core_.ports.clock.now() + milliseconds(topic.config.file_delete_delay_ms);
+}
+
 /// Finds groups that the journal knows and the view places on other nodes. A topic that the view
 /// lacks may be one that this node has not heard of yet.
 void ReplicaKeeper::find_departed(const node::View& view) {
@@ -191,9 +216,8 @@ void ReplicaKeeper::find_departed(const node::View& view) {
         const bool is_elsewhere = topic != nullptr && topic->has(group.partition.value) &&
                                   !topic->is_held(group.partition.value);
         if (!is_elsewhere) continue;
-        const Duration delay = milliseconds(topic->config.file_delete_delay_ms);
-        departed_.try_emplace(
-            group, Departed{.topic = topic->topic->name, .due = core_.ports.clock.now() + delay});
+        departed_.try_emplace(group, Departed{.topic = topic->topic->name,
+                                              .due = due_of(*topic, group.partition.value)});
         start_tending();
     }
 }
@@ -201,13 +225,27 @@ void ReplicaKeeper::find_departed(const node::View& view) {
 Task<void> ReplicaKeeper::remove_departed() {
     const Instant now = core_.ports.clock.now();
     for (const auto& [group, departed] : std::map(departed_)) {
-        const bool is_deleted = core_.view->find(group.topic) == nullptr;
-        if (!is_deleted && now < departed.due) continue;
+        const node::ViewPtr view = core_.view;
+        const node::TopicView* const topic = view->find(group.topic);
+        const bool is_deleted = topic == nullptr;
+        if (!is_deleted && departed_.contains(group)) {
+            // A rescue may have begun or ceased to await it.
+            const Instant due = due_of(*topic, group.partition.value);
+            Instant& noted = departed_.at(group).due;
+            if (due == kNever || noted == kNever) noted = due;
+            if (now < noted) continue;
+        }
         const Turn turn = co_await turn_of(group);
         // Meanwhile it may have come back, or not have left yet.
         if (departed_.erase(group) == 0 || replicas().find(group) != nullptr) continue;
-        const auto removed = co_await replicas().forget(
-            {.topic = departed.topic, .topic_id = group.topic, .partition = group.partition});
+        const partition::PartitionKey key{
+            .topic = departed.topic, .topic_id = group.topic, .partition = group.partition};
+        partition::Result<void> removed;
+        if (!is_deleted) {
+            const auto rescue = topic->partition(group.partition.value).rescue.id;
+            removed = co_await replicas().keep_lost(key, rescue);
+        }
+        if (removed) removed = co_await replicas().forget(key);
         if (!removed) {
             departed_.emplace(group, Departed{.topic = departed.topic, .due = now + kOpenAgain});
             continue;
@@ -261,6 +299,8 @@ Task<bool> ReplicaKeeper::settle(GroupId group) {
     const node::TopicView* const topic = view == nullptr ? nullptr : view->find(group.topic);
     if (topic == nullptr || !topic->has(group.partition.value)) co_return true;
     const metadata::PartitionState& partition = topic->partition(group.partition.value);
+    // The view with the rescue is on its way to this core.
+    if (partition.rescue.id != replica->group().rescue()) co_return true;
     const consensus::Configuration& present = replica->group().history().configuration();
     if (present.is_joint()) co_return false;
 

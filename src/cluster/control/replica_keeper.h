@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "consensus/raft/journal.h"
+#include "consensus/raft/rescue_rules.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "replicas/replicas.h"
@@ -34,7 +36,8 @@ class ReplicaKeeper {
     ReplicaKeeper& operator=(const ReplicaKeeper&) = delete;
 
     /// Opens the partition and joins its group. A partition that cannot be opened is tried again
-    /// for as long as the core's view wants it here.
+    /// for as long as the core's view wants it here. A replica that is open and has missed a
+    /// rescue is opened anew.
     [[nodiscard]] port::Task<void> open(TopicId topic, std::int32_t partition,
                                         const node::TopicView* described);
     /// The partition is held by others now: its files go after file.delete.delay.ms, unless it has
@@ -46,6 +49,9 @@ class ReplicaKeeper {
     /// serves nobody any more, its files are set aside, and it begins anew with what the others
     /// have.
     [[nodiscard]] port::Task<void> renew(TopicId topic, std::int32_t partition, std::string why);
+    /// The state of the replica here, open or not. Returns nothing if there is none.
+    [[nodiscard]] port::Task<std::optional<consensus::raft::ReplicaReport>> report(
+        partition::PartitionKey key, storage::LogConfig config);
     /// The core has another view: a leader may have to change its voters.
     void view_changed();
     void leadership_changed(const replicas::ReplicaPtr& replica);
@@ -75,7 +81,7 @@ class ReplicaKeeper {
         ReplicaKeeper* keeper_;
         GroupId group_;
     };
-    /// Held by others now, with files here until then.
+    /// Held by others now, with files here until then; kNever while it is awaited after a rescue.
     struct Departed {
         std::string topic;
         Instant due;
@@ -85,6 +91,8 @@ class ReplicaKeeper {
     /// Waits until nobody else has it.
     [[nodiscard]] port::Task<Turn> turn_of(GroupId group);
     [[nodiscard]] port::Task<void> open_now(GroupId group, const node::TopicView* described);
+    [[nodiscard]] port::Task<void> close_replica(GroupId group);
+    [[nodiscard]] Instant due_of(const node::TopicView& topic, std::int32_t partition) const;
     [[nodiscard]] port::Task<void> abstain(replicas::ReplicaPtr replica);
     [[nodiscard]] port::Task<void> step_down(replicas::ReplicaPtr replica);
     [[nodiscard]] port::Task<bool> set_aside(replicas::ReplicaPtr replica, std::string aside);

@@ -11,8 +11,13 @@
 #include "base/assert.h"
 #include "base/nearest.h"
 #include "base/trim.h"
+#include "metadata/copies.h"
+#include "metadata/copy_origin.h"
+#include "metadata/features.h"
 #include "metadata/group_config.h"
 #include "metadata/internal_topics.h"
+#include "metadata/new_settings.h"
+#include "metadata/nodes.h"
 #include "metadata/roles.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
@@ -141,7 +146,9 @@ void record_difference(const ConfigMap& now, const ConfigMap& next, const AddRec
 std::size_t smallest_factor(const TopicState& topic) {
     std::size_t factor = kReplicationFactorMax;
     for (const PartitionState& partition : topic.partitions) {
-        factor = std::min({factor, partition.replicas.size(), partition.wanted().size()});
+        factor = partition.awaits_replicas()
+                     ? std::min(factor, partition.full_replicas.size())
+                     : std::min({factor, partition.replicas.size(), partition.wanted().size()});
     }
     return factor;
 }
@@ -178,6 +185,15 @@ class Alteration {
     [[nodiscard]] std::vector<Record> take_records() { return std::move(records_); }
 
   private:
+    /// Tools that replace all settings of a topic do not know `mirror.origin`, or repeat its
+    /// default.
+    void keep_origin(const ConfigMap& now, ConfigMap& next) const {
+        const auto known = now.find(kMirrorOriginSetting);
+        if (known != now.end() && replaces_all_) next.insert(*known);
+        const auto given = next.find(kMirrorOriginSetting);
+        if (known == now.end() && given != next.end() && given->second.empty()) next.erase(given);
+    }
+
     std::expected<void, Refusal> alter_topic(const AlteredResource& resource) {
         if (auto check = check_topic_name(resource.name); !check) {
             return refuse(ErrorCode::kInvalidTopicException, std::move(check.error()));
@@ -198,6 +214,7 @@ class Alteration {
         std::erase_if(*next, [](const auto& entry) {
             return schema::is_empty_live_setting(entry.first, entry.second);
         });
+        keep_origin(topic->configs, *next);
         if (auto check = check_topic_configs(*next, broker_.effective()); !check) {
             return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
@@ -205,11 +222,25 @@ class Alteration {
             !check) {
             return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
+        if (auto check = check_new_quorum(topic->configs, *next, smallest_factor(*topic)); !check) {
+            return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
+        if (sets_unclean_election(*next)) {
+            std::string fault = fault_of_level(state_, kCopiesLevel, "An unclean leader election");
+            if (!fault.empty()) return refuse(ErrorCode::kInvalidConfig, std::move(fault));
+        }
         if (auto check = check_internal_topic(topic->name, *next, broker_.effective()); !check) {
             return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         if (auto check = check_mode_stays(topic->configs, *next); !check) {
             return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
+        if (!mirror_source_of(*next).empty()) {
+            std::string fault = fault_of_level(state_, kCopiesLevel, "Configuration mirror.source");
+            if (!fault.empty()) return refuse(ErrorCode::kInvalidConfig, std::move(fault));
+        }
+        if (auto fault = fault_of_new_settings(state_, topic->configs, *next); !fault.empty()) {
+            return refuse(ErrorCode::kInvalidConfig, std::move(fault));
         }
         if (is_view(*next) && !is_view(topic->configs)) {
             if (auto check = ViewNames(state_).check(topic->name, *next); !check) {

@@ -95,6 +95,15 @@ PartitionRecord partition_record(TopicId topic, std::int32_t number,
     record.leaving_replicas = numbers_of(partition.leaving_replicas);
     record.revision = partition.revision;
     record.first_quorum = partition.first_quorum;
+    record.rescue.id = partition.rescue.id.value;
+    record.rescue.previous = partition.rescue.previous.value;
+    record.rescue.survivor = partition.rescue.survivor.value;
+    record.rescue.term = partition.rescue.term.value;
+    for (const consensus::raft::TermStart& epoch : partition.rescue.epochs) {
+        record.rescue.epochs.push_back({.term = epoch.term.value, .start = epoch.start.value});
+    }
+    record.rescue.end = partition.rescue.end.value;
+    record.full_replicas = numbers_of(partition.full_replicas);
     return record;
 }
 

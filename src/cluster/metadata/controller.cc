@@ -6,9 +6,12 @@
 #include <string_view>
 
 #include "base/assert.h"
+#include "codec/crc32c.h"
 #include "metadata/assignment.h"
+#include "metadata/copy_origin.h"
 #include "metadata/features.h"
 #include "metadata/internal_topics.h"
+#include "metadata/new_settings.h"
 #include "metadata/nodes.h"
 #include "metadata/placement.h"
 #include "metadata/state.h"
@@ -189,10 +192,29 @@ struct AcceptedNames {
     }
 };
 
+/// Each cluster numbers its producers in a range of its own, one of 2^20. A copy of another
+/// cluster's log has that cluster's producers in it, and a new producer with the id of one of them
+/// would have its batches taken for repeats. Kafka counts from 0, below all ranges. The ids stay
+/// below 2^53, so JavaScript holds them exactly.
+std::int64_t first_producer_id(std::string_view cluster_id) {
+    constexpr int kRangeBits = 32;
+    constexpr std::uint32_t kRanges = 1U << 20;
+    return std::int64_t{1 + codec::crc32c(as_bytes(cluster_id)) % kRanges} << kRangeBits;
+}
+
 /// Says what some node of the cluster is too old for; empty if there is nothing.
 std::string fault_of_configs(const State& state, const ConfigMap& configs,
                              const Defaults& defaults) {
+    if (std::string fault = fault_of_new_settings(state, {}, configs); !fault.empty()) return fault;
     const TopicConfig config = effective_topic_config(configs, defaults.broker);
+    if (config.is_copy) return fault_of_level(state, kCopiesLevel, "Configuration mirror.source");
+    if (const auto origin = configs.find(kMirrorOriginSetting);
+        origin != configs.end() && !origin->second.empty()) {
+        return fault_of_level(state, kCopiesLevel, "Configuration mirror.origin");
+    }
+    if (sets_unclean_election(configs)) {
+        return fault_of_level(state, kCopiesLevel, "An unclean leader election");
+    }
     if (config.spreads_records) {
         return fault_of_level(state, kSpreadRecordsLevel, "Configuration replication.mode=record");
     }
@@ -219,6 +241,9 @@ std::expected<std::pair<CreatedTopic, Assignments>, Refusal> check_topic(const S
     auto configs = topic_configs(topic, defaults.broker);
     if (!configs) return std::unexpected(std::move(configs.error()));
     if (auto check = check_replication(*configs, layout->factor, defaults.is_clustered); !check) {
+        return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+    }
+    if (auto check = check_new_quorum({}, *configs, layout->factor); !check) {
         return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
     if (std::string fault = fault_of_configs(state, *configs, defaults); !fault.empty()) {
@@ -263,7 +288,8 @@ std::expected<Assignments, Refusal> place_more(const State& state, const TopicSt
                                                        " partitions.");
     }
     const auto added = static_cast<std::size_t>(more.count - current);
-    const std::size_t factor = topic.partitions.front().wanted().size();
+    const PartitionState& first = topic.partitions.front();
+    const std::size_t factor = std::max(first.wanted().size(), first.full_replicas.size());
     if (!more.assignments) {
         if (auto check = check_factor(placer, factor); !check) {
             return std::unexpected(std::move(check.error()));
@@ -396,11 +422,13 @@ Decision<CreatePartitionsReply> decide(const State& state, const CreatePartition
 
 Decision<ProducerIdBlock> decide(const State& state, const AllocateProducerIds& request) {
     DLOG_ASSERT(request.count > 0, request.count);
+    const std::int64_t first =
+        std::max(state.next_producer_id(), first_producer_id(state.cluster_id()));
     ProducerIdsRecord record;
     record.node_id = request.node.value;
-    record.next_producer_id = state.next_producer_id() + request.count;
+    record.next_producer_id = first + request.count;
     return {.records = {Record(std::move(record))},
-            .reply = {.first = state.next_producer_id(), .count = request.count}};
+            .reply = {.first = first, .count = request.count}};
 }
 
 }  // namespace dlog::metadata

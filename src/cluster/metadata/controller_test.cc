@@ -228,6 +228,17 @@ TEST_CASE("blocks of producer ids do not overlap") {
     CHECK(first.reply.first + first.reply.count == second.reply.first);
 }
 
+TEST_CASE("two clusters number their producers far from each other, and from Kafka's") {
+    const auto first_of = [](std::string cluster_id) {
+        State state;
+        apply_all(state, {Record(ClusterRecord{.cluster_id = std::move(cluster_id)})});
+        return decide(state, AllocateProducerIds{.node = NodeId(1)}).reply.first;
+    };
+    CHECK(first_of("a") > INT32_MAX);
+    CHECK(std::max(first_of("a"), first_of("b")) - std::min(first_of("a"), first_of("b")) >
+          INT32_MAX);
+}
+
 TEST_CASE("an image does not change when the state goes on") {
     State state;
     start_node(state);

@@ -32,8 +32,11 @@ inline constexpr std::int16_t kCheckpointLogLevel = 6;
 /// Adds keys of encrypted values that are retired before they are destroyed.
 inline constexpr std::int16_t kRetiredKeysLevel = 7;
 
+/// Adds mirror.source: topics that are copies. Adds rescues of partitions and clusters.
+inline constexpr std::int16_t kCopiesLevel = 8;
+
 /// The highest feature level that this program understands.
-inline constexpr std::int16_t kLatestFeatureLevel = kRetiredKeysLevel;
+inline constexpr std::int16_t kLatestFeatureLevel = kCopiesLevel;
 
 /// Kafka's feature that tells clients how to use transactions. It follows the cluster's level.
 inline constexpr std::string_view kTransactionFeatureName = "transaction.version";

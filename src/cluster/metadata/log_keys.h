@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -26,6 +28,17 @@ struct LogKeys {
 };
 /// Null while the first key signs, which is made of the cluster's secret.
 using LogKeysPtr = std::shared_ptr<const LogKeys>;
+
+/// The key of another cluster. It signs for the copies of that cluster's verified topics.
+struct AdoptedKey {
+    /// The public key with which that cluster began, as text.
+    std::string first_key;
+    LogKeys keys;
+
+    bool operator==(const AdoptedKey&) const = default;
+};
+/// By the id of the cluster.
+using AdoptedKeys = std::map<std::string, std::shared_ptr<const AdoptedKey>, std::less<>>;
 
 /// Applies the record to `keys`. A record that does not follow the last change changes nothing.
 [[nodiscard]] LogKeysPtr with_record(LogKeysPtr keys, const LogKeyRecord& record);

@@ -241,7 +241,8 @@ std::vector<NodeId> first_controllers(std::span<const NodeId> nodes) {
     return chosen;
 }
 
-std::vector<NodeId> choose_controllers(const State& state, std::span<const NodeId> present) {
+std::vector<NodeId> choose_controllers(const State& state, std::span<const NodeId> present,
+                                       std::span<const NodeId> absent) {
     // A node that never came is still awaited.
     const auto is_removed = [&](NodeId node) {
         return !state.nodes().contains(node) &&
@@ -252,7 +253,8 @@ std::vector<NodeId> choose_controllers(const State& state, std::span<const NodeI
     std::erase_if(chosen, is_removed);
     for (const auto& [id, node] : state.nodes()) {
         if (chosen.size() >= controllers_of(state.nodes().size())) break;
-        const bool is_new = std::ranges::find(chosen, id) == chosen.end();
+        const bool is_new = std::ranges::find(chosen, id) == chosen.end() &&
+                            std::ranges::find(absent, id) == absent.end();
         if (is_new && node.status == NodeStatus::kActive) chosen.push_back(id);
     }
     std::ranges::sort(chosen);

@@ -67,8 +67,10 @@ struct RemoveNode {
 /// The first controllers of a new cluster of these nodes, ascending: 3 of 3 or 4 nodes, 5 of more.
 [[nodiscard]] std::vector<NodeId> first_controllers(std::span<const NodeId> nodes);
 /// The wanted controllers: `present` without removed nodes, plus active nodes if these are too few.
+/// None of `absent` is added.
 [[nodiscard]] std::vector<NodeId> choose_controllers(const State& state,
-                                                     std::span<const NodeId> present);
+                                                     std::span<const NodeId> present,
+                                                     std::span<const NodeId> absent = {});
 
 /// Raises the cluster's feature level. Replies: kNone, also for the level that it has;
 /// kInvalidUpdateVersion for a lower one, or one that a node does not understand.

@@ -67,23 +67,6 @@ std::expected<void, Refusal> check_target(const State& state, const TopicState& 
     return check_spread(topic, partition, target.size());
 }
 
-/// `partition` when `target` is wanted of it. A node that may vote by now and is not wanted any
-/// more stays known until the group is without it.
-PartitionState retargeted(const PartitionState& partition, const Nodes& target) {
-    PartitionState next = partition;
-    const bool is_reordering = is_same_set(target, partition.replicas);
-    if (is_reordering) {
-        next.replicas = target;
-        next.target_replicas.clear();
-    } else {
-        next.target_replicas = target;
-    }
-    next.leaving_replicas =
-        without(without(partition.holders(), next.replicas), next.target_replicas);
-    if (next != partition) ++next.revision;
-    return next;
-}
-
 std::expected<PartitionState, Refusal> altered(const State& state, const Reassignment& asked,
                                                const TopicPtr& topic, bool may_change_factor) {
     const PartitionState* partition = find_partition(topic.get(), asked.partition);
@@ -105,16 +88,34 @@ std::expected<PartitionState, Refusal> altered(const State& state, const Reassig
     if (auto check = check_target(state, *topic, *partition, *asked.replicas); !check) {
         return std::unexpected(std::move(check.error()));
     }
-    if (!may_change_factor && asked.replicas->size() != partition->replicas.size()) {
+    if (!may_change_factor && asked.replicas->size() != partition->assigned().size()) {
         return refuse(ErrorCode::kInvalidReplicationFactor,
                       "The replication factor is changed from " +
-                          std::to_string(partition->replicas.size()) + " to " +
+                          std::to_string(partition->assigned().size()) + " to " +
                           std::to_string(asked.replicas->size()) + ".");
     }
-    return retargeted(*partition, *asked.replicas);
+    PartitionState next = retargeted(*partition, *asked.replicas);
+    // These replace the replicas that were awaited after a rescue.
+    next.full_replicas.clear();
+    return next;
 }
 
 }  // namespace
+
+PartitionState retargeted(const PartitionState& partition, const Nodes& target) {
+    PartitionState next = partition;
+    const bool is_reordering = is_same_set(target, partition.replicas);
+    if (is_reordering) {
+        next.replicas = target;
+        next.target_replicas.clear();
+    } else {
+        next.target_replicas = target;
+    }
+    next.leaving_replicas =
+        without(without(partition.holders(), next.replicas), next.target_replicas);
+    if (next != partition) ++next.revision;
+    return next;
+}
 
 Decision<AlterPartitionReassignmentsReply> decide(const State& state,
                                                   const AlterPartitionReassignments& request) {
@@ -163,9 +164,13 @@ Decision<Refusal> decide(const State& state, const FinishReassignment& request) 
                        "The partition is in revision " + std::to_string(partition->revision) +
                            ", not " + std::to_string(request.revision) + ".");
     }
-    const PartitionState finished{.replicas = partition->wanted(),
-                                  .revision = partition->revision + 1,
-                                  .first_quorum = kNoFirstQuorum};
+    PartitionState finished{.replicas = partition->wanted(),
+                            .revision = partition->revision + 1,
+                            .first_quorum = kNoFirstQuorum,
+                            .rescue = partition->rescue};
+    if (!is_same_set(finished.replicas, partition->full_replicas)) {
+        finished.full_replicas = partition->full_replicas;
+    }
     return {.records = {partition_record(topic->id, request.partition, finished)}, .reply = {}};
 }
 

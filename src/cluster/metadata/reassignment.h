@@ -23,6 +23,11 @@ struct Reassignment {
     bool operator==(const Reassignment&) const = default;
 };
 
+/// `partition` when `target` is wanted of it. A node that may vote by now and is not wanted any
+/// more stays known until the group is without it.
+[[nodiscard]] PartitionState retargeted(const PartitionState& partition,
+                                        const std::vector<NodeId>& target);
+
 struct AlterPartitionReassignments {
     std::vector<Reassignment> partitions;
     /// KIP-860.

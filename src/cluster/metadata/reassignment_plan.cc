@@ -17,6 +17,8 @@ DrainPlan plan_drain(const State& state, NodeId node, std::size_t scatter_width,
         for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
             const std::vector<NodeId>& wanted = topic->partitions[i].wanted();
             if (std::ranges::find(wanted, node) == wanted.end()) continue;
+            // RestoreReplicas replaces the node there.
+            if (topic->partitions[i].awaits_replicas()) continue;
             const auto number = static_cast<std::int32_t>(i);
             if (wanted.size() > placer.node_count()) {
                 plan.stuck.emplace_back(name, number);
@@ -46,7 +48,8 @@ std::vector<Candidate> candidates_for(const State& state, NodeId node, std::size
     for (const auto& [name, topic] : state.topics()) {
         for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
             const PartitionState& partition = topic->partitions[i];
-            const bool is_placeable = partition.replicas.size() <= node_count;
+            const bool is_placeable =
+                partition.replicas.size() <= node_count && !partition.awaits_replicas();
             if (!is_placeable || partition.is_moving() || partition.is_held_by(node)) continue;
             candidates.push_back({name, static_cast<std::int32_t>(i), &partition.replicas});
         }

@@ -17,7 +17,7 @@ using Record =
                  RemoveTopicRecord, ProducerIdsRecord, BrokerConfigRecord, ClientQuotaRecord,
                  GroupConfigRecord, FeatureLevelRecord, SnapshotRecord, AclRecord,
                  ScramCredentialRecord, RoleRecord, RoleMemberRecord, SecretRecord,
-                 DelegationTokenRecord, LogKeyRecord>;
+                 DelegationTokenRecord, LogKeyRecord, AdoptedKeyRecord>;
 
 /// The value of a record in the log: the record's id and version as unsigned varints, then its
 /// fields.

@@ -12,6 +12,7 @@
 #include "metadata/assignment.h"
 #include "metadata/client_quotas.h"
 #include "metadata/delegation_tokens.h"
+#include "metadata/imported_secrets.h"
 #include "metadata/nodes.h"
 #include "metadata/scram_users.h"
 
@@ -101,6 +102,9 @@ void add_access(std::vector<Record>& records, const State& state) {
         if (i + 1 == keys->notes.size()) key.seed = keys->seed;
         key.note = keys->notes[i];
         records.emplace_back(std::move(key));
+    }
+    for (const auto& [cluster_id, key] : state.adopted_keys()) {
+        records.emplace_back(adopted_key_record(cluster_id, *key));
     }
     state.delegation_tokens().visit_all([&](std::string_view id, const DelegationToken& token) {
         records.emplace_back(token_record(std::string(id), token));

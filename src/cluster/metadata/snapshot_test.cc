@@ -165,7 +165,12 @@ class History {
         key.number = any(5);
         key.seed = "seed" + std::to_string(any(9));
         key.note = "note" + std::to_string(any(9));
-        cluster.apply({role, member, user, secret, token, key});
+        AdoptedKeyRecord adopted;
+        adopted.cluster_id = "cluster" + std::to_string(key.number);
+        adopted.first_key = "first";
+        adopted.seed = key.seed;
+        adopted.notes = {key.note};
+        cluster.apply({role, member, user, secret, token, key, adopted});
     }
 
     Random random_;
@@ -213,6 +218,9 @@ void check_equal(const State& a, const State& b) {
     CHECK(a.secret() == b.secret());
     CHECK((a.log_keys() == nullptr) == (b.log_keys() == nullptr));
     if (a.log_keys() != nullptr && b.log_keys() != nullptr) CHECK(*a.log_keys() == *b.log_keys());
+    CHECK(std::ranges::equal(a.adopted_keys(), b.adopted_keys(), [](auto& one, auto& other) {
+        return one.first == other.first && *one.second == *other.second;
+    }));
     CHECK(tokens_of(a) == tokens_of(b));
     CHECK(a.rules().matching({}) == b.rules().matching({}));
     CHECK(roles_of(a) == roles_of(b));

@@ -40,6 +40,18 @@ std::vector<NodeId> nodes_from(const std::vector<std::int32_t>& numbers) {
     return nodes;
 }
 
+consensus::raft::Rescue rescue_in(const PartitionRecord& record) {
+    consensus::raft::Rescue rescue{.id = consensus::raft::RescueId(record.rescue.id),
+                                   .previous = consensus::raft::RescueId(record.rescue.previous),
+                                   .survivor = NodeId(record.rescue.survivor),
+                                   .term = LeaderEpoch(record.rescue.term),
+                                   .end = Offset(record.rescue.end)};
+    for (const auto& epoch : record.rescue.epochs) {
+        rescue.epochs.push_back({LeaderEpoch(epoch.term), Offset(epoch.start)});
+    }
+    return rescue;
+}
+
 }  // namespace
 
 std::vector<NodeId> PartitionState::holders() const {
@@ -57,6 +69,14 @@ bool PartitionState::is_held_by(NodeId node) const {
         return std::ranges::find(nodes, node) != nodes.end();
     };
     return has(replicas) || has(target_replicas) || has(leaving_replicas);
+}
+
+std::vector<NodeId> PartitionState::assigned() const {
+    std::vector<NodeId> all = full_replicas;
+    for (const NodeId node : replicas) {
+        if (std::ranges::find(all, node) == all.end()) all.push_back(node);
+    }
+    return all;
 }
 
 void State::apply(const Record& record) {
@@ -185,7 +205,9 @@ void State::fold(const PartitionRecord& record) {
                  .target_replicas = nodes_from(record.target_replicas),
                  .leaving_replicas = nodes_from(record.leaving_replicas),
                  .revision = record.revision,
-                 .first_quorum = record.first_quorum};
+                 .first_quorum = record.first_quorum,
+                 .rescue = rescue_in(record),
+                 .full_replicas = nodes_from(record.full_replicas)};
     add_load(partition);
 }
 
@@ -302,6 +324,11 @@ void State::fold(const DelegationTokenRecord& record) {
 
 void State::fold(const LogKeyRecord& record) {
     log_keys_ = with_record(std::move(log_keys_), record);
+}
+
+void State::fold(const AdoptedKeyRecord& record) {
+    adopted_keys_[record.cluster_id] = std::make_shared<const AdoptedKey>(AdoptedKey{
+        .first_key = record.first_key, .keys = {.seed = record.seed, .notes = record.notes}});
 }
 
 TopicState* State::change(TopicId id) {

@@ -12,6 +12,7 @@
 #include "access/rules.h"
 #include "base/ids.h"
 #include "base/shared_map.h"
+#include "consensus/raft/rescue.h"
 #include "metadata/client_quotas.h"
 #include "metadata/config_definition.h"
 #include "metadata/delegation_tokens.h"
@@ -96,6 +97,11 @@ struct PartitionState {
     /// its replica late must begin with the same one, or two leaders could be elected.
     /// kNoFirstQuorum: only the group's leader knows the voters.
     std::int16_t first_quorum = 0;
+    /// The last rescue; its id is 0 if there was none.
+    consensus::raft::Rescue rescue = {};
+    /// After a rescue, the replicas that the partition is to have again; empty once it has them.
+    /// The ones that are no holders yet keep their files, and join as soon as they are up.
+    std::vector<NodeId> full_replicas = {};
 
     /// The voters that the partition's group is to have, the preferred leader first.
     [[nodiscard]] const std::vector<NodeId>& wanted() const {
@@ -109,6 +115,9 @@ struct PartitionState {
     /// Every node that may vote now or later, each once: the wanted ones first, in their order.
     [[nodiscard]] std::vector<NodeId> holders() const;
     [[nodiscard]] bool is_held_by(NodeId node) const;
+    [[nodiscard]] bool awaits_replicas() const { return !full_replicas.empty(); }
+    /// The replicas as clients are told them: with those that are awaited.
+    [[nodiscard]] std::vector<NodeId> assigned() const;
 
     bool operator==(const PartitionState&) const = default;
 };
@@ -183,6 +192,7 @@ class State {
     /// Random bytes that clients never see; empty below kTokensLevel.
     [[nodiscard]] const std::string& secret() const { return secret_; }
     [[nodiscard]] const LogKeysPtr& log_keys() const { return log_keys_; }
+    [[nodiscard]] const AdoptedKeys& adopted_keys() const { return adopted_keys_; }
     /// By id; expired tokens are included.
     [[nodiscard]] const DelegationTokens& delegation_tokens() const { return delegation_tokens_; }
     [[nodiscard]] std::int64_t next_producer_id() const { return next_producer_id_; }
@@ -210,6 +220,7 @@ class State {
     void fold(const SecretRecord& record);
     void fold(const DelegationTokenRecord& record);
     void fold(const LogKeyRecord& record);
+    void fold(const AdoptedKeyRecord& record);
     /// Discards everything that was known before the snapshot.
     void fold(const SnapshotRecord& record);
     void note_membership(NodeId node, const NodeState* before, const NodeState* after);
@@ -245,6 +256,7 @@ class State {
     std::string secret_;
     DelegationTokens delegation_tokens_;
     LogKeysPtr log_keys_;
+    AdoptedKeys adopted_keys_;
 };
 
 }  // namespace dlog::metadata

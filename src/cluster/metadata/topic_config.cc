@@ -6,6 +6,8 @@
 #include "base/assert.h"
 #include "base/nearest.h"
 #include "base/trim.h"
+#include "metadata/copies.h"
+#include "metadata/copy_origin.h"
 #include "metadata/value_rules.h"
 #include "schema/columns.h"
 #include "schema/comments.h"
@@ -88,6 +90,7 @@ CompressionType compression_type_of(std::string_view text) {
 
 constexpr std::string_view kWriteQuorum = "write.quorum";
 constexpr std::string_view kReplicationMode = "replication.mode";
+constexpr std::string_view kUncleanElection = "unclean.leader.election.enable";
 
 bool spreads_records(const ConfigMap& topic) {
     const auto found = topic.find(kReplicationMode);
@@ -162,6 +165,21 @@ std::expected<void, std::string> check_sql_setting(std::string_view name, std::s
     return {};
 }
 
+std::expected<void, std::string> check_unclean_election(const ConfigMap& topic) {
+    if (!sets_unclean_election(topic)) return {};
+    if (is_verified(topic)) {
+        return std::unexpected(
+            "Configuration verification=true needs unclean.leader.election.enable=false: "
+            "only a person may give up records that were proven, by dlog cluster rescue.");
+    }
+    if (spreads_records(topic)) {
+        return std::unexpected(
+            "Configuration replication.mode=record needs unclean.leader.election.enable=false: "
+            "no replica has all records to go on alone.");
+    }
+    return {};
+}
+
 std::int32_t write_quorum_of(std::string_view text) {
     return static_cast<std::int32_t>(parse_integer(text).value_or(0));
 }
@@ -223,6 +241,7 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
                                std::to_string(config.max_compaction_lag_ms) + ")");
     }
     if (auto check = check_model(topic, config); !check) return check;
+    if (auto check = check_unclean_election(topic); !check) return check;
     if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
     if (config.spreads_records && config.cleanup_compact) {
         return std::unexpected(
@@ -262,8 +281,8 @@ std::expected<void, std::string> check_mode_stays(const ConfigMap& present, cons
     if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;
     if (is_verified(present) != is_verified(next)) changed = "verification";
     if (encrypts_values(present) != encrypts_values(next)) changed = "encryption";
-    for (const std::string_view name :
-         {schema::kLiveQuerySetting, schema::kLiveInputsSetting, schema::kLiveOwnerSetting}) {
+    for (const std::string_view name : {schema::kLiveQuerySetting, schema::kLiveInputsSetting,
+                                        schema::kLiveOwnerSetting, kMirrorOriginSetting}) {
         const auto before = present.find(name);
         const auto after = next.find(name);
         const bool stays = before == present.end() ? after == next.end()
@@ -288,6 +307,28 @@ std::expected<void, std::string> check_replication(const ConfigMap& topic, std::
                            " for configuration write.quorum: it must be at most the topic's "
                            "number of replicas, which is " +
                            std::to_string(replicas));
+}
+
+std::expected<void, std::string> check_new_quorum(const ConfigMap& present, const ConfigMap& next,
+                                                  std::size_t replicas) {
+    const auto quorum_in = [](const ConfigMap& topic) {
+        const auto found = topic.find(kWriteQuorum);
+        return found == topic.end() ? 0 : write_quorum_of(found->second);
+    };
+    const auto quorum = static_cast<std::size_t>(quorum_in(next));
+    const bool is_minority = quorum > 0 && quorum <= replicas / 2;
+    if (!is_minority || spreads_records(next) || quorum_in(present) == quorum_in(next)) return {};
+    return std::unexpected(
+        "Invalid value " + std::to_string(quorum) +
+        " for configuration write.quorum: a new leader would need the votes of " +
+        std::to_string(replicas - quorum + 1) + " of the " + std::to_string(replicas) +
+        " replicas, so the topic would be less available. For the fastest answers, produce with "
+        "acks=1. To go on when most replicas are lost, set unclean.leader.election.enable=true.");
+}
+
+bool sets_unclean_election(const ConfigMap& topic) {
+    const auto found = topic.find(kUncleanElection);
+    return found != topic.end() && parse_boolean(found->second).value_or(false);
 }
 
 std::size_t group_quorum_of(const TopicConfig& config, std::size_t replicas) {
@@ -336,7 +377,11 @@ TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& brok
     config.verification = is_verified(topic);
     config.encrypts_values = encrypts_values(topic);
     values.read("write.caching", config.write_caching);
+    config.is_copy = !mirror_source_of(topic).empty();
     config.spreads_records = spreads_records(topic);
+    if (!config.verification && !config.spreads_records) {
+        values.read(kUncleanElection, config.unclean_leader_election);
+    }
     config.write_quorum = write_quorum_of(values.text(kWriteQuorum));
     return config;
 }

@@ -60,6 +60,13 @@ struct TopicConfigDefinition {
 [[nodiscard]] std::expected<void, std::string> check_replication(const ConfigMap& topic,
                                                                  std::size_t replicas,
                                                                  bool is_clustered);
+/// Returns the reason in words if `next` sets a write quorum below the majority of `replicas` that
+/// `present` does not have. Topics that have one already go on with it.
+[[nodiscard]] std::expected<void, std::string> check_new_quorum(const ConfigMap& present,
+                                                                const ConfigMap& next,
+                                                                std::size_t replicas);
+/// Whether the topic itself has unclean.leader.election.enable=true.
+[[nodiscard]] bool sets_unclean_election(const ConfigMap& topic);
 /// Returns the reason in words if `next` would change how the topic's existing records are stored.
 [[nodiscard]] std::expected<void, std::string> check_mode_stays(const ConfigMap& present,
                                                                 const ConfigMap& next);
@@ -102,8 +109,11 @@ struct TopicConfig {
     std::int32_t segment_index_bytes = 10'485'760;
     std::int64_t segment_jitter_ms = 0;
     std::int64_t segment_ms = 604'800'000;
+    /// Never true for a topic that is verified or spreads its records.
+    bool unclean_leader_election = false;
     bool verification = false;
     bool write_caching = false;
+    bool is_copy = false;           ///< mirror.source is set
     bool spreads_records = false;   ///< replication.mode=record
     std::int32_t write_quorum = 0;  ///< Replicas that must hold a record; 0: the majority.
 

@@ -23,8 +23,8 @@ constexpr std::string_view kNoEffect = "Without effect: there is no remote stora
 
 // Names, types, defaults and limits are those of Apache Kafka 4 (its "Topic Configs" reference), in
 // order of name. `clustering.columns`, `columns`, `encryption`, `flush.bytes`, `indexes`, `live.*`,
-// `model`, `schema`, `schema.validation`, `verification`, `view`, `write.caching` and
-// `write.quorum` are DLog's.
+// `mirror.*`, `model`, `schema`, `schema.validation`, `verification`, `view`, `write.caching`
+// and `write.quorum` are DLog's.
 constexpr TopicConfigDefinition kTable[] = {
     {.definition =
          {"cleanup.policy", kList, "delete",
@@ -150,8 +150,7 @@ constexpr TopicConfigDefinition kTable[] = {
     {.definition = {"max.decompressed.message.bytes", kInt, "134217728",
                     "The most that the records of a compressed batch may take when they are "
                     "decompressed. Larger values are taken and mean 134217728.",
-                    134'217'728, kNoMaximum, "",
-                    "*=batches of up to 134217728 bytes are always taken"},
+                    1'048'576},
      .synonyms = {{"max.decompressed.message.bytes"}}},
     {.definition = {"max.message.bytes", kInt, "1048588",
                     "The largest record batch, in bytes as it comes, that a producer may send.", 0},
@@ -184,6 +183,14 @@ constexpr TopicConfigDefinition kTable[] = {
                     "How many replicas must be in sync for a produce with acks=all to be taken.",
                     1},
      .synonyms = {{"min.insync.replicas"}}},
+    {.definition = {"mirror.origin", kString, "",
+                    "Names the topic of which this one was made as a copy, so that live views and "
+                    "checkpoints go on from there. Chosen when the topic is made."},
+     .synonyms = {}},
+    {.definition = {"mirror.source", kString, "",
+                    "Names the log of which this topic is a copy. While it is set, producers are "
+                    "refused. dlog mirror and dlog backup restore set and remove it."},
+     .synonyms = {}},
     {.definition =
          {"model", kString, "log",
           "What SQL takes the records for. log: each is a row. table: the newest of each "
@@ -260,8 +267,10 @@ constexpr TopicConfigDefinition kTable[] = {
                     "INCREMENT 1. CREATE SEQUENCE and ALTER SEQUENCE change it."},
      .synonyms = {}},
     {.definition = {"unclean.leader.election.enable", kBoolean, "false",
-                    "Whether a replica may lead that lacks acknowledged records.", kNoMinimum,
-                    kNoMaximum, "", "true=only a replica with all acknowledged records is elected"},
+                    "Whether a partition that has been without a quorum for five seconds goes on "
+                    "with the replicas that are left. Acknowledged records that these lack are "
+                    "lost. The default of the nodes does not apply to verified topics, to "
+                    "replication.mode=record and to __transaction_state."},
      .synonyms = {{"unclean.leader.election.enable"}}},
     {.definition = {"verification", kBoolean, "false",
                     "Whether every record can be proven to be in the log, and the log to have only "
@@ -280,8 +289,8 @@ constexpr TopicConfigDefinition kTable[] = {
          {"write.quorum", kString, "majority",
           "How many of a partition's replicas hold a record on stable storage before it is "
           "acknowledged. majority: records survive while fewer than half of the replicas are "
-          "lost. 1: the leader alone; whatever it had not yet passed on is lost with its disk, "
-          "although it was acknowledged, and a new leader needs all replicas to vote. As many as "
+          "lost. Fewer are refused unless replication.mode is record, because an election would "
+          "need more votes than a majority. As many as "
           "there are replicas: nothing is lost while one is left, but one replica that is down "
           "stops all writing.",
           kNoMinimum, kNoMaximum, "majority|1|2|3|4|5|6|7|8|9|10|11|12|13|14|15|16"},

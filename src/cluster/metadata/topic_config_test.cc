@@ -176,11 +176,9 @@ TEST_CASE("a default is a synonym if the broker has one setting for it, as in Ka
 }
 
 TEST_CASE("settings of Kafka that have one value here are refused with the reason for others") {
-    CHECK(check_topic_config("unclean.leader.election.enable", "False").has_value());
-    CHECK(
-        check_topic_config("unclean.leader.election.enable", "true").error() ==
-        "Invalid value true for configuration unclean.leader.election.enable: only a replica with "
-        "all acknowledged records is elected");
+    CHECK(check_topic_config("preallocate", "False").has_value());
+    CHECK(check_topic_config("preallocate", "true").error() ==
+          "Invalid value true for configuration preallocate: segments grow with what is written");
     CHECK(check_topic_config("local.retention.ms", " -2 ").has_value());
     CHECK(check_topic_config("local.retention.ms", "1000").error() ==
           "Invalid value 1000 for configuration local.retention.ms: all records are kept on the "

@@ -32,7 +32,8 @@ std::expected<void, std::string> check_topic_name(std::string_view name) {
         return std::unexpected("The name " + std::string(name) + " is the controller's own.");
     }
     // The brokers could not make theirs beside it.
-    if (const std::string key = collision_key(name); key != name && is_internal_topic(key)) {
+    if (const std::string key = collision_key(name);
+        key != name && (is_internal_topic(key) || is_for_super_users(key))) {
         return std::unexpected("The name " + std::string(name) + " collides with " + key +
                                ", which is the brokers' own.");
     }
@@ -54,6 +55,10 @@ bool is_internal_topic(std::string_view name) {
     return name == "__consumer_offsets" || name == "__transaction_state" ||
            name == "__share_group_state" || name == kAuditTopicName || name == kMetadataTopicName ||
            name == kCheckpointsTopicName;
+}
+
+bool is_for_super_users(std::string_view name) {
+    return name == kAuditTopicName || name == kPendingSpansTopicName;
 }
 
 }  // namespace dlog::metadata

@@ -19,6 +19,9 @@ inline constexpr std::string_view kAuditTopicName = "__audit";
 /// The log of what the cluster has signed for its verified topics, which only nodes write.
 inline constexpr std::string_view kCheckpointsTopicName = "__checkpoints";
 
+/// Spans that wait for tail sampling. Only super users see them, and only nodes write them.
+inline constexpr std::string_view kPendingSpansTopicName = "__pending_spans";
+
 /// Returns the reason in words if `name` is not a legal topic name.
 [[nodiscard]] std::expected<void, std::string> check_topic_name(std::string_view name);
 
@@ -31,5 +34,8 @@ inline constexpr std::string_view kCheckpointsTopicName = "__checkpoints";
 
 /// Topics that brokers keep for themselves; clients see them marked as internal.
 [[nodiscard]] bool is_internal_topic(std::string_view name);
+
+/// Topics that are for super users alone, whatever the access rules say.
+[[nodiscard]] bool is_for_super_users(std::string_view name);
 
 }  // namespace dlog::metadata

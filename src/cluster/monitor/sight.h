@@ -29,13 +29,15 @@ class Sight {
     [[nodiscard]] bool sees_group(std::string_view id) const {
         return !sees_group_ || sees_group_(id);
     }
+    [[nodiscard]] bool sees_topic(const Topic& topic) const {
+        return !sees_topic_ || sees_topic_(topic);
+    }
     /// One answer for each of the look's topics. It is valid until a call with other topics.
     [[nodiscard]] const std::vector<bool>& topics_of(const Look& look) {
         if (look.topics == topics_) return seen_;
         topics_ = look.topics;
         seen_.clear();
-        for (const Topic& topic : topics_->all())
-            seen_.push_back(!sees_topic_ || sees_topic_(topic));
+        for (const Topic& topic : topics_->all()) seen_.push_back(sees_topic(topic));
         return seen_;
     }
 

@@ -39,7 +39,7 @@ struct Core;
 inline constexpr CoreId kControllerCore{0};
 
 /// Shared by all cores of a node. Everything is fixed before the first connection, but whether the
-/// folder is refilling, which is core 0's.
+/// folder is refilling, and `missed_rescue`, which are core 0's.
 struct NodeShared {
     DataFolder folder;
     /// Null for a node that is alone.
@@ -47,6 +47,8 @@ struct NodeShared {
     /// The nodes that vote on the cluster's metadata, as known at the start; empty if this node's
     /// own log says so.
     std::vector<NodeId> controllers;
+    /// A later rescue of the cluster than the folder's. The node joins it at its next start.
+    ClusterRescue missed_rescue;
     /// With their real ports.
     std::vector<Listener> listeners;
     control::Controller* controller = nullptr;  ///< Lives on kControllerCore.

@@ -46,11 +46,28 @@ std::optional<std::string_view> take_line(std::string_view& text, std::string_vi
     return value;
 }
 
-std::optional<std::int32_t> number(std::string_view text) {
-    std::int32_t value = 0;
+template <class Number = std::int32_t>
+std::optional<Number> number(std::string_view text) {
+    Number value = 0;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
     if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
     return value;
+}
+
+std::string rescue_text(const ClusterRescue& rescue) {
+    return std::to_string(rescue.count) + "." + std::to_string(rescue.survivor.value) + "." +
+           std::to_string(rescue.id);
+}
+
+std::optional<ClusterRescue> parse_rescue(std::string_view text) {
+    const std::size_t first = text.find('.');
+    const std::size_t last = text.rfind('.');
+    if (first == last) return std::nullopt;
+    const auto count = number(text.substr(0, first));
+    const auto survivor = number(text.substr(first + 1, last - first - 1));
+    const auto id = number<std::int64_t>(text.substr(last + 1));
+    if (!count || !survivor || !id || *count <= 0 || *survivor < 0 || *id <= 0) return std::nullopt;
+    return ClusterRescue{.count = *count, .id = *id, .survivor = NodeId(*survivor)};
 }
 
 /// The holder of the lock, by the text that it wrote into the lock file.
@@ -90,6 +107,18 @@ port::Task<std::expected<port::FilePtr, std::string>> lock_folder(port::Disk& di
 
 }  // namespace
 
+std::string ClusterName::text() const {
+    return rescue.count == 0 ? id : id + "~" + rescue_text(rescue);
+}
+
+ClusterName ClusterName::parse(std::string_view text) {
+    const std::size_t mark = text.find('~');
+    const auto rescue =
+        mark == std::string_view::npos ? std::nullopt : parse_rescue(text.substr(mark + 1));
+    if (!rescue) return {.id = std::string(text)};
+    return {.id = std::string(text.substr(0, mark)), .rescue = *rescue};
+}
+
 Buffer encode_node_meta(const NodeMeta& meta) {
     std::string text(kFirstLine);
     text += "node.id " + std::to_string(meta.node_id.value) + "\n";
@@ -99,6 +128,8 @@ Buffer encode_node_meta(const NodeMeta& meta) {
         text += "member " + std::to_string(node.value) + " " + folder_id + "\n";
     }
     if (meta.is_refilling) text += "refilling yes\n";
+    if (meta.rescue.count > 0) text += "rescue " + rescue_text(meta.rescue) + "\n";
+    if (meta.is_taking_over) text += "taking.over yes\n";
     text += "crc32c " + hex(codec::crc32c(as_bytes(text)), 8) + "\n";
     return Buffer::copy_of(as_bytes(text));
 }
@@ -122,6 +153,9 @@ std::expected<NodeMeta, std::string> decode_node_meta(ByteView bytes) {
         members.emplace(NodeId(*member), line->substr(space + 1));
     }
     const bool is_refilling = take_line(text, "refilling") == "yes";
+    const auto rescue_line = take_line(text, "rescue");
+    const auto rescue = rescue_line ? parse_rescue(*rescue_line) : ClusterRescue{};
+    const bool is_taking_over = take_line(text, "taking.over") == "yes";
     const std::size_t covered = bytes.size() - text.size();
     const auto crc = epoch ? take_line(text, "crc32c") : std::nullopt;
     if (!crc || !text.empty()) return std::unexpected("its lines are not those of a meta file");
@@ -130,12 +164,15 @@ std::expected<NodeMeta, std::string> decode_node_meta(ByteView bytes) {
     }
     const auto node_id = number(*node);
     const auto starts = number(*epoch);
-    if (!node_id || !starts || *starts < 0) return std::unexpected("a number in it is damaged");
+    if (!node_id || !starts || *starts < 0 || !rescue)
+        return std::unexpected("a number in it is damaged");
     return NodeMeta{.node_id = NodeId(*node_id),
                     .cluster_id = std::string(*cluster),
                     .members = std::move(members),
                     .is_refilling = is_refilling,
-                    .epoch = LeaderEpoch(*starts)};
+                    .epoch = LeaderEpoch(*starts),
+                    .rescue = *rescue,
+                    .is_taking_over = is_taking_over};
 }
 
 port::Task<std::expected<void, std::string>> write_node_meta(port::Ports ports, std::string path,

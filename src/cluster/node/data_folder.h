@@ -3,7 +3,9 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/buffer.h"
 #include "base/bytes.h"
@@ -15,6 +17,28 @@
 #include "replicas/formation.h"
 
 namespace dlog::node {
+
+/// The last rescue of a cluster that had lost most of its controllers (control/cluster_rescue.h).
+struct ClusterRescue {
+    /// Counts the cluster's rescues; 0 if it had none.
+    std::int32_t count = 0;
+    /// Drawn at random: two nodes that were each made the survivor do not mix their logs.
+    std::int64_t id = 0;
+    NodeId survivor;
+
+    bool operator==(const ClusterRescue&) const = default;
+};
+
+/// The name by which the nodes of a cluster greet each other: its id, and its last rescue. So nodes
+/// that have missed a rescue are refused, and learn of it by the refusal.
+struct ClusterName {
+    std::string id;
+    ClusterRescue rescue = {};
+
+    [[nodiscard]] std::string text() const;
+    /// Text with a malformed rescue is taken for an id.
+    [[nodiscard]] static ClusterName parse(std::string_view text);
+};
 
 /// The contents of the file `meta`. docs/formats/data-folder.md describes its lines.
 struct NodeMeta {
@@ -29,6 +53,9 @@ struct NodeMeta {
     /// How often this node has started; the leader epoch of everything it writes until the next
     /// start.
     LeaderEpoch epoch;
+    ClusterRescue rescue = {};
+    /// This node is the survivor of `rescue`, and has not started as such yet.
+    bool is_taking_over = false;
 
     bool operator==(const NodeMeta&) const = default;
 };

@@ -34,6 +34,8 @@ ErrorCode error_code_of(partition::Error error) {
             return ErrorCode::kRecordListTooLarge;
         case Error::kEpochTooNew:
             return ErrorCode::kUnknownLeaderEpoch;
+        case Error::kReadOnly:
+            return ErrorCode::kPolicyViolation;
         case Error::kTimedOut:
             return ErrorCode::kRequestTimedOut;
     }

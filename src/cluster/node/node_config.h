@@ -48,6 +48,9 @@ struct NodeConfig {
     /// Where this one does; port 0: as in `cluster_nodes`.
     port::Endpoint cluster_listen;
     std::string rack;  ///< broker.rack
+    /// Called on core 0 if the node has to stop and start again: its cluster was rescued without
+    /// it.
+    std::function<void()> restart;
     /// The latest level that the program understands; less only where an older one is simulated.
     std::int16_t feature_level = metadata::kLatestFeatureLevel;
     /// How long a node is silent before its partitions get other leaders.

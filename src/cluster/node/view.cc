@@ -1,8 +1,10 @@
 #include "node/view.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
+#include "metadata/config_definition.h"
 #include "metadata/topic_name.h"
 
 namespace dlog::node {
@@ -19,6 +21,18 @@ std::vector<NodeId> neighbours_of(const metadata::TopicState& topic, NodeId self
     return {nodes.begin(), nodes.end()};
 }
 
+/// Readers of batches have room for the default, so a setting can only lower it.
+std::size_t decompressed_bytes_max(const metadata::ConfigMap& topic,
+                                   const metadata::ConfigMap& broker) {
+    const std::string name = "max.decompressed.message.bytes";
+    const std::size_t most = record::ProduceLimits().decompressed_bytes_max;
+    const metadata::ConfigMap& settings = topic.contains(name) ? topic : broker;
+    const auto found = settings.find(name);
+    const auto wanted =
+        found == settings.end() ? std::nullopt : metadata::parse_integer(found->second);
+    return wanted ? std::min(most, static_cast<std::size_t>(*wanted)) : most;
+}
+
 TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::ConfigMap& settings,
                              const Viewer& viewer) {
     auto view = std::make_shared<TopicView>();
@@ -26,6 +40,7 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     view->config = metadata::effective_topic_config(topic->configs, settings);
     view->log_config = log_config_of(view->config);
     view->limits.batch_bytes_max = static_cast<std::size_t>(view->config.max_message_bytes);
+    view->limits.decompressed_bytes_max = decompressed_bytes_max(topic->configs, settings);
     // The settings were checked when they were set.
     view->value_rules = metadata::value_rules_of(topic->configs).value_or(std::nullopt);
     view->is_internal = metadata::is_internal_topic(topic->name);
@@ -115,6 +130,7 @@ storage::LogConfig log_config_of(const metadata::TopicConfig& config) {
     log.flush_ms = config.flush_ms;
     log.write_caching = config.write_caching;
     log.spreads_records = config.spreads_records;
+    log.is_copy = config.is_copy;
     log.max_message_bytes = config.max_message_bytes;
     log.timestamp_type = config.message_timestamp_type == metadata::TimestampType::kLogAppendTime
                              ? storage::TimestampType::kLogAppendTime

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <string_view>
 
 #include "base/buffer.h"
 #include "base/ids.h"
@@ -41,6 +42,8 @@ class Handler {
     virtual void link_reset(NodeId node) = 0;
     /// Links::peers() of this core has changed for `node` (raft::PeerChanged).
     virtual void peer_changed(NodeId node) = 0;
+    /// A node has greeted with this id of a cluster, which is not this node's, and was refused.
+    virtual void met_other_cluster(std::string_view /*cluster_id*/) {}
 
     /// On core 0 only. The connection of this node's heartbeats to `node` broke, or stands again: a
     /// process that dies is noticed here long before its silence counts. Nothing that was promised

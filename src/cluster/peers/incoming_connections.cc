@@ -104,6 +104,9 @@ port::Task<std::optional<raft::Greeting>> hear_greeting(CoreState* core_state,
         co_return *greeting;
     }
     refuse(*core_state, greeting->from, *connection, *fault);
+    if (!core_state->is_of_cluster(greeting->cluster_id)) {
+        core_state->handler->met_other_cluster(greeting->cluster_id);
+    }
     // The answer tells the other node whom it has met, so that its own log names the mistake.
     if (!core_state->is_of_cluster(greeting->cluster_id) ||
         greeting->to != core_state->shared.config.self) {

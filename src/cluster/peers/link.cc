@@ -129,6 +129,7 @@ bool Link::is_answer(const Frame& frame) {
         complain(frame_fault_name(FrameFault::kMalformed));
     } else if (!core_state_.is_of_cluster(greeting->cluster_id)) {
         complain("it is of cluster " + greeting->cluster_id);
+        core_state_.handler->met_other_cluster(greeting->cluster_id);
     } else if (greeting->from != to_) {
         complain("it is node " + std::to_string(greeting->from.value));
     } else {

@@ -11,7 +11,7 @@ enum CallKind : std::uint16_t {
     // Answered by this room.
     kIntroduce = 1,   ///< IntroductionRecord, answered by one
     kLeadership = 2,  ///< LeadershipRecord, answered by nothing
-    // Answered by control/controller_calls.cc, but for the first and the last: by kafka/gateway.
+    // Answered by control/controller_calls.cc, but for 100 and 107: by kafka/gateway.
     kClientCall = 100,
     kRegistrationCall = 101,
     kProducerIdsCall = 102,
@@ -20,6 +20,7 @@ enum CallKind : std::uint16_t {
     kRecordsCall = 105,
     kAppendCall = 106,
     kInnerCall = 107,
+    kSurveyCall = 108,  ///< control/survey
     // Answered by coordinators/transaction_calls.
     kJoinCall = 200,
     kMarkersCall = 201,
@@ -28,7 +29,8 @@ enum CallKind : std::uint16_t {
     kTreeCall = 301,         ///< ledger/other_trees
     kCountersignCall = 302,  ///< ledger/countersign
     kKeyringCall = 308,
-    kLookCall = 309,  ///< console/reporter
+    kLookCall = 309,    ///< console/reporter
+    kAlertsCall = 310,  ///< alerts/service
 };
 /// From here on the calls of whoever uses this room.
 inline constexpr std::uint16_t kFirstUserCall = 100;
@@ -47,6 +49,7 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kRecordsCall:
         case kAppendCall:
         case kInnerCall:
+        case kSurveyCall:
         case kJoinCall:
         case kMarkersCall:
         case kSqlCall:
@@ -54,6 +57,7 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kCountersignCall:
         case kKeyringCall:
         case kLookCall:
+        case kAlertsCall:
             return true;
     }
     return false;

@@ -6,7 +6,7 @@
 
 #include "base/ids.h"
 #include "consensus/raft/failure_detector.h"
-#include "consensus/raft/group.h"
+#include "consensus/raft/group_options.h"
 #include "partition/byte_rate.h"
 #include "port/net.h"
 

@@ -32,7 +32,8 @@ Member::Member(Environment environment, const Config& config, JournalPart journa
                 .peers = environment.links.peers(),
                 .journal = journal_,
                 .listener = *this,
-                .catch_up = config.catch_up},
+                .catch_up = config.catch_up,
+                .data_dir = config.data_dir},
       replicas_(environment.shard, services_) {}
 
 // Messages from other nodes.

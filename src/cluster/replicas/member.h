@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -66,6 +67,9 @@ class Member final : public peers::Handler, private Outbox, private partition::L
                   consensus::raft::Message message, Buffer records) override;
     void link_reset(NodeId node) override;
     void peer_changed(NodeId node) override;
+    void met_other_cluster(std::string_view cluster_id) override {
+        environment_.user.met_other_cluster(cluster_id);
+    }
     void heartbeat_link_changed(NodeId node, bool is_up) override;
     [[nodiscard]] port::Task<std::expected<Buffer, peers::CallError>> answer(NodeId from,
                                                                              std::uint16_t kind,

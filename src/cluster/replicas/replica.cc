@@ -105,6 +105,9 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
         state = first_state(*partition, start.voters, services.self);
         // No other node knows its last term.
         if (is_alone && services.refilling_since) state.ballot.term = *services.refilling_since;
+        state.ballot.term = std::max(state.ballot.term, start.rescue.term);
+        state.is_newcomer = state.is_newcomer || start.awaits_replicas;
+        state.rescue = start.rescue.id;
         const auto noted =
             co_await services.journal.note(raft::GroupNote{.group = id, .state = state});
         if (!noted) co_return unexpected(Error::kStorageFailed);
@@ -145,7 +148,8 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
                                                       : consensus::Configuration(),
                         .is_newcomer = state.is_newcomer,
                         .spreads_records = start.spreads_records,
-                        .answered_from_memory = answers_from_memory});
+                        .answered_from_memory = answers_from_memory,
+                        .rescue = state.rescue});
     replica->partition_->join(*replica);
     replica->tell_partition();
     replica->set_alarm();
@@ -171,6 +175,8 @@ void Replica::Alarm::fired() {
 }
 
 void Replica::received(NodeId from, raft::Message message, Buffer records) {
+    // The machine would ignore it too, but not the offsets that travel beside it.
+    if (raft::rescue_of(message) != group_.rescue()) return;
     Event event;
     if (const raft::Append* append = as_append(message); append && has_records(*append)) {
         auto run = batches_of(*append, records);
@@ -228,8 +234,11 @@ void Replica::tell_refilling() {
     if (!group_.is_refilling() || closing_.is_raised()) return;
     for (const NodeId node : group_.history().configuration().nodes()) {
         if (node == services_.self) continue;
-        services_.outbox.send(node, id_,
-                              raft::AppendReply{.term = group_.term(), .is_refilling = true}, {});
+        services_.outbox.send(
+            node, id_,
+            raft::AppendReply{
+                .term = group_.term(), .is_refilling = true, .rescue = group_.rescue()},
+            {});
     }
 }
 
@@ -664,7 +673,8 @@ Task<bool> Replica::begin_anew(raft::Install install) {
         raft::GroupNote{.group = id_,
                         .state = {.ballot = group_.ballot(),
                                   .epochs = {epoch},
-                                  .is_newcomer = services_.journal.find(id_)->is_newcomer}});
+                                  .is_newcomer = services_.journal.find(id_)->is_newcomer,
+                                  .rescue = group_.rescue()}});
     if (!noted || life != life_ || closing_.is_raised()) co_return false;
     is_journal_ahead_ = false;
     applied_ = raft::History(epoch);

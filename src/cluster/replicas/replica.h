@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "base/time.h"
 #include "consensus/raft/group.h"
 #include "consensus/raft/journal.h"
+#include "consensus/raft/rescue.h"
 #include "partition/byte_rate.h"
 #include "partition/consensus.h"
 #include "partition/partition.h"
@@ -57,6 +59,8 @@ struct GroupServices {
     std::optional<LeaderEpoch> refilling_since = {};
     /// For what followers get that are not in sync. Null: no limit.
     partition::ByteRate* catch_up = nullptr;
+    /// Logs that a rescue replaces are moved to a folder in it.
+    std::string data_dir = {};
 };
 
 /// The settings that a replica begins with.
@@ -69,6 +73,11 @@ struct GroupStart {
     consensus::Configuration refills_among = {};
     /// Each batch lies with a write quorum of the replicas, and no more.
     bool spreads_records = false;
+    /// The group's last rescue. A replica that has missed it adopts it before it takes part.
+    consensus::raft::Rescue rescue = {};
+    /// Replicas that are no voters may still have records, so a lone voter whose disk is new does
+    /// not begin an empty log.
+    bool awaits_replicas = false;
 };
 
 /// Belongs to the partition's core.

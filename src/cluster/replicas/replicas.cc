@@ -33,8 +33,11 @@ Task<Result<ReplicaPtr>> Replicas::open(PartitionKey key, storage::LogConfig con
     if (partition == nullptr) {
         DLOG_CO_TRY_ASSIGN(partition, co_await shard_.open(std::move(key), config, kNoEpoch));
     }
-    DLOG_CO_TRY_ASSIGN(ReplicaPtr replica,
-                       co_await Replica::open(services_, std::move(partition), std::move(start)));
+    const raft::GroupState* const known = services_.journal.find(group);
+    auto opening = known != nullptr && known->rescue != start.rescue.id
+                       ? open_rescued(std::move(partition), std::move(start))
+                       : Replica::open(services_, std::move(partition), std::move(start));
+    DLOG_CO_TRY_ASSIGN(ReplicaPtr replica, co_await std::move(opening));
     replicas_.emplace(group, replica);
     if (auto early = early_.extract(group)) {
         auto& [from, message] = early.mapped();
@@ -90,11 +93,17 @@ Task<Result<void>> Replicas::set_aside(ReplicaPtr replica, std::string folder, s
     const raft::Epoch before_all{.term = kNoEpoch,
                                  .start = Offset{0},
                                  .configuration = replica->group().history().configuration()};
-    const auto noted = co_await services_.journal.note(raft::GroupNote{
-        .group = group,
-        .state = {
-            .ballot = replica->group().ballot(), .epochs = {before_all}, .is_newcomer = true}});
+    const auto noted = co_await services_.journal.note(
+        raft::GroupNote{.group = group,
+                        .state = {.ballot = replica->group().ballot(),
+                                  .epochs = {before_all},
+                                  .is_newcomer = true,
+                                  .rescue = replica->group().rescue()}});
     if (!noted) co_return unexpected(Error::kStorageFailed);
+    co_return co_await move_folder(key, std::move(folder), std::move(aside));
+}
+
+Task<Result<void>> Replicas::move_folder(PartitionKey key, std::string folder, std::string aside) {
     port::Disk& disk = services_.ports.disk;
     if (!co_await disk.stat_path(aside)) {
         std::vector<std::string> changed{port::parent_path(aside), port::parent_path(folder)};
@@ -128,7 +137,8 @@ void Replicas::received(NodeId from, const raft::GroupId& group, raft::Message m
         replica->received(from, std::move(message), std::move(records));
     } else if (const auto* reply = std::get_if<raft::AppendReply>(&message)) {
         // It takes this node, which lives, for its leader.
-        services_.outbox.send(from, group, raft::Resigned{.term = reply->term}, {});
+        services_.outbox.send(from, group,
+                              raft::Resigned{.term = reply->term, .rescue = reply->rescue}, {});
     } else if (records.empty() && early_.size() < kEarlyMost) {
         early_.insert_or_assign(group, std::pair(from, std::move(message)));
     }

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +14,7 @@
 #include "consensus/quorum/configuration.h"
 #include "consensus/raft/journal.h"
 #include "consensus/raft/message.h"
+#include "consensus/raft/rescue_rules.h"
 #include "partition/partition.h"
 #include "port/task.h"
 #include "replicas/replica.h"
@@ -22,6 +25,12 @@ class Shard;
 }
 
 namespace dlog::replicas {
+
+/// The records that rescues have taken from the replicas of one core, since the node's start.
+struct RescueLosses {
+    std::uint64_t replicas = 0;
+    std::uint64_t records = 0;
+};
 
 /// Belongs to one core.
 class Replicas {
@@ -53,6 +62,19 @@ class Replicas {
                                                                 std::string aside);
     /// Deletes the folder and the votes of a group that is not here any more.
     [[nodiscard]] port::Task<partition::Result<void>> forget(partition::PartitionKey key);
+
+    // Rescues (replicas_rescue.cc).
+
+    /// The state of the replica here. If it is closed, its log is opened for a moment, and nobody
+    /// else may open it meanwhile. Returns nothing if there is none, or it cannot be read.
+    [[nodiscard]] port::Task<std::optional<consensus::raft::ReplicaReport>> report(
+        partition::PartitionKey key, storage::LogConfig config);
+    /// Before `forget`: if the closed replica has missed this rescue, its files are kept in the
+    /// folder for lost records.
+    [[nodiscard]] port::Task<partition::Result<void>> keep_lost(partition::PartitionKey key,
+                                                                consensus::raft::RescueId rescue);
+    [[nodiscard]] const RescueLosses& losses() const { return losses_; }
+
     /// Takes part in no group any more. Before the shard stops.
     [[nodiscard]] port::Task<void> stop();
 
@@ -70,10 +92,18 @@ class Replicas {
   private:
     [[nodiscard]] port::Task<void> close(consensus::raft::GroupId group);
     [[nodiscard]] port::Task<partition::Result<void>> forget_votes(consensus::raft::GroupId group);
+    /// Moves the folder of a closed partition, or deletes it if something is at `aside` already.
+    [[nodiscard]] port::Task<partition::Result<void>> move_folder(partition::PartitionKey key,
+                                                                  std::string folder,
+                                                                  std::string aside);
+    /// Like `open`, for a replica that has missed the rescue in `start`.
+    [[nodiscard]] port::Task<partition::Result<ReplicaPtr>> open_rescued(
+        partition::PartitionPtr partition, GroupStart start);
     partition::Shard& shard_;
     GroupServices& services_;
     std::map<consensus::raft::GroupId, ReplicaPtr> replicas_;
     std::map<consensus::raft::GroupId, std::pair<NodeId, consensus::raft::Message>> early_;
+    RescueLosses losses_;
 };
 
 }  // namespace dlog::replicas

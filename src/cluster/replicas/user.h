@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
+#include <string_view>
 
 #include "base/buffer.h"
 #include "base/ids.h"
@@ -23,6 +24,8 @@ class User {
     virtual void leadership_changed(const std::shared_ptr<Replica>& replica) = 0;
     /// The node is heard, is silent, or is in another phase.
     virtual void peer_changed(NodeId node) = 0;
+    /// See `peers::Handler`.
+    virtual void met_other_cluster(std::string_view /*cluster_id*/) {}
     /// A call of another node, of kFirstUserCall and above, on whichever core it came in on.
     [[nodiscard]] virtual port::Task<std::expected<Buffer, peers::CallError>> answer(
         NodeId from, std::uint16_t kind, Buffer body) = 0;

@@ -21,6 +21,10 @@ std::size_t Search::group_count() const {
     return static_cast<std::size_t>(expression_->NumberOfCapturingGroups());
 }
 
+std::size_t Search::program_size() const {
+    return static_cast<std::size_t>(expression_->ProgramSize());
+}
+
 bool Search::find(std::string_view text, std::size_t from,
                   std::span<std::string_view> found) const {
     std::vector<re2::StringPiece> groups(found.size());

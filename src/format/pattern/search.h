@@ -24,6 +24,8 @@ class Search {
                                                                  bool prefers_longest);
 
     [[nodiscard]] std::size_t group_count() const;
+    /// The instructions of the compiled pattern, which took time to make in proportion.
+    [[nodiscard]] std::size_t program_size() const;
     /// Looks from the byte `from` on. `found` gets the match and then its groups, as far as it has
     /// room. The data of a group that took no part is null.
     [[nodiscard]] bool find(std::string_view text, std::size_t from,

@@ -8,6 +8,7 @@
 #include "codec/crc32c.h"
 #include "record/batch.h"
 #include "record/builder.h"
+#include "record/copy.h"
 #include "record/reader.h"
 #include "record/validate.h"
 
@@ -66,6 +67,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         DLOG_ASSERT(again.has_value());
     } else if (checked.error() == Error::kBadOffsets || checked.error() == Error::kCorruptRecord) {
         DLOG_ASSERT(!(verdict.is_whole && verdict.is_dense));
+    }
+    // A copy takes more than a producer may send, and never less.
+    const auto copied = validate_for_copy(bytes, scratch);
+    DLOG_ASSERT(copied ? verdict.is_whole : !checked);
+    if (const auto run = split_copy(Buffer::copy_of(bytes), Offset(2), Offset(1 << 20))) {
+        DLOG_ASSERT(run->back().header.next_offset() == Offset(1 << 20));
     }
     BatchSplitter splitter(ByteView(data, size));
     while (true) {

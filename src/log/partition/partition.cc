@@ -15,6 +15,7 @@
 #include "partition/services.h"
 #include "port/clock.h"
 #include "record/batch.h"
+#include "record/run.h"
 #include "storage/latest_records.h"
 #include "storage/log.h"
 
@@ -57,6 +58,25 @@ bool is_amid_unknown(const storage::Log& log, ByteView batch) {
            !log.producers().states().contains(header->producer_id);
 }
 
+/// What a copy does with a batch that was not copied.
+enum class OwnBatch : std::uint8_t { kRefused, kAdmitted, kIgnored };
+
+/// A topic that becomes a copy may have work under way: a producer sends a batch again whose answer
+/// it has missed, and a coordinator ends its transactions. Only a marker that ends one here may
+/// take an offset, since the other log has no place for it.
+OwnBatch judge_for_copy(const storage::Log& log, ByteView batch) {
+    const auto header = record::read_batch_header(batch);
+    if (!header) return OwnBatch::kRefused;
+    if (header->is_control()) {
+        const auto found = log.producers().states().find(header->producer_id);
+        const bool is_open =
+            found != log.producers().states().end() && found->second.has_open_transaction();
+        return is_open ? OwnBatch::kAdmitted : OwnBatch::kIgnored;
+    }
+    const auto earlier = log.producers().check(*header);
+    return earlier && *earlier ? OwnBatch::kAdmitted : OwnBatch::kRefused;
+}
+
 }  // namespace
 
 Error error_of(DiskError error) {
@@ -93,6 +113,9 @@ std::string_view error_name(Error error) {
             return "another replica leads the partition";
         case Error::kOutOfReach:
             return "no replica answers that has the records";
+        case Error::kReadOnly:
+            return "the topic is a copy of another log (mirror.source), and takes no writes: write "
+                   "to the site that leads, or finish the restore";
         case Error::kReplaced:
             return "the segment was rewritten";
     }
@@ -211,6 +234,11 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
     if (state_.is_closed) return unexpected(Error::kClosed);
     if (!state_.leadership.accepts_appends) return unexpected(Error::kNotLeader);
     if (parts_->cutter.is_cutting()) return unexpected(Error::kStorageFailed);
+    if (log_.config().is_copy) {
+        const OwnBatch verdict = judge_for_copy(log_, batch.view());
+        if (verdict == OwnBatch::kRefused) return unexpected(Error::kReadOnly);
+        if (verdict == OwnBatch::kIgnored) return whole_log();
+    }
     if (may_be_behind_gap(batch.view())) return unexpected(Error::kNotLeader);
     std::unique_ptr<const storage::BatchKeys> own_keys;
     if (keys == nullptr) {
@@ -236,6 +264,31 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
                     .log_start_offset = log_.log_start_offset(),
                     .generation = log_.generation(),
                     .leader_epoch = state_.leadership.epoch};
+}
+
+Result<Admitted> Partition::append_copy(std::span<record::RunBatch> batches) {
+    if (state_.is_closed) return unexpected(Error::kClosed);
+    if (!state_.leadership.accepts_appends) return unexpected(Error::kNotLeader);
+    if (parts_->cutter.is_cutting()) return unexpected(Error::kStorageFailed);
+    if (!log_.config().is_copy) return unexpected(Error::kReadOnly);
+    if (batches.empty()) return whole_log();
+    if (batches.back().header.last_offset() >= storage::kOffsetMax) {
+        return unexpected(Error::kOffsetOutOfRange);
+    }
+    const Offset base = log_.log_end_offset();
+    const Timestamp now = services_.ports.clock.wall_now();
+    parts_->keys.forget();
+    for (record::RunBatch& batch : batches) {
+        record::set_leader_epoch(batch.bytes.mutable_view(), state_.leadership.epoch);
+        const std::size_t held_before = log_.tail_bytes_held();
+        const auto appended = log_.append_replicated(batch.bytes, now);
+        DLOG_ASSERT(appended.has_value(), batch.header.base_offset, log_.log_end_offset());
+        note_appended(batch.bytes.size(), held_before);
+    }
+    if (state_.consensus != nullptr) state_.consensus->appended();
+    Admitted admitted = whole_log();
+    admitted.base_offset = base;
+    return admitted;
 }
 
 void Partition::note_appended(std::size_t size_bytes, std::size_t tail_held_before) {
@@ -382,6 +435,9 @@ Result<EpochEnd> Partition::end_of_epoch(LeaderEpoch epoch) const {
     if (epoch > state_.leadership.epoch) return unexpected(Error::kEpochTooNew);
     // This leader's epoch ends at the log's end even before it wrote anything.
     if (epoch == state_.leadership.epoch) return EpochEnd{epoch, log_.log_end_offset()};
+    // A reader may know an epoch whose records a rescue has lost. It goes on at the log's end.
+    const LeaderEpoch latest = log_.epochs().latest();
+    if (latest != kNoEpoch && epoch > latest) return EpochEnd{latest, log_.log_end_offset()};
     const storage::EpochEnd end = log_.epochs().end_of(epoch, log_.log_end_offset());
     return EpochEnd{end.epoch, end.end_offset};
 }

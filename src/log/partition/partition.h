@@ -26,6 +26,10 @@
 #include "storage/scanner.h"
 #include "storage/segment.h"
 
+namespace dlog::record {
+struct RunBatch;
+}
+
 namespace dlog::partition {
 
 struct ShardServices;
@@ -69,9 +73,14 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// `record::build_end_marker`, gives it offsets and this leader's epoch (in place: the caller's
     /// frame is patched) and queues it for the disk. Never waits. A duplicate of an idempotent
     /// producer's recent batch is admitted with the offsets it got the first time. `keys` are those
-    /// of the batch, if the caller has read them.
+    /// of the batch, if the caller has read them. A copy refuses new records with kReadOnly.
     [[nodiscard]] Result<Admitted> append(Buffer batch, Timestamp now,
                                           const storage::BatchKeys* keys = nullptr);
+
+    /// Takes batches of another log that continue this one (`record::split_copy`), for a topic with
+    /// mirror.source. They keep everything but their leader epoch, which is patched in place. Never
+    /// waits. Returns the whole log; with no batches that is all it does.
+    [[nodiscard]] Result<Admitted> append_copy(std::span<record::RunBatch> batches);
 
     /// Waits until everything up to `admitted` is committed: on stable storage, or in the system's
     /// cache under write.caching, and of as many replicas as the topic asks for. Fails when it was

@@ -33,6 +33,7 @@ enum class Error : std::uint8_t {
     kTimedOut,                 ///< Not decided by the caller's deadline.
     kNotLeader,                ///< another replica leads, or led when the append came
     kOutOfReach,               ///< No replica that has the records answers, or has mended them yet.
+    kReadOnly,                 ///< A copy takes no producer's batch, and no other log takes copies.
     kReplaced,  ///< Compaction rewrote the segment meanwhile: plan again. Never leaves.
 };
 

@@ -19,6 +19,20 @@ constexpr std::uint64_t kCheckpointBytesMax = std::uint64_t{64} << 20;
 constexpr std::uint64_t kCheckpointCostFactor = 16;
 constexpr std::uint64_t kCheckpointSegmentBytes = 56;
 
+/// The source of a copy may have deleted a marker before it was copied. Its transaction would then
+/// hold back readers for ever. If the marker does come, it has no records left to decide on.
+void end_deleted_transactions(ProducerTable& producers, Offset log_start) {
+    if (producers.first_open().value_or(log_start) >= log_start) return;
+    for (const auto& [id, state] : producers.states()) {
+        if (!state.has_open_transaction() || state.batch_count == 0) continue;
+        if (state.batches[state.batch_count - 1U].last_offset >= log_start) continue;
+        ProducerState ended = state;
+        ended.transaction_start = kNoOffset;
+        ended.transaction_records = 0;
+        producers.restore(id, ended);
+    }
+}
+
 }  // namespace
 
 Log::Log(LogConfig config, LogImage image, SegmentIndex index, bool has_active_file,
@@ -41,6 +55,7 @@ Log::Log(LogConfig config, LogImage image, SegmentIndex index, bool has_active_f
     for (const Segment& segment : segments_) size_bytes_ += segment.size_bytes;
     for (const EpochStart& epoch : image.epochs) epochs_.append(epoch.epoch, epoch.start_offset);
     for (const auto& [id, state] : image.producers) producers_.restore(id, state);
+    if (config_.is_copy) end_deleted_transactions(producers_, log_start_offset_);
     marks_.push_back(mark_here());
     is_dirty_ = !image.is_clean;
 }
@@ -597,6 +612,7 @@ Retired Log::apply_retention(Timestamp now, Offset committed) {
 
 Retired Log::drop_segments(std::size_t count) {
     DLOG_ASSERT(!is_writing_);
+    if (config_.is_copy) end_deleted_transactions(producers_, log_start_offset_);
     Retired retired{.log_start_offset = log_start_offset_};
     if (count == 0) return retired;
     if (count == segments_.size()) {

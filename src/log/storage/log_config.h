@@ -28,6 +28,7 @@ struct LogConfig {
     std::int64_t max_message_bytes = 1'048'588;                 ///< max.message.bytes
     TimestampType timestamp_type = TimestampType::kCreateTime;  ///< message.timestamp.type
     bool spreads_records = false;  ///< replication.mode=record: the log has outlines of batches too
+    bool is_copy = false;          ///< mirror.source is set
     std::int64_t producer_id_expiration_ms = 86'400'000;  ///< producer.id.expiration.ms
 
     bool operator==(const LogConfig&) const = default;

@@ -206,6 +206,21 @@ TEST_CASE("aborted transactions are forgotten with their records") {
     CHECK(log.stable() == Offset{11});
 }
 
+TEST_CASE("a copy waits for no marker of a transaction whose records are all deleted") {
+    Transactional log;
+    LogConfig config = log.log().config();
+    config.is_copy = true;
+    log.log().set_config(config);
+    log.write_record(kAnna);
+    log.write_record(kAnna);
+    log.write_plain();
+    log.flush();
+    (void)log.log().delete_before(Offset{1});
+    CHECK(log.stable() == Offset{1});
+    (void)log.log().delete_before(Offset{2});
+    CHECK(log.stable() == Offset{3});
+}
+
 TEST_CASE("a marker of an older epoch or an older coordinator is refused") {
     Transactional log;
     log.write_record(kAnna);

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "broker/parts.h"
 #include "control/cluster_metrics.h"
+#include "control/cluster_rescue.h"
 #include "control/cluster_side.h"
 #include "control/controller.h"
 #include "control/controller_calls.h"
@@ -150,7 +151,7 @@ replicas::Introduction introduction_of(const node::NodeConfig& config, const nod
         .folder_id = meta.cluster_id, .members = meta.members, .is_refilling = meta.is_refilling};
     if (const auto member = meta.members.find(config.node_id); member != meta.members.end()) {
         own.folder_id = member->second;
-        own.cluster_id = meta.cluster_id;
+        own.cluster_id = node::ClusterName{meta.cluster_id, meta.rescue}.text();
     }
     for (const auto& [node, endpoint] : config.cluster_nodes) own.nodes.push_back(node);
     return own;
@@ -177,10 +178,14 @@ port::Task<std::expected<void, std::string>> Broker::join_cluster() {
                                                        static_cast<std::uint64_t>(meta.epoch.value),
                                                        introduction_of(self.config, meta));
     self.shared.cluster = self.cluster.get();
+    // give_up_start() may have come before there was a cluster to tell.
+    if (self.controller_core().stopping.is_raised()) self.cluster->give_up();
     DLOG_CO_TRY_ASSIGN(replicas::Membership membership, co_await self.cluster->start());
     if (meta.members.empty()) {
         meta.members = membership.members;
-        meta.cluster_id = membership.cluster_id;
+        const auto name = node::ClusterName::parse(membership.cluster_id);
+        meta.cluster_id = name.id;
+        meta.rescue = name.rescue;
         meta.is_refilling = membership.is_refilling;
         DLOG_CO_TRY(co_await node::write_node_meta(self.controller_core().ports,
                                                    self.config.data_dir, meta));
@@ -258,6 +263,7 @@ port::Task<std::expected<void, std::string>> Broker::start() {
     if (!self.config.cluster_nodes.empty()) DLOG_CO_TRY(co_await join_cluster());
     for (const auto& core : self.cores) co_await node::on(&home, core.get(), start_shard);
     DLOG_CO_TRY(co_await self.controller->open());
+    if (self.shared.folder.meta.is_taking_over) DLOG_CO_TRY(co_await control::take_over(&home));
     DLOG_CO_TRY(co_await listen());
     DLOG_CO_TRY(co_await enroll());
     if (home.stopping.is_raised())
@@ -337,6 +343,7 @@ port::Task<void> Broker::stop() {
     if (self.cluster != nullptr) co_await self.cluster->stop();
     for (const auto& core : self.cores) co_await node::on(&home, core.get(), stop_shard);
     if (self.cluster != nullptr) co_await self.cluster->stop_journals();
+    co_await control::keep_missed_rescue(&home);
     self.shared.folder.lock.reset();
     self.is_started = false;
     home.ports.log.info("stopped", {{"node", self.config.node_id}});

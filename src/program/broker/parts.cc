@@ -2,10 +2,12 @@
 
 #include <utility>
 
+#include "control/rescues.h"
 #include "coordinators/groups.h"
 #include "coordinators/transactions.h"
 #include "guard/core_guard.h"
 #include "kafka/gateway.h"
+#include "kafka/topic_traffic.h"
 #include "keyrings/keyrings.h"
 #include "ledger/ledgers.h"
 #include "node/core.h"
@@ -18,7 +20,9 @@ namespace dlog::broker {
 
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting) {
     core.parts.add<guard::CoreGuard>(core, guard, encrypting);
+    core.parts.add<kafka::TopicTraffic>(core);
     core.parts.add<kafka::Gateway>(core);
+    core.parts.add<control::Rescues>(core);
     core.parts.add<keyrings::Keyrings>(core);
     core.parts.add<ledger::Ledgers>(core);
     core.parts.add<coordinators::Transactions>(core);

@@ -13,6 +13,8 @@
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/alter_replica_log_dirs.h"
 #include "protocol/messages/alter_user_scram_credentials.h"
+#include "protocol/messages/append_copy.h"
+#include "protocol/messages/append_leaves.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/consumer_group_heartbeat.h"
 #include "protocol/messages/create_acls.h"
@@ -53,6 +55,7 @@
 #include "protocol/messages/offset_for_leader_epoch.h"
 #include "protocol/messages/prove_leaves.h"
 #include "protocol/messages/prove_record.h"
+#include "protocol/messages/rescue_partitions.h"
 #include "protocol/messages/rotate_log_key.h"
 #include "protocol/messages/sync_group.h"
 #include "protocol/messages/txn_offset_commit.h"
@@ -293,6 +296,16 @@ const Case kCases[] = {
      kNoTopic},
     {"ForgetKeys",
      [](Wire* wire) { return ask(wire, protocol::ForgetKeysRequest{.topic = kTopic}); }, kNoTopic},
+    {"AppendCopy",
+     [](Wire* wire) {
+         protocol::AppendCopyRequest request;
+         request.topics.push_back({.name = kTopic, .source = "other", .partitions = {{}}});
+         return ask(wire, std::move(request));
+     },
+     kNoTopic},
+    {"AppendLeaves",
+     [](Wire* wire) { return ask(wire, protocol::AppendLeavesRequest{.topic = kTopic}); },
+     kNoTopic},
     {"TxnOffsetCommit",
      [](Wire* wire) {
          protocol::TxnOffsetCommitRequest request;
@@ -406,6 +419,8 @@ const Case kCases[] = {
     {"DescribeQuorum", [](Wire* wire) { return ask(wire, protocol::DescribeQuorumRequest{}); },
      kNoCluster},
     {"UpdateFeatures", [](Wire* wire) { return ask(wire, protocol::UpdateFeaturesRequest{}); },
+     kNoCluster},
+    {"RescuePartitions", [](Wire* wire) { return ask(wire, protocol::RescuePartitionsRequest{}); },
      kNoCluster},
     {"RotateLogKey", [](Wire* wire) { return ask(wire, protocol::RotateLogKeyRequest{}); },
      kNoCluster},

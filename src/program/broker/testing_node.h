@@ -32,6 +32,10 @@ struct NodeProgram final : sim::Program {
         for (std::uint32_t i = 0; i < host.core_count(); ++i) {
             cores.push_back(host.ports(CoreId(i)));
         }
+        config.restart = [this] {
+            wants_restart = true;
+            node->give_up_start();
+        };
         node = std::make_unique<Broker>(cores, std::move(config));
         host.ports().spawn.spawn(start(*this));
     }
@@ -52,6 +56,7 @@ struct NodeProgram final : sim::Program {
     std::string failure;
     bool has_started = false;
     bool has_stopped = false;
+    bool wants_restart = false;
 };
 
 /// One connection of a test's client.

@@ -5,7 +5,12 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <array>
+#include <cstdio>
+
+#include "base/ascii.h"
 #include "base/result.h"
+#include "base/trim.h"
 #include "base/utf8.h"
 #include "cli/terminal.h"
 
@@ -80,6 +85,19 @@ std::expected<std::string, std::string> ask_secret(std::string_view question) {
     if (is_interrupted) end_by(SIGINT);
     if (typed.empty()) return unexpected("no password was given");
     return typed;
+}
+
+std::expected<void, std::string> confirm(std::string_view question) {
+    if (::isatty(STDIN_FILENO) == 0) {
+        return unexpected("nothing was changed: there is no terminal to ask\n  add --yes to go on");
+    }
+    std::fputs((std::string(question) + " [y/N] ").c_str(), stderr);
+    std::array<char, 64> typed{};
+    if (std::fgets(typed.data(), typed.size(), stdin) != nullptr) {
+        const std::string answer = lower_ascii(trim(std::string_view(typed.data())));
+        if (answer == "y" || answer == "yes") return {};
+    }
+    return unexpected("nothing was changed");
 }
 
 }  // namespace dlog::cli

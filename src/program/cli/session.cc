@@ -123,7 +123,7 @@ int run_session(const Invocation& invocation, SessionBody body, bool stops_in_or
             .statement_timeout = milliseconds(invocation.is_given("timeout-ms") ? *timeout_ms : 0),
             .body = std::move(body)};
     reactor::Reactor reactor({.core_count = 1,
-                              .io_threads = 1,
+                              .io_threads = 4,
                               .compute_threads = 2,
                               .handles_signals = stops_in_order});
     if (stops_in_order) handle_signals(reactor, run);

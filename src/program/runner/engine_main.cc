@@ -18,6 +18,7 @@
 #include <thread>
 #include <vector>
 
+#include "answers/apis.h"
 #include "base/bytes.h"
 #include "base/heap.h"
 #include "channel/start_options.h"
@@ -212,6 +213,7 @@ int main(int count, char** arguments) {
         clients.emplace_back(stream);
         logs.emplace_back(stream + 1, page::slots_in(memory, core));
     }
+    answers::Apis apis(options->engine.memory_bytes);
     runner::QueryThreads queries(options->statements_max);
     runner::Ticker ticker(runner::kShortMost);
     runner::TableFiles files(*engine);
@@ -227,7 +229,8 @@ int main(int count, char** arguments) {
                                        .pages = remote::NodePages(memory),
                                        .engine = *engine,
                                        .threads = queries,
-                                       .ticker = ticker};
+                                       .ticker = ticker,
+                                       .apis = apis};
         cores.emplace_back(home, first_lender + static_cast<int>(core), page::notes_in(notes, core),
                            files, *keeper);
     }

@@ -36,7 +36,7 @@ ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::
               .end_wait = [this] { home_.threads.end_wait(queue_); },
               .give_connection_back = [this] { recall(); }})),
       log_(std::make_shared<remote::RemoteLog>(home.log, number, home.pages, node_)),
-      conversation_(answers::make_conversation(std::move(kind))) {}
+      conversation_(answers::make_conversation(std::move(kind), &home.apis, log_.get())) {}
 
 void ServedSession::advance(std::int64_t topics_version, Buffer input) {
     const std::lock_guard lock(mutex_);

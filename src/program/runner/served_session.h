@@ -35,6 +35,7 @@ struct SessionHome {
     engine::Engine& engine;
     QueryThreads& threads;
     Ticker& ticker;
+    answers::Apis& apis;
 };
 
 /// The thread that serves its core calls it. Statements run on `threads`, one at a time. These

@@ -62,6 +62,10 @@ void Sessions::take(remote::FromNode frame) {
         if (statement) open(http->user, *std::move(statement));
         return;
     }
+    if (const auto* const asked = std::get_if<channel::OpenRequest>(&frame.message)) {
+        // The node keeps the time.
+        return open(asked->user, wire::ApiRequest{channel::request_in(*asked), Duration()});
+    }
     if (std::holds_alternative<channel::AskCopies>(frame.message)) {
         return files_.answer(std::move(frame.payload), [&clients = home_.clients,
                                                         number](std::optional<Buffer> answer) {

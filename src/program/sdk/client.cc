@@ -64,6 +64,14 @@ Result<Client> Client::connect(std::string_view bootstrap, ClientOptions options
     return Client(core->leave());
 }
 
+Result<Client> Client::new_with_observability(ObservabilityConfig config) {
+    Result<Client> client = connect(config.bootstrap.view(), config.options);
+    if (!client) return client;
+    Result<void> observed = client->core_->observe(config);
+    if (!observed) return std::unexpected(std::move(observed).error());
+    return client;
+}
+
 Client::Client(sdk::Core* core)
     : core_(core), single_(sdk::Ref(new sdk::SingleTransactions(core)).leave()) {}
 

@@ -7,6 +7,7 @@
 #include "port/clock.h"
 #include "port/net.h"
 #include "sdk/security.h"
+#include "sdk/span_writer.h"
 
 namespace dlog::sdk {
 
@@ -14,6 +15,9 @@ namespace {
 
 /// About two seconds at the default waits: a loaded cluster takes one to tell of a new topic.
 constexpr int kUnknownTopicTries = 7;
+constexpr std::uint32_t kTracesPerSecondMost = 1'000;
+/// How long the end of a client waits for its last spans to be written.
+constexpr Duration kLastSpansMost = seconds(2);
 
 port::Task<client::Result<void>> say_hello(client::Cluster& cluster) {
     const auto connection = co_await cluster.any_connection();
@@ -73,6 +77,22 @@ Result<Ref<Core>> Core::open(std::string_view bootstrap, const ClientOptions& op
     return core;
 }
 
+Result<void> Core::observe(const ObservabilityConfig& config) {
+    if (config.traces_per_second < 1 || config.traces_per_second > kTracesPerSecondMost) {
+        return std::unexpected(error_of(ErrorKind::kBadRequest,
+                                        "ObservabilityConfig: traces_per_second is 1 to 1,000"));
+    }
+    const Text& service = config.service.view().empty() ? config.options.client_id : config.service;
+    return call<void>([&](client::Cluster& cluster, Instant deadline) {
+        spans_ = std::make_unique<SpanWriter>(cluster, service.view(), config.traces_per_second);
+        return SpanWriter::ensure_topic(&cluster, deadline);
+    });
+}
+
+client::SendTracer* Core::tracer() const {
+    return spans_.get();
+}
+
 bool Core::run(reactor::Reactor::Start start) {
     const std::lock_guard lock(mutex_);
     if (is_closed_) return false;
@@ -112,6 +132,7 @@ port::Task<void> Core::close(Core* core) {
         if (is_over) break;
         co_await port::sleep_for(clock, milliseconds(1));
     }
+    if (core->spans_ != nullptr) co_await core->spans_->finish(clock.now() + kLastSpansMost);
 }
 
 void Core::shut_down() {
@@ -125,6 +146,7 @@ void Core::shut_down() {
     reactor_->stop();
     for (const Ref<Part>& part : parts_) part->abandon();
     parts_.clear();
+    spans_.reset();
     cluster_.reset();
     secured_.reset();
     reactor_.reset();

@@ -26,7 +26,13 @@
 #include "sdk/convert.h"
 #include "sdk/shared.h"
 
+namespace dlog::client {
+class SendTracer;
+}
+
 namespace dlog::sdk {
+
+class SpanWriter;
 
 /// A producer or consumer as its core sees it.
 class Part : public Shared {
@@ -56,6 +62,10 @@ class Core final : public Shared {
                                                 const ClientOptions& options);
     ~Core() override;
     void shut_down();
+    /// Comes before the first producer, whose requests are traced then.
+    [[nodiscard]] Result<void> observe(const ObservabilityConfig& config);
+    /// Null without `observe`.
+    [[nodiscard]] client::SendTracer* tracer() const;
 
     [[nodiscard]] const port::Ports& ports() const { return reactor_->ports(CoreId(0)); }
     /// The client's thread only.
@@ -152,6 +162,7 @@ class Core final : public Shared {
     std::unique_ptr<reactor::Reactor> reactor_;
     std::unique_ptr<client::SecurePorts> secured_;
     std::unique_ptr<client::Cluster> cluster_;
+    std::unique_ptr<SpanWriter> spans_;
     std::vector<IdleSession> idle_sessions_;
     std::thread::id thread_;
     std::mutex mutex_;

@@ -17,8 +17,10 @@ namespace {
 constexpr Duration kAskAgain = seconds(1);
 
 client::ProducerConfig sender_config(const ProducerOptions& options,
-                                     std::string_view transactional_id) {
+                                     std::string_view transactional_id,
+                                     client::SendTracer* tracer) {
     client::ProducerConfig config;
+    config.tracer = tracer;
     config.acks = static_cast<client::Acks>(options.acks);
     config.is_idempotent = options.is_idempotent;
     config.compression = static_cast<codec::Compression>(options.compression);
@@ -89,7 +91,7 @@ ProducerCore::ProducerCore(Ref<Core> core, const ProducerOptions& options,
                                       mix_bits(static_cast<std::uint64_t>(monotonic_now().ns) ^
                                                reinterpret_cast<std::uintptr_t>(this)),
                                       !transactional_id.empty())),
-      sender_(core_->cluster(), sender_config(options, transactional_id), *this) {}
+      sender_(core_->cluster(), sender_config(options, transactional_id, core_->tracer()), *this) {}
 
 Result<Ref<ProducerCore>> ProducerCore::open(const Ref<Core>& core, const ProducerOptions& options,
                                              std::string_view transactional_id) {

@@ -46,6 +46,56 @@ std::vector<ConfigKey> node_keys() {
          .documentation =
              "Names of proxies before `http`, as browsers show them. Without them, only pages of "
              "the node's own names and addresses may ask for what is for users."},
+        {.name = "otlp",
+         .type = KeyType::kBoolean,
+         .default_value = "false",
+         .value_name = "true|false",
+         .documentation = "Opens OpenTelemetry's two ports, `otlp.grpc` and `otlp.http`, for "
+                          "traces, metrics and logs."},
+        {.name = "otlp.grpc",
+         .type = KeyType::kPlace,
+         .default_value = "127.0.0.1:4317",
+         .value_name = "[SCHEME://]HOST:PORT",
+         .documentation = "Where OTLP is taken by gRPC. Setting it opens the port without `otlp`. "
+                          "Schemes and sign-in are those of `http`."},
+        {.name = "otlp.http",
+         .type = KeyType::kPlace,
+         .default_value = "127.0.0.1:4318",
+         .value_name = "[SCHEME://]HOST:PORT",
+         .documentation = "Where OTLP is taken by HTTP, like `otlp.grpc`."},
+        {.name = "telemetry.label.values.max",
+         .type = KeyType::kInteger,
+         .default_value = "10000",
+         .value_name = "N",
+         .documentation = "The most values that one label of one metric may have within an hour. "
+                          "Samples with further values are dropped, and their sender is told.",
+         .minimum = 1},
+        {.name = "telemetry.series.max",
+         .type = KeyType::kInteger,
+         .default_value = "1000000",
+         .value_name = "N",
+         .documentation = "The most series that this node takes samples of within an hour.",
+         .minimum = 1,
+         .maximum = 1'000'000'000},
+        {.name = "telemetry.traces.keep.percent",
+         .type = KeyType::kInteger,
+         .default_value = "100",
+         .value_name = "PERCENT",
+         .documentation = "Below 100, tail sampling keeps all traces with an error or a slow span, "
+                          "and this share of the others.",
+         .maximum = 100},
+        {.name = "telemetry.traces.slow.ms",
+         .type = KeyType::kInteger,
+         .default_value = "1000",
+         .value_name = "N",
+         .documentation = "For tail sampling, a span that takes so long is slow.",
+         .maximum = INT32_MAX},
+        {.name = "telemetry.traces.wait.ms",
+         .type = KeyType::kInteger,
+         .default_value = "30000",
+         .value_name = "N",
+         .documentation = "How long tail sampling lets a span wait for the rest of its trace.",
+         .maximum = 3'600'000},
         {.name = "postgres",
          .type = KeyType::kText,
          .default_value = "127.0.0.1:5432",
@@ -423,7 +473,69 @@ std::vector<ConfigKey> ldap_keys() {
     };
 }
 
-/// DLog's own limits on memory and files.
+std::vector<ConfigKey> observe_keys() {
+    return {
+        {.name = "observe",
+         .type = KeyType::kBoolean,
+         .default_value = "false",
+         .value_name = "true|false",
+         .documentation = "The node writes its own metrics, log lines and spans to dlog_metrics, "
+                          "dlog_logs and dlog_traces."},
+        {.name = "observe.interval.ms",
+         .type = KeyType::kInteger,
+         .default_value = "15000",
+         .value_name = "MS",
+         .documentation = "The time between two samples of each of its metrics.",
+         .minimum = 1'000,
+         .maximum = 240'000},
+        {.name = "observe.traces",
+         .type = KeyType::kInteger,
+         .default_value = "2",
+         .value_name = "N",
+         .documentation = "How many traces each core keeps in a second, of each kind: failed, slow "
+                          "and random requests. Clients may have ten times as many followed. 0 for "
+                          "no traces.",
+         .maximum = 100},
+        {.name = "observe.verification",
+         .type = KeyType::kBoolean,
+         .default_value = "false",
+         .value_name = "true|false",
+         .documentation = "If those three topics are not there yet, it makes them with "
+                          "`verification=true`, so that their records can be proven."},
+    };
+}
+
+std::vector<ConfigKey> alert_keys() {
+    return {
+        {.name = "alerts.rules",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "FILE,...",
+         .documentation = "Files of alerting and recording rules in Prometheus' format; `builtin` "
+                          "for DLog's rules about itself. They are loaded again when they change."},
+        {.name = "alerts.alertmanager",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "URL,...",
+         .documentation = "Alertmanagers that get the alerts."},
+        {.name = "alerts.webhook",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "URL,...",
+         .documentation = "Webhooks that get the alerts, in Alertmanager's format."},
+        {.name = "alerts.external.labels",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "NAME=VALUE,...",
+         .documentation = "Labels that are added to the alerts that are sent."},
+        {.name = "alerts.external.url",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "URL",
+         .documentation = "Where people reach the HTTP port, for the links in alerts."},
+    };
+}
+
 std::vector<ConfigKey> sql_keys() {
     return {
         {.name = "sql.columns.bytes",
@@ -439,7 +551,8 @@ std::vector<ConfigKey> sql_keys() {
          .type = KeyType::kInteger,
          .default_value = "5",
          .value_name = "PERCENT",
-         .documentation = "The share of one core that a process of SQL uses to make column files.",
+         .documentation = "The share of one core that a process of SQL uses to make column files. "
+                          "While a port of OTLP is open, the default is 50.",
          .minimum = 1,
          .maximum = 100},
         {.name = "sql.memory.bytes",
@@ -473,6 +586,7 @@ std::vector<ConfigKey> sql_keys() {
     };
 }
 
+/// DLog's own limits on memory and files.
 std::vector<ConfigKey> limit_keys() {
     return {
         {.name = "tail.bytes",
@@ -526,7 +640,7 @@ ConfigKey broker_key(const node::BrokerSetting& setting) {
 std::vector<ConfigKey> make_keys() {
     std::vector<ConfigKey> keys = node_keys();
     for (auto& more : {listener_keys(), sign_in_keys(), ldap_keys(), cluster_keys(), proof_keys(),
-                       sql_keys(), limit_keys()}) {
+                       sql_keys(), observe_keys(), alert_keys(), limit_keys()}) {
         keys.insert(keys.end(), more.begin(), more.end());
     }
     for (const node::BrokerSetting& setting : node::broker_settings()) {

@@ -8,6 +8,8 @@
 #include "base/testing_files.h"
 #include "broker/testing_node.h"
 #include "control/cluster_metrics.h"
+#include "observe/topic_metrics.h"
+#include "otlp/counts.h"
 #include "server/config_keys.h"
 #include "server/process_metrics.h"
 #include "sql/engine_service.h"
@@ -78,9 +80,11 @@ TEST_CASE("docs/operations.md has the table of all metrics as they are") {
     const dlog::sql::EngineService service(node.program().node->cores(), {}, {});
     dlog::node::MetricSums sql;
     service.measure(dlog::CoreId(0), sql);
-    check_part("metrics", metrics_table(node.metrics() + sql.text() +
+    check_part("metrics", metrics_table(node.metrics() + sql.text() + dlog::otlp::Counts().text() +
                                         dlog::control::render_cluster_metrics({}) +
-                                        dlog::server::process_metrics_text()));
+                                        dlog::server::process_metrics_text() +
+                                        dlog::observe::render_disk_metrics({}) +
+                                        dlog::observe::render_topic_metrics({}, {})));
 }
 
 TEST_CASE("docs/architecture.md shows a part of a node as it is in the source") {

@@ -5,15 +5,15 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <cstdlib>
 #include <filesystem>
-#include <memory>
 #include <string_view>
 #include <system_error>
 
 #include "channel/start_options.h"
 #include "node/engine_folders.h"
 #include "page/layout.h"
+#include "server/own_program.h"
+#include "server/telemetry_settings.h"
 #include "sql/engine_host.h"
 
 namespace dlog::server {
@@ -31,18 +31,19 @@ constexpr const char* kSpill = "/sql-spill";
 constexpr const char* kTables = "/sql-tables";
 constexpr std::chrono::hours kUnusedMost(7 * 24);
 
-std::string folder_of_program() {
-    const std::unique_ptr<char, decltype(&std::free)> real(::realpath("/proc/self/exe", nullptr),
-                                                           &std::free);
-    const std::string program = real ? real.get() : "";
-    return program.substr(0, program.rfind('/'));
-}
-
 std::string find_program() {
-    const std::string folder = folder_of_program();
+    const std::string folder = program_folder();
     const std::string installed = folder + "/../lib/dlog/" + std::string(kProgram);
     return ::access(installed.c_str(), X_OK) == 0 ? installed
                                                   : folder + "/" + std::string(kProgram);
+}
+
+/// The usual default keeps up with only some thousand spans a second.
+std::uint32_t columns_cpu_percent(const Config& config) {
+    constexpr std::string_view kKey = "sql.columns.cpu.percent";
+    constexpr std::uint32_t kForTelemetry = 50;
+    if (config.source(kKey) == ConfigSource::kDefault && opens_otlp(config)) return kForTelemetry;
+    return static_cast<std::uint32_t>(config.integer(kKey));
 }
 
 }  // namespace
@@ -67,8 +68,7 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
                    .serves_always = rights.empty()},
         // DuckDB may take as much again for lists and texts.
         .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes,
-        .columns_cpu_percent =
-            static_cast<std::uint32_t>(config.integer("sql.columns.cpu.percent")),
+        .columns_cpu_percent = columns_cpu_percent(config),
         .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count)};
     return {.program = find_program(),

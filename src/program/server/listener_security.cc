@@ -98,8 +98,8 @@ ConfigResult<void> check_openness(const Config& config, std::span<const node::Li
 }
 
 ConfigResult<std::optional<web::Gateway::Config>> make_http_config(
-    const Config& config, std::span<const node::Listener> listeners) {
-    auto listener = parse_listener(config.text("http"));
+    const Config& config, std::span<const node::Listener> listeners, std::string_view key) {
+    auto listener = parse_listener(config.text(key));
     if (!listener) return std::nullopt;
     listener->name = "HTTP";
     std::vector<std::string> origins = parts_of(config.text("http.allowed.hosts"));

@@ -31,8 +31,9 @@ namespace dlog::server {
 [[nodiscard]] ConfigResult<void> check_openness(const Config& config,
                                                 std::span<const node::Listener> listeners);
 
-/// Where and how HTTP is served; nothing for `http=off`. `listeners` are those for Kafka's clients.
+/// Where and how HTTP is served, by the setting `key`; nothing if that is `off`. `listeners` are
+/// those for Kafka's clients.
 [[nodiscard]] ConfigResult<std::optional<web::Gateway::Config>> make_http_config(
-    const Config& config, std::span<const node::Listener> listeners);
+    const Config& config, std::span<const node::Listener> listeners, std::string_view key = "http");
 
 }  // namespace dlog::server

@@ -101,7 +101,8 @@ std::string format_log_line(LogFormat format, std::int64_t unix_ms, LogLevel lev
 /// The state that the sink and its writer thread share. The thread keeps it alive: when a reader
 /// never reads, the sink's destructor gives up waiting and leaves the thread behind.
 struct FileLogSink::Shared {
-    Shared(int fd_to_use, LogFormat format_to_use) : fd(fd_to_use), format(format_to_use) {}
+    Shared(int fd_to_use, LogFormat format_to_use, std::shared_ptr<LogSink> copy_to_use)
+        : fd(fd_to_use), format(format_to_use), copy(std::move(copy_to_use)) {}
 
     void run() {
         std::unique_lock lock(mutex);
@@ -134,6 +135,7 @@ struct FileLogSink::Shared {
 
     /// Under the lock.
     void append(LogLevel level, std::string_view message, std::span<const LogField> fields) {
+        if (copy != nullptr) copy->write(level, message, fields);
         const std::int64_t now = unix_ms_now();
         const std::string line = format_log_line(format, now, level, message, fields);
         if (pending.size() + line.size() > kBufferBytesMax) {
@@ -160,6 +162,7 @@ struct FileLogSink::Shared {
 
     const int fd;
     const LogFormat format;
+    const std::shared_ptr<LogSink> copy;
     std::mutex mutex;
     std::condition_variable filled;
     std::condition_variable drained;
@@ -170,8 +173,9 @@ struct FileLogSink::Shared {
     bool is_done = false;
 };
 
-FileLogSink::FileLogSink(int fd, LogFormat format, LogLevel least_level)
-    : least_level_(least_level), shared_(std::make_shared<Shared>(fd, format)) {
+FileLogSink::FileLogSink(int fd, LogFormat format, LogLevel least_level,
+                         std::shared_ptr<LogSink> copy)
+    : least_level_(least_level), shared_(std::make_shared<Shared>(fd, format, std::move(copy))) {
     // The thread inherits this mask: signals are for the loops.
     sigset_t all;
     sigset_t before;

@@ -27,7 +27,9 @@ class FileLogSink final : public LogSink {
   public:
     static constexpr std::size_t kBufferBytesMax = 1 << 20;
 
-    FileLogSink(int fd, LogFormat format, LogLevel least_level);
+    /// `copy` may be null. It gets each line too, and the counts of repeated lines in their place.
+    FileLogSink(int fd, LogFormat format, LogLevel least_level,
+                std::shared_ptr<LogSink> copy = nullptr);
     /// Writes what is buffered, waiting at most one second for a reader that is slow.
     ~FileLogSink() override;
 

@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "alerts/service.h"
 #include "base/assert.h"
 #include "base/heap.h"
 #include "base/log.h"
@@ -27,19 +28,25 @@
 #include "console/console.h"
 #include "kafka/inner_audit.h"
 #include "kafka/inner_fetch.h"
+#include "observe/topic_metrics.h"
+#include "otlp/service.h"
 #include "port/disk.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "reactor/reactor.h"
+#include "server/alert_settings.h"
 #include "server/engine_command.h"
 #include "server/listener_security.h"
 #include "server/listeners.h"
 #include "server/log_sink.h"
 #include "server/node_config.h"
+#include "server/own_telemetry.h"
 #include "server/peer_security.h"
 #include "server/process_metrics.h"
+#include "server/service_manager.h"
 #include "server/sign_in.h"
+#include "server/telemetry_settings.h"
 #include "sql/engine_service.h"
 #include "tls/credentials.h"
 #include "tls/secure_net.h"
@@ -126,6 +133,9 @@ struct Security {
     /// For PostgreSQL's clients, and for HTTP's, if there are such.
     std::optional<node::Listener> postgres;
     std::optional<web::Gateway::Config> http;
+    std::vector<otlp::Port> otlp;
+    /// With the passwords of receivers, and the authorities that they are checked by.
+    alerts::Settings alerts;
 };
 
 /// The addresses of all listeners but the owner's, with commas. Listeners that ask more of clients
@@ -169,7 +179,7 @@ sql::InnerAccess inner_access(broker::Broker& node) {
 class Server {
   public:
     Server(std::vector<port::Ports> cores, node::NodeConfig config, Security security,
-           sql::EngineRunner sql)
+           sql::EngineRunner sql, const Config& settings, std::shared_ptr<observe::LogTap> log_tap)
         : cores_(std::move(cores)),
           security_(std::move(security)),
           peer_nets_(make_secure_nets(cores_, security_.peers.credentials,
@@ -180,7 +190,12 @@ class Server {
           node_(cores_, std::move(config),
                 {.peers = pointers_to(peer_nets_), .encrypting = pointers_to(client_nets_)}),
           sql_(node_.cores(), inner_access(node_), std::move(sql)),
+          telemetry_(*node_.cores()[0], make_otlp_config(settings), security_.otlp,
+                     [this] { return node_.is_ready(); }),
+          alerts_(*node_.cores()[0], sql_, telemetry_.store(), std::move(security_.alerts)),
           console_(*node_.cores()[0], process_cpu_time),
+          observer_(make_observer(settings, std::move(log_tap), *node_.cores()[0],
+                                  telemetry_.store(), [this] { return all_metrics_text(); })),
           http_(*node_.cores()[0], routes(), [this] { return node_.is_ready(); }) {}
 
     /// The reason in words when it cannot start.
@@ -191,13 +206,18 @@ class Server {
             cores_[0].spawn.spawn(keep_token_keys(renewals_.enter(), cores_.data(), &stopping_,
                                                   tokens_, security_.token_keys));
         }
+        DLOG_CO_TRY(co_await alerts_.load());
         DLOG_CO_TRY(co_await start_http());
+        DLOG_CO_TRY(co_await telemetry_.listen());
         DLOG_CO_TRY(co_await node_.start());
         const auto postgres = co_await node_.serve_sql(&sql_, security_.postgres);
         if (postgres) postgres_text_ = postgres->text();
         cores_[0].spawn.spawn(sql_.clean_up());
         sql_.keep_topics();
+        telemetry_.start();
+        alerts_.start();
         if (security_.http) console_.start();
+        if (observer_ != nullptr) observer_->start();
         co_return std::expected<void, std::string>();
     }
 
@@ -205,9 +225,13 @@ class Server {
 
     port::Task<void> stop() {
         stopping_.raise();
+        alerts_.interrupt();
         sql_.interrupt();
+        if (observer_ != nullptr) co_await observer_->finish();
         co_await node_.stop();
         co_await http_.stop();
+        co_await alerts_.stop();
+        co_await telemetry_.stop();
         co_await sql_.stop();
         while (renewals_.held() > 0) co_await renewals_.left().wait();
     }
@@ -217,22 +241,40 @@ class Server {
     [[nodiscard]] std::string http() const {
         return security_.http ? security_.http->listener.listen.text() : "off";
     }
+    [[nodiscard]] const otlp::Service& telemetry() const { return telemetry_; }
     [[nodiscard]] const std::string& postgres() const { return postgres_text_; }
 
   private:
     std::vector<web::Route> routes() {
         node::Core& home = *node_.cores()[0];
-        std::vector<web::Route> all = web::routes(home, sql_, iceberg_folder(home.config.data_dir),
-                                                  {.is_ready = [this] { return node_.is_ready(); },
-                                                   .metrics = [this] { return metrics_text(); }});
+        std::vector<web::Route> all =
+            web::routes(home, sql_, iceberg_folder(home.config.data_dir),
+                        {.is_ready = [this] { return node_.is_ready(); },
+                         .metrics = [this] { return metrics_text(); },
+                         .topic_metrics = std::bind_front(&Server::topic_metrics_text, this)});
+        std::ranges::move(telemetry_.routes(), std::back_inserter(all));
+        std::ranges::move(alerts_.routes(), std::back_inserter(all));
         std::ranges::move(console_.routes(), std::back_inserter(all));
         return all;
     }
 
     port::Task<std::string> metrics_text() {
         std::string text = process_metrics_text();
-        if (node_.is_ready()) text = co_await node_.metrics_text() + text;
+        if (node_.is_ready()) text += co_await observe::disk_metrics_text(node_.cores()[0]);
+        // The node may have begun to stop meanwhile.
+        if (node_.is_ready())
+            text = co_await node_.metrics_text() + telemetry_.metrics_text() + text;
         co_return text;
+    }
+
+    port::Task<std::string> topic_metrics_text(access::Caller caller) {
+        return observe::topic_metrics_text(
+            node_.cores()[0], [this] { return console_.look(); }, std::move(caller));
+    }
+
+    port::Task<std::string> all_metrics_text() {
+        const std::string named = co_await topic_metrics_text(otlp::Store::node_caller());
+        co_return co_await metrics_text() + named;
     }
 
     void keep_fresh(const tls::CredentialsPtr& credentials, std::string what) {
@@ -263,7 +305,10 @@ class Server {
     const std::shared_ptr<node::TokenTrust> tokens_;
     broker::Broker node_;
     sql::EngineService sql_;
+    otlp::Service telemetry_;
+    alerts::Service alerts_;
     console::Console console_;
+    const std::unique_ptr<observe::Observer> observer_;  ///< null without `observe`
     web::Gateway http_;
 };
 
@@ -276,10 +321,12 @@ struct Running {
                    .handles_signals = true}) {}
 
     LogSink& log;
+    std::shared_ptr<observe::LogTap> log_tap;  ///< has copies of the lines; may be null
     reactor::Reactor reactor;
     std::unique_ptr<Server> server;  // made and destroyed on core 0
     bool is_started = false;
     bool is_to_stop = false;  ///< by a signal, which may come during the start
+    bool is_to_restart = false;
 };
 
 void handle_signals(Running& running) {
@@ -291,6 +338,7 @@ void handle_signals(Running& running) {
             ::_exit(128 + signal);
         }
         running.log.info("stopping", {{"signal", std::string("SIG") + ::sigabbrev_np(signal)}});
+        notify_service_manager("STOPPING=1\nSTATUS=stopping");
         running.is_to_stop = true;
         if (running.server != nullptr) running.server->give_up_start();
         running.reactor.request_stop();
@@ -318,10 +366,21 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
     sql::EngineRunner sql = engine_runner(running->reactor, *config);
     const std::string data_dir = node_config.data_dir;
     const NodeId node_id = node_config.node_id;
-    running->server = std::make_unique<Server>(std::move(cores), std::move(node_config),
-                                               std::move(security), std::move(sql));
+    node_config.restart = [running] {
+        running->is_to_restart = true;
+        running->server->give_up_start();
+        running->reactor.request_stop();
+    };
+    running->server =
+        std::make_unique<Server>(std::move(cores), std::move(node_config), std::move(security),
+                                 std::move(sql), *config, running->log_tap);
+    if (running->is_to_stop) running->server->give_up_start();
+    // A node of a cluster may wait for the others for ever. The machine's start must not wait too.
+    if (config->is_set("cluster.nodes")) {
+        notify_service_manager("READY=1\nSTATUS=joining the cluster");
+    }
     const auto started = co_await running->server->start();
-    if (!started && running->is_to_stop) {
+    if (!started && (running->is_to_stop || running->is_to_restart)) {
         running->log.info(started.error());
         co_return;
     }
@@ -331,6 +390,7 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
         co_return;
     }
     running->is_started = true;
+    notify_service_manager("READY=1\nSTATUS=ready");
     const std::vector<node::Listener>& listeners = running->server->listeners();
     running->log.info("ready",
                       {{"node", node_id},
@@ -338,6 +398,8 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
                        {"advertise", addresses_text(listeners, &node::Listener::advertised)},
                        {"http", running->server->http()},
                        {"postgres", running->server->postgres()},
+                       {"otlp_grpc", running->server->telemetry().address(0)},
+                       {"otlp_http", running->server->telemetry().address(1)},
                        {"data", data_dir},
                        {"cores", running->reactor.core_count()},
                        {"pid", ::getpid()},
@@ -353,7 +415,12 @@ ConfigResult<Security> make_security(const Config& config, std::vector<node::Lis
     Security security;
     DLOG_TRY_ASSIGN(security.postgres, make_postgres_listener(config, listeners));
     DLOG_TRY_ASSIGN(security.http, make_http_config(config, listeners));
+    DLOG_TRY_ASSIGN(security.otlp, make_otlp_ports(config, listeners));
+    DLOG_TRY_ASSIGN(security.alerts, make_alert_settings(config));
     // Listeners that encrypt need a certificate too.
+    for (const otlp::Port& port : security.otlp) {
+        if (port.config) listeners.push_back(port.config->listener);
+    }
     if (security.postgres) listeners.push_back(*security.postgres);
     if (security.http) listeners.push_back(security.http->listener);
     DLOG_TRY_ASSIGN(security.peers, make_peer_security(config));
@@ -361,9 +428,8 @@ ConfigResult<Security> make_security(const Config& config, std::vector<node::Lis
     return security;
 }
 
-}  // namespace
-
-ServeOutcome serve(const Config& config) {
+/// Returns nothing if the node is to start again.
+std::optional<ServeOutcome> serve_once(const Config& config) {
     const Instant began = monotonic_now();
     auto node_config = make_node_config(config);
     if (!node_config) {
@@ -393,10 +459,12 @@ ServeOutcome serve(const Config& config) {
     }
     const LogFormat format =
         config.text("log.format") == "json" ? LogFormat::kJson : LogFormat::kText;
-    FileLogSink log(STDERR_FILENO, format, level_of(config.text("log.level")));
+    const auto log_tap = make_log_tap(config);
+    FileLogSink log(STDERR_FILENO, format, level_of(config.text("log.level")), log_tap);
     for (const std::string& warning : config.warnings) log.warn(warning);
     keep_freed_memory();
     Running running(config, log);
+    running.log_tap = log_tap;
     fit_into_file_limit(*node_config, config, running.reactor.core_count(), log);
     handle_signals(running);
     running.reactor.run_and_wait(CoreId{0}, [&](port::Ports&) {
@@ -406,9 +474,18 @@ ServeOutcome serve(const Config& config) {
     running.reactor.wait();
     running.reactor.run_and_wait(CoreId{0}, [&](port::Ports&) { return stop_on_core(&running); });
     running.reactor.stop();
+    if (running.is_to_restart && !running.is_to_stop) return std::nullopt;
     if (!running.is_started && !running.is_to_stop) return ServeOutcome::kFailed;
     log.info("stopped");
     return ServeOutcome::kStopped;
+}
+
+}  // namespace
+
+ServeOutcome serve(const Config& config) {
+    while (true) {
+        if (const auto outcome = serve_once(config)) return *outcome;
+    }
 }
 
 std::string pid_of_running_node(const std::string& folder) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/hex.h"
 #include "base/log.h"
 #include "base/random_bytes.h"
 #include "control/cluster_side.h"
@@ -37,6 +38,8 @@ namespace {
 constexpr std::size_t kKeyringBytesMost = std::size_t{100} << 20;
 /// A forgotten key adds no more bytes than this to a keyring. The first one adds the most.
 constexpr std::size_t kForgottenKeyBytes = 1'200;
+/// A keyring's file holds 1,000 trees. Each node may still begin one of its own.
+constexpr std::size_t kImportedTreesMost = 500;
 /// A node that takes longer to answer counts as one that does not.
 constexpr Duration kPatience = seconds(5);
 constexpr Duration kTryAgain = milliseconds(50);
@@ -55,6 +58,11 @@ constexpr std::string_view kTooFewNodes =
 
 ForgetReply refusal(ErrorCode code, std::string_view text) {
     return {.code = code, .message = std::string(text), .pending = {}};
+}
+
+CopiedKeyring too_few_nodes() {
+    return {.code = ErrorCode::kNotEnoughReplicas,
+            .message = "More than half of the cluster's nodes have to answer."};
 }
 
 std::string_view text_of_failure(ErrorCode code) {
@@ -509,6 +517,71 @@ Task<void> KeyringStore::follow(KeyringStore* self) {
             if (is_same) self->up_to_date_.insert(node);
         }
     }
+}
+
+// Copying.
+
+Task<CopiedKeyring> KeyringStore::export_keyring(TopicId topic, std::string known_version,
+                                                 Instant deadline) {
+    const EntryPtr entry = entry_of(topic);
+    if (entry == nullptr || !co_await agree(topic, deadline)) co_return too_few_nodes();
+    CopiedKeyring copied{.version = hex(ByteView(entry->on_disk.digest))};
+    if (copied.version == known_version) co_return copied;
+    const Keyring keyring = entry->on_disk.keyring;
+    co_await core_.ports.spawn.offload([&] { copied.bytes = keyring.encode(); });
+    co_return copied;
+}
+
+/// A topic that was restored under another name has the trees of its original, which may have
+/// forgotten keys since the backup.
+Task<bool> KeyringStore::forget_as_others(Keyring* keyring, TopicId topic, Instant deadline) {
+    const std::vector<std::uint64_t> trees = keyring->tree_ids();
+    std::vector<EntryPtr> relatives;
+    for (const auto& [id, other] : entries_) {
+        const std::vector<std::uint64_t> theirs = other->keyring.tree_ids();
+        if (id != topic && std::ranges::find_first_of(theirs, trees) != theirs.end()) {
+            relatives.push_back(other);
+        }
+    }
+    for (const EntryPtr& other : relatives) {
+        if (!co_await agree(other->topic, deadline) && !other->is_gone) co_return false;
+        const Keyring shared = other->keyring.without(other->keyring.without(trees).tree_ids());
+        co_await core_.ports.spawn.offload([&] { keyring->merge(shared); });
+    }
+    co_return true;
+}
+
+Task<CopiedKeyring> KeyringStore::import_keyring(TopicId topic, ByteView bytes, Instant deadline) {
+    const EntryPtr entry = entry_of(topic);
+    if (entry == nullptr) co_return too_few_nodes();
+    std::expected<Keyring, std::string> other;
+    co_await core_.ports.spawn.offload([&] { other = Keyring::decode(bytes); });
+    if (!other) {
+        co_return CopiedKeyring{ErrorCode::kInvalidRequest,
+                                "The keyring is damaged: " + other.error() + "."};
+    }
+    if (!co_await forget_as_others(&*other, topic, deadline)) co_return too_few_nodes();
+    // Merging many keys takes a while, so it is tried out first on another thread.
+    Keyring merged = entry->keyring;
+    Snapshot incoming{.keyring = *std::move(other), .changes = {}};
+    co_await core_.ports.spawn.offload([&] {
+        merged.merge(incoming.keyring);
+        incoming.summarize();
+    });
+    if (merged.size_bytes() > kKeyringBytesMost || merged.tree_ids().size() > kImportedTreesMost) {
+        co_return CopiedKeyring{ErrorCode::kInvalidRequest, "The keyring would be too large."};
+    }
+    if (entry->keyring.merge(incoming.keyring.without(entry->keyring.tree_ids()))) ++entry->changes;
+    if (!co_await take_over(entry, {}, incoming.changes.view())) {
+        co_return CopiedKeyring{ErrorCode::kInvalidRequest, "The keyring has too many changes."};
+    }
+    if (!co_await save(entry)) {
+        co_return CopiedKeyring{ErrorCode::kKafkaStorageError,
+                                std::string(text_of_failure(ErrorCode::kKafkaStorageError))};
+    }
+    if (!co_await agree(topic, deadline)) co_return too_few_nodes();
+    const Answers answers = co_await spread_destruction(entry, deadline);
+    co_return answers.are_most() ? CopiedKeyring{} : too_few_nodes();
 }
 
 // Keeping.

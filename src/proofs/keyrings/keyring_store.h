@@ -44,6 +44,14 @@ struct ForgetReply {
     std::vector<NodeId> pending;
 };
 
+/// The outcome of an export or an import.
+struct CopiedKeyring {
+    protocol::ErrorCode code = protocol::ErrorCode::kNone;
+    std::string message = {};
+    std::string version = {};
+    std::vector<std::uint8_t> bytes = {};
+};
+
 /// Belongs to the controller's core.
 class KeyringStore {
   public:
@@ -63,6 +71,13 @@ class KeyringStore {
     /// later is lost. After an error the values may be there or not; to forget again ends it.
     [[nodiscard]] port::Task<ForgetReply> forget(TopicId topic, std::vector<std::string> keys,
                                                  Instant deadline);
+    /// Returns the keyring that most nodes agree on; without its bytes if it has `known_version`.
+    [[nodiscard]] port::Task<CopiedKeyring> export_keyring(TopicId topic, std::string known_version,
+                                                           Instant deadline);
+    /// Merges a keyring from outside into that of a copy, which no node encrypts for. Returns when
+    /// most nodes have the result. `bytes` outlive the call.
+    [[nodiscard]] port::Task<CopiedKeyring> import_keyring(TopicId topic, ByteView bytes,
+                                                           Instant deadline);
     /// Another node's KeyringCall. Returns nothing to refuse.
     [[nodiscard]] port::Task<std::optional<Buffer>> answer(Buffer question);
     /// The topic is gone, and its keys with it.
@@ -130,6 +145,10 @@ class KeyringStore {
     [[nodiscard]] static bool end_use(Entry& entry);
     /// Like `install`, while the keyring is written.
     [[nodiscard]] port::Task<void> install_again(EntryPtr entry);
+    /// Destroys in `keyring` what other topics here have destroyed of the same trees. Returns false
+    /// if most nodes did not answer.
+    [[nodiscard]] port::Task<bool> forget_as_others(sealing::Keyring* keyring, TopicId topic,
+                                                    Instant deadline);
     void start_following();
     /// Compares keyrings with every node that is new or was away.
     static port::Task<void> follow(KeyringStore* self);

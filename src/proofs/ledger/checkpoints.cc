@@ -13,6 +13,7 @@
 #include "ledger/ledgers.h"
 #include "ledger/outside_witnesses.h"
 #include "ledger/signed_file.h"
+#include "metadata/copy_origin.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "proof/checkpoint.h"
@@ -67,11 +68,11 @@ Task<std::expected<Countersignatures, CountersignFailure>> have_signed(node::Cor
 Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
     port::Clock& clock = core.ports.clock;
     const Instant deadline = clock.now() + kPatience;
-    const std::string origin = origin_of(core.shared.folder.meta.cluster_id, ledger->log()->key());
     while (true) {
+        const std::string origin = origin_of(core, ledger->log()->key());
         // Replicas refuse another key than the newest, which this node may hear of later.
         DLOG_CO_TRY_ASSIGN(const proof::SignerKey signer, signer_for(core, origin));
-        DLOG_CO_TRY_ASSIGN(const KeyChainPtr chain, core.part<Ledgers>().keys().get());
+        DLOG_CO_TRY_ASSIGN(const KeyChainPtr chain, core.part<Ledgers>().keys().get(origin));
         const proof::TreeHead head = ledger->head();
         DLOG_CO_TRY_ASSIGN(proof::Note note, sign_alone(core, *ledger, head, signer));
         auto others = co_await have_signed(&core, ledger, note.to_text(), head);
@@ -130,6 +131,20 @@ std::string origin_of(std::string_view cluster_id, const partition::PartitionKey
            std::to_string(partition.partition.value) + "/" + hex(partition.topic_id.high >> 32, 8);
 }
 
+std::string origin_of(const node::Core& core, const partition::PartitionKey& partition) {
+    const std::string& own = core.shared.folder.meta.cluster_id;
+    const node::TopicView* const topic = core.view->find(partition.topic_id);
+    const auto first = topic == nullptr || topic->is_internal
+                           ? std::nullopt
+                           : metadata::copy_origin_of(partition.topic, topic->topic->configs);
+    const bool has_key = first && (first->cluster_id == own ||
+                                   core.view->state().adopted_keys().contains(first->cluster_id));
+    if (!has_key) return origin_of(own, partition);
+    partition::PartitionKey original = partition;
+    original.topic_id = first->topic_id;
+    return origin_of(first->cluster_id, original);
+}
+
 void sign_for_file(node::Core& core, const LedgerPtr& ledger) {
     SignedHeads& heads = ledger->signed_heads();
     if (heads.round != nullptr) return;
@@ -143,9 +158,9 @@ void sign_last(const node::Core& core, Ledger& ledger) {
     const SignedHeadPtr newest = ledger.signed_heads().newest;
     const bool is_news = head.size > 0 && (newest == nullptr || newest->head.size < head.size);
     if (!is_news || core.view == nullptr) return;
-    const auto signer =
-        signer_for(core, origin_of(core.shared.folder.meta.cluster_id, ledger.log()->key()));
-    const auto chain = core.part<Ledgers>().keys().get();
+    const std::string origin = origin_of(core, ledger.log()->key());
+    const auto signer = signer_for(core, origin);
+    const auto chain = core.part<Ledgers>().keys().get(origin);
     if (!signer || !chain) return;
     const auto note = sign_alone(core, ledger, head, *signer);
     if (note) {
@@ -164,7 +179,8 @@ Task<Result<SignedHeadPtr>> make_checkpoint(node::Core& core, LedgerPtr ledger, 
             DLOG_CO_TRY(co_await ledger->reach(last, deadline));
         }
         if (ledger->has_parted()) co_return unexpected(ledger->fault());
-        DLOG_CO_TRY_ASSIGN(const KeyChainPtr chain, core.part<Ledgers>().keys().get());
+        DLOG_CO_TRY_ASSIGN(const KeyChainPtr chain,
+                           core.part<Ledgers>().keys().get(origin_of(core, ledger->log()->key())));
         if (heads.newest != nullptr && heads.newest->head.size >= size &&
             heads.newest->chain == chain && clock.now() < heads.newest->signed_at + kServesFor) {
             co_return heads.newest;

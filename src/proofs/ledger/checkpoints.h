@@ -19,6 +19,11 @@ namespace dlog::ledger {
 [[nodiscard]] std::string origin_of(std::string_view cluster_id,
                                     const partition::PartitionKey& partition);
 
+/// The name under which this node signs for the partition. A copy has the name of its original
+/// (`mirror.origin`) if this cluster has the key of the original's cluster.
+[[nodiscard]] std::string origin_of(const node::Core& core,
+                                    const partition::PartitionKey& partition);
+
 /// A recent checkpoint of a tree that has `size` leaves at least; waits until they are committed.
 /// Where other nodes have replicas, a quorum has signed it too.
 [[nodiscard]] port::Task<Result<SignedHeadPtr>> make_checkpoint(node::Core& core, LedgerPtr ledger,

@@ -57,8 +57,8 @@ Task<CountersignAnswer> sign_here(node::Core& core, LedgerPtr ledger, std::strin
         return CountersignAnswer{.signed_size =
                                      static_cast<std::int64_t>(heads.countersigned_size)};
     };
-    const auto log_key =
-        signer_for(core, origin_of(core.shared.folder.meta.cluster_id, ledger->log()->key()));
+    const std::string origin = origin_of(core, ledger->log()->key());
+    const auto log_key = signer_for(core, origin);
     if (!log_key) co_return refusal();
     const auto opened = proof::open_checkpoint(
         checkpoint,
@@ -93,7 +93,7 @@ Task<CountersignAnswer> sign_here(node::Core& core, LedgerPtr ledger, std::strin
     proof::Note note{.text = opened->checkpoint.text(), .signatures = {}};
     note.sign(**key, core.ports.clock.wall_now());
     // Beside the tree the log's own signature is needed too.
-    const auto chain = core.part<Ledgers>().keys().get();
+    const auto chain = core.part<Ledgers>().keys().get(origin);
     if (auto kept = proof::parse_note(checkpoint); kept && chain && head.size > 0) {
         kept->signatures.push_back(note.signatures.front());
         ledger->keep_signed(signed_file_text(std::array{log_key->verifier(), (*key)->verifier()},

@@ -28,6 +28,7 @@ constexpr std::size_t kPermits = 16;
 constexpr std::size_t kOpenFiles = 1024;
 /// After a crash the hashes since the last save are made again.
 constexpr Duration kSaveInterval = seconds(5);
+constexpr Duration kAskSoon = milliseconds(20);
 constexpr Duration kTryAgain = seconds(1);
 constexpr Duration kTryLater = seconds(60);
 /// Thousands of trees are opened together, and few of them grow.
@@ -91,10 +92,7 @@ Task<void> Ledger::follow(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*
             self->look_soon();
             save_at = clock.now() + kSaveInterval;
         } else if (std::cmp_less(self->tree_.size(), self->log_->high_watermark().value)) {
-            const auto grown = co_await self->grow();
-            self->note_fault(grown ? std::string() : grown.error());
-            const Duration pause = self->began_too_late() ? kTryLater : kTryAgain;
-            if (!grown) co_await self->log_->progress().wait_until(clock, clock.now() + pause);
+            co_await self->grow_or_pause();
         } else {
             co_await self->log_->progress().wait_until(clock, is_dirty ? save_at : kNever);
         }
@@ -106,6 +104,17 @@ Task<void> Ledger::follow(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*
     self->log_->keep_from(Offset(INT64_MAX));
     self->grown_.notify_all();
     self->looked_.notify_all();
+}
+
+Task<void> Ledger::grow_or_pause() {
+    const auto grown = co_await grow();
+    // It is no fault if a copy lacks leaves: they come after its records.
+    const bool is_in_gap = !grown && gap_at_ == next_offset() && is_copy();
+    note_fault(grown || is_in_gap ? std::string() : grown.error());
+    gap_pause_ = is_in_gap ? std::clamp(gap_pause_ * 2, kAskSoon, kTryAgain) : Duration{};
+    if (grown || (is_in_gap && !awaits_leaves())) co_return;
+    const Duration pause = is_in_gap ? gap_pause_ : began_too_late() ? kTryLater : kTryAgain;
+    co_await log_->progress().wait_until(core_.ports.clock, core_.ports.clock.now() + pause);
 }
 
 /// The files of a node that has stopped tell of all records that were acknowledged.
@@ -193,9 +202,10 @@ Task<Result<void>> Ledger::grow() {
     auto leaves = co_await next_leaves();
     if (!leaves) {
         // Records that cannot be hashed are not kept for the tree: a damaged disk would fill up.
-        log_->keep_from(Offset(INT64_MAX));
+        if (gap_at_ != next_offset() || !is_copy()) log_->keep_from(Offset(INT64_MAX));
         co_return unexpected(std::move(leaves).error());
     }
+    gap_at_ = kNoOffset;
     if (wanted_) {
         // Adding the last missing leaf ends the rebuilding.
         DLOG_ASSERT(tree_.size() < wanted_->size(), tree_.size(), wanted_->size());
@@ -204,15 +214,18 @@ Task<Result<void>> Ledger::grow() {
     }
     DLOG_CO_TRY(co_await add(*std::move(leaves)));
     if (wanted_ && tree_.size() == wanted_->size()) end_anew();
+    if (!offered_.is_empty() && offered_.end() <= next_offset()) offered_ = {};
     grown_.notify_all();
     co_await port::yield(core_.ports.spawn);
     co_return {};
 }
 
 Task<Result<std::vector<proof::Hash>>> Ledger::next_leaves() {
-    const Offset next(static_cast<std::int64_t>(tree_.size()));
+    const Offset next = next_offset();
+    gap_at_ = kNoOffset;
     DLOG_CO_TRY_ASSIGN(leaves::BatchLeaves found, co_await read_next());
     if (found.leaves.empty() && found.gap_end > next) {
+        if (is_copy()) co_return co_await find_copied(found.gap_end);
         co_return co_await find_deleted(found.gap_end);
     }
     if (found.leaves.empty()) {
@@ -223,13 +236,17 @@ Task<Result<std::vector<proof::Hash>>> Ledger::next_leaves() {
 
 Task<Result<leaves::BatchLeaves>> Ledger::read_next() {
     const Semaphore::Permit permit = co_await resources_.permits.take();
-    const Offset next(static_cast<std::int64_t>(tree_.size()));
+    const Offset next = next_offset();
     if (next < log_->log_start_offset())
         co_return leaves::BatchLeaves{.gap_end = log_->log_start_offset()};
     const auto bytes =
         co_await log_->read_records({.from = next, .max_bytes = kTurnBytes, .at_least_one = true});
     if (!bytes) co_return unexpected(std::string(partition::error_name(bytes.error())));
     // The core's own scratch serves: nothing waits here.
+    if (!offered_.is_empty()) {
+        co_return leaves::hash_with_deleted(bytes->view(), next, offered_, resources_.hasher,
+                                            core_.scratch);
+    }
     co_return leaves::hash_records(hashing_, bytes->view(), next, resources_.hasher, core_.scratch);
 }
 
@@ -305,6 +322,11 @@ Task<Result<void>> Ledger::reach(Offset offset, Instant deadline) {
         if (!fault_.empty()) co_return unexpected(fault_);
         if (is_stopping_) co_return unexpected(std::string("the partition is closed"));
         if (!co_await grown_.wait_until(core_.ports.clock, deadline)) {
+            if (awaits_leaves()) {
+                co_return unexpected(
+                    "the copy waits for the hashes of deleted records, from offset " +
+                    std::to_string(gap_at_.value) + " on");
+            }
             co_return unexpected("the record at offset " + std::to_string(offset.value) +
                                  " is not committed yet");
         }

@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "leaves/batch_leaves.h"
+#include "leaves/deleted_leaves.h"
 #include "ledger/semaphore.h"
 #include "ledger/signed_head.h"
 #include "ledger/tree_files.h"
@@ -93,6 +94,15 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     /// The hashes of these leaves, one after the other, as they lie on the disk.
     [[nodiscard]] port::Task<Result<Buffer>> leaves(proof::LeafRange range);
 
+    // For a copy, whose source had deleted some records: copied_leaves.cc.
+
+    /// The tree takes from these the leaves of missing records. They replace an earlier offer.
+    void offer(leaves::DeletedLeaves leaves);
+    /// Returns when the tree has all leaves before `end`, or waits for one that was not offered.
+    [[nodiscard]] port::Task<Result<void>> reach_or_await(Offset end, Instant deadline);
+    /// Returns when the tree up to `head` is on stable storage here, and most replicas have it.
+    [[nodiscard]] port::Task<Result<void>> keep_on_most(proof::TreeHead head, Instant deadline);
+
   private:
     static port::Task<void> follow(std::shared_ptr<Ledger> self, port::Gate::Hold hold);
     // watch.cc
@@ -106,6 +116,10 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     void sign();
     [[nodiscard]] port::Task<void> save_signed();
     void look_soon();
+    // copied_leaves.cc
+    [[nodiscard]] bool is_copy() const;
+    [[nodiscard]] bool awaits_leaves() const;
+    [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> find_copied(Offset end);
 
     struct Part {
         proof::Hash root{};
@@ -113,7 +127,11 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     };
     [[nodiscard]] port::Task<Result<Part>> find_part(proof::LeafRange part, proof::TreeHead tree);
     [[nodiscard]] bool is_over() const { return is_stopping_ || has_parted_ || log_->is_closed(); }
+    [[nodiscard]] Offset next_offset() const {
+        return Offset(static_cast<std::int64_t>(tree_.size()));
+    }
     [[nodiscard]] port::Task<void> open();
+    [[nodiscard]] port::Task<void> grow_or_pause();
     [[nodiscard]] port::Task<void> catch_up();
     [[nodiscard]] port::Task<Result<void>> grow();
     [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> next_leaves();
@@ -137,6 +155,11 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     std::uint64_t saved_size_ = 0;
     /// While the files are made anew: what the tree was, and has to become again.
     std::optional<proof::Frontier> wanted_;
+    leaves::DeletedLeaves offered_;
+    /// The offset at which the tree of a copy has just met a missing record.
+    Offset gap_at_ = kNoOffset;
+    /// The pause before other replicas are asked for that leaf again.
+    Duration gap_pause_;
     port::Notifier grown_;
     port::Notifier saved_;
     SignedHeads signed_heads_;

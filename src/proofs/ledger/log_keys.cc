@@ -32,10 +32,29 @@ Result<proof::SignerKey> first_signer(const metadata::State& state, std::string_
                                           as_bytes(std::string_view("the key of logs, 1"))));
 }
 
+/// Returns null if the name does not begin with the id of a cluster whose key was adopted.
+const metadata::AdoptedKeys::value_type* find_adopted(const metadata::State& state,
+                                                      std::string_view name) {
+    const auto found = state.adopted_keys().find(name.substr(0, name.find('/')));
+    return found == state.adopted_keys().end() ? nullptr : &*found;
+}
+
+Result<KeyChainPtr> make_chain(const proof::VerifierKey& first, const metadata::LogKeys* keys) {
+    proof::KeyChain chain(first);
+    for (std::size_t i = 0; keys != nullptr && i < keys->notes.size(); ++i) {
+        const auto added = chain.add(keys->notes[i]);
+        if (!added) return unexpected("a key of the logs is damaged: " + added.error().reason);
+    }
+    return std::make_shared<const proof::KeyChain>(std::move(chain));
+}
+
 }  // namespace
 
 Result<proof::SignerKey> signer_for(const node::Core& core, std::string_view name) {
     const metadata::State& state = core.view->state();
+    if (const auto* const adopted = find_adopted(state, name)) {
+        return make_signer(name, as_bytes(adopted->second->keys.seed));
+    }
     const metadata::LogKeysPtr& keys = state.log_keys();
     return keys == nullptr ? first_signer(state, name) : make_signer(name, as_bytes(keys->seed));
 }
@@ -53,20 +72,23 @@ Result<metadata::RotateLogKey> draw_log_key(const node::Core& core) {
         .note = proof::sign_key_rotation(before, after, core.ports.clock.wall_now())};
 }
 
-Result<KeyChainPtr> LogKeyChain::get() {
+Result<KeyChainPtr> LogKeyChain::get(std::string_view name) {
     const metadata::State& state = core_.view->state();
+    if (const auto* const adopted = find_adopted(state, name)) {
+        const auto& [cluster_id, key] = *adopted;
+        Adopted& known = adopted_[cluster_id];
+        if (known.key == key) return known.chain;
+        const auto first = proof::VerifierKey::parse(key->first_key);
+        if (!first) return unexpected("a key of the logs is damaged: " + first.error().reason);
+        DLOG_TRY_ASSIGN(known.chain, make_chain(*first, &key->keys));
+        known.key = key;
+        return known.chain;
+    }
     if (chain_ != nullptr && keys_ == state.log_keys()) return chain_;
     DLOG_TRY_ASSIGN(const proof::SignerKey first,
                     first_signer(state, core_.shared.folder.meta.cluster_id));
-    proof::KeyChain chain(first.verifier());
-    if (state.log_keys() != nullptr) {
-        for (const std::string& note : state.log_keys()->notes) {
-            const auto added = chain.add(note);
-            if (!added) return unexpected("a key of the logs is damaged: " + added.error().reason);
-        }
-    }
+    DLOG_TRY_ASSIGN(chain_, make_chain(first.verifier(), state.log_keys().get()));
     keys_ = state.log_keys();
-    chain_ = std::make_shared<const proof::KeyChain>(std::move(chain));
     return chain_;
 }
 

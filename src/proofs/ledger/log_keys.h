@@ -2,6 +2,8 @@
 /// they are in the cluster's metadata.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,7 +20,8 @@ struct Core;
 namespace dlog::ledger {
 
 /// The key that signs now. Fails until the cluster has one. `name` is a log's origin, or the
-/// cluster's id for the key that stands for all of them.
+/// cluster's id for the key that stands for all of them. It may name a cluster whose key this one
+/// has adopted.
 [[nodiscard]] Result<proof::SignerKey> signer_for(const node::Core& core, std::string_view name);
 
 /// Draws the next key, and signs for it with the present one and the other way round. It counts
@@ -32,13 +35,21 @@ class LogKeyChain {
     LogKeyChain(const LogKeyChain&) = delete;
     LogKeyChain& operator=(const LogKeyChain&) = delete;
 
-    /// The pointer is the same as before if no key has come since.
-    [[nodiscard]] Result<KeyChainPtr> get();
+    /// Returns the chain of the key that `signer_for(name)` returns. The pointer is the same as
+    /// before if no key has come since.
+    [[nodiscard]] Result<KeyChainPtr> get(std::string_view name);
 
   private:
+    struct Adopted {
+        std::shared_ptr<const metadata::AdoptedKey> key;
+        KeyChainPtr chain;
+    };
+
     const node::Core& core_;
     metadata::LogKeysPtr keys_;
     KeyChainPtr chain_;
+    /// By the id of the cluster.
+    std::map<std::string, Adopted, std::less<>> adopted_;
 };
 
 }  // namespace dlog::ledger

@@ -28,12 +28,22 @@ namespace {
 
 constexpr Duration kPatience = seconds(5);
 
+/// The id of the last rescue that the replica here has adopted. On the partition's core.
+std::int64_t rescue_of(const node::Core& core, TopicId topic, PartitionId partition) {
+    if (core.shared.cluster == nullptr) return 0;
+    const auto replica = core.shared.cluster->at(core.id()).replicas().find({topic, partition});
+    return replica == nullptr ? 0 : replica->group().rescue().value;
+}
+
 /// On the partition's core.
 Task<std::optional<Buffer>> read_here(node::Core& core, TreeCall call) {
     const LedgerPtr ledger = core.part<Ledgers>().find(call.topic_id, PartitionId(call.partition));
     const auto first = static_cast<std::uint64_t>(call.first);
     const auto end = static_cast<std::uint64_t>(call.end);
     if (ledger == nullptr || ledger->has_parted() || ledger->head().size < end) {
+        co_return std::nullopt;
+    }
+    if (call.rescue != rescue_of(core, call.topic_id, PartitionId(call.partition))) {
         co_return std::nullopt;
     }
     const auto head = co_await ledger->head_at(end);
@@ -59,6 +69,7 @@ Task<std::optional<TreePiece>> ask_for_tree(node::Core& core, NodeId node,
     call.partition = partition.partition.value;
     call.first = static_cast<std::int64_t>(leaves.begin);
     call.end = static_cast<std::int64_t>(leaves.end);
+    call.rescue = rescue_of(core, partition.topic_id, partition.partition);
     const auto answer = co_await core.cluster_side->ask(node, replicas::kTreeCall,
                                                         replicas::encode_body(std::move(call)),
                                                         core.ports.clock.now() + kPatience);

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "ledger/checkpoints.h"
 #include "ledger/ledgers.h"
 #include "node/core.h"
 #include "port/clock.h"
@@ -72,8 +73,8 @@ Reason take_signature(Round& round, const proof::VerifierKey& key, std::string_v
 }
 
 /// DLog's witnesses go over to a new key of the log if the one before vouches for it.
-Task<bool> tell_keys(node::Core* core, const OutsideWitnesses::Place* place) {
-    const auto chain = core->part<Ledgers>().keys().get();
+Task<bool> tell_keys(node::Core* core, LedgerPtr ledger, const OutsideWitnesses::Place* place) {
+    const auto chain = core->part<Ledgers>().keys().get(origin_of(*core, ledger->log()->key()));
     if (!chain || (*chain)->rotations().empty()) co_return false;
     const auto answer = co_await core->config.proofs.poster->post(
         &core->ports, place->url + "/add-keys", (*chain)->text(), kPatience);
@@ -110,7 +111,7 @@ Task<Reason> ask_until_signed(node::Core* core, LedgerPtr ledger, Round* round,
             continue;
         }
         if (answer->status == 403 && !std::exchange(has_told_keys, true) &&
-            co_await tell_keys(core, place)) {
+            co_await tell_keys(core, ledger, place)) {
             continue;
         }
         if (answer->status == 409 || answer->status == 422) {

@@ -54,6 +54,7 @@ Result<void> check_secret(const partition::PartitionKey& partition, const record
     const auto known = metadata::decode_record(record.value.value_or(ByteView()));
     const bool is_secret = !known || std::holds_alternative<metadata::SecretRecord>(*known) ||
                            std::holds_alternative<metadata::LogKeyRecord>(*known) ||
+                           std::holds_alternative<metadata::AdoptedKeyRecord>(*known) ||
                            std::holds_alternative<metadata::ScramCredentialRecord>(*known);
     if (!is_secret) return {};
     return unexpected("the record at offset " + std::to_string(record.offset.value) +

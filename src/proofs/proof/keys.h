@@ -70,6 +70,8 @@ class SignerKey {
     [[nodiscard]] static Result<SignerKey> parse(std::string_view text);
     /// A secret.
     [[nodiscard]] std::string text() const;
+    /// A secret.
+    [[nodiscard]] ByteView seed() const { return seed_; }
 
     [[nodiscard]] const VerifierKey& verifier() const { return verifier_; }
     [[nodiscard]] digest::Bytes sign(std::string_view message) const;

@@ -1,10 +1,13 @@
 #include "answers/conversation.h"
 
 #include <atomic>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <variant>
 
+#include "answers/api_conversation.h"
+#include "answers/apis.h"
 #include "answers/backend.h"
 #include "answers/body_writer.h"
 #include "answers/node_statements.h"
@@ -153,7 +156,13 @@ class HttpConversation final : public Conversation {
 
 }  // namespace
 
-std::unique_ptr<Conversation> make_conversation(wire::SessionKind kind) {
+std::unique_ptr<Conversation> make_conversation(wire::SessionKind kind, Apis* apis,
+                                                engine::Log* log) {
+    if (auto* const asked = std::get_if<wire::ApiRequest>(&kind)) {
+        DLOG_ASSERT(apis != nullptr && log != nullptr);
+        return make_api_conversation(std::move(asked->request),
+                                     std::bind_front(&Apis::answer, apis, std::ref(*log)));
+    }
     if (auto* const client = std::get_if<wire::PostgresClient>(&kind)) {
         return std::make_unique<PostgresConversation>(std::move(*client));
     }

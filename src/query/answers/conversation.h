@@ -26,6 +26,11 @@ class Conversation {
     virtual void close(engine::Session& session) = 0;
 };
 
-[[nodiscard]] std::unique_ptr<Conversation> make_conversation(wire::SessionKind kind);
+class Apis;
+
+/// `apis` and the session's `log` outlive the conversation. Only a `wire::ApiRequest` needs them.
+[[nodiscard]] std::unique_ptr<Conversation> make_conversation(wire::SessionKind kind,
+                                                              Apis* apis = nullptr,
+                                                              engine::Log* log = nullptr);
 
 }  // namespace dlog::answers

@@ -20,10 +20,10 @@
 namespace dlog::channel {
 
 /// The messages from the node to the engine.
-using ToEngine =
-    std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession, AskCopies, Failed,
-                 Done, Truth, TopicList, RangeList, OffsetList, Batches, CopyPiece, Recall,
-                 Appended, LockList, SessionList, RoleList, RightList, WarningList, AskActivity>;
+using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession,
+                              AskCopies, Failed, Done, Truth, TopicList, RangeList, OffsetList,
+                              Batches, CopyPiece, Recall, Appended, LockList, SessionList, RoleList,
+                              RightList, WarningList, AskActivity, OpenRequest>;
 /// The messages from the engine to the node.
 using ToNode =
     std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,

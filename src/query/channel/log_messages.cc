@@ -78,6 +78,7 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->partition_count = message.partition_count;
     topic->is_internal = message.is_internal;
     topic->id = message.id;
+    topic->origin_id = message.origin_id;
     topic->model = message.model;
     topic->is_readable = message.is_readable;
     topic->history_ms = message.history_ms;

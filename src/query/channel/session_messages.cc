@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "base/bytes.h"
+
 namespace dlog::channel {
 
 namespace {
@@ -56,6 +58,23 @@ OpenStatement to_message(std::string user, const wire::HttpStatement& statement)
     return message;
 }
 
+OpenRequest to_message(std::string user, const api::Request& request) {
+    OpenRequest message;
+    message.user = std::move(user);
+    message.path = request.path;
+    for (const auto& [name, value] : request.parameters)
+        message.parameters.push_back({as_bytes(name), as_bytes(value)});
+    message.now_ms = request.now.ms;
+    return message;
+}
+
+api::Request request_in(const OpenRequest& message) {
+    api::Request request{.path = message.path, .now = Timestamp{message.now_ms}};
+    for (const auto& [name, value] : message.parameters)
+        request.parameters.emplace_back(as_text(name), as_text(value));
+    return request;
+}
+
 wire::PostgresClient client_in(const OpenPostgres& message) {
     wire::PostgresClient client;
     for (const auto& [name, value] : message.parameters)
@@ -86,6 +105,7 @@ Piece to_message(const wire::Answer& answer) {
     message.next = static_cast<std::int8_t>(answer.next);
     message.is_in_transaction = answer.is_in_transaction;
     message.statement_timeout_ms = answer.statement_timeout.ms();
+    message.http_status = static_cast<std::int16_t>(answer.http_status);
     if (answer.changed_rows) message.changed_rows = static_cast<std::int64_t>(*answer.changed_rows);
     if (!answer.pause) return message;
     message.pause_ms = answer.pause->least_ms;
@@ -97,10 +117,12 @@ Piece to_message(const wire::Answer& answer) {
 std::optional<wire::Answer> answer_in(const Piece& message, Buffer bytes) {
     const auto next = value_of(message.next, wire::Next::kEnd);
     if (!next || !is_time(message.statement_timeout_ms)) return std::nullopt;
+    if (message.http_status < 200 || message.http_status > 599) return std::nullopt;
     wire::Answer answer{.bytes = std::move(bytes),
                         .next = *next,
                         .is_in_transaction = message.is_in_transaction,
-                        .statement_timeout = milliseconds(message.statement_timeout_ms)};
+                        .statement_timeout = milliseconds(message.statement_timeout_ms),
+                        .http_status = message.http_status};
     if (message.changed_rows >= 0) {
         answer.changed_rows = static_cast<std::uint64_t>(message.changed_rows);
     }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "api/request.h"
 #include "base/buffer.h"
 #include "channel/messages/sessions.h"
 #include "wire/frames.h"
@@ -13,7 +14,10 @@ namespace dlog::channel {
 [[nodiscard]] OpenPostgres to_message(std::string user, const wire::PostgresClient& client);
 /// The frame carries the statement's text.
 [[nodiscard]] OpenStatement to_message(std::string user, const wire::HttpStatement& statement);
+/// The message views `request`.
+[[nodiscard]] OpenRequest to_message(std::string user, const api::Request& request);
 
+[[nodiscard]] api::Request request_in(const OpenRequest& message);
 [[nodiscard]] wire::PostgresClient client_in(const OpenPostgres& message);
 /// Returns nothing for a format that does not exist.
 [[nodiscard]] std::optional<wire::HttpStatement> statement_in(const OpenStatement& message,

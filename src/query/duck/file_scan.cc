@@ -24,6 +24,22 @@ using Offsets = std::vector<std::int64_t>;
 constexpr std::size_t kFoundMost = 256;
 /// The record of a row costs less than its row group does, unless several rows share that.
 constexpr std::size_t kFetchedMost = 8;
+/// Rows within so many offsets mostly share a batch, and cost as much as one does.
+constexpr std::int64_t kBatchOffsets = 512;
+
+/// The cost of a row group grows with the columns that are read, and that of a batch does not. So
+/// the spans of a trace come from their records.
+bool are_records_cheaper(const Offsets& found, std::size_t column_count) {
+    if (found.size() <= kFetchedMost) return true;
+    std::size_t batch_count = 0;
+    std::int64_t batch_end = 0;
+    for (const std::int64_t offset : found) {
+        if (offset < batch_end) continue;
+        ++batch_count;
+        batch_end = offset + kBatchOffsets;
+    }
+    return column_count >= kFetchedMost && batch_count <= column_count;
+}
 
 void append_offsets(duckdb::DataChunk& rows, Offsets& offsets) {
     duckdb::Vector& vector = rows.data[0];
@@ -143,7 +159,7 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
     auto scan = std::make_unique<FileScan>();
     const std::optional<Offsets> found = find_sorted(store, request, files);
     scan->is_narrowed_ = found.has_value();
-    if (found && found->size() <= kFetchedMost) {
+    if (found && are_records_cheaper(*found, request.sources.size())) {
         for (const std::int64_t offset : *found)
             if (offsets.overlaps({offset, offset + 1})) scan->found_.push_back(offset);
         return scan;

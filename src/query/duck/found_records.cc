@@ -1,6 +1,7 @@
 #include "duck/found_records.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "base/assert.h"
@@ -99,7 +100,54 @@ class FoundCursor : public engine::Cursor {
     std::unique_ptr<engine::Cursor> run_;
 };
 
+class IdCursor : public engine::Cursor {
+  public:
+    IdCursor(std::unique_ptr<engine::Cursor> all, std::string id,
+             std::atomic<std::int64_t>& skipped_count)
+        : all_(std::move(all)), id_(std::move(id)), skipped_count_(skipped_count) {
+        DLOG_ASSERT(is_plain_id(id_), id_);
+    }
+
+    engine::Result<engine::RecordsPtr> next() override {
+        for (;;) {
+            DLOG_TRY_ASSIGN(engine::RecordsPtr records, all_->next());
+            if (!records) return records;
+            std::vector<engine::Record> found;
+            for (const engine::Record& record : records->all()) {
+                if (may_have_id(record.value)) found.push_back(record);
+            }
+            if (found.size() == records->all().size()) return records;
+            skipped_count_ += std::ssize(records->all()) - std::ssize(found);
+            if (!found.empty()) return std::make_shared<CopiedRecords>(std::move(found));
+        }
+    }
+
+  private:
+    [[nodiscard]] bool may_have_id(std::string_view json) const {
+        if (json.size() < id_.size()) return false;
+        return ::memmem(json.data(), json.size(), id_.data(), id_.size()) != nullptr ||
+               json.contains("\\u");
+    }
+
+    const std::unique_ptr<engine::Cursor> all_;
+    const std::string id_;
+    std::atomic<std::int64_t>& skipped_count_;
+};
+
 }  // namespace
+
+bool is_plain_id(std::string_view text) {
+    constexpr std::size_t kSizeLeast = 16;
+    // A number can be written in several ways.
+    const bool may_be_number = text.find_first_not_of("0123456789e-") == text.npos;
+    return text.size() >= kSizeLeast && !may_be_number &&
+           text.find_first_not_of("0123456789abcdef-") == text.npos;
+}
+
+std::unique_ptr<engine::Cursor> keep_with_id(std::unique_ptr<engine::Cursor> all, std::string id,
+                                             std::atomic<std::int64_t>& skipped_count) {
+    return std::make_unique<IdCursor>(std::move(all), std::move(id), skipped_count);
+}
 
 std::unique_ptr<engine::Cursor> read_found(engine::Log& log, engine::Scan scan,
                                            std::vector<std::int64_t> offsets) {

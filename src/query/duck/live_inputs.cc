@@ -25,7 +25,7 @@ LiveInputs::LiveInputs(LiveSession& session, const LivePlan& plan, live::Progres
     auto all = value_or_raise(session.log().ranges(plan.inputs));
     for (std::size_t i = 0; i < all.size(); ++i) {
         const engine::TopicPtr& topic = plan.inputs[i];
-        inputs_[topic->id] = {.topic = topic, .ranges = std::move(all[i]), .from = {}};
+        inputs_[topic->first_id()] = {.topic = topic, .ranges = std::move(all[i]), .from = {}};
     }
     std::erase_if(progress.inputs,
                   [&](const auto& entry) { return !inputs_.contains(entry.first); });
@@ -85,7 +85,7 @@ void LiveInputs::pin(std::int64_t records_most) {
 }
 
 const LiveInputs::Input& LiveInputs::input_of(std::size_t source) const {
-    return inputs_.at(plan_.sources.at(source).topic->id);
+    return inputs_.at(plan_.sources.at(source).topic->first_id());
 }
 
 bool LiveInputs::has_new(const Input& input) {
@@ -120,7 +120,7 @@ std::vector<engine::Pause::Watched> LiveInputs::watched() const {
 
 std::vector<live::TimeIndex>& LiveInputs::times(std::size_t source) {
     const Input& input = input_of(source);
-    auto& indexes = progress_.times[input.topic->id + '.' + std::to_string(source)];
+    auto& indexes = progress_.times[input.topic->first_id() + '.' + std::to_string(source)];
     indexes.resize(input.ranges.size());
     return indexes;
 }

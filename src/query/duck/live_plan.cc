@@ -351,13 +351,20 @@ class Planning {
 
     void note_inputs(const std::vector<engine::TopicPtr>& topics) {
         std::string described = live::definition_text(plan_.definition);
+        // The copy of a view may be ahead of the copies of its inputs, so it is computed anew. A
+        // view with windows goes on instead, or it would lose those whose records are deleted.
+        const bool follows_copies = plan_.window && plan_.way != Way::kWhole;
         for (const engine::TopicPtr& topic : topics) {
+            for (const engine::TopicPtr& other : plan_.inputs)
+                if (other->id != topic->id && other->first_id() == topic->first_id())
+                    refuse("two inputs of the query have the same mirror.origin");
             plan_.named.push_back({.topic = topic->name});
             if (topic->view.empty())
                 plan_.inputs.push_back(topic);
             else
                 plan_.named.back().view_hash = hex(hash_of(topic->view)).substr(0, 32);
-            described += '\n' + topic->id + '\t' + topic->secrecy + '\t' + topic->view;
+            described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
+                         topic->secrecy + '\t' + topic->view;
             // Windows ignore unused columns, because a rebuild would lose their deleted records.
             for (const engine::Field& field : topic->fields)
                 if (!plan_.clock || field.is_key ||

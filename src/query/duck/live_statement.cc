@@ -94,7 +94,7 @@ class Reports final : public engine::Rows {
         const std::string text = note();
         std::vector<std::string> cells;
         for (const TopicPtr& input : view_.plan().inputs) {
-            const auto covered = view_.progress().inputs.find(input->id);
+            const auto covered = view_.progress().inputs.find(input->first_id());
             if (covered == view_.progress().inputs.end()) return;
             for (std::size_t i = 0; i < covered->second.size(); ++i)
                 cells.insert(cells.end(), {input->name, std::to_string(i),

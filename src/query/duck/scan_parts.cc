@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <duckdb/planner/filter/constant_filter.hpp>
+
 #include "base/assert.h"
 #include "duck/column_layout.h"
 #include "duck/errors.h"
@@ -43,6 +45,22 @@ std::vector<DeclaredColumn> declared_columns(const LogTable& table) {
 bool is_damage(const std::exception& thrown) {
     const auto type = duckdb::ErrorData(thrown).Type();
     return type != duckdb::ExceptionType::INTERRUPT && type != duckdb::ExceptionType::OUT_OF_MEMORY;
+}
+
+/// The id that a declared column of text must be equal to; empty if there is none.
+std::string wanted_id(const ScanRequest& request) {
+    for (std::size_t place = 0; place < request.sources.size(); ++place) {
+        const duckdb::TableFilter* const filter = request.filter_at(place);
+        if (request.sources[place] < Source::kField || filter == nullptr ||
+            request.types[place] != duckdb::LogicalType::VARCHAR ||
+            filter->filter_type != duckdb::TableFilterType::CONSTANT_COMPARISON)
+            continue;
+        const auto& comparison = filter->Cast<duckdb::ConstantFilter>();
+        if (comparison.comparison_type != duckdb::ExpressionType::COMPARE_EQUAL) continue;
+        std::string text = comparison.constant.ToString();
+        if (is_plain_id(text)) return text;
+    }
+    return {};
 }
 
 }  // namespace
@@ -216,8 +234,11 @@ bool ScanParts::Worker::take_work() {
         step_ = static_cast<duckdb::idx_t>((piece.range.first - range.first) / kPieceSize);
         if (!is_known_unread(data, piece, parts_.needs_))
             piece_ = {piece.range.first, piece.range.end};
-        records_.open(piece.partition, open_piece(parts_.log_, data, piece, parts_.needs_),
-                      data.timestamps);
+        auto cursor = open_piece(parts_.log_, data, piece, parts_.needs_);
+        // No index has these records yet, and to parse them costs more than to search their bytes.
+        if (std::string id = wanted_id(parts_.request_); !id.empty())
+            cursor = keep_with_id(std::move(cursor), std::move(id), parts_.record_count_);
+        records_.open(piece.partition, std::move(cursor), data.timestamps);
         has_records_ = true;
         return true;
     }

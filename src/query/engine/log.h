@@ -82,7 +82,11 @@ struct Topic {
     std::string comments = {};
     std::string sequence = {};
     Live live = {};
+    /// The id of the topic of which this one was made as a copy; empty for other topics.
+    std::string origin_id = {};
 
+    /// The id by which live queries remember how far they have read the topic.
+    [[nodiscard]] const std::string& first_id() const { return origin_id.empty() ? id : origin_id; }
     [[nodiscard]] bool is_live() const { return !live.query.empty(); }
     /// It is keyed, but no column is part of the key.
     [[nodiscard]] bool is_materialized() const { return is_live() && model == "table"; }

@@ -48,8 +48,11 @@ class BatchRecords final : public engine::Records {
   private:
     record::Result<void> add(ByteView batch, const engine::Scan& scan,
                              record::ReaderScratch& scratch) {
+        // A fetch for a few records brings many more batches, which need not be decompressed.
+        DLOG_TRY_ASSIGN(const record::BatchHeader header, record::read_batch_header(batch));
+        if (header.next_offset().value <= scan.range.first) return {};
+        if (header.base_offset.value >= scan.range.end) return {};
         DLOG_TRY_ASSIGN(record::BatchReader reader, record::BatchReader::open(batch, scratch));
-        if (reader.header().next_offset().value <= scan.range.first) return {};
         record::Record record;
         for (;;) {
             DLOG_TRY_ASSIGN(const bool has_record, reader.next(record));

@@ -95,6 +95,10 @@ void EngineSession::begin(Buffer input) {
     (void)lane_->link().send({.session = number_}, message, payload_of(std::move(input)));
 }
 
+void EngineSession::limit_time(Duration limit) {
+    deadline_ = lane_->core().ports.clock.now() + limit;
+}
+
 port::Task<wire::Answer> EngineSession::advance(Buffer input) {
     const std::shared_ptr<EngineSession> self = shared_from_this();
     for (;;) {
@@ -115,7 +119,14 @@ port::Task<wire::Answer> EngineSession::next_piece(Buffer input) {
     // It may have been opened behind the end.
     if (lane_->link().has_ended()) lose_engine();
     if (!is_advancing_ && !loss_) begin(std::move(input));
-    while (is_advancing_ && !answer_ && !has_lost_engine_) (void)co_await changed_.wait();
+    const auto is_owed = [this] { return is_advancing_ && !answer_ && !has_lost_engine_; };
+    const Instant deadline = std::exchange(deadline_, kNever);
+    while (deadline != kNever && is_owed()) {
+        if (co_await changed_.wait_until(lane_->core().ports.clock, deadline)) continue;
+        interrupt(wire::Interrupt::kTimedOut);
+        break;
+    }
+    while (is_owed()) (void)co_await changed_.wait();
     is_advancing_ = false;
     if (!answer_ || (loss_ && !has_untold_commit_)) co_return last_answer();
     // The client has to learn what became of its commit, whatever else has happened.
@@ -312,14 +323,18 @@ std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& l
     const channel::Address address{.session = number};
     const std::string& user = rights.caller().principal.name;
     const auto* const client = std::get_if<wire::PostgresClient>(&kind);
+    const auto* const asked = std::get_if<wire::ApiRequest>(&kind);
     if (client != nullptr) {
         (void)link.send(address, channel::to_message(user, *client));
+    } else if (asked != nullptr) {
+        (void)link.send(address, channel::to_message(user, asked->request));
     } else {
         const auto& statement = std::get<wire::HttpStatement>(kind);
         (void)link.send(address, channel::to_message(user, statement),
                         payload_of(Buffer::copy_of(as_bytes(statement.text))));
     }
     const auto session = std::make_shared<EngineSession>(lane, number, rights, client);
+    if (asked != nullptr) session->limit_time(asked->time_limit);
     lane->add(number, session);
     lane->keeper().offer(rights);
     // The rules may have changed while the engine started.

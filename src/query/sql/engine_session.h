@@ -43,6 +43,8 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     [[nodiscard]] Buffer take_notifications();
     [[nodiscard]] bool may_rest() const { return node_.is_listening() || node_.holds_locks(); }
     void set_addresses(engine::Addresses addresses) { info_.addresses = std::move(addresses); }
+    /// Interrupts the first piece of the answer if it is not there after this time.
+    void limit_time(Duration limit);
     /// The engine has gone before it did anything for the session, so that another one may begin.
     [[nodiscard]] bool is_lost_unused() const {
         return has_lost_engine_ && !has_asked_ && !interrupt_ && !lane_->is_stopping();
@@ -91,6 +93,7 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     port::Notifier changed_;
     port::Notifier* watcher_ = nullptr;
     std::optional<wire::Answer> answer_;
+    Instant deadline_ = kNever;  ///< of `limit_time`
     /// The engine owes a piece, or has the connection.
     bool is_advancing_ = false;
     /// The last piece has asked for it. An interrupt ends it.

@@ -60,7 +60,7 @@ std::optional<engine::Error> KeeperCalls::refusal_of(const channel::ToNode& mess
     const auto* const read = std::get_if<channel::ReadOn>(&message);
     if (read == nullptr) return std::nullopt;
     // On a node without rules, the owner shares its engine with users who may not read the audit.
-    if (read->topic == metadata::kAuditTopicName) return not_allowed("read", read->topic);
+    if (metadata::is_for_super_users(read->topic)) return not_allowed("read", read->topic);
     last_cursor_ = std::max(last_cursor_, read->cursor);
     if (read->cursor > last_lost_cursor_) return std::nullopt;
     // It would begin anew, and bring its records twice.

@@ -21,6 +21,7 @@
 #include "keyrings/keyrings.h"
 #include "metadata/client_quotas.h"
 #include "metadata/column_settings.h"
+#include "metadata/copy_origin.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "port/clock.h"
@@ -73,7 +74,7 @@ bool NodeLog::may(Operation operation, std::string_view topic) const {
     const access::Rules& rules = core_.view->state().rules();
     const access::Policy& policy = core_.config.access;
     const access::Caller& caller = rights_.caller();
-    if (topic == metadata::kAuditTopicName) {
+    if (metadata::is_for_super_users(topic)) {
         const access::Reason reason = rules.without_rules(policy, caller);
         return operation != Operation::kWrite &&
                (reason == access::Reason::kOwner || reason == access::Reason::kSuperUser);
@@ -103,6 +104,9 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     channel::TopicList::TopicData topic;
     topic.name = view.topic->name;
     topic.id = id_text(view.topic->id);
+    if (const auto origin = metadata::copy_origin_of(topic.name, view.topic->configs)) {
+        topic.origin_id = id_text(origin->topic_id);
+    }
     topic.partition_count = view.partition_count();
     topic.schema = as_bytes(setting_of(view, schema::kSetting));
     topic.is_internal = view.is_internal || topic.name == engine::kNotificationsTopic;

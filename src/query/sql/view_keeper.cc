@@ -11,8 +11,8 @@
 #include "client/admin.h"
 #include "client/transaction_admin.h"
 #include "metadata/config_definition.h"
+#include "node/first_leader.h"
 #include "port/clock.h"
-#include "replicas/cluster.h"
 #include "schema/live.h"
 #include "sql/topic_settings.h"
 #include "sql/writer.h"
@@ -58,7 +58,8 @@ std::string reason_of(const wire::Error& error) {
 
 void ViewKeeper::note_change(const node::TopicView* before, const node::TopicView* after) {
     if (is_live(before)) views_.erase(before->topic->id);
-    if (is_live(after)) views_.insert(after->topic->id);
+    // A copy gets its rows from the node that keeps the original.
+    if (is_live(after) && !after->config.is_copy) views_.insert(after->topic->id);
 }
 
 void ViewKeeper::wake() {
@@ -66,10 +67,7 @@ void ViewKeeper::wake() {
 }
 
 bool ViewKeeper::leads(TopicId view) const {
-    if (!views_.contains(view)) return false;
-    if (core_.shared.cluster == nullptr) return true;
-    const replicas::Lead* const lead = core_.shared.cluster->leaders().find({view, PartitionId(0)});
-    return lead != nullptr && lead->leader == core_.config.node_id;
+    return views_.contains(view) && node::first_leader(core_, view) == core_.config.node_id;
 }
 
 std::string_view ViewKeeper::setting(const Kept& kept, std::string_view name) const {

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "api/request.h"
 #include "base/buffer.h"
 #include "base/time.h"
 #include "engine/pause.h"
@@ -57,8 +58,15 @@ struct HttpStatement {
     Timestamp at = kNoTimestamp;
 };
 
-/// The client or the statement that a session is opened for.
-using SessionKind = std::variant<PostgresClient, HttpStatement>;
+/// A request to the API of another product. The answer is its response. It takes no input.
+struct ApiRequest {
+    api::Request request;
+    /// The node interrupts the request if its response is not made by then.
+    Duration time_limit;
+};
+
+/// The client, the statement or the request that a session is opened for.
+using SessionKind = std::variant<PostgresClient, HttpStatement, ApiRequest>;
 
 /// The next step of a session after a piece of its answer.
 enum class Next : std::uint8_t {
@@ -86,6 +94,8 @@ struct Answer {
     /// The next piece is due after this wait. `bytes` may be empty then. No door sees it: the
     /// session waits.
     std::optional<engine::Pause> pause = {};
+    /// The status of the response to an ApiRequest.
+    int http_status = 200;
 };
 
 /// The state in which the engine gives back a connection that it was lent.

@@ -81,6 +81,10 @@ void Console::start() {
     context_->watcher.start();
 }
 
+Task<monitor::LookPtr> Console::look() {
+    co_return (co_await context_->watcher.look()).now;
+}
+
 std::vector<web::Route> Console::routes() {
     std::vector<web::Route> routes;
     // The files have nothing of the cluster in them.

@@ -6,7 +6,9 @@
 #include <vector>
 
 #include "base/time.h"
+#include "monitor/look.h"
 #include "node/core.h"
+#include "port/task.h"
 #include "web/route.h"
 
 namespace dlog::console {
@@ -26,6 +28,9 @@ class Console {
     [[nodiscard]] std::vector<web::Route> routes();
     /// Begins to keep the cluster's history, until the node stops. The node serves.
     void start();
+    /// A look at the cluster, which all who ask within a few seconds share. The caller holds
+    /// `Core::work`.
+    [[nodiscard]] port::Task<monitor::LookPtr> look();
 
   private:
     const std::unique_ptr<Context> context_;

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "kafka/handlers/access.h"
+#include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/transaction_handlers.h"
 #include "protocol/messages/api_table.h"
@@ -50,8 +51,10 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kFetch,
      .handler = handle_fetch,
      .on_topics = Operation::kRead,
-     .limits = "A consumer with client.rack is sent to a replica of its rack, without a "
-               "replica.selector.class."},
+     .limits =
+         "A consumer with client.rack is sent to a replica of its rack, without a "
+         "replica.selector.class. A client with the id __copy_client gets encrypted values as "
+         "they are stored."},
     {.key = ApiKey::kListOffsets,
      .handler = handle_list_offsets,
      .on_topics = Operation::kDescribe,
@@ -193,7 +196,7 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kElectLeaders,
      .handler = handle_elect_leaders,
      .on_cluster = Operation::kAlter,
-     .limits = "Preferred leaders only."},
+     .limits = "An unclean election refuses verified topics and replication.mode=record."},
     {.key = ApiKey::kIncrementalAlterConfigs,
      .handler = handle_incremental_alter_configs,
      .is_for_controller = true,
@@ -275,6 +278,27 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kDescribeTopicPartitions,
      .handler = handle_describe_topic_partitions,
      .on_topics = Operation::kDescribe},
+    {.key = ApiKey::kExportSecrets,
+     .handler = handle_export_secrets,
+     .is_always_noted = true,
+     .limits = "DLog's own, told to its own clients only: credentials and signing keys, for super "
+               "users."},
+    {.key = ApiKey::kImportSecrets,
+     .handler = handle_import_secrets,
+     .is_for_controller = true,
+     .is_always_noted = true,
+     .limits = "DLog's own, told to its own clients only: stores those of another cluster, for "
+               "super users."},
+    {.key = ApiKey::kCopyKeyring,
+     .handler = handle_copy_keyring,
+     .is_always_noted = true,
+     .limits = "DLog's own, told to its own clients only: reads the keyring of a topic or merges "
+               "it into a copy, for super users."},
+    {.key = ApiKey::kAppendLeaves,
+     .handler = handle_append_leaves,
+     .on_topics = Operation::kWrite,
+     .limits = "DLog's own, told to its own clients only: the hashes of deleted records, for the "
+               "copy of a verified topic. It takes Alter too."},
     {.key = ApiKey::kStartSql,
      .handler = handle_start_sql,
      .limits = "DLog's own, told to its own clients only: the connection goes on in SQL."},
@@ -286,6 +310,12 @@ constexpr Served kServed[] = {
      .handler = handle_prove_record,
      .on_topics = Operation::kRead,
      .limits = "DLog's own, told to its own clients only: proves a record of a verified topic."},
+    {.key = ApiKey::kRescuePartitions,
+     .handler = handle_rescue_partitions,
+     .is_for_controller = true,
+     .on_cluster = Operation::kAlter,
+     .limits = "DLog's own, told to its own clients only: unclean elections that say what may be "
+               "lost."},
     {.key = ApiKey::kRotateLogKey,
      .handler = handle_rotate_log_key,
      .is_for_controller = true,
@@ -301,6 +331,11 @@ constexpr Served kServed[] = {
      .on_topics = Operation::kRead,
      .limits = "DLog's own, told to its own clients only: the hashes of a verified topic's "
                "records."},
+    {.key = ApiKey::kAppendCopy,
+     .handler = handle_append_copy,
+     .on_topics = Operation::kAlter,
+     .limits = "DLog's own, told to its own clients only: batches of another log, with their "
+               "offsets, for a topic with mirror.source. It takes Write too."},
 };
 
 consteval ApiEntry entry_of(const Served& served) {

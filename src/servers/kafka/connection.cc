@@ -8,8 +8,10 @@
 #include "kafka/api_table.h"
 #include "kafka/audited.h"
 #include "kafka/gateway.h"
+#include "kafka/handlers/handlers.h"
 #include "kafka/inner_net.h"
 #include "kafka/pass_on.h"
+#include "kafka/tracer.h"
 #include "node/core.h"
 #include "node/node_config.h"
 #include "node/peer_address.h"
@@ -52,7 +54,8 @@ bool is_of_sign_in(std::int16_t api_key) {
 }
 
 port::Task<Response> answer(Request request) {
-    if (request.api->is_for_controller) return answer_by_controller(std::move(request));
+    if (request.api->is_for_controller || is_unclean_election(request))
+        return answer_by_controller(std::move(request));
     return handle_audited(std::move(request));
 }
 
@@ -93,11 +96,13 @@ ClientConnection::ClientConnection(Gateway& gateway, Arrival arrival)
       connection_(std::move(arrival.connection)),
       reader_(*connection_, gateway.guard().budget, core_.config.request_bytes_max),
       affinity_(core_.id(), core_.ports.spawn.core_count()),
+      tracer_(listener_ == &inner_listener() ? nullptr : gateway.tracer()),
       throttle_(gateway.guard(), node::address_of_peer(connection_->peer())),
       watchdog_(*this) {
     if (arrival.session) {
         member_.emplace(gateway.guard(), is_private_, *arrival.session, caller_);
     }
+    if (tracer_ != nullptr) reader_.time_by(core_.ports.clock);
     reader_.begin_with(std::move(arrival.unread));
     if (arrival.fetch_session != nullptr) {
         fetch_session_id_ = arrival.fetch_session->id();
@@ -107,6 +112,8 @@ ClientConnection::ClientConnection(Gateway& gateway, Arrival arrival)
         std::min(core_.config.connection_idle_max, core_.config.write_stall_max);
     watch_period_ = std::clamp(Duration{shortest.ns / 4}, milliseconds(10), seconds(15));
 }
+
+ClientConnection::~ClientConnection() = default;
 
 port::Task<std::optional<CoreId>> ClientConnection::run() {
     watch_again();
@@ -121,6 +128,10 @@ port::Task<std::optional<CoreId>> ClientConnection::run() {
     }
     while (gate_.held() > 0) co_await gate_.left().wait();
     core_.ports.clock.disarm(watchdog_);
+    for (Slot& slot : slots_) {
+        if (slot.trace != nullptr && slot.is_ready) leaving_.push_back(std::move(slot.trace));
+    }
+    finish_traces(false);
     co_return next_home_;
 }
 
@@ -340,10 +351,14 @@ void ClientConnection::close_because(std::string_view why, const Request* reques
     close();
 }
 
-std::uint64_t ClientConnection::reserve_slot(const Request& request) {
+std::uint64_t ClientConnection::reserve_slot(Request& request) {
     Slot& slot = slots_.emplace_back();
     slot.latencies = &core_.metrics.latencies[static_cast<std::size_t>(request.api->key)];
     slot.received = request.received;
+    if (tracer_ != nullptr) {
+        slot.trace = tracer_->begin(request);
+        request.trace = &slot.trace;
+    }
     return first_sequence_ + slots_.size() - 1;
 }
 
@@ -352,8 +367,14 @@ void ClientConnection::fill_slot(std::uint64_t sequence, Response response) {
                 first_sequence_);
     Slot& slot = slots_[sequence - first_sequence_];
     DLOG_ASSERT(!slot.is_ready, sequence);
+    const Instant now = core_.ports.clock.exact_now();
+    if (slot.trace != nullptr) {
+        slot.trace->answered = now;
+        slot.trace->response_bytes = response.size_bytes();
+        if (slot.trace->error.empty()) slot.trace->error = response.broken;
+    }
     if (response.broken.empty()) {
-        slot.latencies->record(core_.ports.clock.exact_now() - slot.received);
+        slot.latencies->record(now - slot.received);
     } else {
         close_because(response.broken, nullptr);
     }
@@ -381,11 +402,15 @@ port::Task<void> ClientConnection::write_responses() {
         if (is_closing_) break;
         while (has_ready_response() && !is_closing_) {
             std::vector<port::OutPart> output = take_output();
-            if (output.empty()) continue;
+            if (output.empty()) {
+                finish_traces(true);
+                continue;
+            }
             is_writing_ = true;
             auto written = co_await connection_->write(std::move(output));
             is_writing_ = false;
             ++moves_;
+            if (!leaving_.empty()) finish_traces(written.has_value());
             if (!written) close();
         }
         changed_.notify_all();
@@ -409,6 +434,8 @@ std::vector<port::OutPart> ClientConnection::take_output() {
             output.push_back(std::move(parts[taken]));
         }
         if (taken == parts.size()) {
+            if (slots_.front().trace != nullptr)
+                leaving_.push_back(std::move(slots_.front().trace));
             slots_.pop_front();
             ++first_sequence_;
         } else {
@@ -417,6 +444,20 @@ std::vector<port::OutPart> ClientConnection::take_output() {
     }
     core_.metrics.response_bytes += bytes;
     return output;
+}
+
+void ClientConnection::finish_traces(bool is_sent) {
+    for (RequestTracePtr& trace : leaving_) {
+        if (trace->response_bytes > 0 && is_sent) {
+            trace->sent = core_.ports.clock.exact_now();
+        } else if (trace->response_bytes > 0 && trace->error.empty()) {
+            // Consumers leave while a Fetch waits, and lose nothing by that.
+            if (trace->api_key == kProduceKey)
+                trace->error = "the connection ended before the answer";
+        }
+        tracer_->finish(std::move(trace));
+    }
+    leaving_.clear();
 }
 
 void ClientConnection::watch_again() {

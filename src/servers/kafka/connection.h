@@ -5,8 +5,10 @@
 #include <coroutine>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "access/principal.h"
 #include "base/time.h"
@@ -28,6 +30,7 @@ namespace dlog::kafka {
 
 class ClientConnection;
 class Gateway;
+class Tracer;
 
 /// The obligation to answer one pipelined request. Used on the connection's core; exactly one call
 /// of `send`.
@@ -77,6 +80,7 @@ class ClientConnection {
     ClientConnection(Gateway& gateway, Arrival arrival);
     ClientConnection(const ClientConnection&) = delete;
     ClientConnection& operator=(const ClientConnection&) = delete;
+    ~ClientConnection();
 
     /// Serves until either side closes, or it belongs on the core that is returned. Nothing of this
     /// connection is under way afterwards.
@@ -98,6 +102,7 @@ class ClientConnection {
         RequestQuota quota;
         node::LatencyHistogram* latencies = nullptr;
         Instant received;
+        std::unique_ptr<RequestTrace> trace;
     };
 
     /// Wakes up now and then and closes a connection that has not moved.
@@ -131,13 +136,14 @@ class ClientConnection {
     void log_end(FrameEnd end);
     void close_because(std::string_view why, const Request* request);
 
-    [[nodiscard]] std::uint64_t reserve_slot(const Request& request);
+    [[nodiscard]] std::uint64_t reserve_slot(Request& request);
     void fill_slot(std::uint64_t sequence, Response response);
     [[nodiscard]] bool has_ready_response() const {
         return !slots_.empty() && slots_.front().is_ready;
     }
     [[nodiscard]] bool has_window() const;
     [[nodiscard]] std::vector<port::OutPart> take_output();
+    void finish_traces(bool is_sent);
     void wake_writer(bool at_once);
     void watch_again();
     void look_after();
@@ -168,6 +174,11 @@ class ClientConnection {
     bool is_ending_ = false;
     bool begins_sql_ = false;
     bool is_writing_ = false;
+
+    /// Null if the node does not observe itself, and for clients within the node.
+    Tracer* const tracer_;
+    /// Of the responses whose last bytes are being written.
+    std::vector<std::unique_ptr<RequestTrace>> leaving_;
 
     ClientThrottle throttle_;
     /// No request is begun before this time; zero most of the time.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
@@ -43,6 +44,8 @@ bool FrameReader::take(Frame& frame) {
     if (peek(length) != Length::kKnown || unread() < kLengthBytes + length) return false;
     frame.bytes = block_.slice(begin_ + kLengthBytes, length);
     frame.memory = {};
+    // Nothing is read while a whole frame is here, so all that follows it came with the last read.
+    frame.arrived = std::exchange(first_read_, last_read_);
     begin_ += kLengthBytes + length;
     DLOG_ASSERT(begin_ <= end_, begin_, end_);
     last_was_large_ = false;
@@ -65,6 +68,13 @@ port::Task<std::expected<Frame, FrameEnd>> FrameReader::next() {
     }
 }
 
+void FrameReader::note_read() {
+    ++reads_;
+    if (clock_ == nullptr) return;
+    last_read_ = clock_->now();
+    if (unread() == 0) first_read_ = last_read_;
+}
+
 void FrameReader::make_room(std::size_t wanted) {
     DLOG_ASSERT(wanted <= kBlockBytesMax, wanted);
     if (unread() == 0 && (block_.is_sole_slice() || block_.empty())) {
@@ -83,7 +93,7 @@ void FrameReader::make_room(std::size_t wanted) {
 port::Task<std::expected<void, FrameEnd>> FrameReader::read_some() {
     const MutableBytes room = block_.mutable_view().subspan(end_);
     auto count = co_await connection_.read(room);
-    ++reads_;
+    note_read();
     if (!count) co_return std::unexpected(FrameEnd::kBroken);
     if (*count == 0) {
         co_return std::unexpected(unread() == 0 ? FrameEnd::kFinished : FrameEnd::kBroken);
@@ -99,7 +109,7 @@ port::Task<std::expected<void, FrameEnd>> FrameReader::read_length_alone() {
     while (unread() < kLengthBytes) {
         const MutableBytes room = block_.mutable_view().subspan(end_, kLengthBytes - unread());
         auto count = co_await connection_.read(room);
-        ++reads_;
+        note_read();
         if (!count) co_return std::unexpected(FrameEnd::kBroken);
         if (*count == 0) {
             co_return std::unexpected(unread() == 0 ? FrameEnd::kFinished : FrameEnd::kBroken);
@@ -111,6 +121,7 @@ port::Task<std::expected<void, FrameEnd>> FrameReader::read_length_alone() {
 
 port::Task<std::expected<Frame, FrameEnd>> FrameReader::next_large(std::size_t length) {
     Frame frame;
+    frame.arrived = first_read_;
     is_reading_large_ = true;
     // The bytes that came with the length move into the frame's own block.
     const std::size_t have = std::min(unread() - kLengthBytes, length);

@@ -8,7 +8,9 @@
 #include <string>
 
 #include "base/buffer.h"
+#include "base/time.h"
 #include "guard/memory_budget.h"
+#include "port/clock.h"
 #include "port/net.h"
 #include "port/task.h"
 
@@ -19,6 +21,8 @@ namespace dlog::kafka {
 struct Frame {
     Buffer bytes;
     guard::MemoryBudget::Hold memory;
+    /// The start of the loop's turn in which its first byte was read; zero if that is not known.
+    Instant arrived = {};
 };
 
 enum class FrameEnd : std::uint8_t {
@@ -42,6 +46,8 @@ class FrameReader {
                 std::size_t frame_bytes_max)
         : connection_(connection), budget_(budget), frame_bytes_max_(frame_bytes_max) {}
 
+    /// From now on frames tell when they have arrived.
+    void time_by(const port::Clock& clock) { clock_ = &clock; }
     /// Bytes that another reader of the same stream has read and not handed out; comes first.
     void begin_with(Buffer unread);
     /// The bytes that were read and not handed out. No frame is being read.
@@ -70,6 +76,8 @@ class FrameReader {
     enum class Length : std::uint8_t { kUnknown, kKnown, kBad };
     [[nodiscard]] Length peek(std::size_t& length) const;
     [[nodiscard]] std::size_t unread() const { return end_ - begin_; }
+    /// Comes before the read's bytes count as unread.
+    void note_read();
     /// Makes room for at least one byte behind end_, and for a whole frame of `wanted` bytes.
     void make_room(std::size_t wanted);
     [[nodiscard]] port::Task<std::expected<Frame, FrameEnd>> next_large(std::size_t length);
@@ -88,6 +96,9 @@ class FrameReader {
     bool is_reading_large_ = false;
     std::size_t budgeted_bytes_ = 0;
     std::uint64_t reads_ = 0;
+    const port::Clock* clock_ = nullptr;
+    Instant first_read_;  // of the first byte that is not handed out yet
+    Instant last_read_;
 };
 
 }  // namespace dlog::kafka

@@ -148,9 +148,11 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
     node::Core& here = core();
     const ApiEntry* const api = find_api(call.api_key);
     // The controller answers what only it can answer. That includes proofs of the metadata's
-    // records.
+    // records, and unclean elections.
     constexpr auto kProve = static_cast<std::int16_t>(protocol::ApiKey::kProveRecord);
-    const bool is_answered = api != nullptr && (api->is_for_controller || api->key == kProve);
+    constexpr auto kElect = static_cast<std::int16_t>(protocol::ApiKey::kElectLeaders);
+    const bool is_answered =
+        api != nullptr && (api->is_for_controller || api->key == kProve || api->key == kElect);
     const bool is_known = is_answered && api->serves(call.api_version);
     // Only the cores of a node that serves know what its handlers look at.
     if (!is_known || here.view == nullptr) co_return std::nullopt;

@@ -42,6 +42,10 @@ class Gateway final : public node::Part {
         sql_door_ = std::move(door);
     }
     [[nodiscard]] bool has_sql() const { return sql_door_ != nullptr; }
+    /// Comes before the first connection. `tracer` is this core's, and outlives all connections.
+    void trace_by(Tracer& tracer) { tracer_ = &tracer; }
+    /// Null if the node does not observe itself.
+    [[nodiscard]] Tracer* tracer() const { return tracer_; }
 
   private:
     /// Answers a client's request that another node passes on to the controller. The views of
@@ -59,6 +63,7 @@ class Gateway final : public node::Part {
     FetchSessionCache sessions_;
     guard::OpenConnections<ClientConnection> connections_;
     std::function<void(guard::AcceptedClient)> sql_door_;
+    Tracer* tracer_ = nullptr;
 };
 
 }  // namespace dlog::kafka

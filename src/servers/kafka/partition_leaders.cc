@@ -109,7 +109,11 @@ port::Task<PartitionLeaders> see_leaders(node::Core& core, node::ViewPtr view,
         }
     }
     const auto& nodes = view->state().nodes();
-    if (!topics.empty() && is_cut_off(leads, core.config.node_id, live.size(), nodes.size())) {
+    // A rescued cluster works without most of its nodes.
+    const bool is_rescued = home.shared.folder.meta.rescue.count > 0 &&
+                            leaders.find(replicas::kMetadataGroup) != nullptr;
+    if (!topics.empty() && !is_rescued &&
+        is_cut_off(leads, core.config.node_id, live.size(), nodes.size())) {
         for (const auto& [node, state] : nodes) listed.insert(node);
         listed.erase(core.config.node_id);
     }

@@ -100,7 +100,7 @@ class PartitionLeaders {
     template <class Answer>
     void describe(const node::TopicView& topic, std::int32_t partition, Answer& answer) const {
         answer.partition_index = partition;
-        for (const NodeId node : topic.partition(partition).replicas) {
+        for (const NodeId node : topic.partition(partition).assigned()) {
             answer.replica_nodes.push_back(node.value);
             if (!is_live(node)) answer.offline_replicas.push_back(node.value);
         }

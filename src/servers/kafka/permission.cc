@@ -68,6 +68,9 @@ bool may(const Authority& authority, Operation operation, ResourceType type,
     if (type == ResourceType::kTopic && is_nodes_own) {
         return may_use_nodes_log(authority, operation);
     }
+    if (type == ResourceType::kTopic && name == metadata::kPendingSpansTopicName) {
+        return operation == Operation::kWrite ? authority.caller.is_owner : is_super(authority);
+    }
     return authority.rules.may(authority.policy, authority.caller, operation, type, name);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,6 +28,7 @@ struct ApiEntry;
 class Gateway;
 struct Member;
 struct RequestQuota;
+struct RequestTrace;
 struct Trail;
 
 /// One request with the frame that its views point into. Its core is that of the connection.
@@ -57,6 +59,9 @@ struct Request {
     std::int32_t* fetch_session_id = nullptr;
     /// The quotas' verdict on this request; lives until it is answered.
     RequestQuota* quota = nullptr;
+    /// The place of its trace, which is empty if the request is not measured; lives until it is
+    /// answered. Null if the connection is not traced at all.
+    std::unique_ptr<RequestTrace>* trace = nullptr;
 };
 
 /// The bytes that are written back.

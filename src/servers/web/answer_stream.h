@@ -21,8 +21,9 @@ namespace dlog::web {
 
 class AnswerStream final : public http::BodySource, private port::Notifier::Listener {
   public:
-    /// `session` is that of a `wire::HttpStatement`. `home` outlives it. `gone` ends the statement.
-    /// Some formats can say that the statement has failed after its first rows.
+    /// `session` is that of a `wire::HttpStatement` or a `wire::ApiRequest`. `home` outlives it.
+    /// `gone` ends the statement. Some formats can say that the statement has failed after its
+    /// first rows.
     AnswerStream(port::Spawn& home, std::unique_ptr<sql::Session> session,
                  std::shared_ptr<port::StopSignal> gone, std::optional<wire::RowFormat> format);
     AnswerStream(const AnswerStream&) = delete;
@@ -31,8 +32,10 @@ class AnswerStream final : public http::BodySource, private port::Notifier::List
 
     /// Runs the statement up to its first rows.
     [[nodiscard]] port::Task<wire::Result<void>> begin();
-    /// As in `wire::Answer`. Only after `begin`.
+    /// These are as in `wire::Answer`. Only after `begin`.
     [[nodiscard]] std::optional<std::uint64_t> changed_rows() const { return answer_.changed_rows; }
+    [[nodiscard]] int http_status() const { return answer_.http_status; }
+    [[nodiscard]] bool has_more_pieces() const { return answer_.next == wire::Next::kOutput; }
 
     [[nodiscard]] port::Task<std::optional<Buffer>> next() override;
 

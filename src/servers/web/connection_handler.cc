@@ -35,16 +35,26 @@ Response not_serving() {
 
 ConnectionHandler::ConnectionHandler(Gateway& gateway, std::string peer,
                                      guard::AcceptedClient accepted_client)
-    : gateway_(gateway), peer_(std::move(peer)), client_(std::move(accepted_client)) {}
+    : ConnectionHandler(
+          gateway, std::make_shared<Shared>(Shared{std::move(peer), std::move(accepted_client)})) {}
 
 ConnectionHandler::~ConnectionHandler() {
-    if (is_counted_) --gateway_.guard().core.metrics.connections_open;
+    const bool is_last = shared_.use_count() == 1;
+    if (is_last && shared_->is_counted) --gateway_.guard().core.metrics.connections_open;
+}
+
+bool ConnectionHandler::speaks_http2() const {
+    return gateway_.speaks_http2();
+}
+
+std::unique_ptr<http::Handler> ConnectionHandler::for_stream() {
+    return std::unique_ptr<http::Handler>(new ConnectionHandler(gateway_, shared_));
 }
 
 port::Task<std::optional<Response>> ConnectionHandler::refuse(const http::RequestHead* head) {
     if (auto refused = find_route(*head)) co_return refused;
-    caller_ = client_.caller;
-    if (route_->is_open) co_return std::nullopt;
+    caller_ = shared_->client.caller;
+    if (route_->is_open) co_return co_await greet(head);
     std::optional<Response> refused = co_await admit(head);
     if (refused && route_->reword != nullptr) co_return route_->reword(*std::move(refused));
     co_return refused;
@@ -62,6 +72,19 @@ port::Task<std::optional<Response>> ConnectionHandler::admit(const http::Request
     }
     co_await make_room(head);
     co_return std::nullopt;
+}
+
+port::Task<std::optional<Response>> ConnectionHandler::greet(const http::RequestHead* head) {
+    is_user_ = false;
+    if (!route_->answer_user || !gateway_.is_serving() || gateway_.site().refuse(*head)) {
+        co_return std::nullopt;
+    }
+    // Guessing passwords meets the same limits here as on other routes.
+    const bool signs_in = head->header("authorization") != nullptr;
+    std::optional<Response> refused = co_await (signs_in ? admit(head) : identify(head));
+    is_user_ = !refused;
+    if (!signs_in) co_return std::nullopt;
+    co_return refused;
 }
 
 /// A client that has just started the node may ask before it serves.
@@ -87,7 +110,9 @@ port::Task<Response> ConnectionHandler::answer(http::Request request) {
     // The node may have begun to stop while the body came.
     if (!route_->is_open && !gateway_.is_serving()) co_return not_serving();
     if (route_->answer_unknown)
-        co_return co_await route_->answer_unknown(std::move(request), &client_);
+        co_return co_await route_->answer_unknown(std::move(request), &shared_->client);
+    if (route_->is_open && is_user_ && gateway_.is_serving())
+        co_return co_await route_->answer_user(std::move(request), caller_);
     co_return co_await route_->answer(std::move(request), caller_);
 }
 
@@ -98,10 +123,15 @@ std::size_t ConnectionHandler::body_bytes_max(const http::RequestHead& /*head*/)
 std::optional<Response> ConnectionHandler::find_route(const http::RequestHead& head) {
     std::string methods;
     std::string paths;
+    // Only the routes with the longest path that fits count, wherever they stand in the list.
+    std::size_t longest = 0;
+    for (const Route& route : gateway_.routes()) {
+        if (route.has(head.path)) longest = std::max(longest, route.path.size());
+    }
     for (const Route& route : gateway_.routes()) {
         const std::string listed = " " + route.path + ",";
         if (!paths.contains(listed)) paths += listed;
-        if (!route.has(head.path)) continue;
+        if (route.path.size() != longest || !route.has(head.path)) continue;
         if (route.method == head.method) {
             route_ = &route;
             return std::nullopt;
@@ -116,16 +146,16 @@ std::optional<Response> ConnectionHandler::find_route(const http::RequestHead& h
 }
 
 std::optional<Response> ConnectionHandler::count_in() {
-    if (is_counted_) return std::nullopt;
-    auto place = gateway_.door().count_in(peer_);
+    if (shared_->is_counted) return std::nullopt;
+    auto place = gateway_.door().count_in(shared_->peer);
     if (!place) {
         return come_later(
             place.error().wait.ns > 0 ? 429 : 503,
             "Too many connections: " + std::string(place.error().limit) + " is reached.",
             place.error().wait);
     }
-    client_.admission = *std::move(place);
-    is_counted_ = true;
+    shared_->client.admission = *std::move(place);
+    shared_->is_counted = true;
     ++gateway_.guard().core.metrics.connections_open;
     return std::nullopt;
 }
@@ -135,43 +165,44 @@ port::Task<std::optional<Response>> ConnectionHandler::identify(const http::Requ
     if (authorization != nullptr) co_return co_await take_header(*authorization);
     const std::string* const cookies = head->header("cookie");
     // Like a password, a cookie counts only where nobody can have read it on its way.
-    if (cookies != nullptr && client_.is_private()) {
+    if (cookies != nullptr && shared_->client.is_private()) {
         const auto cookie = find_cookie(*cookies, cookie_name(gateway_.guard().core.view->state()));
         if (cookie) co_return take_cookie(*cookie);
     }
     const bool is_known = !caller_.principal.is_anonymous() || gateway_.admits_anonymous();
     if (is_known) co_return std::nullopt;
-    co_return ask_who(gateway_.guard(), client_, "Say who you are.");
+    co_return ask_who(gateway_.guard(), shared_->client, "Say who you are.");
 }
 
 std::optional<Response> ConnectionHandler::take_cookie(std::string_view value) {
     const node::Core& core = gateway_.guard().core;
     auto caller = read_cookie(core.view->state(), value, core.ports.clock.wall_now());
     if (!caller) {
-        Response refusal = ask_who(gateway_.guard(), client_, "Your sign-in has ended.");
+        Response refusal = ask_who(gateway_.guard(), shared_->client, "Your sign-in has ended.");
         remove_cookie(core, refusal);
         return refusal;
     }
     caller_ = *std::move(caller);
-    caller_.host = client_.caller.host;
+    caller_.host = shared_->client.caller.host;
     return std::nullopt;
 }
 
 port::Task<std::optional<Response>> ConnectionHandler::take_header(std::string authorization) {
     port::Clock& clock = gateway_.guard().core.ports.clock;
     digest::Bytes hash = digest::hash_of(digest::Hash::kSha256, as_bytes(authorization));
-    if (hash == known_by_ && clock.now() < known_until_) {
-        caller_ = known_;
+    if (hash == shared_->known_by && clock.now() < shared_->known_until) {
+        caller_ = shared_->known;
         co_return std::nullopt;
     }
     auto credentials = parse_authorization(authorization);
-    if (!credentials) co_return ask_who(gateway_.guard(), client_, std::move(credentials).error());
-    auto user = co_await sign_in(&gateway_.guard(), &client_, *std::move(credentials));
+    if (!credentials)
+        co_return ask_who(gateway_.guard(), shared_->client, std::move(credentials).error());
+    auto user = co_await sign_in(&gateway_.guard(), &shared_->client, *std::move(credentials));
     if (!user) co_return std::move(user).error();
-    known_ = std::move(user->caller);
-    known_by_ = std::move(hash);
-    known_until_ = std::min(user->ends, clock.now() + kKnownFor);
-    caller_ = known_;
+    shared_->known = std::move(user->caller);
+    shared_->known_by = std::move(hash);
+    shared_->known_until = std::min(user->ends, clock.now() + kKnownFor);
+    caller_ = shared_->known;
     co_return std::nullopt;
 }
 

@@ -23,6 +23,7 @@ Gateway::Gateway(node::Core& core, std::vector<Route> routes, std::function<bool
 port::Task<port::NetResult<port::Endpoint>> Gateway::start(Config config) {
     DLOG_ASSERT(listeners_.empty());
     admits_anonymous_ = config.admits_anonymous;
+    speaks_http2_ = config.speaks_http2;
     site_ = std::move(config.site);
     DLOG_CO_TRY_ASSIGN(config.listener.listen, co_await door_.listen(config.listener));
     if (guard_.core.stopping.is_raised()) co_return unexpected(port::NetError::kClosed);

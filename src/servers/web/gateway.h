@@ -27,6 +27,8 @@ class Gateway final : private port::Notifier::Listener {
         bool admits_anonymous = false;
         /// The site whose pages may ask for what is not open to everybody.
         Site site = Site();
+        /// Only for routes whose answers have no stream.
+        bool speaks_http2 = false;
     };
     /// `core` outlives it. `is_serving` tells whether the node serves clients.
     Gateway(node::Core& core, std::vector<Route> routes, std::function<bool()> is_serving);
@@ -43,6 +45,7 @@ class Gateway final : private port::Notifier::Listener {
     [[nodiscard]] const std::vector<Route>& routes() const { return routes_; }
     [[nodiscard]] bool is_serving() const { return is_serving_(); }
     [[nodiscard]] bool admits_anonymous() const { return admits_anonymous_; }
+    [[nodiscard]] bool speaks_http2() const { return speaks_http2_; }
     [[nodiscard]] const Site& site() const { return site_; }
 
   private:
@@ -57,6 +60,7 @@ class Gateway final : private port::Notifier::Listener {
     http::Server server_;
     std::vector<node::Listener> listeners_;  ///< has one after the start
     bool admits_anonymous_ = false;
+    bool speaks_http2_ = false;
     Site site_;
 };
 

@@ -93,17 +93,18 @@ Task<Response> tell_records(LedgerPtr ledger, Offset from) {
 /// The key that signs the log's checkpoints. One key of the cluster signs those of all logs, except
 /// the log of checkpoints: other programs read it, and want a key that is named after the log.
 Response tell_key(const node::Core& core, const ledger::Ledger& ledger) {
-    const std::string& cluster = core.shared.folder.meta.cluster_id;
+    const std::string origin = ledger::origin_of(core, ledger.log()->key());
     const bool is_for_others = ledger.hashing() == proof::Hashing::kSha256;
-    const auto signer = ledger::signer_for(
-        core, is_for_others ? ledger::origin_of(cluster, ledger.log()->key()) : cluster);
+    const auto signer =
+        ledger::signer_for(core, is_for_others ? origin : origin.substr(0, origin.find('/')));
     if (!signer) return answer_of(std::unexpected(signer.error()));
     return Response{.body = signer->verifier().text() + "\n"};
 }
 
 /// All keys that the cluster has had. A reader who trusts an old one finds the newest by them.
-Response tell_keys(const node::Core& core) {
-    const auto chain = core.part<ledger::Ledgers>().keys().get();
+Response tell_keys(const node::Core& core, const ledger::Ledger& ledger) {
+    const auto chain =
+        core.part<ledger::Ledgers>().keys().get(ledger::origin_of(core, ledger.log()->key()));
     if (!chain) return answer_of(std::unexpected(chain.error()));
     return Response{.body = (*chain)->text()};
 }
@@ -131,7 +132,7 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
             "verification=true, or it is on other nodes.");
     }
     if (what == "key") co_return tell_key(*core, *ledger);
-    if (what == "keys") co_return tell_keys(*core);
+    if (what == "keys") co_return tell_keys(*core, *ledger);
     if (what == "witness") co_return co_await tell_witness(core);
     if (what == "changed") co_return tell_changed(*ledger);
     // The answer covers all records that were acknowledged before the question, if the tree gets to

@@ -30,6 +30,9 @@ struct Route {
     /// they are. Other sites are refused as ever. The client outlives the answer.
     std::function<port::Task<http::Response>(http::Request, const guard::AcceptedClient*)>
         answer_unknown = {};
+    /// If it is set, it answers for an open route in the place of `answer`, to callers who would be
+    /// let in to other routes. A wrong password or token is refused.
+    std::function<port::Task<http::Response>(http::Request, access::Caller)> answer_user = {};
     /// If it is set, it gives the route's own shape to refusals from before `answer`, such as 401.
     http::Response (*reword)(http::Response) = nullptr;
 

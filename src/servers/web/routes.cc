@@ -4,6 +4,7 @@
 
 #include "http/response.h"
 #include "node/on.h"
+#include "web/api_route.h"
 #include "web/iceberg_route.h"
 #include "web/proof_route.h"
 #include "web/sign_in.h"
@@ -17,6 +18,24 @@ namespace {
 port::Task<http::Response> tell_metrics(port::Task<std::string> text) {
     co_return http::Response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
                              .body = co_await std::move(text)};
+}
+
+port::Task<std::string> metrics_for(Status status, http::Request request, access::Caller caller) {
+    const std::string* const topics = request.head.parameter("topics");
+    std::string named;
+    if (topics == nullptr || *topics != "off") named = co_await status.topic_metrics(caller);
+    co_return co_await status.metrics() + named;
+}
+
+Route metrics_route(const Status& status) {
+    return {.method = "GET",
+            .path = "/metrics",
+            .is_open = true,
+            .answer = [status](const auto&, const auto&) { return tell_metrics(status.metrics()); },
+            .answer_user =
+                [status](http::Request request, access::Caller caller) {
+                    return tell_metrics(metrics_for(status, std::move(request), std::move(caller)));
+                }};
 }
 
 /// Every loop takes its turn: a stuck one keeps the answer away.
@@ -36,11 +55,7 @@ port::Task<http::Response> tell(int status, std::string text) {
 std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string& iceberg_folder,
                           Status status) {
     port::Spawn& spawn = home.ports.spawn;
-    return {{.method = "GET",
-             .path = "/metrics",
-             .is_open = true,
-             .answer = [metrics = std::move(status.metrics)](
-                           const auto&, const auto&) { return tell_metrics(metrics()); }},
+    return {metrics_route(status),
             {.method = "GET",
              .path = "/healthz",
              .is_open = true,
@@ -59,6 +74,10 @@ std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string
             sparql_route(sql, spawn, "GET"),
             sparql_route(sql, spawn, "POST"),
             cypher_route(sql, home.ports),
+            api_route(sql, home.ports, "GET", "/api/"),
+            api_route(sql, home.ports, "POST", "/api/"),
+            api_route(sql, home.ports, "GET", "/loki/api/v1/"),
+            api_route(sql, home.ports, "POST", "/loki/api/v1/"),
             proof_route(home),
             iceberg_route(home, iceberg_folder, "GET"),
             iceberg_route(home, iceberg_folder, "POST"),

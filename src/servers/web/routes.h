@@ -18,6 +18,9 @@ struct Status {
     std::function<bool()> is_ready;
     /// The metrics as Prometheus reads them. Asked before the node serves too.
     std::function<port::Task<std::string>()> metrics;
+    /// The metrics of topics and groups that the caller may describe. Asked only while the node
+    /// serves.
+    std::function<port::Task<std::string>(access::Caller)> topic_metrics;
 };
 
 /// `home` is the core that serves HTTP; it outlives the routes, and so does `sql`.

@@ -35,18 +35,6 @@ bool is_field_value(std::string_view text) {
     });
 }
 
-std::expected<void, StatusCode> parse_target(std::string_view target, RequestHead& head) {
-    const std::size_t mark = target.find('?');
-    auto path = decode_percent(target.substr(0, mark));
-    if (!path || !path->starts_with('/')) return unexpected(kBadRequest);
-    head.path = *std::move(path);
-    if (mark == std::string_view::npos) return {};
-    auto query = parse_parameters(target.substr(mark + 1));
-    if (!query) return unexpected(kBadRequest);
-    head.query = *std::move(query);
-    return {};
-}
-
 std::expected<void, StatusCode> parse_first_line(std::string_view line, RequestHead& head) {
     const std::size_t first = line.find(' ');
     const std::size_t last = line.rfind(' ');
@@ -154,6 +142,18 @@ std::optional<std::string> decode_percent(std::string_view text, bool plus_is_bl
         at += 2;
     }
     return result;
+}
+
+std::expected<void, StatusCode> parse_target(std::string_view target, RequestHead& head) {
+    const std::size_t mark = target.find('?');
+    auto path = decode_percent(target.substr(0, mark));
+    if (!path || !path->starts_with('/')) return unexpected(kBadRequest);
+    head.path = *std::move(path);
+    if (mark == std::string_view::npos) return {};
+    auto query = parse_parameters(target.substr(mark + 1));
+    if (!query) return unexpected(kBadRequest);
+    head.query = *std::move(query);
+    return {};
 }
 
 std::expected<RequestHead, StatusCode> parse_request_head(std::string_view head) {

@@ -41,6 +41,10 @@ struct RequestHead {
 /// a transfer coding other than chunked, 505 for another version of HTTP.
 [[nodiscard]] std::expected<RequestHead, StatusCode> parse_request_head(std::string_view head);
 
+/// Sets the path and the query of `head` from "/path?query".
+[[nodiscard]] std::expected<void, StatusCode> parse_target(std::string_view target,
+                                                           RequestHead& head);
+
 /// Decodes %XX; nothing if a sequence is broken or stands for a zero byte.
 [[nodiscard]] std::optional<std::string> decode_percent(std::string_view text,
                                                         bool plus_is_blank = false);

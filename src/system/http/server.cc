@@ -1,6 +1,7 @@
 #include "http/server.h"
 
 #include <algorithm>
+#include <string_view>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "http/body_decoder.h"
+#include "http/http2.h"
 #include "port/clock.h"
 #include "port/close_after.h"
 #include "port/spawn.h"
@@ -123,13 +125,27 @@ port::Task<void> Server::serve_all([[maybe_unused]] port::Gate::Hold hold, Clien
     by_host_[host_of(*client.connection)].insert(client.connection.get());
     Incoming incoming(*client.connection);
     client.incoming = &incoming;
-    bool is_open = co_await serve_one(&client);
+    const bool is_http2 = co_await begins_http2(&client);
+    if (is_http2) {
+        co_await serve_http2(&ports_, client.connection.get(), &incoming, client.handler.get());
+    }
+    bool is_open = !is_http2 && co_await serve_one(&client);
     while (is_open && !gate_.is_closed() && co_await await_request(&client)) {
         is_open = co_await serve_one(&client);
     }
     forget(client.connection.get());
     client.connection->close();
     co_await incoming.finished();
+}
+
+port::Task<bool> Server::begins_http2(Client* client) {
+    constexpr std::string_view kPrefaceStart = "PRI ";
+    if (!client->handler->speaks_http2()) co_return false;
+    const port::CloseAfter limit(ports_.clock, *client->connection, kTimeout);
+    while (client->incoming->unread.size() < kPrefaceStart.size()) {
+        if (!co_await client->incoming->more()) co_return false;
+    }
+    co_return client->incoming->unread.starts_with(kPrefaceStart);
 }
 
 port::Task<bool> Server::await_request(Client* client) {

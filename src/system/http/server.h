@@ -1,4 +1,4 @@
-/// Answers HTTP/1.1 on connections that somebody else has accepted.
+/// Answers HTTP on connections that somebody else has accepted.
 #pragma once
 
 #include <cstddef>
@@ -43,6 +43,10 @@ class Handler {
     [[nodiscard]] virtual std::size_t body_bytes_max(const RequestHead& /*head*/) const {
         return 0;
     }
+    /// Whether the client may speak HTTP/2, which it has to begin with (RFC 9113 §3.3).
+    [[nodiscard]] virtual bool speaks_http2() const { return false; }
+    /// Returns a handler for one request of HTTP/2. This one outlives it.
+    [[nodiscard]] virtual std::unique_ptr<Handler> for_stream() { return nullptr; }
 };
 
 /// Belongs to one core. A request's head has to be there kTimeout after its first byte, or after
@@ -78,6 +82,8 @@ class Server {
     void forget(port::Connection* connection);
     /// `hold` comes first so that it is dropped last.
     port::Task<void> serve_all(port::Gate::Hold hold, Client client);
+    /// Waits for the first bytes, if the client may speak HTTP/2.
+    [[nodiscard]] port::Task<bool> begins_http2(Client* client);
     /// Returns false when the connection is of no further use.
     [[nodiscard]] port::Task<bool> serve_one(Client* client);
     /// Waits for the first byte of the next request.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "reactor/wall_clock.h"
 
 namespace dlog::reactor {
 
@@ -25,8 +26,12 @@ Instant monotonic_now() {
     return Instant{read_clock_ns(CLOCK_MONOTONIC)};
 }
 
+std::int64_t unix_ns_now() {
+    return read_clock_ns(CLOCK_REALTIME);
+}
+
 Timestamp CoreClock::wall_now() const {
-    return Timestamp{read_clock_ns(CLOCK_REALTIME) / 1'000'000};
+    return Timestamp{unix_ns_now() / 1'000'000};
 }
 
 void CoreClock::refresh() {

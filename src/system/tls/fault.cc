@@ -19,7 +19,7 @@ std::string_view words_for(int reason, Identity::Kind kind) {
         case SSL_R_RECORD_LENGTH_MISMATCH:
             return is_client ? "it does not speak TLS on this port"
                              : "it does not speak TLS; a Kafka client needs security.protocol=SSL "
-                               "or SASL_SSL";
+                               "or SASL_SSL, and others an address with https";
         case SSL_R_UNSUPPORTED_PROTOCOL:
         case SSL_R_VERSION_TOO_LOW:
         case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:

@@ -7,6 +7,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <string_view>
 
 #include "base/assert.h"
 #include "base/result.h"
@@ -33,6 +34,18 @@ Timestamp end_of(const X509& certificate) {
     tm end{};
     if (ASN1_TIME_to_tm(X509_get0_notAfter(&certificate), &end) != 1) return {INT64_MAX};
     return {static_cast<std::int64_t>(::timegm(&end)) * 1000};
+}
+
+/// gRPC's clients offer only HTTP/2, and insist that the server agrees (RFC 7301). A client that
+/// also offers something else, as browsers do, gets no answer and so speaks HTTP/1.1.
+int choose_protocol(SSL* /*connection*/, const unsigned char** chosen, unsigned char* chosen_size,
+                    const unsigned char* offers, unsigned size, void* /*data*/) {
+    const std::string_view offered(reinterpret_cast<const char*>(offers), size);
+    const std::size_t at = offered.find("\2h2");
+    if (at == std::string_view::npos || offered.contains("http/1.1")) return SSL_TLSEXT_ERR_NOACK;
+    *chosen = offers + at + 1;
+    *chosen_size = 2;
+    return SSL_TLSEXT_ERR_OK;
 }
 
 }  // namespace
@@ -107,6 +120,7 @@ IdentityResult Identity::load_server(const ServerFiles& files) {
     if (files.allows_tls12) SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
     const int are_set = SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
     DLOG_ASSERT(are_set == 1);
+    SSL_CTX_set_alpn_select_cb(context, choose_protocol, nullptr);
     DLOG_TRY(identity->use(files.certificate, files.key));
     if (files.client == ClientCertificate::kNone) return identity;
     const bool is_required = files.client == ClientCertificate::kRequired;

@@ -12,6 +12,7 @@ Group::Group(NodeId self, GroupOptions options, Recovered recovered, Random rand
     : self_(self),
       options_(options),
       random_(random),
+      rescue_(recovered.rescue),
       ballot_(recovered.ballot),
       history_(std::move(recovered.history)),
       persisted_(history_.end()),
@@ -46,6 +47,9 @@ Effects Group::step(Instant now, const Peers& peers, const Input& input) {
     DLOG_ASSERT(commit <= commit_ || may_go_back, commit.end, commit_.end);
     DLOG_ASSERT(commit_ <= history_.end(), commit_.end, history_.end().end);
     DLOG_ASSERT(role_ != Role::kLeader || history_.end().term == ballot_.term, ballot_.term);
+    for (Outgoing& outgoing : step.effects.messages) {
+        std::visit([this](auto& message) { message.rescue = rescue_; }, outgoing.message);
+    }
     return std::move(step.effects);
 }
 
@@ -109,7 +113,7 @@ void Group::on(Step& step, const LinkReset& reset) {
 }
 
 void Group::on(Step& step, const Received& received) {
-    if (received.from == self_) return;
+    if (received.from == self_ || rescue_of(received.message) != rescue_) return;
     std::visit([&](const auto& message) { receive(step, received.from, message); },
                received.message);
 }

@@ -18,27 +18,16 @@
 #include "consensus/quorum/configuration.h"
 #include "consensus/raft/effects.h"
 #include "consensus/raft/failure_detector.h"
+#include "consensus/raft/group_options.h"
 #include "consensus/raft/history.h"
 #include "consensus/raft/inputs.h"
 #include "consensus/raft/message.h"
 #include "consensus/raft/progress.h"
 #include "consensus/raft/refill.h"
+#include "consensus/raft/rescue.h"
 #include "consensus/raft/spread.h"
 
 namespace dlog::consensus::raft {
-
-struct GroupOptions {
-    /// A node without a leader becomes a candidate within this time, at random. If it does not win,
-    /// it tries again after once to twice `election_retry`: together the budget for an election.
-    Duration election_stagger = milliseconds(80);
-    Duration election_retry = milliseconds(150);
-    /// A new leader that enough followers have not answered within this time gives its place up.
-    Duration activation = milliseconds(1'000);
-    /// How long a leader waits for the one it hands over to.
-    Duration handover = milliseconds(500);
-    FlowLimits flow;
-    SpreadOptions spread;
-};
 
 enum class Role : std::uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
 
@@ -66,6 +55,8 @@ struct Recovered {
     /// Records that were reported as persisted may have been in memory only when the earlier
     /// process ended. No message of that process may reach the others any more.
     bool answered_from_memory = false;
+    /// Messages with another id are ignored.
+    RescueId rescue = {};
 };
 
 /// Owned by the partition's core. Invariants: commit <= the log's end; a leader never truncates;
@@ -85,6 +76,7 @@ class Group {
     [[nodiscard]] Role role() const { return role_; }
     [[nodiscard]] LeaderEpoch term() const { return ballot_.term; }
     [[nodiscard]] const Ballot& ballot() const { return ballot_; }
+    [[nodiscard]] RescueId rescue() const { return rescue_; }
     [[nodiscard]] std::optional<NodeId> leader() const { return leader_; }
     [[nodiscard]] const History& history() const { return history_; }
     [[nodiscard]] LogPosition commit() const { return commit_; }
@@ -187,6 +179,7 @@ class Group {
     NodeId self_;
     GroupOptions options_;
     Random random_;
+    RescueId rescue_;
 
     Ballot ballot_;
     bool is_ballot_persisted_ = true;

@@ -46,6 +46,7 @@ Entry to_entry(const GroupNote& note) {
     entry.term = note.state.ballot.term.value;
     entry.vote = note.state.ballot.vote.value_or(NodeId(-1)).value;
     entry.is_newcomer = note.state.is_newcomer;
+    entry.rescue = note.state.rescue.value;
     put_epochs(note.state.epochs, entry.epochs);
     return entry;
 }
@@ -83,6 +84,7 @@ std::optional<Note> from_entry(const GroupEntry& entry, const GroupId& group) {
     if (note.state.epochs.empty()) return {};
     note.state.ballot = *ballot;
     note.state.is_newcomer = entry.is_newcomer;
+    note.state.rescue = RescueId(entry.rescue);
     return note;
 }
 

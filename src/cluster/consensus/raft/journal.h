@@ -17,8 +17,9 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "consensus/error.h"
-#include "consensus/raft/group.h"
+#include "consensus/raft/effects.h"
 #include "consensus/raft/history.h"
+#include "consensus/raft/rescue.h"
 
 namespace dlog::consensus::raft {
 
@@ -36,6 +37,8 @@ struct GroupState {
     /// It joined a group that others had begun, and may have been in it before: it has no vote
     /// until a ballot says that it has all that was committed.
     bool is_newcomer = false;
+    /// The last rescue that this replica has adopted.
+    RescueId rescue = {};
     bool operator==(const GroupState&) const = default;
 };
 

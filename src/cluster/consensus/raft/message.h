@@ -7,6 +7,7 @@
 
 #include "base/ids.h"
 #include "consensus/raft/history.h"
+#include "consensus/raft/rescue.h"
 
 namespace dlog::consensus::raft {
 
@@ -19,6 +20,7 @@ struct VoteRequest {
     bool is_pre_vote = false;
     /// The leader itself wants this election (§3.10): no one holds on to it.
     bool is_handover = false;
+    RescueId rescue = {};
     bool operator==(const VoteRequest&) const = default;
 };
 
@@ -27,6 +29,7 @@ struct VoteReply {
     LeaderEpoch term;
     bool is_pre_vote = false;
     bool is_granted = false;
+    RescueId rescue = {};
     bool operator==(const VoteReply&) const = default;
 };
 
@@ -46,6 +49,7 @@ struct Append {
     Offset held_by_all;
     /// Does the follower hold `previous`? The answer bears the question's number; 0 asks nothing.
     std::uint64_t question = 0;
+    RescueId rescue = {};
     bool operator==(const Append&) const = default;
 };
 
@@ -67,6 +71,7 @@ struct AppendReply {
     std::uint64_t support = 0;
     /// The follower lost its disk and does not yet have again what it held.
     bool is_refilling = false;
+    RescueId rescue = {};
     bool operator==(const AppendReply&) const = default;
 };
 
@@ -76,23 +81,31 @@ struct Install {
     LeaderEpoch term;
     LogPosition start;
     Configuration configuration;
+    RescueId rescue = {};
     bool operator==(const Install&) const = default;
 };
 
 /// "Stand for election now" (leadership transfer, §3.10).
 struct TimeoutNow {
     LeaderEpoch term;
+    RescueId rescue = {};
     bool operator==(const TimeoutNow&) const = default;
 };
 
 /// "I lead no longer in this term": nobody needs to hold on to the sender, whose node lives.
 struct Resigned {
     LeaderEpoch term;
+    RescueId rescue = {};
     bool operator==(const Resigned&) const = default;
 };
 
 using Message =
     std::variant<VoteRequest, VoteReply, Append, AppendReply, Install, TimeoutNow, Resigned>;
+
+/// The rescue after which the sender's group began (rescue.h).
+[[nodiscard]] inline RescueId rescue_of(const Message& message) {
+    return std::visit([](const auto& one) { return one.rescue; }, message);
+}
 
 /// Tells only what is committed: nobody waits for an answer to it.
 [[nodiscard]] inline bool is_news(const Message& message) {

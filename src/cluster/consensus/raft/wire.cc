@@ -165,7 +165,8 @@ std::optional<Message> from_wire(const ResignedRecord& wire) {
 }  // namespace
 
 void encode_message(protocol::Writer& writer, const Message& message) {
-    const WireMessage wire = std::visit([](const auto& one) { return to_wire(one); }, message);
+    WireMessage wire = std::visit([](const auto& one) { return to_wire(one); }, message);
+    std::visit([&](auto& one) { one.rescue = rescue_of(message).value; }, wire);
     const auto written = protocol::write_record(writer, wire);
     DLOG_ASSERT(written.has_value());
 }
@@ -175,6 +176,8 @@ Result<Message> decode_message(ByteView bytes) {
     std::optional<Message> message =
         std::visit([](const auto& one) { return from_wire(one); }, wire);
     if (!message) return std::unexpected(Error::kMalformed);
+    const RescueId rescue(std::visit([](const auto& one) { return one.rescue; }, wire));
+    std::visit([rescue](auto& one) { one.rescue = rescue; }, *message);
     return std::move(*message);
 }
 

@@ -225,7 +225,10 @@ Task<int> status(Session& session, bool waits, bool is_json) {
         break;
     }
     static_cast<void>(write_out(is_json ? overview_json(overview) : overview_text(overview)));
-    co_return kOk;
+    if (overview.without_leader == 0 || is_json) co_return kOk;
+    co_return tell(kOk, plural(overview.without_leader, "partition") +
+                            " without a leader\n  start the nodes that are down; if their data is "
+                            "lost for good, see `dlog cluster rescue --dry-run`");
 }
 
 std::expected<std::int32_t, std::string> node_of(const Invocation& invocation) {
@@ -346,7 +349,15 @@ Task<int> remove(Session& session, std::int32_t node) {
     if (!answer) co_return tell(answer.error());
     const protocol::UnregisterBrokerResponse& response = answer->message;
     if (response.error_code != ErrorCode::kNone) {
-        co_return tell(kFailed, response.error_message.value_or("the node was not removed"));
+        std::string text = response.error_message.value_or("the node was not removed");
+        // Replicas without a leader cannot move, so draining would never end.
+        const auto metadata = co_await ask_metadata(session);
+        if (metadata && overview_of(*metadata, {}).without_leader > 0) {
+            text +=
+                "\n  some partitions have no leader; if the node is lost, run `dlog cluster "
+                "rescue` first";
+        }
+        co_return tell(kFailed, text);
     }
     static_cast<void>(write_out("removed " + std::to_string(node) + '\n'));
     co_return kOk;

@@ -24,6 +24,7 @@
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
+#include "server/own_program.h"
 #include "server/serve.h"
 #include "tls/cluster_secret.h"
 
@@ -186,8 +187,8 @@ class Starter {
         for (std::string& word : words) arguments.push_back(word.data());
         arguments.push_back(nullptr);
         pid_t pid = -1;
-        const int error =
-            ::posix_spawn(&pid, "/proc/self/exe", nullptr, &attributes_, arguments.data(), environ);
+        const int error = ::posix_spawn(&pid, server::own_program().c_str(), nullptr, &attributes_,
+                                        arguments.data(), environ);
         if (error != 0) return std::unexpected(error);
         return pid;
     }

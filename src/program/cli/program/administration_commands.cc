@@ -166,6 +166,47 @@ Command topic_erase() {
     };
 }
 
+Command topic_rewind() {
+    return {
+        .name = "topic rewind",
+        .summary = "Set tables or compacted topics back to an earlier time",
+        .description =
+            "Appends a record for each key that has changed since then: its old value, or a "
+            "tombstone if it had none.\nIt shows the changes and asks first. One transaction "
+            "writes all of them or none. Nothing is deleted,\nso another rewind undoes this one. "
+            "It refuses if compaction or retention may have removed old values.",
+        .arguments = {{.name = "TOPIC",
+                       .documentation = "the topics to rewind together",
+                       .is_repeated = true}},
+        .options = {{.name = "to",
+                     .value_name = "TIME",
+                     .documentation = "The time to go back to: 2026-11-22T20:00:00Z, or relative "
+                                      "to now: -90s, -15m, -1h."},
+                    {.name = "to-offset",
+                     .value_name = "OFFSET",
+                     .documentation = "Undo the record at this offset and all later ones."},
+                    {.name = "partition",
+                     .letter = 'p',
+                     .value_name = "N",
+                     .documentation = "Rewind only this partition."},
+                    {.name = "max-memory-mb",
+                     .value_name = "N",
+                     .documentation = "Give up if the changed keys need more memory. Each takes "
+                                      "its own size and about 200 bytes.",
+                     .default_value = "1024"},
+                    {.name = "dry-run", .documentation = "Show the changes, and write nothing."},
+                    {.name = "yes", .letter = 'y', .documentation = "Do not ask."},
+                    json_option(),
+                    bootstrap_option(),
+                    timeout_option()},
+        .examples = {{"dlog topic rewind prices --to -15m", "After an UPDATE without a WHERE"},
+                     {"dlog topic rewind customers orders --to 2026-11-22T20:00:00Z --dry-run",
+                      "Two tables that belong together; only show the changes"},
+                     {"dlog topic rewind settings --to-offset 120 --yes",
+                      "As it was before record 120, without asking"}},
+    };
+}
+
 Command topic_alter() {
     return {
         .name = "topic alter",
@@ -415,10 +456,10 @@ Command quota_delete() {
 }  // namespace
 
 std::vector<Command> administration_commands() {
-    return {topic_create(), topic_list(),     topic_describe(), topic_alter(),  topic_infer(),
-            topic_export(), topic_delete(),   topic_erase(),    config_get(),   config_set(),
-            group_list(),   group_describe(), group_reset(),    group_delete(), quota_list(),
-            quota_set(),    quota_delete()};
+    return {topic_create(), topic_list(),   topic_describe(), topic_alter(),  topic_infer(),
+            topic_export(), topic_delete(), topic_erase(),    topic_rewind(), config_get(),
+            config_set(),   group_list(),   group_describe(), group_reset(),  group_delete(),
+            quota_list(),   quota_set(),    quota_delete()};
 }
 
 }  // namespace dlog::cli

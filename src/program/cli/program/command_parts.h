@@ -48,8 +48,12 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> view_commands();
 /// The commands `produce`, `consume`, `forget`, `bench` and `top`.
 [[nodiscard]] std::vector<Command> record_commands();
+/// The command `mirror`.
+[[nodiscard]] std::vector<Command> mirror_commands();
 /// The command `kv`.
 [[nodiscard]] std::vector<Command> key_value_commands();
+/// The command `backup`.
+[[nodiscard]] std::vector<Command> backup_commands();
 /// The commands `prove`, `notarize`, `verify`, `audit` and `witness`.
 [[nodiscard]] std::vector<Command> proof_commands();
 /// The commands `schema`, `sql`, `sparql` and `facts`.

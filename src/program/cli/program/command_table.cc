@@ -80,6 +80,20 @@ Command log_check() {
     };
 }
 
+Command alerts_check() {
+    return {
+        .name = "alerts check",
+        .summary = "Check files of alerting and recording rules",
+        .description =
+            "Reads the files as --alerts-rules does, and names the line of each mistake. It needs "
+            "no node.",
+        .arguments = {{.name = "FILE",
+                       .documentation = "rules in Prometheus' format",
+                       .is_repeated = true}},
+        .examples = {{"dlog alerts check rules.yml", "Before the file is given to a node"}},
+    };
+}
+
 Argument node_argument() {
     return {.name = "NODE", .documentation = "the node's number"};
 }
@@ -182,6 +196,35 @@ Command cluster_loss() {
     };
 }
 
+Command cluster_rescue() {
+    return {
+        .name = "cluster rescue",
+        .summary = "Go on with the replicas that are left when most are lost",
+        .description =
+            "Partitions without a quorum get their best replica as the leader. Records that it "
+            "lacks are lost,\nalso acknowledged ones, so start the other nodes instead if you can. "
+            "The command shows what may\nbe lost, and asks first. If the cluster has no controller "
+            "any more, begin with --data-dir.",
+        .arguments = {{.name = "TOPIC",
+                       .documentation = "Only these topics. By default all that need it.",
+                       .is_required = false,
+                       .is_repeated = true}},
+        .options = {{.name = "data-dir",
+                     .value_name = "FOLDER",
+                     .documentation = "Make the stopped node with this data folder the only "
+                                      "controller of its cluster."},
+                    {.name = "dry-run", .documentation = "Show what may be lost; change nothing."},
+                    {.name = "yes", .letter = 'y', .documentation = "Do not ask."},
+                    json_option(),
+                    bootstrap_option(),
+                    timeout_option()},
+        .examples = {{"dlog cluster rescue --dry-run", "Which partitions need it, and their loss"},
+                     {"dlog cluster rescue orders", "One topic, after a question"},
+                     {"dlog cluster rescue --data-dir /var/lib/dlog",
+                      "Two of three nodes are lost, and this is the third"}},
+    };
+}
+
 Command cluster_secret() {
     return {
         .name = "cluster secret",
@@ -247,14 +290,14 @@ const std::vector<Command>& commands() {
     static const std::vector<Command> table = [] {
         std::vector<Command> all = {serve()};
         const std::vector<Command> nodes = {
-            cluster_status(), cluster_add(),        cluster_drain(),   cluster_resume(),
-            cluster_remove(), cluster_upgrade(),    cluster_balance(), cluster_loss(),
-            cluster_secret(), cluster_rotate_key(), cluster_local(),   log_dump(),
-            log_check(),      completion()};
-        for (const auto& family :
-             {administration_commands(), transaction_commands(), access_commands(),
-              record_commands(), sql_commands(), view_commands(), graph_commands(),
-              key_value_commands(), proof_commands(), nodes}) {
+            cluster_status(), cluster_add(),     cluster_drain(),      cluster_resume(),
+            cluster_remove(), cluster_upgrade(), cluster_balance(),    cluster_loss(),
+            cluster_rescue(), cluster_secret(),  cluster_rotate_key(), cluster_local(),
+            log_dump(),       log_check(),       alerts_check(),       completion()};
+        for (const auto& family : {administration_commands(), transaction_commands(),
+                                   access_commands(), record_commands(), sql_commands(),
+                                   view_commands(), graph_commands(), key_value_commands(),
+                                   proof_commands(), backup_commands(), mirror_commands(), nodes}) {
             all.insert(all.end(), family.begin(), family.end());
         }
         for (Command& command : all) {

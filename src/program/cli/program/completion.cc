@@ -57,11 +57,17 @@ bool has_second_words(const Command& command) {
     return command.name.find(' ') != std::string::npos;
 }
 
+/// The shell's pattern for `$command`. In `dlog mirror --from`, the second word is an option.
+std::string case_label(const Command& command) {
+    const std::string label = "        '" + command.name + "'";
+    return second_words(command.name).empty() ? label : label + "|'" + command.name + " -'*";
+}
+
 /// Cases on the value of `$command` for bash: what its options are, and what values they take.
 std::string bash_cases() {
     std::string out;
     for (const Command& command : commands()) {
-        out += "        '" + command.name + "')\n            case \"$previous\" in\n";
+        out += case_label(command) + ")\n            case \"$previous\" in\n";
         for (const Option& option : command.options) {
             if (option.choices.empty()) continue;
             out += "                --" + option.name + ") COMPREPLY=($(compgen -W '" +
@@ -154,7 +160,7 @@ std::string zsh_script() {
     out += "        completion) compadd -- bash zsh fish; return ;;\n    esac\n";
     out += "    shift words; (( CURRENT-- ))\n    case \"$command\" in\n";
     for (const Command& command : commands()) {
-        out += "        '" + command.name + "')\n            " + zsh_arguments(command) + " ;;\n";
+        out += case_label(command) + ")\n            " + zsh_arguments(command) + " ;;\n";
     }
     out +=
         "    esac\n}\nif [ \"$funcstack[1]\" = _dlog ]; then _dlog \"$@\"; else compdef _dlog "

@@ -4,10 +4,15 @@
 #include <vector>
 
 #include "cli/program/run.h"
+#include "server/own_program.h"
+
+/// From cmake/commit.cmake.
+extern const char kDlogCommit[];
 
 int main(int argc, char** argv) {
     // A reader that went away is an error of the write, not of the process.
     std::signal(SIGPIPE, SIG_IGN);
+    dlog::server::prepare_bundled_libraries();
     const std::vector<std::string> words(argv + 1, argv + argc);
-    return dlog::cli::run(words);
+    return dlog::cli::run(words, kDlogCommit);
 }

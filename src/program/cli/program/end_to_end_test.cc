@@ -666,7 +666,8 @@ TEST_CASE("top has latencies of requests from a node's metrics, and goes on with
     CHECK(outcome.errors.empty());
     outcome = fixture.command({"top", "-n", "1", "--interval", "0.05", "--http", fixture.address});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
-    CHECK(outcome.errors.find("http://" + fixture.address + "/metrics: ") != std::string::npos);
+    CHECK(outcome.errors.find("http://" + fixture.address + "/metrics?topics=off: ") !=
+          std::string::npos);
     CHECK(outcome.output.find("  node  address") == 0);
 }
 

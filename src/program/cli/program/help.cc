@@ -108,8 +108,9 @@ std::string command_help(const Command& command) {
     return out;
 }
 
-std::string version_text() {
-    return std::string("dlog ") + DLOG_VERSION + '\n';
+std::string version_text(std::string_view commit) {
+    // ./run and ./dev package read this line.
+    return "dlog " DLOG_VERSION " (commit " + std::string(commit) + ")\n";
 }
 
 }  // namespace dlog::cli

@@ -10,7 +10,9 @@
 
 #include "base/text.h"
 #include "cli/administration/acl.h"
+#include "cli/administration/alerts.h"
 #include "cli/administration/cluster.h"
+#include "cli/administration/cluster_rescue.h"
 #include "cli/administration/config.h"
 #include "cli/administration/group.h"
 #include "cli/administration/quota.h"
@@ -21,6 +23,7 @@
 #include "cli/administration/user.h"
 #include "cli/administration/view.h"
 #include "cli/administration/whoami.h"
+#include "cli/backup/backup.h"
 #include "cli/bench/bench.h"
 #include "cli/command.h"
 #include "cli/exit_code.h"
@@ -28,6 +31,7 @@
 #include "cli/files/log_dump.h"
 #include "cli/graphs/cypher.h"
 #include "cli/graphs/import.h"
+#include "cli/mirror/commands.h"
 #include "cli/parse.h"
 #include "cli/profile.h"
 #include "cli/program/help.h"
@@ -40,6 +44,7 @@
 #include "cli/records/forget.h"
 #include "cli/records/key_values.h"
 #include "cli/records/produce.h"
+#include "cli/records/rewind.h"
 #include "cli/session.h"
 #include "cli/sql/import_facts.h"
 #include "cli/sql/schema_file.h"
@@ -149,6 +154,7 @@ constexpr Handler kHandlers[] = {
     {"topic export", topic_export},
     {"topic delete", topic_delete},
     {"topic erase", topic_erase},
+    {"topic rewind", topic_rewind},
     {"config get", config_get},
     {"config set", config_set},
     {"cluster status", cluster_status},
@@ -159,6 +165,7 @@ constexpr Handler kHandlers[] = {
     {"cluster upgrade", cluster_upgrade},
     {"cluster balance", cluster_balance},
     {"cluster loss", cluster_loss},
+    {"cluster rescue", cluster_rescue},
     {"cluster secret", cluster_secret},
     {"cluster rotate-key", rotate_key},
     {"witness", witness},
@@ -215,7 +222,17 @@ constexpr Handler kHandlers[] = {
     {"kv erase", kv_erase},
     {"kv scan", kv_scan},
     {"kv watch", kv_watch},
+    {"backup create", backup_create},
+    {"backup list", backup_list},
+    {"backup verify", backup_verify},
+    {"backup restore", backup_restore},
+    {"backup prune", backup_prune},
+    {"mirror", mirror_follow},
+    {"mirror status", mirror_status},
+    {"mirror takeover", mirror_takeover},
+    {"mirror return", mirror_return},
     {"top", top},
+    {"alerts check", alerts_check},
     {"log dump", dump},
     {"log check", check},
     {"profile add", profile_add},
@@ -226,7 +243,7 @@ constexpr Handler kHandlers[] = {
 
 }  // namespace
 
-int run(std::span<const std::string> words) {
+int run(std::span<const std::string> words, std::string_view commit) {
     const auto invocation = parse(words);
     if (!invocation) {
         const UsageError& error = invocation.error();
@@ -236,7 +253,7 @@ int run(std::span<const std::string> words) {
     }
     switch (invocation->kind) {
         case Invocation::Kind::kVersion:
-            return write_out(version_text()) ? kOk : kFailed;
+            return write_out(version_text(commit)) ? kOk : kFailed;
         case Invocation::Kind::kHelp: {
             const bool is_whole = invocation->command == nullptr;
             return write_out(is_whole ? program_help(invocation->family)

@@ -3,10 +3,11 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 
 namespace dlog::cli {
 
-/// `words` are argv without the program's name.
-[[nodiscard]] int run(std::span<const std::string> words);
+/// `words` are argv without the program's name. `--version` shows `commit`.
+[[nodiscard]] int run(std::span<const std::string> words, std::string_view commit = "unknown");
 
 }  // namespace dlog::cli

@@ -94,8 +94,8 @@ port::Task<void> look_at_metrics(Session& session, Look* look, std::vector<HttpP
                               ? std::ranges::find(look->nodes, *place.node, &monitor::NodeLook::id)
                               : look->nodes.begin();
         if (node == look->nodes.end()) continue;  // it is away
-        const auto text =
-            co_await server::http_get(&session.ports, place.endpoint, "/metrics", kHttpTimeout);
+        const auto text = co_await server::http_get(&session.ports, place.endpoint,
+                                                    "/metrics?topics=off", kHttpTimeout);
         if (text) {
             node->counters = counters_of(parse_metrics(*text));
         } else {

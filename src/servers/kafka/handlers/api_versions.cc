@@ -47,7 +47,7 @@ void add_features(const node::Core& core, protocol::ApiVersionsResponse& body) {
 
 /// DLog's own APIs begin here. Only its own clients hear of them: others need not know what to make
 /// of such a key.
-constexpr std::int16_t kFirstOwnKey = 120;
+constexpr std::int16_t kFirstOwnKey = 116;
 constexpr std::string_view kOwnSoftware = "dlog";
 
 }  // namespace

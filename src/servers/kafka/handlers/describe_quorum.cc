@@ -115,7 +115,7 @@ port::Task<Response> handle_describe_quorum(Request request) {
             if (!is_metadata) answer.error_code = ErrorCode::kUnknownTopicOrPartition;
         }
     }
-    add_voters_addresses(core, *quorum, response);
+    if (request.version >= 2) add_voters_addresses(core, *quorum, response);
     co_return respond(request, response);
 }
 

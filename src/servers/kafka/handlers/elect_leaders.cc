@@ -1,12 +1,13 @@
-/// ElectLeaders: partitions go back to the leaders that are preferred (KIP-183). Elections without
-/// the replicas that have all records (KIP-460) are not to be had: a group elects by itself as soon
-/// as enough of its replicas live.
+/// ElectLeaders: partitions go back to the leaders that are preferred (KIP-183). Or partitions
+/// that have lost their quorum go on with the replicas that are left (KIP-460).
 #include <map>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "control/hand_over.h"
+#include "control/rescues.h"
+#include "kafka/api_table.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
@@ -22,6 +23,7 @@ using protocol::ElectLeadersResponse;
 using protocol::ErrorCode;
 
 constexpr std::int8_t kPreferred = 0;
+constexpr std::int8_t kUnclean = 1;
 
 struct Asked {
     const node::TopicView* topic = nullptr;
@@ -74,7 +76,42 @@ std::vector<Asked> partitions_of(const node::View& view, const ElectLeadersReque
     return asked;
 }
 
+port::Task<ElectLeadersResponse> elect_unclean(node::Core* core, const ElectLeadersRequest* body) {
+    control::RescueRequest wanted;
+    if (body->topic_partitions) {
+        wanted.partitions.emplace();
+        for (const auto& named : *body->topic_partitions) {
+            for (const std::int32_t partition : named.partitions) {
+                wanted.partitions->push_back({.topic = named.topic, .number = partition});
+            }
+        }
+    }
+    const auto reply = co_await control::rescue_partitions(*core, std::move(wanted));
+    ElectLeadersResponse response;
+    if (!reply) {
+        response.error_code = reply.error().code;
+        co_return response;
+    }
+    for (const control::RescueOutcome& outcome : *reply) {
+        auto& results = response.replica_election_results;
+        if (results.empty() || results.back().topic != outcome.topic) {
+            results.emplace_back().topic = outcome.topic;
+        }
+        auto& answer = results.back().partition_result.emplace_back();
+        answer.partition_id = outcome.partition;
+        answer.error_code = outcome.refusal.code;
+        if (answer.error_code != ErrorCode::kNone) answer.error_message = outcome.refusal.message;
+    }
+    co_return response;
+}
+
 }  // namespace
+
+bool is_unclean_election(const Request& request) {
+    // From version 1 on the type is the first byte.
+    return request.api->key == static_cast<std::int16_t>(protocol::ApiKey::kElectLeaders) &&
+           request.version >= 1 && !request.body.empty() && request.body.front() == kUnclean;
+}
 
 port::Task<Response> handle_elect_leaders(Request request) {
     node::Core& core = *request.core;
@@ -85,6 +122,10 @@ port::Task<Response> handle_elect_leaders(Request request) {
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
     ElectLeadersResponse response;
+    if (body->election_type == kUnclean) {
+        response = co_await elect_unclean(&core, &*body);
+        co_return respond(request, response);
+    }
     if (body->election_type != kPreferred) {
         response.error_code = ErrorCode::kInvalidRequest;
         co_return respond(request, response);

@@ -21,10 +21,12 @@
 #include "kafka/partition_leaders.h"
 #include "kafka/permission.h"
 #include "kafka/sealed_values.h"
+#include "kafka/topic_traffic.h"
 #include "node/core.h"
 #include "node/errors.h"
 #include "node/fetch_wait.h"
 #include "port/entropy.h"
+#include "protocol/copy_client.h"
 #include "protocol/messages/fetch.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
@@ -148,7 +150,8 @@ std::vector<Part> resolve(const Request& request, const node::View& view, FetchS
         if (part.error == ErrorCode::kNone) {
             part.topic_id = named.topic->topic->id;
             part.owner = named.topic->owner(item->key.partition);
-            part.is_encrypted = named.topic->config.encrypts_values;
+            part.is_encrypted =
+                named.topic->config.encrypts_values && request.client_id != protocol::kCopyClientId;
         }
         parts.push_back(std::move(part));
     }
@@ -439,6 +442,9 @@ Response answer(const Request& request, FetchSession& session, std::vector<Part>
         if (part.error != ErrorCode::kNone) ++core.metrics.fetch_errors;
         core.metrics.fetched_bytes += part.records_bytes;
         records_bytes += part.records_bytes;
+        if (part.records_bytes > 0) {
+            core.part<TopicTraffic>().add(part.topic_id, {.bytes_out = part.records_bytes});
+        }
     }
     body.session_id = request.gateway->sessions().end(session);
     charge_fetch(request, records_bytes);

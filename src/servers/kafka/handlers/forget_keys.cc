@@ -35,6 +35,11 @@ std::string fault_of(const node::TopicView& topic, const ForgetKeysRequest& aske
         return "The topic's values are not encrypted: that takes encryption=per-key when it is "
                "made.";
     }
+    // The source would go on to encrypt with a key that is destroyed here.
+    if (topic.config.is_copy) {
+        return "The topic is a copy: forget the keys at its source, and the mirror forgets them "
+               "here.";
+    }
     std::size_t size = 0;
     for (const auto& one : asked.keys) size += one.key.size();
     // The deletions of all keys of a request are one batch.

@@ -48,6 +48,9 @@ port::Task<Response> handle_consumer_group_describe(Request request);
 port::Task<Response> handle_alter_partition_reassignments(Request request);
 port::Task<Response> handle_list_partition_reassignments(Request request);
 port::Task<Response> handle_elect_leaders(Request request);
+/// True for an ElectLeaders that only the controller can answer.
+[[nodiscard]] bool is_unclean_election(const Request& request);
+port::Task<Response> handle_rescue_partitions(Request request);
 port::Task<Response> handle_unregister_broker(Request request);
 port::Task<Response> handle_update_features(Request request);
 port::Task<Response> handle_describe_client_quotas(Request request);
@@ -55,6 +58,7 @@ port::Task<Response> handle_alter_client_quotas(Request request);
 port::Task<Response> handle_alter_replica_log_dirs(Request request);
 port::Task<Response> handle_describe_quorum(Request request);
 port::Task<Response> handle_list_config_resources(Request request);
+port::Task<Response> handle_append_copy(Request request);
 port::Task<Response> handle_sasl_handshake(Request request);
 port::Task<Response> handle_sasl_authenticate(Request request);
 

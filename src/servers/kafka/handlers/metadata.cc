@@ -143,7 +143,9 @@ std::vector<std::string> missing_names(const Request& request, const MetadataReq
         const bool is_missing = asked.topic_id.is_zero() && asked.name &&
                                 is_topic_listed(request, *asked.name) &&
                                 core.view->find(*asked.name) == nullptr;
-        if (!is_missing || metadata::is_internal_topic(*asked.name)) continue;
+        if (!is_missing || metadata::is_internal_topic(*asked.name) ||
+            metadata::is_for_super_users(*asked.name))
+            continue;
         if (may_create(request, *asked.name)) {
             names.insert(*asked.name);
         } else {

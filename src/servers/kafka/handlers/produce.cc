@@ -13,6 +13,7 @@
 #include "kafka/affinity.h"
 #include "kafka/client_throttle.h"
 #include "kafka/handlers/handlers.h"
+#include "kafka/handlers/produce_trace.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/inner_produce.h"
 #include "kafka/internal_topics.h"
@@ -22,6 +23,7 @@
 #include "kafka/record_checks.h"
 #include "kafka/record_rules.h"
 #include "kafka/sealed_values.h"
+#include "kafka/topic_traffic.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 #include "node/errors.h"
@@ -79,6 +81,8 @@ struct Part {
     /// It expected what is not so as of `admitted`, and was not appended.
     bool is_unmet = false;
     LeaderHint leader;
+    /// Null if the batch is not measured.
+    std::unique_ptr<AppendWatch> watch;
 
     [[nodiscard]] bool is_conditional() const { return keys != nullptr && !keys->expected.empty(); }
 };
@@ -110,6 +114,9 @@ void refuse(PartitionAnswer& answer, ErrorCode code, std::string message = {}) {
 }
 
 void refuse(PartitionAnswer& answer, partition::Error error) {
+    if (error == partition::Error::kReadOnly) {
+        return refuse(answer, node::error_code_of(error), std::string(error_name(error)));
+    }
     const bool is_full = error == partition::Error::kStorageFull;
     refuse(answer, node::error_code_of(error), is_full ? "the node's disk is full" : "");
 }
@@ -272,11 +279,19 @@ void write(node::Core& owner, Part& part, partition::PartitionPtr partition, Tim
         ++owner.metrics.produce_errors;
         return;
     }
+    const Offset end_before = partition->log_end_offset();
+    const std::size_t size_bytes = part.batch.size();
     auto admitted = partition->append(std::move(part.batch), now, part.keys.get());
     if (!admitted) {
         ++owner.metrics.produce_errors;
         return refuse(answer, admitted.error());
     }
+    // A batch that is sent again lies before the end, and is not counted twice.
+    const std::int64_t records = std::max<std::int64_t>(0, admitted->next_offset.since(end_before));
+    owner.part<TopicTraffic>().add(part.topic_id,
+                                   {.records_in = static_cast<std::uint64_t>(records),
+                                    .bytes_in = records > 0 ? size_bytes : 0});
+    if (part.watch != nullptr) part.watch->appended(*partition, *admitted, records);
     answer.base_offset = admitted->base_offset.value;
     // Clients take this for success without an offset. It is told once the batch is committed.
     if (admitted->base_offset == kNoOffset) answer.error_code = ErrorCode::kDuplicateSequenceNumber;
@@ -396,8 +411,7 @@ port::Task<void> wait_and_write(node::Core* owner, Part* part, const Work* work,
     part->waiting->done.notify_all();
 }
 
-/// On the owner's core; never waits.
-void append(node::Core& owner, Part& part, const Work& work, Timestamp now) {
+void check_and_write(node::Core& owner, Part& part, const Work& work, Timestamp now) {
     PartitionAnswer& answer = *part.answer;
     partition::PartitionPtr partition =
         owner.shard.find(part.topic_id, PartitionId(part.partition));
@@ -420,6 +434,14 @@ void append(node::Core& owner, Part& part, const Work& work, Timestamp now) {
     owner.ports.spawn.spawn(wait_and_write(&owner, &part, &work, std::move(partition)));
 }
 
+/// On the owner's core; never waits.
+void append(node::Core& owner, Part& part, const Work& work, Timestamp now) {
+    if (part.watch == nullptr) return check_and_write(owner, part, work, now);
+    part.watch->begin(owner.ports.clock);
+    check_and_write(owner, part, work, now);
+    part.watch->tried(part.answer->error_code);
+}
+
 /// Waits on the owner's core until the appends of `parts` are as safe as the client asks for: on
 /// this replica, or on as many as the topic says.
 port::Task<void> await_safe(std::span<Part> parts, std::int16_t acks, Instant deadline) {
@@ -438,6 +460,7 @@ port::Task<void> await_safe(std::span<Part> parts, std::int16_t acks, Instant de
             // Without a lease this node may have lost the partition to a leader whose log differs.
             refuse(*part.answer, ErrorCode::kNotLeaderOrFollower);
         }
+        if (part.watch != nullptr) part.watch->end(part.answer->error_code);
         part.appended_to.reset();
     }
 }
@@ -507,6 +530,24 @@ void plan(Work& work, ProduceRequest& body, Request& request, ProduceResponse& r
         return std::pair(part.topic->owner(part.partition), part.order);
     };
     if (work.parts.size() > 1) std::ranges::sort(work.parts, {}, owner_then_order);
+}
+
+/// Has the first batches measured, if the request is.
+void watch_parts(const Request& request, Work& work) {
+    if (work.parts.empty()) return;
+    follow_first_record(request, work.parts.front().batch.view());
+    RequestTrace* const trace = request.trace->get();
+    if (trace == nullptr) return;
+    trace->appends.resize(std::min(work.parts.size(), AppendWatch::kWatchedMost));
+    for (std::size_t i = 0; i < trace->appends.size(); ++i) {
+        Part& part = work.parts[i];
+        const std::size_t replicas = part.topic->partition(part.partition).replicas.size();
+        trace->appends[i] = {.topic = part.topic->topic->name,
+                             .partition = part.partition,
+                             .size_bytes = part.batch.size(),
+                             .replicas = work.acks == kAcksAll && replicas > 1 ? replicas : 0};
+        part.watch = std::make_unique<AppendWatch>(trace->appends[i]);
+    }
 }
 
 /// Starts every core's share; returns this core's own.
@@ -646,7 +687,10 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     }
     ProduceResponse response;
     plan(work, *body, request, response);
+    if (request.trace != nullptr) watch_parts(request, work);
     const std::span<Part> own = start_parts(core, work, *request.affinity);
+    const Instant arrived = request.frame.arrived;
+    const std::size_t frame_bytes = request.frame.bytes.size();
     // The batches hold what is left of the frame's block; the rest of it is free from here on.
     request.frame = {};
     co_await await_safe(own, work.acks, work.deadline);
@@ -658,6 +702,7 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
                         &response.node_endpoints);
         }
     }
+    if (request.trace != nullptr) note_outcome(request, response, arrived, frame_bytes);
     reply.send(work.acks == kAcksNone ? answer_without_acks(response) : respond(request, response));
 }
 

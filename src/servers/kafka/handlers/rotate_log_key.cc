@@ -5,6 +5,7 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
+#include "ledger/key_transfer.h"
 #include "ledger/log_keys.h"
 #include "metadata/log_keys.h"
 #include "node/core.h"
@@ -16,7 +17,21 @@ namespace {
 using metadata::Refusal;
 using protocol::ErrorCode;
 
+/// Keys of other clusters lie where the own one does, so a thief has them too.
+port::Task<Refusal> rotate_adopted(node::Core* core) {
+    auto drawn = ledger::draw_adopted_keys(*core);
+    if (!drawn) co_return Refusal{ErrorCode::kInvalidRequest, drawn.error()};
+    if (drawn->keys.empty()) co_return Refusal{};
+    for (const Refusal& refusal : co_await control::change(*core, *std::move(drawn))) {
+        if (refusal.code != ErrorCode::kNone) co_return refusal;
+    }
+    co_return Refusal{};
+}
+
 port::Task<Refusal> rotate(node::Core* core, std::string* key) {
+    if (Refusal refusal = co_await rotate_adopted(core); refusal.code != ErrorCode::kNone) {
+        co_return refusal;
+    }
     const auto drawn = ledger::draw_log_key(*core);
     if (!drawn) co_return Refusal{ErrorCode::kInvalidRequest, drawn.error()};
     const Refusal refusal = co_await control::change(*core, *drawn);

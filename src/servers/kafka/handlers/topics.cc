@@ -12,6 +12,7 @@
 #include "kafka/internal_topics.h"
 #include "kafka/live_topics.h"
 #include "kafka/permission.h"
+#include "metadata/copy_origin.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
@@ -67,7 +68,7 @@ metadata::Refusal not_deletable(const Request& request, const std::string& name)
 bool may_change_topic(const Request& request, std::string_view name) {
     if (may_use_topic(request, name)) return true;
     // A right on every topic is none on the audit, which nobody makes or deletes.
-    return name != metadata::kAuditTopicName && is_cluster_described(request);
+    return !metadata::is_for_super_users(name) && is_cluster_described(request);
 }
 
 /// Groups would lose what they committed with the topic, and most of them with more partitions,
@@ -170,6 +171,19 @@ CreateTopicsResponse::CreatableTopicResult creation_answer(
     return answer;
 }
 
+/// A verified topic is signed for under the name of its origin. So whoever chooses that can have
+/// the cluster sign a second history of another log.
+bool may_name_origin(const Request& request, const metadata::NewTopic& topic) {
+    bool has_origin = false;
+    bool is_verified = false;
+    for (const auto& [name, value] : topic.configs) {
+        if (!value) continue;
+        has_origin |= name == metadata::kMirrorOriginSetting && !value->empty();
+        is_verified |= name == "verification" && metadata::parse_boolean(*value).value_or(true);
+    }
+    return !has_origin || !is_verified || is_super(request);
+}
+
 }  // namespace
 
 port::Task<Response> handle_create_topics(Request request) {
@@ -181,7 +195,8 @@ port::Task<Response> handle_create_topics(Request request) {
     metadata::CreateTopicsReply refused;
     for (auto& asked : body->topics) {
         metadata::NewTopic topic = new_topic(asked);
-        if (!may_change_topic(request, topic.name) || !name_owner(request, topic)) {
+        if (!may_change_topic(request, topic.name) || !name_owner(request, topic) ||
+            !may_name_origin(request, topic)) {
             refused.emplace_back(std::move(topic.name), std::unexpected(not_allowed()));
         } else if (body->validate_only || admit(request, topic)) {
             creation.topics.push_back(std::move(topic));

@@ -1,0 +1,23 @@
+/// The times and limits that all groups of a node work with.
+#pragma once
+
+#include "base/time.h"
+#include "consensus/raft/progress.h"
+#include "consensus/raft/spread.h"
+
+namespace dlog::consensus::raft {
+
+struct GroupOptions {
+    /// A node without a leader becomes a candidate within this time, at random. If it does not win,
+    /// it tries again after once to twice `election_retry`: together the budget for an election.
+    Duration election_stagger = milliseconds(80);
+    Duration election_retry = milliseconds(150);
+    /// A new leader that enough followers have not answered within this time gives its place up.
+    Duration activation = milliseconds(1'000);
+    /// How long a leader waits for the one it hands over to.
+    Duration handover = milliseconds(500);
+    FlowLimits flow;
+    SpreadOptions spread;
+};
+
+}  // namespace dlog::consensus::raft

@@ -1,0 +1,130 @@
+#include "metadata/imported_secrets.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "metadata/features.h"
+#include "metadata/nodes.h"
+#include "metadata/scram_users.h"
+#include "metadata/state.h"
+
+namespace dlog::metadata {
+
+using protocol::ErrorCode;
+using sasl::ScramMechanism;
+
+namespace {
+
+/// The size of a mechanism's keys; 0 if there is no such mechanism.
+std::size_t key_bytes_of(std::int8_t mechanism) {
+    if (mechanism == std::to_underlying(ScramMechanism::kSha256)) return 32;
+    return mechanism == std::to_underlying(ScramMechanism::kSha512) ? 64 : 0;
+}
+
+bool is_acceptable(const ScramCredentialRecord& one) {
+    const std::size_t key_bytes = key_bytes_of(one.mechanism);
+    return key_bytes > 0 && !one.is_removed && !one.user.empty() &&
+           one.user.size() <= kUserNameBytesMax && !one.salt.empty() &&
+           one.salt.size() <= kSaltBytesMax && one.stored_key.size() == key_bytes &&
+           one.server_key.size() == key_bytes &&
+           std::cmp_greater_equal(one.iterations, sasl::kScramIterationsMin) &&
+           std::cmp_less_equal(one.iterations, sasl::kScramIterationsMax);
+}
+
+Refusal add_credential(const State& state, const ScramCredentialRecord& one,
+                       std::vector<Record>& records) {
+    if (!is_acceptable(one)) {
+        return {ErrorCode::kUnacceptableCredential,
+                "Its name, mechanism, iterations, salt or keys cannot be."};
+    }
+    const ScramCredentials* const known = state.scram_users().find(one.user);
+    const ScramUsers changed = with_record(state.scram_users(), one);
+    if (known == nullptr || *known != *changed.find(one.user)) records.emplace_back(one);
+    return {};
+}
+
+/// Returns true if the shorter list of notes is the beginning of the longer one.
+bool agree(const std::vector<std::string>& one, const std::vector<std::string>& other) {
+    const auto [left, right] = std::ranges::mismatch(one, other);
+    return left == one.end() || right == other.end();
+}
+
+Refusal parted() {
+    return {ErrorCode::kPolicyViolation,
+            "The key was changed both here and at its source, so the one here stays."};
+}
+
+Refusal add_own_key(const State& state, const LogKeys& keys, std::vector<Record>& records) {
+    const LogKeys known = state.log_keys() == nullptr ? LogKeys{} : *state.log_keys();
+    if (!agree(known.notes, keys.notes)) return parted();
+    for (std::size_t i = known.notes.size(); i < keys.notes.size(); ++i) {
+        LogKeyRecord record;
+        record.number = static_cast<std::int32_t>(i + 1);
+        if (i + 1 == keys.notes.size()) record.seed = keys.seed;
+        record.note = keys.notes[i];
+        records.emplace_back(std::move(record));
+    }
+    return {};
+}
+
+/// `count` is the number of adopted keys, with those of this request so far.
+Refusal add_other_key(const State& state, const ImportedKey& one, std::size_t& count,
+                      std::vector<Record>& records) {
+    const auto found = state.adopted_keys().find(one.cluster_id);
+    if (found == state.adopted_keys().end()) {
+        if (count >= kAdoptedKeysMax) {
+            return {ErrorCode::kPolicyViolation, "The cluster has the keys of " +
+                                                     std::to_string(kAdoptedKeysMax) +
+                                                     " others, which is the most."};
+        }
+        ++count;
+    } else {
+        const AdoptedKey& known = *found->second;
+        if (known.first_key != one.key.first_key || !agree(known.keys.notes, one.key.keys.notes)) {
+            return parted();
+        }
+        if (one.key.keys.notes.size() <= known.keys.notes.size()) return {};
+    }
+    records.emplace_back(adopted_key_record(one.cluster_id, one.key));
+    return {};
+}
+
+}  // namespace
+
+Decision<std::vector<Refusal>> decide(const State& state, const ImportSecrets& request) {
+    Decision<std::vector<Refusal>> decision;
+    if (std::string fault = fault_of_level(state, kCopiesLevel, "An import of secrets");
+        !fault.empty()) {
+        decision.reply.assign(request.credentials.size() + request.keys.size(),
+                              {ErrorCode::kUnsupportedVersion, std::move(fault)});
+        return decision;
+    }
+    for (const ScramCredentialRecord& one : request.credentials) {
+        decision.reply.push_back(add_credential(state, one, decision.records));
+    }
+    std::set<std::string> clusters;
+    std::size_t count = state.adopted_keys().size();
+    for (const ImportedKey& one : request.keys) {
+        if (!clusters.insert(one.cluster_id).second) {
+            decision.reply.push_back(
+                {ErrorCode::kDuplicateResource, "The request has two keys of that cluster."});
+        } else if (one.cluster_id.empty()) {
+            decision.reply.push_back(add_own_key(state, one.key.keys, decision.records));
+        } else {
+            decision.reply.push_back(add_other_key(state, one, count, decision.records));
+        }
+    }
+    return decision;
+}
+
+AdoptedKeyRecord adopted_key_record(std::string cluster_id, const AdoptedKey& key) {
+    AdoptedKeyRecord record;
+    record.cluster_id = std::move(cluster_id);
+    record.first_key = key.first_key;
+    record.seed = key.keys.seed;
+    record.notes = key.keys.notes;
+    return record;
+}
+
+}  // namespace dlog::metadata

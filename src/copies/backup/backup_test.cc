@@ -1,0 +1,193 @@
+// The parts that decide. crashes_test.cc has whole backups of simulated nodes.
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "backup/cut.h"
+#include "backup/increment.h"
+#include "backup/manifest.h"
+#include "backup/selection.h"
+#include "backup/source.h"
+#include "record/builder.h"
+
+namespace dlog::backup {
+namespace {
+
+constexpr Timestamp kNow{1'800'000'000'123};
+
+Segment segment_of(std::int64_t first, std::int64_t end, std::uint64_t size_bytes = 1 << 20) {
+    return {.file = {"data/x/t/0/" + offset_name(Offset(first)) + ".log", size_bytes},
+            .contents = {.first = Offset(first),
+                         .record_count = end - first,
+                         .last = {.first = Offset(first), .end = Offset(end)}}};
+}
+
+SavedPartition partition_of(std::vector<Segment> segments) {
+    SavedPartition saved = nothing_saved(0, Offset{0}, kNow);
+    saved.end = saved.caught_up_end = segments.back().contents.end();
+    saved.segments = std::move(segments);
+    return saved;
+}
+
+FileSizes sizes_of(const SavedPartition& saved) {
+    FileSizes sizes;
+    for (const File* const file : saved.files()) sizes[file->name] = file->size_bytes;
+    return sizes;
+}
+
+Manifest example() {
+    Manifest manifest{.id = make_id(kNow, 0xabcdef), .started_at = kNow, .written_at = kNow};
+    manifest.topics.push_back({.definition = {.name = "t", .id = {1, 2}, .partition_count = 1},
+                               .partitions = {partition_of({segment_of(0, 5), segment_of(5, 9)})}});
+    manifest.groups.push_back({"g \"1\"", {{"t", 0, Offset{7}, "note"}}});
+    return manifest;
+}
+
+/// The error for a manifest in which `from` is replaced, and whose checksum is right.
+std::string refusal_of(const std::string& from, const std::string& to) {
+    std::string body = manifest_text(example()).substr(with_checksum("").size());
+    REQUIRE(body.contains(from));
+    body.replace(body.find(from), from.size(), to);
+    const auto read = parse_manifest(with_checksum(body));
+    return read ? "" : read.error().text;
+}
+
+TEST_CASE("a manifest is read as it was written, and not with any bit flipped") {
+    const std::string text = manifest_text(example());
+    const auto read = parse_manifest(text);
+    REQUIRE(read.has_value());
+    CHECK(read->id == "20270115-080000-123-abcdef");
+    CHECK(read->topics == example().topics);
+    CHECK(manifest_text(*read) == text);
+    for (std::size_t i = 0; i < text.size(); ++i) {
+        std::string flipped = text;
+        flipped[i] = static_cast<char>(flipped[i] ^ (1 << i % 8));
+        REQUIRE(!parse_manifest(flipped));
+        REQUIRE(!parse_manifest(text.substr(0, i)));
+    }
+}
+
+TEST_CASE("a manifest with a right checksum is still checked") {
+    CHECK(refusal_of("\"dlog_backup\": 1", "\"dlog_backup\": 2").starts_with("has format 2"));
+    CHECK(refusal_of("data/x/t", "data/../..").contains("\"name\""));
+    CHECK(refusal_of("data/x/t", "backups").contains("\"name\""));
+    CHECK(refusal_of("\"first\":5,\"end\"", "\"first\":4,\"end\"").contains("\"first\""));
+    CHECK(refusal_of("\"start\":0,\"end\":9", "\"start\":0,\"end\":8").contains("\"end\""));
+    CHECK(refusal_of("\"start\":0", "\"start\":18446744073709551615").contains("\"start\""));
+    CHECK(refusal_of("\"partition\":0", "\"partition\":1").contains("\"partition\""));
+    const std::string deep = std::string(100'000, '[') + std::string(100'000, ']');
+    CHECK(refusal_of("\"definition\":", "\"definition\":" + deep + ",\"x\":")
+              .contains("not the JSON"));
+    CHECK(refusal_of("\"full\"", "\"later\": 1, \"full\"").empty());
+}
+
+TEST_CASE("an increment drops segments that retention has passed, and those behind a lost one") {
+    const auto saved = partition_of({segment_of(0, 5), segment_of(5, 9), segment_of(9, 20)});
+    FileSizes sizes = sizes_of(saved);
+    CHECK(reusable_part(saved, Offset{4}, sizes, false).segments.size() == 3);
+    CHECK(reusable_part(saved, Offset{5}, sizes, false).segments.size() == 2);
+    CHECK(reusable_part(saved, Offset{30}, sizes, false).end == Offset{30});
+    sizes[saved.segments[1].file.name] -= 1;
+    CHECK(reusable_part(saved, Offset{0}, sizes, false).end == Offset{5});
+    CHECK(reusable_part(saved, Offset{0}, sizes, /*is_compacted=*/true).end == Offset{0});
+}
+
+TEST_CASE("many small segments at the end are fetched again") {
+    SavedPartition saved = partition_of({segment_of(0, 5)});
+    for (std::size_t i = 0; i < kSmallSegmentsMost; ++i) {
+        CHECK(reusable_part(saved, Offset{0}, sizes_of(saved), false).end == saved.end);
+        saved.segments.push_back(segment_of(saved.end.value, saved.end.value + 1, 100));
+        ++saved.end;
+    }
+    CHECK(reusable_part(saved, Offset{0}, sizes_of(saved), false).end == Offset{5});
+    CHECK(reusable_part(saved, Offset{0}, sizes_of(saved), true).end == saved.end);
+}
+
+TEST_CASE("deletions may be lacking if new segments have gaps and the last backup is old") {
+    SavedPartition saved = partition_of({segment_of(0, 5), segment_of(5, 9)});
+    saved.caught_up_end = Offset{5};
+    saved.segments[0].contents.record_count = 1;
+    CHECK(!may_lack_deletions(saved, {kNow.ms + 100}, 100));
+    saved.segments[1].contents.record_count = 3;
+    CHECK(may_lack_deletions(saved, {kNow.ms + 100}, 100));
+    CHECK(!may_lack_deletions(saved, {kNow.ms + 99}, 100));
+}
+
+TEST_CASE("a batch is the saved one, or what compaction has left of it") {
+    const record::BatchHeader header{
+        .base_offset = Offset{10}, .crc = 1, .last_offset_delta = 4, .record_count = 5};
+    const BatchMark saved = BatchMark::of(header);
+    CHECK(is_same_batch(saved, header, false));
+    record::BatchHeader found = header;
+    found.crc = 2;
+    CHECK(!is_same_batch(saved, found, true));
+    found.record_count = 2;
+    CHECK(is_same_batch(saved, found, true));
+    CHECK(!is_same_batch(saved, found, false));
+    ++found.leader_epoch;
+    CHECK(!is_same_batch(saved, found, true));
+}
+
+Buffer data_at(std::int64_t offset, std::vector<std::int64_t> times, std::int64_t producer = -1) {
+    record::BatchSpec spec{.base_offset = Offset(offset), .compression = codec::Compression::kLz4};
+    spec.is_transactional = producer >= 0;
+    record::BatchBuilder builder(spec);
+    if (producer >= 0) builder.set_producer(ProducerId(producer), ProducerEpoch{0}, 0);
+    for (const std::int64_t time : times) builder.append({time}, std::nullopt, as_bytes("v"));
+    return *builder.build();
+}
+
+Buffer marker_at(std::int64_t offset, std::int64_t producer, bool is_commit) {
+    Buffer marker = record::build_end_marker(
+        {.producer_id = ProducerId(producer), .is_commit = is_commit}, Timestamp{900});
+    record::set_base_offset(marker.mutable_view(), Offset(offset));
+    return marker;
+}
+
+Ending ending_at(std::int64_t time, const std::vector<Buffer>& log, std::int64_t start = 0) {
+    const Offset end = record::read_batch_header(log.back().view())->next_offset();
+    CutFinder finder({.start = Offset(start), .end = end}, Timestamp{time});
+    for (const Buffer& batch : log) REQUIRE(finder.take(batch.view()).has_value());
+    return finder.finish();
+}
+
+TEST_CASE("a partition ends before its first later record, also within a batch") {
+    const std::vector log = {data_at(0, {10, 20}), data_at(2, {30, 50, 15}), data_at(5, {60})};
+    CHECK(ending_at(9, log).end == Offset{0});
+    CHECK(ending_at(20, log).end == Offset{2});
+    CHECK(ending_at(20, log).tail.empty());
+    CHECK(ending_at(60, log).whole_end == Offset{6});
+    CHECK(ending_at(9, log, /*start=*/3).end == Offset{3});
+    const Ending within = ending_at(49, log);
+    CHECK(within.whole_end == Offset{2});
+    CHECK(within.end == Offset{3});
+    REQUIRE(within.tail.size() == 1);
+    CHECK(std::ranges::equal(within.tail[0].view(), data_at(2, {30}).view()));
+}
+
+TEST_CASE("transactions that are open at the time end as they did later") {
+    const std::vector log = {data_at(0, {10}, 1),  data_at(1, {10}, 2),   data_at(2, {10}, 3),
+                             data_at(3, {99}, 1),  marker_at(4, 1, true), marker_at(5, 2, false),
+                             data_at(6, {950}, 2), marker_at(7, 2, true)};
+    const Ending ending = ending_at(50, log);
+    std::vector<bool> commits;
+    for (const Buffer& batch : ending.tail) {
+        commits.push_back(record::read_end_marker(batch.view())->is_commit);
+    }
+    CHECK(commits == std::vector{true, false, false});
+    CHECK(ending.end == Offset{6});
+    CHECK(ending.divided_transactions == 1);
+}
+
+TEST_CASE("a pattern chooses whole names, and has to find one") {
+    const std::vector<std::string> names = {"a", "ab", "b", "cb"};
+    CHECK(*Selection{{"cb"}, "a|b"}.choose(names, "") == std::vector<std::string>{"a", "b", "cb"});
+    CHECK(!Selection{{}, "c"}.choose(names, ""));
+    CHECK(!Selection{{}, "("}.choose(names, ""));
+    CHECK(!Selection{{"c"}}.choose(names, ""));
+}
+
+}  // namespace
+}  // namespace dlog::backup

@@ -1,0 +1,165 @@
+#include "backup/choose_backup.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "backup/source.h"
+#include "base/time_text.h"
+
+namespace dlog::backup {
+
+using port::Task;
+
+namespace {
+
+/// Backups of other topics may lie between two of the same ones.
+constexpr int kEarlierBackupsMost = 8;
+
+/// Adds the partitions that `into` lacks.
+Result<void> merge(Manifest& into, Manifest other) {
+    for (SavedTopic& topic : other.topics) {
+        const auto known = std::ranges::find(into.topics, topic.definition.name,
+                                             [](const auto& one) { return one.definition.name; });
+        if (known == into.topics.end()) {
+            into.topics.push_back(std::move(topic));
+            continue;
+        }
+        if (known->definition.id != topic.definition.id) {
+            return failed("the backups " + into.id + " and " + other.id +
+                          " have different topics of the name " + topic.definition.name);
+        }
+        std::int32_t& count = known->definition.partition_count;
+        count = std::max(count, topic.definition.partition_count);
+        for (SavedPartition& partition : topic.partitions) {
+            const auto place = std::ranges::lower_bound(known->partitions, partition.number, {},
+                                                        &SavedPartition::number);
+            if (place != known->partitions.end() && place->number == partition.number) continue;
+            known->partitions.insert(place, std::move(partition));
+        }
+    }
+    // Offsets are committed in this order, so those of the first backup win.
+    into.groups.insert(into.groups.begin(), other.groups.begin(), other.groups.end());
+    if (!into.state) into.state = std::move(other.state);
+    return {};
+}
+
+Task<Result<Chosen>> read_named(Destination at, std::vector<Listed> all,
+                                std::vector<std::string> ids) {
+    Chosen chosen;
+    for (const std::string& id : ids) {
+        DLOG_CO_TRY_ASSIGN(const Listed listed, find_backup(all, id));
+        DLOG_CO_TRY_ASSIGN(Manifest manifest, co_await read_manifest(at, listed));
+        if (chosen.ids.empty()) {
+            chosen.manifest = std::move(manifest);
+        } else {
+            DLOG_CO_TRY(merge(chosen.manifest, std::move(manifest)));
+        }
+        chosen.ids.push_back(listed.id);
+    }
+    co_return chosen;
+}
+
+/// Puts the first backup after `time` first: retention and compaction have taken least from it.
+void sort_by_preference(std::vector<Listed>& all, std::optional<Timestamp> time) {
+    auto later = all.end();
+    if (time) later = std::ranges::lower_bound(all, make_id(*time, 0), {}, &Listed::id);
+    std::reverse(all.begin(), later);
+    std::rotate(all.begin(), later, all.end());
+}
+
+Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
+                               const RestoreOptions* options) {
+    sort_by_preference(all, options->time);
+    std::optional<Error> first_refusal;
+    std::optional<Chosen> narrower;
+    for (const Listed& listed : all) {
+        auto manifest = co_await read_manifest(at, listed);
+        // An older backup is not taken silently in place of one that cannot be read.
+        if (!manifest) {
+            if (manifest.error().hint.empty()) manifest.error().hint = "--backup ID names another";
+            co_return unexpected(manifest.error());
+        }
+        const auto names = options->selection.choose(topic_names(*manifest), "backup " + listed.id);
+        if (!names) {
+            if (!first_refusal) first_refusal = names.error();
+            continue;
+        }
+        Chosen chosen{.ids = {listed.id}, .manifest = *std::move(manifest)};
+        const bool is_of_cluster = chosen.manifest.scope.starts_with("cluster");
+        if (!options->selection.is_all() || is_of_cluster) co_return chosen;
+        if (!narrower) narrower = std::move(chosen);
+    }
+    if (narrower) co_return *std::move(narrower);
+    co_return failed(first_refusal->text + ", and no other backup here fits",
+                     "`dlog backup list DESTINATION ID` shows the topics of a backup");
+}
+
+/// Says what has happened to a topic between two backups that no cut at a time can undo.
+std::string change_between(const SavedTopic& before, const SavedTopic* after) {
+    if (after == nullptr) return "was deleted";
+    if (after->definition.id != before.definition.id) return "was deleted and made anew";
+    if (setting_of(after->definition, "schema") != setting_of(before.definition, "schema")) {
+        return "got other columns";
+    }
+    // Retention moves the start of other topics all the time.
+    const bool keeps_all = number_of(after->definition, "retention.ms").value_or(-1) < 0 &&
+                           number_of(after->definition, "retention.bytes").value_or(-1) < 0;
+    for (std::size_t i = 0; i < std::min(before.partitions.size(), after->partitions.size()); ++i) {
+        const SavedPartition& old = before.partitions[i];
+        const SavedPartition& now = after->partitions[i];
+        if (keeps_all && now.number == old.number && now.start > old.start) return "lost records";
+    }
+    return {};
+}
+
+/// People restore to a time just before a DROP, a TRUNCATE or an ALTER, and the first backup after
+/// that time has these already.
+Task<void> note_changes(Destination at, std::vector<Listed> all, const Manifest* chosen,
+                        const RestoreOptions* options) {
+    auto listed = std::ranges::lower_bound(all, make_id(*options->time, 0), {}, &Listed::id);
+    for (int i = 0; i < kEarlierBackupsMost && listed != all.begin(); ++i) {
+        --listed;
+        const auto earlier = co_await read_manifest(at, *listed);
+        if (!earlier || earlier->cluster_id != chosen->cluster_id) continue;
+        if (earlier->scope != chosen->scope) continue;
+        const auto names = options->selection.choose(topic_names(*earlier), "");
+        for (const std::string& name : names.value_or(std::vector<std::string>())) {
+            const std::string change = change_between(*earlier->find(name), chosen->find(name));
+            if (change.empty()) continue;
+            at.observer.noted(name + ' ' + change + " since backup " + earlier->id +
+                              ", and the restore does not undo that; `--backup " + earlier->id +
+                              "` restores it as it was then");
+        }
+        break;
+    }
+}
+
+}  // namespace
+
+std::vector<std::string> topic_names(const Manifest& manifest) {
+    std::vector<std::string> names;
+    for (const SavedTopic& topic : manifest.topics) names.push_back(topic.definition.name);
+    return names;
+}
+
+Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options) {
+    DLOG_CO_TRY_ASSIGN(std::vector<Listed> all, co_await list_finished(at));
+    auto read = options->backups.empty() ? read_best(at, all, options)
+                                         : read_named(at, all, options->backups);
+    DLOG_CO_TRY_ASSIGN(Chosen chosen, co_await std::move(read));
+    if (options->selection.is_all() && chosen.manifest.scope.starts_with("cluster without ")) {
+        at.observer.noted("backup " + chosen.manifest.id + " is of the " + chosen.manifest.scope +
+                          "; name such a topic to restore it from an earlier backup");
+    }
+    if (options->time && *options->time > chosen.manifest.started_at) {
+        at.observer.noted("the backup began at " + utc_text(chosen.manifest.started_at) +
+                          ", so it lacks the records that were written between then and " +
+                          utc_text(*options->time));
+    } else if (options->time) {
+        co_await note_changes(at, std::move(all), &chosen.manifest, options);
+    }
+    co_return chosen;
+}
+
+}  // namespace dlog::backup

@@ -1,0 +1,414 @@
+#include "backup/create.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "backup/background.h"
+#include "backup/increment.h"
+#include "backup/source.h"
+#include "base/joined.h"
+#include "client/partition_text.h"
+#include "port/clock.h"
+#include "port/entropy.h"
+#include "port/stop_signal.h"
+#include "protocol/messages/metadata.h"
+#include "transfer/cluster_state.h"
+#include "transfer/keyrings.h"
+
+namespace dlog::backup {
+
+using port::Task;
+using transfer::TopicDefinition;
+
+namespace {
+
+/// A partition that none of so many backups has is saved whole.
+constexpr std::size_t kEarlierBackupsMost = 32;
+/// The manifest of the unfinished backup is written at least so often, as a sign of life for prune.
+constexpr Duration kSignOfLife = seconds(60);
+/// Writing that manifest takes at most one part in so many of the time.
+constexpr std::int64_t kPauseFactor = 10;
+constexpr std::string_view kRunAgain = "run the command again; it keeps what is saved already";
+
+/// A partition as another backup has it.
+struct Earlier {
+    std::string id;
+    SavedPartition saved;
+};
+
+struct Job {
+    const TopicDefinition* topic = nullptr;
+    SavedPartition* saved = nullptr;
+    Range range = {};
+    /// These are from the newest finished backup that has the partition, and unfinished ones since.
+    std::vector<Earlier> earlier = {};
+    bool has_finished_one = false;
+};
+
+std::string scope_of(const CreateOptions& options) {
+    std::vector<std::string> parts;
+    if (options.node) parts.push_back("node " + std::to_string(options.node->value));
+    const std::set names(options.selection.topics.begin(), options.selection.topics.end());
+    if (!names.empty()) parts.push_back("topics " + joined(names, ","));
+    if (!options.selection.pattern.empty()) parts.push_back("pattern " + options.selection.pattern);
+    if (parts.empty()) parts.emplace_back("cluster");
+    const std::set excluded(options.selection.excluded.begin(), options.selection.excluded.end());
+    if (!excluded.empty()) parts.push_back("without " + joined(excluded, ","));
+    return joined(parts, " ");
+}
+
+class Creator {
+  public:
+    Creator(Destination at, client::Cluster& cluster, CreateOptions options)
+        : at_(at),
+          cluster_(cluster),
+          options_(std::move(options)),
+          saving_{.at = at, .cluster = cluster, .limits = options_.limits},
+          manifest_(saving_.manifest) {}
+
+    Task<Result<Created>> run();
+
+  private:
+    Task<Result<std::vector<TopicDefinition>>> read_topics();
+    Task<Result<void>> choose_partitions(std::vector<TopicDefinition> topics);
+    Task<Result<void>> find_earlier();
+    void take_earlier(Manifest earlier, bool is_finished);
+    Task<Result<void>> find_ends();
+    Task<Result<void>> choose_base(Job* job);
+    Task<Result<void>> announce();
+    Task<Result<void>> save_records();
+    Task<Result<void>> write_progress();
+    Task<Result<void>> keep_progress();
+    Task<Result<void>> save_state();
+    Task<Result<void>> save_keyring(const TopicDefinition* topic);
+    Task<Result<void>> check_topics();
+    Task<Result<void>> finish();
+
+    const Destination at_;
+    client::Cluster& cluster_;
+    const CreateOptions options_;
+    Saving saving_;
+    Manifest& manifest_;
+    std::vector<Job> jobs_;
+    FileSizes sizes_;
+    /// The backups whose files were taken over.
+    std::set<std::string> bases_;
+    std::set<std::string> remade_topics_;
+    port::StopSignal stopping_;
+};
+
+Task<Result<Created>> Creator::run() {
+    manifest_.started_at = at_.ports.clock.wall_now();
+    manifest_.id = make_id(manifest_.started_at, at_.ports.entropy.next());
+    manifest_.scope = scope_of(options_);
+    manifest_.is_full = options_.is_full;
+    DLOG_CO_TRY_ASSIGN(std::vector<TopicDefinition> topics, co_await read_topics());
+    DLOG_CO_TRY(co_await choose_partitions(std::move(topics)));
+    // Earlier backups are read before the ends, so that none of them is ahead of these.
+    DLOG_CO_TRY(co_await find_earlier());
+    DLOG_CO_TRY(co_await find_ends());
+    DLOG_CO_TRY_ASSIGN(sizes_, co_await list_data(at_));
+    DLOG_CO_TRY(co_await run_each(at_.ports.spawn, jobs_.size(),
+                                  [this](std::size_t i) { return choose_base(&jobs_[i]); }));
+    DLOG_CO_TRY(co_await announce());
+    DLOG_CO_TRY(co_await save_records());
+    DLOG_CO_TRY(co_await finish());
+    co_return Created{.manifest = std::move(manifest_), .written_bytes = saving_.written_bytes};
+}
+
+/// Returns the chosen topics, and those that they need.
+Task<Result<std::vector<TopicDefinition>>> Creator::read_topics() {
+    DLOG_CO_TRY_ASSIGN(const auto listed,
+                       co_await transfer::list_topics(cluster_, cluster_.default_deadline()));
+    DLOG_CO_TRY_ASSIGN(const auto all, options_.selection.without_excluded(listed));
+    DLOG_CO_TRY_ASSIGN(std::vector<std::string> names,
+                       options_.selection.choose(all, "the cluster"));
+    std::set<std::string> known(names.begin(), names.end());
+    std::vector<TopicDefinition> topics;
+    while (!names.empty()) {
+        DLOG_CO_TRY_ASSIGN(auto read,
+                           co_await transfer::read_definitions(cluster_, std::exchange(names, {}),
+                                                               cluster_.default_deadline()));
+        for (TopicDefinition& topic : read) {
+            for (const std::string& needed : transfer::needed_topics(topic)) {
+                if (!std::ranges::binary_search(all, needed)) continue;
+                if (!known.insert(needed).second) continue;
+                at_.observer.noted(needed + " is saved too, because " + topic.name + " needs it");
+                names.push_back(needed);
+            }
+            topics.push_back(std::move(topic));
+        }
+    }
+    transfer::sort_by_dependence(topics);
+    co_return topics;
+}
+
+Task<Result<void>> Creator::choose_partitions(std::vector<TopicDefinition> topics) {
+    protocol::MetadataRequest request;
+    request.topics.emplace();
+    DLOG_CO_TRY_ASSIGN(const auto answer,
+                       co_await cluster_.call_any(request, cluster_.default_deadline()));
+    manifest_.cluster_id = answer->cluster_id.value_or("");
+    for (TopicDefinition& definition : topics) {
+        DLOG_CO_TRY_ASSIGN(const auto shape, co_await cluster_.shape_of(
+                                                 definition.name, cluster_.default_deadline()));
+        SavedTopic topic{.definition = std::move(definition)};
+        for (std::int32_t i = 0; i < topic.definition.partition_count; ++i) {
+            const auto index = static_cast<std::size_t>(i);
+            const bool is_chosen =
+                !options_.node ||
+                (index < shape->partitions.size() &&
+                 std::ranges::count(shape->partitions[index].replicas, *options_.node) > 0);
+            if (is_chosen) topic.partitions.push_back({.number = i});
+        }
+        if (!topic.partitions.empty()) manifest_.topics.push_back(std::move(topic));
+    }
+    for (SavedTopic& topic : manifest_.topics) {
+        for (SavedPartition& saved : topic.partitions) jobs_.push_back({&topic.definition, &saved});
+    }
+    if (options_.node && jobs_.empty()) {
+        co_return failed("node " + std::to_string(options_.node->value) + " holds no partition",
+                         "`dlog cluster status` shows the nodes");
+    }
+    co_return {};
+}
+
+Task<Result<void>> Creator::find_earlier() {
+    DLOG_CO_TRY_ASSIGN(std::vector<Listed> all, co_await list_backups(at_));
+    std::ranges::reverse(all);
+    all.resize(std::min(all.size(), kEarlierBackupsMost));
+    for (const Listed& listed : all) {
+        if (std::ranges::all_of(jobs_, &Job::has_finished_one)) break;
+        auto earlier = co_await read_manifest(at_, listed);
+        if (earlier) {
+            take_earlier(*std::move(earlier), listed.is_finished);
+        } else {
+            at_.observer.noted(earlier.error().text + "; this backup does not build on it");
+        }
+    }
+    for (const std::string& name : remade_topics_) {
+        at_.observer.noted(name + " is saved whole: the topic was made anew since its last backup");
+    }
+    co_return {};
+}
+
+void Creator::take_earlier(Manifest earlier, bool is_finished) {
+    std::map<std::string_view, SavedTopic*> topics;
+    for (SavedTopic& topic : earlier.topics) topics[topic.definition.name] = &topic;
+    const bool is_usable = !options_.is_full || (earlier.is_full && !is_finished);
+    for (Job& job : jobs_) {
+        const auto topic = topics.find(job.topic->name);
+        if (job.has_finished_one || topic == topics.end()) continue;
+        if (topic->second->definition.id != job.topic->id) {
+            // Several clusters may share a destination, and have topics of the same name.
+            if (earlier.cluster_id != manifest_.cluster_id) continue;
+            if (job.earlier.empty()) remade_topics_.insert(job.topic->name);
+            job.has_finished_one = true;
+            continue;
+        }
+        auto& partitions = topic->second->partitions;
+        const auto found =
+            std::ranges::lower_bound(partitions, job.saved->number, {}, &SavedPartition::number);
+        if (found == partitions.end() || found->number != job.saved->number) continue;
+        job.has_finished_one = is_finished;
+        if (is_usable) job.earlier.push_back({earlier.id, std::move(*found)});
+    }
+}
+
+Task<Result<void>> Creator::find_ends() {
+    std::vector<std::string> names;
+    for (const SavedTopic& topic : manifest_.topics) names.push_back(topic.definition.name);
+    // Offsets are read before the ends. So after a restore a group may read records again, but it
+    // skips none whose results the backup lacks.
+    DLOG_CO_TRY_ASSIGN(manifest_.groups,
+                       co_await transfer::read_group_offsets(cluster_, std::move(names),
+                                                             cluster_.default_deadline()));
+    DLOG_CO_TRY_ASSIGN(Ranges ranges, co_await read_ranges(cluster_, &manifest_.topics));
+    manifest_.has_whole_transactions = ranges.has_whole_transactions;
+    for (Job& job : jobs_) {
+        const Range range = ranges.of[job.topic->name][job.saved->number];
+        // Retention may delete the beginning of a transaction that is still open.
+        job.range = {.start = range.start, .end = std::max(range.start, range.end)};
+        if (range.start < Offset{0}) {
+            co_return failed(client::partition_text(job.topic->name, job.saved->number) +
+                             ": the broker does not say where it starts");
+        }
+    }
+    co_return {};
+}
+
+Task<Result<void>> Creator::choose_base(Job* job) {
+    const auto [start, end] = job->range;
+    const std::int32_t number = job->saved->number;
+    const std::string place = client::partition_text(job->topic->name, number);
+    const bool compacts = is_compacted(*job->topic);
+    *job->saved = nothing_saved(number, start, manifest_.started_at);
+    std::vector<Earlier> candidates = std::move(job->earlier);
+    std::ranges::sort(candidates, std::greater(),
+                      [](const Earlier& one) { return std::tie(one.saved.end, one.id); });
+    for (const auto& [id, earlier] : candidates) {
+        if (earlier.start > start || earlier.end > end) continue;
+        SavedPartition kept = reusable_part(earlier, start, sizes_, compacts);
+        if (!kept.segments.empty()) {
+            DLOG_CO_TRY_ASSIGN(const bool is_same,
+                               co_await has_batch(cluster_, job->topic->name, number,
+                                                  kept.segments.back().contents.last, compacts));
+            if (!is_same) continue;
+        }
+        if (start > earlier.end) {
+            at_.observer.noted(place + ": offsets " + std::to_string(earlier.end.value) + " to " +
+                               std::to_string(start.value - 1) +
+                               " were deleted before a backup had them");
+        }
+        if (!kept.files().empty()) bases_.insert(id);
+        *job->saved = std::move(kept);
+        co_return {};
+    }
+    if (!candidates.empty()) {
+        at_.observer.noted(place + " is saved whole: its log is no longer the one that was saved");
+    }
+    co_return {};
+}
+
+/// Prune removes manifests first, and then the files that no manifest lists. So if the bases are
+/// still there after this manifest is, no prune removes their files.
+Task<Result<void>> Creator::announce() {
+    DLOG_CO_TRY(co_await write_progress());
+    DLOG_CO_TRY_ASSIGN(const std::vector<Listed> all, co_await list_backups(at_));
+    for (const std::string& id : bases_) {
+        if (find_backup(all, id)) continue;
+        co_return failed("backup " + id + " was removed while this one began",
+                         std::string(kRunAgain));
+    }
+    co_return {};
+}
+
+Task<Result<void>> Creator::save_records() {
+    std::int64_t record_count = 0;
+    for (const Job& job : jobs_) record_count += job.range.end.since(job.saved->end);
+    at_.observer.began("saving", record_count);
+    Background progress;
+    progress.start(at_.ports.spawn, keep_progress());
+    auto saved = co_await run_each(at_.ports.spawn, jobs_.size(), [this](std::size_t i) {
+        return save_partition(&saving_, jobs_[i].topic, jobs_[i].saved, jobs_[i].range.end);
+    });
+    if (saved) saved = co_await check_topics();
+    if (saved) saved = co_await save_state();
+    stopping_.raise();
+    saving_.changed.notify_all();
+    static_cast<void>(co_await progress.join());
+    if (saved) co_return {};
+    static_cast<void>(co_await write_progress());
+    if (saved.error().hint.empty()) saved.error().hint = kRunAgain;
+    co_return saved;
+}
+
+Task<Result<void>> Creator::write_progress() {
+    saving_.has_changed = false;
+    manifest_.written_at = at_.ports.clock.wall_now();
+    return write_manifest(at_, &manifest_, /*is_finished=*/false);
+}
+
+Task<Result<void>> Creator::keep_progress() {
+    port::Clock& clock = at_.ports.clock;
+    while (!stopping_.is_raised()) {
+        if (!saving_.has_changed) {
+            co_await saving_.changed.wait_until(clock, clock.now() + kSignOfLife);
+        }
+        if (stopping_.is_raised()) break;
+        const Instant began = clock.exact_now();
+        // A failure only makes the next try after a kill fetch more.
+        static_cast<void>(co_await write_progress());
+        const Duration pause = (clock.exact_now() - began) * kPauseFactor;
+        static_cast<void>(co_await stopping_.pause_for(clock, std::min(pause, kSignOfLife)));
+    }
+    co_return {};
+}
+
+/// Fetches name topics, so those of a topic that was made anew meanwhile would go unnoticed.
+Task<Result<void>> Creator::check_topics() {
+    DLOG_CO_TRY_ASSIGN(const auto all, co_await cluster_.all_topics(cluster_.default_deadline()));
+    std::map<std::string_view, TopicId> ids;
+    for (const client::TopicInfoPtr& topic : all) ids[topic->name] = topic->id;
+    for (const SavedTopic& topic : manifest_.topics) {
+        const auto found = ids.find(topic.definition.name);
+        if (found == ids.end() || found->second == topic.definition.id) continue;
+        co_return failed(topic.definition.name + " was deleted and made anew while it was saved");
+    }
+    co_return {};
+}
+
+Task<Result<void>> Creator::save_state() {
+    bool has_verified = false;
+    for (const SavedTopic& topic : manifest_.topics) {
+        has_verified = has_verified || topic.definition.is_verified();
+        if (topic.definition.is_encrypted()) DLOG_CO_TRY(co_await save_keyring(&topic.definition));
+    }
+    const bool is_all = options_.selection.is_all();
+    if (!is_all && !(has_verified && options_.wants_secrets)) co_return {};
+    DLOG_CO_TRY_ASSIGN(transfer::ClusterState state,
+                       co_await transfer::read_cluster_state(cluster_, cluster_.default_deadline(),
+                                                             options_.wants_secrets));
+    for (std::string& note : std::exchange(state.notes, {})) at_.observer.noted(std::move(note));
+    if (!is_all) state = {.cluster_id = state.cluster_id, .signing_keys = state.signing_keys};
+    manifest_.has_secrets = manifest_.has_secrets || state.has_secrets();
+    const Buffer text = Buffer::copy_of(as_bytes(transfer::cluster_state_json(state)));
+    DLOG_CO_TRY_ASSIGN(manifest_.state,
+                       co_await write_small(at_, folder_of(manifest_.id) + "cluster@state.json",
+                                            text, /*is_secret=*/true));
+    saving_.written_bytes += text.size();
+    co_return {};
+}
+
+Task<Result<void>> Creator::save_keyring(const TopicDefinition* topic) {
+    if (!options_.wants_secrets) {
+        at_.observer.noted(topic->name + " cannot be restored without its keyring, a secret");
+        co_return {};
+    }
+    auto keyring =
+        co_await transfer::export_keyring(cluster_, topic->name, "", cluster_.default_deadline());
+    if (!keyring) {
+        co_return failed(
+            "cannot read the keyring of " + topic->name + ": " + keyring.error().text(),
+            "--no-secrets leaves it out, but then the topic cannot be restored");
+    }
+    manifest_.has_secrets = true;
+    co_return co_await write_keyring(at_, topic->id, manifest_.id, std::move(keyring->bytes));
+}
+
+Task<Result<void>> Creator::finish() {
+    DLOG_CO_TRY_ASSIGN(sizes_, co_await list_data(at_));
+    for (const File* const file : manifest_.files()) {
+        if (is_there(sizes_, *file)) continue;
+        co_return failed(file->name + " was removed while the backup ran", std::string(kRunAgain));
+    }
+    manifest_.written_at = at_.ports.clock.wall_now();
+    DLOG_CO_TRY(co_await write_manifest(at_, &manifest_, /*is_finished=*/true));
+    // The final manifest hides this one, so a failure does no harm.
+    static_cast<void>(co_await at_.store.remove(Listed{manifest_.id, false}.name()));
+    const auto has_transactions = [](const Job& job) {
+        return std::ranges::any_of(
+            job.saved->segments, [](const Segment& one) { return one.contents.has_transactions; });
+    };
+    if (!manifest_.has_whole_transactions && std::ranges::any_of(jobs_, has_transactions)) {
+        at_.observer.noted(
+            "the partitions end at different moments: a transaction that ended just then may be "
+            "restored in some of them only");
+    }
+    co_return {};
+}
+
+}  // namespace
+
+Task<Result<Created>> create(Destination at, client::Cluster& cluster, CreateOptions options) {
+    // Another client would get the values of encrypted topics in the clear.
+    DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
+    Creator creator(at, cluster, std::move(options));
+    co_return co_await creator.run();
+}
+
+}  // namespace dlog::backup

@@ -1,0 +1,39 @@
+/// Makes a backup of a running cluster.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "backup/destination.h"
+#include "backup/error.h"
+#include "backup/manifest.h"
+#include "backup/save_partition.h"
+#include "backup/selection.h"
+#include "base/ids.h"
+#include "client/cluster.h"
+#include "port/task.h"
+
+namespace dlog::backup {
+
+struct CreateOptions {
+    Selection selection = {};
+    /// Saves only the partitions of which this node has a replica.
+    std::optional<NodeId> node = {};
+    /// Takes over no file of a finished backup.
+    bool is_full = false;
+    bool wants_secrets = true;
+    SaveLimits limits = {};
+};
+
+struct Created {
+    Manifest manifest;
+    std::uint64_t written_bytes = 0;
+};
+
+/// The cluster's client id is `transfer::kCopyClientId`. The backup has every record that was
+/// committed, and before its partition's oldest open transaction, when this was called. After an
+/// error or a kill, the next call takes over the files that were finished.
+[[nodiscard]] port::Task<Result<Created>> create(Destination at, client::Cluster& cluster,
+                                                 CreateOptions options);
+
+}  // namespace dlog::backup

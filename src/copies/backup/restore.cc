@@ -1,0 +1,553 @@
+#include "backup/restore.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "backup/background.h"
+#include "backup/choose_backup.h"
+#include "backup/restore_partition.h"
+#include "backup/source.h"
+#include "backup/verify.h"
+#include "base/joined.h"
+#include "base/time_text.h"
+#include "client/access.h"
+#include "port/clock.h"
+#include "transfer/cluster_state.h"
+#include "transfer/keyrings.h"
+#include "transfer/relations.h"
+
+namespace dlog::backup {
+
+using port::Task;
+using transfer::TopicDefinition;
+
+namespace {
+
+constexpr std::size_t kFindingsShownMost = 10;
+/// A million records a second reach it in two years. Each 2^31 offsets without records cost the
+/// cluster a segment, so a forged manifest must not ask for any number of them.
+constexpr Offset kEndMost{std::int64_t{1} << 46};
+
+enum class Stage : std::uint8_t {
+    kAbsent,
+    kBegun,      ///< It is a copy of this backup, and lacks records.
+    kPromoting,  ///< It has all its records, and still refuses producers.
+    kExisting,   ///< It is an ordinary topic, which this restore may have finished before.
+    kFinished,
+    kSkipped,
+};
+
+struct Plan {
+    const SavedTopic* saved = nullptr;
+    Copy copy;
+    /// It was not asked for; another topic needs it.
+    bool is_needed_only = false;
+    Stage stage = Stage::kAbsent;
+    /// One for each saved partition.
+    std::vector<Ending> endings = {};
+
+    [[nodiscard]] bool takes_records() const { return stage <= Stage::kBegun; }
+};
+
+/// A partition of a plan.
+using Part = std::pair<Plan*, std::size_t>;
+
+/// Removes from `saved` the users, quotas and settings that the cluster has, so that none is set
+/// back.
+void keep_present(transfer::ClusterState& saved, const transfer::ClusterState& present) {
+    if (saved.credentials && present.credentials) {
+        for (const transfer::Credential& own : *present.credentials) {
+            const auto has = [&](const transfer::Credential& one) {
+                return one.user == own.user && one.mechanism == own.mechanism;
+            };
+            const auto found = std::ranges::find_if(*saved.credentials, has);
+            // An older password for another mechanism would let its holder in again.
+            if (found != saved.credentials->end() && *found == own) continue;
+            std::erase_if(*saved.credentials,
+                          [&](const auto& one) { return one.user == own.user; });
+        }
+    }
+    if (saved.quotas && present.quotas) {
+        for (const client::Quota& own : *present.quotas) {
+            std::erase_if(*saved.quotas, [&](const auto& one) { return one.entity == own.entity; });
+        }
+    }
+    if (saved.node_settings && present.node_settings) {
+        for (const auto& [name, value] : *present.node_settings) saved.node_settings->erase(name);
+    }
+    if (saved.group_settings && present.group_settings) {
+        for (const auto& [group, own] : *present.group_settings) saved.group_settings->erase(group);
+    }
+}
+
+class Restorer {
+  public:
+    Restorer(Destination at, client::Cluster& cluster, RestoreOptions options)
+        : at_(at), cluster_(cluster), options_(std::move(options)) {}
+
+    Task<Result<Restored>> run();
+
+  private:
+    Result<void> plan_topics();
+    [[nodiscard]] Plan plan_of(const SavedTopic& saved, std::string name) const;
+    Task<Result<void>> look_at_cluster();
+    Task<Result<void>> look_at(Plan* plan);
+    Result<void> refuse_existing(Plan& plan, const std::string& why);
+    Task<Result<TransactionSet>> find_later_refreshes();
+    Task<Result<void>> find_endings();
+    Task<Result<bool>> has_ending(const Plan* plan);
+    Task<Result<void>> check_rights();
+    Task<Result<void>> check();
+    Task<Result<void>> write();
+    Task<Result<void>> apply_state();
+    Task<Result<void>> make_copy(Plan* plan);
+    Task<Result<void>> commit_groups();
+    void note_surprises(const Plan& plan);
+    void note(const transfer::Notes& notes);
+    [[nodiscard]] std::vector<Part> parts_of(bool (*is_wanted)(const Plan&));
+    [[nodiscard]] bool wants_all_state() const;
+    [[nodiscard]] bool needs_state() const;
+
+    const Destination at_;
+    client::Cluster& cluster_;
+    const RestoreOptions options_;
+    Manifest manifest_;
+    std::vector<Plan> plans_;
+    Restored restored_;
+};
+
+Task<Result<Restored>> Restorer::run() {
+    DLOG_CO_TRY_ASSIGN(Chosen chosen, co_await choose_backup(at_, &options_));
+    manifest_ = std::move(chosen.manifest);
+    restored_.backups = std::move(chosen.ids);
+    DLOG_CO_TRY(plan_topics());
+    DLOG_CO_TRY(co_await look_at_cluster());
+    DLOG_CO_TRY(co_await find_endings());
+    DLOG_CO_TRY(co_await check_rights());
+    DLOG_CO_TRY(co_await check());
+    auto written = co_await write();
+    if (!written) {
+        Error& error = written.error();
+        if (error.hint.empty()) error.hint = "run the command again; it goes on where it stopped";
+        co_return unexpected(std::move(error));
+    }
+    for (const Plan& plan : plans_) {
+        if (plan.stage == Stage::kSkipped) continue;
+        RestoredTopic topic{.name = plan.copy.definition.name,
+                            .partition_count = plan.copy.definition.partition_count,
+                            .was_there = plan.stage == Stage::kFinished};
+        for (std::size_t i = 0; i < plan.endings.size(); ++i) {
+            topic.offset_count += plan.endings[i].end.since(plan.saved->partitions[i].start);
+        }
+        restored_.topics.push_back(std::move(topic));
+    }
+    co_return std::move(restored_);
+}
+
+Plan Restorer::plan_of(const SavedTopic& saved, std::string name) const {
+    Plan plan{.saved = &saved, .copy = {.definition = saved.definition}};
+    plan.copy.definition.name = std::move(name);
+    for (const auto& [key, value] : options_.settings) {
+        plan.copy.definition.settings[key] = value;
+        plan.copy.definition.inherited.erase(key);
+    }
+    plan.copy.source = saved.definition.name + " in backup " + joined(restored_.backups, " and ");
+    if (options_.time) plan.copy.source += " at " + utc_text(*options_.time);
+    return plan;
+}
+
+Result<void> Restorer::plan_topics() {
+    DLOG_TRY_ASSIGN(const auto wanted, options_.selection.without_excluded(topic_names(manifest_)));
+    DLOG_TRY_ASSIGN(const auto names, options_.selection.choose(wanted, "backup " + manifest_.id));
+    if (!options_.new_name.empty() && (names.size() != 1 || options_.selection.is_all())) {
+        return failed("only one topic can get another name", "name that topic");
+    }
+    std::map<std::string_view, const SavedTopic*> all;
+    const std::set<std::string_view> kept(wanted.begin(), wanted.end());
+    for (const SavedTopic& topic : manifest_.topics) {
+        if (kept.contains(topic.definition.name)) all[topic.definition.name] = &topic;
+    }
+    std::map<std::string, Plan> plans;
+    std::vector<TopicDefinition> order;
+    const auto add = [&](const std::string& saved, const std::string& name, bool is_needed_only) {
+        if (!all.contains(saved) || plans.contains(name)) return;
+        Plan& plan = plans[name] = plan_of(*all.at(saved), name);
+        plan.is_needed_only = is_needed_only;
+        order.push_back(plan.copy.definition);
+    };
+    for (const std::string& name : names) {
+        const std::string target = transfer::target_of(all.at(name)->definition);
+        if (!options_.new_name.empty() && !target.empty()) {
+            return failed(name +
+                              " is a continuous query, and a second one would write each row to " +
+                              target + " again",
+                          "to look at the saved rows, restore " + target + " under another name");
+        }
+        add(name, options_.new_name.empty() ? name : options_.new_name, false);
+    }
+    for (std::size_t i = 0; i < order.size(); ++i) {
+        // A table's companion is named after the table, so it follows a new name.
+        const auto needed = transfer::needed_topics(order[i]);
+        const auto saved = transfer::needed_topics(plans.at(order[i].name).saved->definition);
+        for (std::size_t k = 0; k < saved.size(); ++k) {
+            add(saved[k], needed.size() == saved.size() ? needed[k] : saved[k], true);
+        }
+    }
+    transfer::sort_by_dependence(order);
+    for (const TopicDefinition& one : order) {
+        plans_.push_back(std::move(plans.at(one.name)));
+        for (const SavedPartition& saved : plans_.back().saved->partitions) {
+            if (saved.end <= kEndMost) continue;
+            return failed(one.name + " ends at offset " + std::to_string(saved.end.value) +
+                              ", and a restore reaches only " + std::to_string(kEndMost.value),
+                          "--exclude " + one.name + " restores the other topics");
+        }
+    }
+    return {};
+}
+
+Task<Result<void>> Restorer::look_at_cluster() {
+    DLOG_CO_TRY_ASSIGN(const auto present,
+                       co_await transfer::list_topics(cluster_, cluster_.default_deadline()));
+    for (Plan& plan : plans_) {
+        const TopicDefinition& wanted = plan.copy.definition;
+        if (std::ranges::binary_search(present, wanted.name)) DLOG_CO_TRY(co_await look_at(&plan));
+        const std::size_t count = plan.saved->partitions.size();
+        if (!plan.takes_records() || std::cmp_equal(count, wanted.partition_count)) continue;
+        const std::string lack = "the backup has only " + std::to_string(count) + " of the " +
+                                 std::to_string(wanted.partition_count) + " partitions of " +
+                                 plan.saved->definition.name;
+        if (!options_.allows_partial) {
+            co_return failed(lack,
+                             "give --backup once for the backup of each node, or --partial to "
+                             "leave the other partitions empty");
+        }
+        at_.observer.noted(lack + "; the others stay empty");
+    }
+    co_return {};
+}
+
+Task<Result<void>> Restorer::look_at(Plan* plan) {
+    const TopicDefinition& wanted = plan->copy.definition;
+    DLOG_CO_TRY_ASSIGN(
+        const std::string source,
+        co_await transfer::source_of(cluster_, wanted.name, cluster_.default_deadline()));
+    DLOG_CO_TRY_ASSIGN(const auto shape,
+                       co_await cluster_.shape_of(wanted.name, cluster_.default_deadline()));
+    if (source == plan->copy.source) {
+        plan->stage = Stage::kBegun;
+    } else if (source == plan->copy.source + std::string(transfer::kPromotingEnding)) {
+        plan->stage = Stage::kPromoting;
+    } else if (!source.empty()) {
+        co_return refuse_existing(*plan, " as a copy of " + source);
+    } else if (shape->id == wanted.id ||
+               std::cmp_not_equal(shape->partitions.size(), wanted.partition_count)) {
+        co_return refuse_existing(*plan, "");
+    } else {
+        plan->stage = Stage::kExisting;
+    }
+    co_return {};
+}
+
+Result<void> Restorer::refuse_existing(Plan& plan, const std::string& why) {
+    const std::string text = "topic " + plan.copy.definition.name + " exists" + why;
+    if (!options_.skips_existing && !plan.is_needed_only) {
+        return failed(text + ", and a restore overwrites nothing",
+                      "--as NAME restores it under another name, --skip-existing restores the "
+                      "other topics, and `dlog topic delete` makes room");
+    }
+    at_.observer.noted(text + ", and is left as it is");
+    plan.stage = Stage::kSkipped;
+    return {};
+}
+
+std::vector<Part> Restorer::parts_of(bool (*is_wanted)(const Plan&)) {
+    std::vector<Part> parts;
+    for (Plan& plan : plans_) {
+        if (!is_wanted(plan)) continue;
+        for (std::size_t i = 0; i < plan.saved->partitions.size(); ++i)
+            parts.emplace_back(&plan, i);
+    }
+    return parts;
+}
+
+Task<Result<void>> find_ending_of(Destination at, Part part, std::optional<Timestamp> time,
+                                  const TransactionSet* undone) {
+    const SavedPartition& saved = part.first->saved->partitions[part.second];
+    Ending& ending = part.first->endings[part.second];
+    ending = whole_ending(saved);
+    if (time) {
+        DLOG_CO_TRY_ASSIGN(ending, co_await find_ending(at, &saved, *time, undone));
+    }
+    co_return {};
+}
+
+/// The rows of a continuous query have the times of its inputs, so they may lie before the cut
+/// while their progress lies behind it. The restored query writes these rows again.
+Task<Result<TransactionSet>> Restorer::find_later_refreshes() {
+    TransactionSet all;
+    if (!options_.time) co_return all;
+    for (const Plan& plan : plans_) {
+        if (plan.stage == Stage::kSkipped) continue;
+        if (transfer::target_of(plan.copy.definition).empty()) continue;
+        for (const SavedPartition& saved : plan.saved->partitions) {
+            DLOG_CO_TRY_ASSIGN(TransactionSet later,
+                               co_await find_later_transactions(at_, &saved, *options_.time));
+            all.merge(later);
+        }
+    }
+    co_return all;
+}
+
+Task<Result<void>> Restorer::find_endings() {
+    for (Plan& plan : plans_) plan.endings.resize(plan.saved->partitions.size());
+    const auto parts = parts_of([](const Plan& plan) { return plan.stage != Stage::kSkipped; });
+    if (options_.time) at_.observer.began("searching", 0);
+    DLOG_CO_TRY_ASSIGN(const TransactionSet undone, co_await find_later_refreshes());
+    DLOG_CO_TRY(co_await run_each(at_.ports.spawn, parts.size(), [&](std::size_t i) {
+        return find_ending_of(at_, parts[i], options_.time, &undone);
+    }));
+    for (Plan& plan : plans_) {
+        if (plan.stage != Stage::kExisting) continue;
+        DLOG_CO_TRY_ASSIGN(const bool is_finished, co_await has_ending(&plan));
+        plan.stage = Stage::kFinished;
+        if (!is_finished) DLOG_CO_TRY(refuse_existing(plan, ""));
+    }
+    co_return {};
+}
+
+/// A finished topic has no sign of its backup, so its last batches tell.
+Task<Result<bool>> Restorer::has_ending(const Plan* plan) {
+    const TopicDefinition& topic = plan->copy.definition;
+    if (plan->endings.empty()) co_return false;
+    const std::vector<SavedTopic> asked(1, {topic, plan->saved->partitions});
+    DLOG_CO_TRY_ASSIGN(Ranges ranges, co_await read_ranges(cluster_, &asked));
+    bool has_same_batch = false;
+    bool has_more = false;
+    for (std::size_t i = 0; i < plan->endings.size(); ++i) {
+        const Ending& ending = plan->endings[i];
+        const std::int32_t number = plan->saved->partitions[i].number;
+        const Range range = ranges.of[topic.name][number];
+        if (range.end < ending.end) co_return false;
+        has_more = has_more || range.end > ending.end;
+        if (!ending.last || ending.last->end <= range.start) continue;
+        DLOG_CO_TRY_ASSIGN(has_same_batch, co_await has_batch(cluster_, topic.name, number,
+                                                              *ending.last, is_compacted(topic)));
+        if (!has_same_batch) co_return false;
+    }
+    // Producers may have gone on since. But a topic with later records is not as it was at `time`.
+    co_return !has_more || (has_same_batch && !options_.time);
+}
+
+bool Restorer::wants_all_state() const {
+    return options_.selection.is_all() && options_.wants_state;
+}
+
+/// A verified topic needs the key that signs for it.
+bool Restorer::needs_state() const {
+    const auto is_verified = [](const Plan& plan) {
+        return plan.takes_records() && plan.copy.definition.is_verified();
+    };
+    return manifest_.state && (wants_all_state() || std::ranges::any_of(plans_, is_verified));
+}
+
+/// The cluster would refuse these topics too, but only after the restore has made the others.
+Task<Result<void>> Restorer::check_rights() {
+    const auto guarded = std::ranges::find_if(plans_, [](const Plan& plan) {
+        const TopicDefinition& topic = plan.copy.definition;
+        return plan.takes_records() && (topic.is_live() || topic.is_encrypted());
+    });
+    if (guarded == plans_.end()) co_return {};
+    DLOG_CO_TRY_ASSIGN(const client::CallerReport caller,
+                       co_await client::describe_caller(cluster_, cluster_.default_deadline()));
+    if (caller.rights == access::Reason::kOwner || caller.rights == access::Reason::kSuperUser) {
+        co_return {};
+    }
+    const TopicDefinition& topic = guarded->copy.definition;
+    co_return failed("nothing was restored: " + topic.name +
+                         (topic.is_live() ? " is a live view" : " is encrypted") +
+                         ", and only a super user may restore it",
+                     "sign in as one, or give --bootstrap unix:DATA_FOLDER/dlog.sock on a node");
+}
+
+Task<Result<void>> Restorer::check() {
+    std::vector<Manifest> needed(1);
+    // Asks for the keyrings also if the backup was made without them.
+    needed.front().has_secrets = true;
+    if (needs_state()) needed.front().state = manifest_.state;
+    for (const Plan& plan : plans_) {
+        if (!plan.takes_records()) continue;
+        SavedTopic& topic = needed.front().topics.emplace_back(*plan.saved);
+        // Damage behind the time does no harm, but only a whole tree has a signature.
+        if (topic.definition.is_verified()) continue;
+        for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+            std::erase_if(topic.partitions[i].segments, [&](const Segment& segment) {
+                return segment.contents.first >= plan.endings[i].whole_end;
+            });
+        }
+    }
+    const Report report = co_await check_files(at_, &needed);
+    if (report.findings.empty()) co_return {};
+    std::string text = "nothing was restored, because backup " + manifest_.id + " is not intact:";
+    for (std::size_t i = 0; i < std::min(report.findings.size(), kFindingsShownMost); ++i) {
+        text += "\n  " + report.findings[i].error.text;
+    }
+    co_return failed(text,
+                     "`dlog backup verify` shows all damage and the backups without any; "
+                     "the other topics can be restored by their names");
+}
+
+Task<Result<void>> Restorer::write() {
+    // Rules come first, so that no record is open to users whom they keep out.
+    if (needs_state()) DLOG_CO_TRY(co_await apply_state());
+    DLOG_CO_TRY(co_await run_each(at_.ports.spawn, plans_.size(),
+                                  [this](std::size_t i) { return make_copy(&plans_[i]); }));
+    const auto parts = parts_of([](const Plan& plan) { return plan.takes_records(); });
+    std::int64_t record_count = 0;
+    for (const auto& [plan, i] : parts) {
+        const Offset start = plan->saved->partitions[i].start;
+        record_count += std::min<std::int64_t>(plan->endings[i].end.since(start), 1LL << 40);
+    }
+    at_.observer.began("restoring", record_count);
+    DLOG_CO_TRY(co_await run_each(at_.ports.spawn, parts.size(), [&](std::size_t k) {
+        const auto [plan, i] = parts[k];
+        return restore_partition(at_, cluster_, &plan->copy, &plan->saved->partitions[i],
+                                 &plan->endings[i]);
+    }));
+    if (options_.wants_groups) DLOG_CO_TRY(co_await commit_groups());
+    for (const Plan& plan : plans_) {
+        if (plan.stage > Stage::kPromoting) continue;
+        DLOG_CO_TRY_ASSIGN(const transfer::Promoted promoted,
+                           co_await transfer::promote(cluster_, plan.copy.definition.name,
+                                                      cluster_.default_deadline()));
+        note(promoted.notes);
+        note_surprises(plan);
+    }
+    co_return {};
+}
+
+Task<Result<void>> Restorer::apply_state() {
+    DLOG_CO_TRY_ASSIGN(const Buffer text, co_await read_small(at_, *manifest_.state));
+    DLOG_CO_TRY_ASSIGN(transfer::ClusterState state,
+                       transfer::parse_cluster_state(as_text(text.view())));
+    if (wants_all_state()) {
+        DLOG_CO_TRY_ASSIGN(const transfer::ClusterState present,
+                           co_await transfer::read_cluster_state(
+                               cluster_, cluster_.default_deadline(), state.has_secrets()));
+        keep_present(state, present);
+        if (!state.credentials) at_.observer.noted("the backup has no passwords of users");
+    } else {
+        state = {.cluster_id = state.cluster_id, .signing_keys = state.signing_keys};
+    }
+    DLOG_CO_TRY_ASSIGN(const transfer::AppliedState applied,
+                       co_await transfer::apply_cluster_state(cluster_, std::move(state),
+                                                              cluster_.default_deadline()));
+    restored_.state_changes = applied.changes;
+    note(applied.notes);
+    co_return {};
+}
+
+Task<Result<void>> Restorer::make_copy(Plan* plan) {
+    if (!plan->takes_records()) co_return {};
+    const Copy& copy = plan->copy;
+    DLOG_CO_TRY_ASSIGN(const transfer::CreatedCopy created,
+                       co_await transfer::create_copy(cluster_, copy.definition, copy.source,
+                                                      cluster_.default_deadline()));
+    note(created.notes);
+    if (created.is_being_promoted) {
+        plan->stage = Stage::kPromoting;
+    } else if (copy.definition.is_encrypted()) {
+        DLOG_CO_TRY_ASSIGN(Buffer keyring, co_await read_keyring(at_, plan->saved));
+        DLOG_CO_TRY(co_await transfer::import_keyring(cluster_, copy.definition.name, copy.source,
+                                                      std::move(keyring),
+                                                      cluster_.default_deadline()));
+    }
+    co_return {};
+}
+
+Task<Result<void>> Restorer::commit_groups() {
+    std::set<std::string_view> topics;
+    for (const Plan& plan : plans_) {
+        const std::string& name = plan.copy.definition.name;
+        if (plan.takes_records() && name == plan.saved->definition.name) topics.insert(name);
+    }
+    std::map<std::string, std::map<std::pair<std::string, std::int32_t>, client::CommittedOffset>>
+        offsets;
+    for (const transfer::GroupOffsets& group : manifest_.groups) {
+        for (const client::CommittedOffset& one : group.offsets) {
+            if (topics.contains(one.topic)) offsets[group.group][{one.topic, one.partition}] = one;
+        }
+    }
+    std::vector<transfer::GroupOffsets> groups;
+    for (const auto& [group, by_partition] : offsets) {
+        groups.push_back({.group = group});
+        for (const auto& [partition, one] : by_partition) groups.back().offsets.push_back(one);
+    }
+    DLOG_CO_TRY_ASSIGN(const transfer::CommittedGroups committed,
+                       co_await transfer::commit_group_offsets(cluster_, std::move(groups),
+                                                               cluster_.default_deadline()));
+    restored_.group_count = committed.groups;
+    note(committed.notes);
+    co_return {};
+}
+
+void Restorer::note_surprises(const Plan& plan) {
+    const TopicDefinition& topic = plan.copy.definition;
+    const std::int64_t retention_ms = number_of(topic, "retention.ms").value_or(-1);
+    const bool expires = retention_ms >= 0 && setting_of(topic, "cleanup.policy") != "compact";
+    bool has_expired = false;
+    bool lacks_time = false;
+    bool has_gaps = false;
+    std::int64_t divided = 0;
+    for (std::size_t i = 0; i < plan.endings.size(); ++i) {
+        const SavedPartition& saved = plan.saved->partitions[i];
+        divided += plan.endings[i].divided_transactions;
+        lacks_time = lacks_time || (options_.time && saved.start > Offset{0} &&
+                                    plan.endings[i].end == saved.start);
+        std::int64_t record_count = 0;
+        for (const Segment& one : saved.segments) record_count += one.contents.record_count;
+        has_gaps = has_gaps || record_count < saved.end.since(saved.start);
+        if (saved.segments.empty()) continue;
+        const Timestamp newest = saved.segments.front().contents.time_max;
+        has_expired = has_expired || (expires && newest != kNoTimestamp &&
+                                      at_.ports.clock.wall_now().ms - newest.ms > retention_ms);
+    }
+    if (has_expired) {
+        at_.observer.noted(topic.name + " has records that are older than its retention.ms, so " +
+                           "the cluster deletes them soon; restore with -c retention.ms=-1 to " +
+                           "keep them");
+    }
+    if (lacks_time) {
+        at_.observer.noted(topic.name +
+                           ": the records of that time were deleted before the backup");
+    }
+    const std::int64_t lag_ms =
+        number_of(plan.saved->definition, "min.compaction.lag.ms").value_or(0);
+    if (options_.time && has_gaps && is_compacted(plan.saved->definition) &&
+        manifest_.started_at.ms - options_.time->ms > lag_ms) {
+        at_.observer.noted(topic.name +
+                           " was compacted between that time and the backup, so keys " +
+                           "that changed in between may be missing or have older values");
+    }
+    if (divided > 0) {
+        at_.observer.noted(topic.name + ": the time lies within committed transactions, of which " +
+                           "only the earlier records are restored");
+    }
+}
+
+void Restorer::note(const transfer::Notes& notes) {
+    for (const std::string& one : notes) at_.observer.noted(one);
+}
+
+}  // namespace
+
+Task<Result<Restored>> restore(Destination at, client::Cluster& cluster, RestoreOptions options) {
+    // Another client would get decrypted batches, whose CRCs are not the saved ones.
+    DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
+    Restorer restorer(at, cluster, std::move(options));
+    co_return co_await restorer.run();
+}
+
+}  // namespace dlog::backup

@@ -1,0 +1,147 @@
+#include "backup/restore_partition.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "backup/source.h"
+#include "client/copies.h"
+#include "client/partition_text.h"
+
+namespace dlog::backup {
+
+using port::Task;
+
+namespace {
+
+Task<Result<void>> give(CutFinder* finder, Buffer batches) {
+    const auto taken = finder->take(batches.view());
+    if (!taken) co_return failed(std::string(record::error_text(taken.error())));
+    co_return {};
+}
+
+Task<client::Result<Buffer>> piece_at(Destination at, const SavedPartition* saved, Offset first) {
+    auto piece = co_await read_leaves_at(at, saved, first);
+    if (!piece) co_return transfer::refused(piece.error().text);
+    co_return *std::move(piece);
+}
+
+class PartitionRestorer {
+  public:
+    PartitionRestorer(Destination at, client::Cluster& cluster, const Copy* copy,
+                      const SavedPartition* saved)
+        : at_(at), cluster_(cluster), copy_(*copy), saved_(*saved) {}
+
+    Task<Result<void>> run(const Ending* ending) {
+        DLOG_CO_TRY(co_await send({}));
+        const BatchSink sink = [&](Buffer batches, Offset /*end*/) {
+            return append(std::move(batches), ending->whole_end);
+        };
+        for (const Segment& segment : saved_.segments) {
+            if (segment.contents.first >= ending->whole_end) break;
+            if (segment.contents.end() <= position_) {
+                at_.observer.advanced(segment.contents.record_count, 0);
+            } else {
+                DLOG_CO_TRY(co_await read_segment(at_, &segment, sink));
+            }
+        }
+        for (const Buffer& batch : ending->tail) DLOG_CO_TRY(co_await append(batch, ending->end));
+        while (position_ < ending->end) DLOG_CO_TRY(co_await send({.to = ending->end}));
+        if (position_ != ending->end) {
+            co_return failed(client::partition_text(copy_.definition.name, saved_.number) +
+                                 " has records that are not from this backup",
+                             "delete the topic, and run the command again");
+        }
+        if (copy_.definition.is_verified()) {
+            const transfer::PieceSource pieces = [this](Offset first, Offset /*end*/) {
+                return piece_at(at_, &saved_, first);
+            };
+            DLOG_CO_TRY(co_await transfer::complete_tree(
+                cluster_, {copy_.definition.name, saved_.number}, copy_.source, pieces));
+        }
+        if (start_ < saved_.start) {
+            DLOG_CO_TRY(co_await send({.to = position_, .start = saved_.start}));
+        }
+        co_return {};
+    }
+
+  private:
+    /// Appends the batches that the copy lacks, up to `limit`.
+    Task<Result<void>> append(Buffer batches, Offset limit) {
+        for (;;) {
+            std::vector<ByteView> wanted;
+            Offset to;
+            for (record::BatchSplitter splitter(batches.view()); !splitter.rest().empty();) {
+                const auto [bytes, header] = **splitter.next();
+                const Offset next = header.next_offset();
+                if (next <= std::max(position_, saved_.start) || next > limit) continue;
+                wanted.push_back(bytes);
+                to = next;
+            }
+            if (wanted.empty()) co_return {};
+            DLOG_CO_TRY(
+                co_await send({.to = to, .batches = client::join_batches(batches, wanted)}));
+        }
+    }
+
+    /// Without `append.to` it only asks where the copy ends.
+    Task<Result<void>> send(client::CopyAppend append) {
+        append.topic = copy_.definition.name;
+        append.partition = saved_.number;
+        append.source = copy_.source;
+        if (append.to != kNoOffset) append.from = position_;
+        const bool must_move = append.to > position_;
+        DLOG_CO_TRY_ASSIGN(
+            const client::CopyRange range,
+            co_await client::append_copy(cluster_, std::move(append), failover_deadline(cluster_)));
+        if (range.end < position_ || (must_move && range.end == position_)) {
+            co_return failed(client::partition_text(copy_.definition.name, saved_.number) +
+                             " has lost records while it was restored");
+        }
+        start_ = range.start;
+        position_ = range.end;
+        co_return {};
+    }
+
+    const Destination at_;
+    client::Cluster& cluster_;
+    const Copy& copy_;
+    const SavedPartition& saved_;
+    /// The start and the end of the copy.
+    Offset start_;
+    Offset position_;
+};
+
+}  // namespace
+
+Task<Result<Ending>> find_ending(Destination at, const SavedPartition* saved, Timestamp time,
+                                 const TransactionSet* undone) {
+    CutFinder finder(*saved, time);
+    const BatchSink sink = [&](Buffer batches, Offset /*end*/) {
+        return give(&finder, std::move(batches));
+    };
+    for (const Segment& segment : saved->segments) {
+        if (!finder.skip(segment.contents)) DLOG_CO_TRY(co_await read_segment(at, &segment, sink));
+    }
+    co_return finder.finish(*undone);
+}
+
+Task<Result<TransactionSet>> find_later_transactions(Destination at, const SavedPartition* saved,
+                                                     Timestamp time) {
+    CutFinder finder(*saved, time);
+    const BatchSink sink = [&](Buffer batches, Offset /*end*/) {
+        return give(&finder, std::move(batches));
+    };
+    for (const Segment& segment : saved->segments) {
+        DLOG_CO_TRY(co_await read_segment(at, &segment, sink));
+    }
+    co_return finder.later();
+}
+
+Task<Result<void>> restore_partition(Destination at, client::Cluster& cluster, const Copy* copy,
+                                     const SavedPartition* saved, const Ending* ending) {
+    PartitionRestorer restorer(at, cluster, copy, saved);
+    co_return co_await restorer.run(ending);
+}
+
+}  // namespace dlog::backup

@@ -1,0 +1,42 @@
+/// Fetches a partition's batches into segment files.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "backup/destination.h"
+#include "backup/error.h"
+#include "backup/manifest.h"
+#include "client/cluster.h"
+#include "port/sync.h"
+#include "port/task.h"
+
+namespace dlog::backup {
+
+struct SaveLimits {
+    /// A segment is closed once it has this size. A killed backup loses its open segments.
+    std::uint64_t segment_bytes = 128 << 20;
+    std::int32_t fetch_bytes = 4 << 20;
+};
+
+/// The state that all partitions of one backup share.
+struct Saving {
+    Destination at;
+    client::Cluster& cluster;
+    SaveLimits limits;
+    /// It lists only files that are on stable storage, so it can be written at any moment.
+    Manifest manifest = {};
+    std::uint64_t written_bytes = 0;
+    /// Is notified when `manifest` has got a file, and `has_changed` is set.
+    port::Notifier changed = {};
+    bool has_changed = false;
+    /// A partition has failed, so the others close their segments and stop.
+    bool has_failed = false;
+};
+
+/// Extends `saved`, which is part of the manifest, up to the offset `end`.
+[[nodiscard]] port::Task<Result<void>> save_partition(Saving* saving,
+                                                      const transfer::TopicDefinition* topic,
+                                                      SavedPartition* saved, Offset end);
+
+}  // namespace dlog::backup

@@ -1,0 +1,63 @@
+/// Reads logs from a cluster: where they end, their batches, and whether one is still the saved
+/// one.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backup/error.h"
+#include "backup/manifest.h"
+#include "base/ids.h"
+#include "client/cluster.h"
+#include "client/fetcher.h"
+#include "port/task.h"
+
+namespace dlog::backup {
+
+struct Range {
+    Offset start;
+    Offset end;
+};
+
+struct Ranges {
+    /// By topic, then by the partition's number.
+    std::map<std::string, std::map<std::int32_t, Range>> of;
+    bool has_whole_transactions = true;
+};
+
+/// Returns each partition in `topics`, which are sorted by dependence, up to its high watermark.
+/// The last stable offset would leave out committed records that lie behind an open transaction.
+[[nodiscard]] port::Task<Result<Ranges>> read_ranges(client::Cluster& cluster,
+                                                     const std::vector<SavedTopic>* topics);
+
+/// Reads every batch, as it is stored, up to the high watermark.
+[[nodiscard]] client::FetcherConfig fetcher_config(std::int32_t bytes_max);
+
+/// A node that loses power does not answer, so its request takes the whole timeout. This deadline
+/// leaves as much time again for the next leader.
+[[nodiscard]] Instant failover_deadline(const client::Cluster& cluster);
+
+/// Waits for the next batches of the fetcher's only partition, or for its error.
+[[nodiscard]] port::Task<Result<client::Fetched>> fetch_next(client::Cluster& cluster,
+                                                             client::Fetcher& fetcher);
+
+/// `found` is the first batch of a log that ends behind the last offset of `saved`. Returns true if
+/// it is the saved batch, or what compaction may have left of it.
+[[nodiscard]] bool is_same_batch(const BatchMark& saved, const record::BatchHeader& found,
+                                 bool is_compacted);
+
+/// Looks for `saved` in the partition. Returns false if the log does not have its offsets.
+[[nodiscard]] port::Task<Result<bool>> has_batch(client::Cluster& cluster, std::string topic,
+                                                 std::int32_t partition, BatchMark saved,
+                                                 bool is_compacted);
+
+/// The topic's own value of a setting, or that of its brokers; empty if there is neither.
+[[nodiscard]] std::string setting_of(const transfer::TopicDefinition& topic, std::string_view name);
+[[nodiscard]] std::optional<std::int64_t> number_of(const transfer::TopicDefinition& topic,
+                                                    std::string_view name);
+[[nodiscard]] bool is_compacted(const transfer::TopicDefinition& topic);
+
+}  // namespace dlog::backup

@@ -1,0 +1,314 @@
+#include "mirror/mirror.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string_view>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "client/admin.h"
+#include "client/overview.h"
+#include "port/clock.h"
+#include "port/spawn.h"
+#include "transfer/cluster_state.h"
+#include "transfer/keyrings.h"
+
+namespace dlog::mirror {
+
+namespace {
+
+constexpr Duration kRetryPause = milliseconds(200);
+/// The source's audit log records each question for its users' secrets.
+constexpr Duration kUsersInterval = seconds(60);
+/// By duty.
+constexpr std::string_view kDutyFailures[] = {
+    "cannot look for topics: ", "cannot copy the offsets of groups: ", "cannot copy users: "};
+
+bool is_to_copy(Relation relation) {
+    return relation == Relation::kNew || relation == Relation::kCopied;
+}
+
+/// A node may know a moment late that another mirror, or an earlier try, has made the copy.
+bool may_pass(const Error& error) {
+    return error.is_retriable() || error.code == protocol::ErrorCode::kTopicAlreadyExists ||
+           error.code == protocol::ErrorCode::kPolicyViolation;
+}
+
+}  // namespace
+
+Mirror::Mirror(Sites& sites, MirrorConfig config)
+    : sites_(sites),
+      config_(std::move(config)),
+      link_(sites, config_.is_once),
+      groups_(sites, config_.topics, config_.groups) {}
+
+Mirror::~Mirror() = default;
+
+void Mirror::Topic::forget_copy() {
+    for (const auto& partition : std::exchange(partitions, {})) partition->stop();
+    applied.reset();
+    keyring_version.clear();
+    error.reset();
+}
+
+port::Task<void> Mirror::run() {
+    if (config_.is_once) {
+        co_await attend({}, Duty::kTopics);
+        while (copies_.held() > 0) co_await copies_.left().wait();
+        co_await attend({}, Duty::kGroups);
+        co_await attend({}, Duty::kUsers);
+    } else {
+        for (const Duty duty : {Duty::kTopics, Duty::kGroups, Duty::kUsers}) {
+            sites_.ports().spawn.spawn(attend(duties_.enter(), duty));
+        }
+    }
+    while (duties_.held() > 0) co_await duties_.left().wait();
+    while (copies_.held() > 0) co_await copies_.left().wait();
+    co_await link_.source.close();
+    co_await link_.target.close();
+    co_await link_.writer.close();
+    // `stop` may have resumed this coroutine, and has to return before the mirror is destroyed.
+    co_await port::yield(sites_.ports().spawn);
+}
+
+void Mirror::stop() {
+    for (const auto& [name, topic] : topics_) {
+        for (const auto& partition : topic.partitions) partition->stop();
+    }
+    stopping_.raise();
+}
+
+port::Task<void> Mirror::attend([[maybe_unused]] port::Gate::Hold hold, Duty duty) {
+    port::Clock& clock = sites_.ports().clock;
+    const Instant deadline = sites_.target.default_deadline();
+    while (!stopping_.is_raised()) {
+        const Result<void> done = co_await (duty == Duty::kTopics   ? update_topics()
+                                            : duty == Duty::kGroups ? update_groups()
+                                                                    : update_users());
+        if (stopping_.is_raised()) break;
+        errors_.erase(duty);
+        if (!done) errors_[duty] = done.error();
+        if (config_.is_once && (!is_worth_retrying(duty) || clock.now() > deadline)) break;
+        static_cast<void>(
+            co_await stopping_.pause_for(clock, config_.is_once ? kRetryPause : config_.interval));
+    }
+}
+
+bool Mirror::is_worth_retrying(Duty duty) const {
+    if (const auto found = errors_.find(duty); found != errors_.end()) {
+        return found->second.is_retriable();
+    }
+    return duty == Duty::kTopics && std::ranges::any_of(topics_, [](const auto& named) {
+               return named.second.error && may_pass(*named.second.error);
+           });
+}
+
+void Mirror::take_survey(Survey found) {
+    std::map<std::string, Topic> earlier = std::exchange(topics_, {});
+    const bool are_all_reversed = std::ranges::all_of(
+        found.topics, [](const TopicPair& pair) { return pair.relation == Relation::kReversed; });
+    for (TopicPair& pair : found.topics) {
+        Topic& topic = topics_[pair.name];
+        if (auto known = earlier.extract(pair.name)) topic = std::move(known.mapped());
+        const bool is_same_copy =
+            pair.relation == Relation::kCopied && pair.target.info->id == topic.copy_id &&
+            topic.pair.source.info != nullptr && pair.source.info->id == topic.pair.source.info->id;
+        if (!is_same_copy) topic.forget_copy();
+        if (are_all_reversed) {
+            say_once(
+                "nothing is copied: the target leads these topics, and the source follows it; for "
+                "the other direction, swap --from and --to");
+        } else if (pair.relation == Relation::kReversed) {
+            say_once(pair.name + " is not copied: the source's topic follows the target's");
+        }
+        topic.pair = std::move(pair);
+    }
+    for (auto& [name, topic] : earlier) topic.forget_copy();
+    source_cluster_ = std::move(found.clusters.source);
+    survey_problems_ = std::move(found.problems);
+}
+
+port::Task<Result<void>> Mirror::update_topics() {
+    DLOG_CO_TRY_ASSIGN(Survey found, co_await survey(sites_, config_.topics));
+    take_survey(std::move(found));
+    if (topics_.empty()) {
+        say_once(
+            "the source has no topic to copy; --from is the site with the records, and --topics "
+            "takes a regular expression such as 'shop.*'");
+    }
+    std::vector<std::string> names;
+    for (const auto& [name, topic] : topics_) {
+        if (is_to_copy(topic.pair.relation)) names.push_back(name);
+    }
+    // If this fails, each topic asks for itself.
+    const auto read =
+        co_await transfer::read_definitions(sites_.source, names, sites_.source.default_deadline());
+    if (!read && read.error().is_retriable()) co_return at_source<void>(unexpected(read.error()));
+    std::map<std::string, std::optional<transfer::TopicDefinition>> definitions;
+    if (read) {
+        for (const transfer::TopicDefinition& one : *read) definitions[one.name] = one;
+    }
+    std::vector<port::Task<void>> tasks;
+    for (const std::string& name : names) {
+        tasks.push_back(update_topic(&topics_.at(name), std::move(definitions[name])));
+    }
+    co_await run_together(sites_.ports().spawn, std::move(tasks), kTopicsAtOnce);
+    co_await update_source_ends();
+    co_return Result<void>();
+}
+
+port::Task<void> Mirror::update_topic(Topic* topic,
+                                      std::optional<transfer::TopicDefinition> known) {
+    Result<void> done = unexpected(client::broker_error(protocol::ErrorCode::kUnknownTopicId,
+                                                        topic->pair.name + " at the source"));
+    if (!known) {
+        auto read = at_source(co_await transfer::read_definitions(
+            sites_.source, std::vector(1, topic->pair.name), sites_.source.default_deadline()));
+        if (!read) done = unexpected(read.error());
+        if (read && !read->empty()) known = std::move(read->front());
+    }
+    if (known && known->id == topic->pair.source.info->id) {
+        done = co_await update_copy(topic, *std::move(known));
+    }
+    topic->error.reset();
+    if (!done && !stopping_.is_raised()) topic->error = std::move(done).error();
+}
+
+port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefinition definition) {
+    client::Cluster& target = sites_.target;
+    const std::string& name = topic->pair.name;
+    const std::string mirror_source = Origin::of(source_cluster_, definition.id).text();
+    if (topic->applied != definition) {
+        DLOG_CO_TRY_ASSIGN(const transfer::CreatedCopy created,
+                           at_target(co_await transfer::create_copy(
+                               target, definition, mirror_source, target.default_deadline())));
+        if (created.is_being_promoted) topic->pair.relation = Relation::kTakingOver;
+        if (created.is_being_promoted) co_return Result<void>();
+        if (created.is_new) sites_.say("created the copy of " + name);
+        for (const std::string& note : created.notes) say_once(note);
+        for (const std::string& needed : transfer::needed_topics(definition)) {
+            if (config_.topics.has_topic(needed)) continue;
+            say_once(name + " needs the topic " + needed + ", which is not among those to copy");
+        }
+        if (topic->partitions.empty()) {
+            target.forget_topic(name);
+            DLOG_CO_TRY_ASSIGN(
+                const client::TopicInfoPtr info,
+                at_target(co_await target.shape_of(name, target.default_deadline())));
+            topic->copy_id = info->id;
+        }
+        topic->applied = definition;
+        topic->pair.relation = Relation::kCopied;
+    }
+    if (definition.is_encrypted()) DLOG_CO_TRY(co_await update_keyring(topic, mirror_source));
+    while (std::ssize(topic->partitions) < definition.partition_count && !stopping_.is_raised()) {
+        const auto partition = static_cast<std::int32_t>(topic->partitions.size());
+        topic->partitions.push_back(std::make_shared<PartitionCopy>(
+            link_, PartitionCopy::Config{.source = {name, definition.id, partition},
+                                         .target = {name, topic->copy_id, partition},
+                                         .mirror_source = mirror_source,
+                                         .is_verified = definition.is_verified()}));
+        sites_.ports().spawn.spawn(PartitionCopy::run(copies_.enter(), topic->partitions.back()));
+    }
+    co_return Result<void>();
+}
+
+port::Task<Result<void>> Mirror::update_keyring(Topic* topic, std::string mirror_source) {
+    const std::string& name = topic->pair.name;
+    DLOG_CO_TRY_ASSIGN(
+        transfer::ExportedKeyring keyring,
+        at_source(co_await transfer::export_keyring(sites_.source, name, topic->keyring_version,
+                                                    sites_.source.default_deadline())));
+    if (keyring.bytes.empty()) co_return Result<void>();
+    DLOG_CO_TRY(at_target(co_await transfer::import_keyring(
+        sites_.target, name, mirror_source, keyring.bytes, sites_.target.default_deadline())));
+    topic->keyring_version = std::move(keyring.version);
+    co_return Result<void>();
+}
+
+port::Task<void> Mirror::update_source_ends() {
+    std::vector<client::TopicInfoPtr> failing;
+    for (const auto& [name, topic] : topics_) {
+        if (std::ranges::any_of(topic.partitions, &PartitionCopy::is_failing)) {
+            failing.push_back(topic.pair.source.info);
+        }
+    }
+    const auto ends = co_await client::offsets_everywhere(
+        sites_.source, failing, client::kLatestOffset, sites_.source.default_deadline());
+    for (const auto& [name, end] : ends) {
+        const auto found = topics_.find(name.first);
+        const auto index = static_cast<std::size_t>(name.second);
+        if (found == topics_.end() || index >= found->second.partitions.size()) continue;
+        found->second.partitions[index]->note_source_end(end);
+    }
+}
+
+port::Task<Result<void>> Mirror::update_groups() {
+    std::map<client::PartitionName, Offset> ends;
+    for (const auto& [name, topic] : topics_) {
+        std::int32_t partition = 0;
+        for (const auto& copy : topic.partitions) {
+            if (const auto end = copy->checked_end()) ends[{name, partition}] = *end;
+            ++partition;
+        }
+    }
+    return groups_.update(std::move(ends));
+}
+
+port::Task<Result<void>> Mirror::update_users() {
+    const Instant now = sites_.ports().clock.now();
+    if (!config_.copies_users || source_cluster_.empty() || now < users_due_) {
+        co_return Result<void>();
+    }
+    // After a takeover the target's users are the newer ones.
+    const auto is_copied = [](const auto& named) { return is_to_copy(named.second.pair.relation); };
+    if (!topics_.empty() && std::ranges::none_of(topics_, is_copied)) {
+        say_once("users are not copied, since no topic is");
+        co_return Result<void>();
+    }
+    DLOG_CO_TRY_ASSIGN(transfer::ClusterState state,
+                       at_source(co_await transfer::read_cluster_state(
+                           sites_.source, sites_.source.default_deadline())));
+    // Each site has machines of its own.
+    state.node_settings.reset();
+    for (const std::string& note : state.notes) say_once(note);
+    if (users_ == nullptr ||
+        transfer::cluster_state_json(*users_) != transfer::cluster_state_json(state)) {
+        DLOG_CO_TRY_ASSIGN(const transfer::AppliedState applied,
+                           at_target(co_await transfer::apply_cluster_state(
+                               sites_.target, state, sites_.target.default_deadline(),
+                               users_ == nullptr ? transfer::ClusterState() : *users_)));
+        for (const std::string& note : applied.notes) say_once(note);
+        if (applied.changes > 0) {
+            sites_.say("copied " + counted(applied.changes, "change") + " of users and rules");
+        }
+        users_ = std::make_unique<transfer::ClusterState>(std::move(state));
+    }
+    users_due_ = now + kUsersInterval;
+    co_return Result<void>();
+}
+
+void Mirror::say_once(const std::string& sentence) {
+    if (said_.insert(sentence).second) sites_.say(sentence);
+}
+
+Status Mirror::status() const {
+    Status status{.problems = survey_problems_, .copied_bytes = link_.copied_bytes};
+    for (const auto& [duty, error] : errors_) {
+        status.problems.push_back(std::string(kDutyFailures[std::to_underlying(duty)]) +
+                                  error.text());
+    }
+    for (const auto& [name, topic] : topics_) {
+        const Relation relation = topic.pair.relation;
+        TopicStatus& shown = status.topics.emplace_back();
+        shown = {name, relation,
+                 topic.error ? topic.error->text() : std::string(problem_of(relation))};
+        for (const auto& partition : topic.partitions) {
+            shown.partitions.push_back(partition->status());
+        }
+    }
+    return status;
+}
+
+}  // namespace dlog::mirror

@@ -1,0 +1,97 @@
+/// Copies the topics of one cluster to another, with their settings and their groups' offsets.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "mirror/group_copy.h"
+#include "mirror/partition_copy.h"
+#include "mirror/sites.h"
+#include "mirror/status.h"
+#include "mirror/survey.h"
+#include "port/stop_signal.h"
+#include "port/sync.h"
+#include "port/task.h"
+#include "transfer/topics.h"
+
+namespace dlog::transfer {
+struct ClusterState;
+}
+
+namespace dlog::mirror {
+
+struct MirrorConfig {
+    Selection topics = {};
+    Selection groups = {};
+    /// Users, rules, roles, quotas, the settings of groups, and signing keys.
+    bool copies_users = false;
+    /// It ends when it has copied what the source had at the start.
+    bool is_once = false;
+    /// The pause between two looks at topics, settings and groups.
+    Duration interval = seconds(5);
+};
+
+/// Belongs to one core, and runs once. It may be killed at any moment: the next one learns from the
+/// target where to go on.
+class Mirror {
+  public:
+    /// `sites` outlives it.
+    Mirror(Sites& sites, MirrorConfig config);
+    ~Mirror();
+
+    /// Returns after `stop`, or with `is_once` at the end. Failures show in `status`.
+    [[nodiscard]] port::Task<void> run();
+    /// Close the clusters too, or `run` waits for the requests that are under way.
+    void stop();
+    [[nodiscard]] Status status() const;
+
+  private:
+    struct Topic {
+        TopicPair pair;
+        /// The definition that the copy was last given.
+        std::optional<transfer::TopicDefinition> applied = {};
+        std::string keyring_version = {};
+        TopicId copy_id = {};
+        std::vector<std::shared_ptr<PartitionCopy>> partitions = {};
+        std::optional<Error> error = {};
+
+        void forget_copy();
+    };
+    enum class Duty : std::uint8_t { kTopics, kGroups, kUsers };
+
+    /// Does the duty again and again. With `is_once`, it does so until it succeeds or time is up.
+    port::Task<void> attend(port::Gate::Hold hold, Duty duty);
+    [[nodiscard]] bool is_worth_retrying(Duty duty) const;
+    port::Task<Result<void>> update_topics();
+    void take_survey(Survey found);
+    port::Task<void> update_topic(Topic* topic, std::optional<transfer::TopicDefinition> known);
+    port::Task<Result<void>> update_copy(Topic* topic, transfer::TopicDefinition definition);
+    port::Task<Result<void>> update_keyring(Topic* topic, std::string mirror_source);
+    port::Task<void> update_source_ends();
+    port::Task<Result<void>> update_groups();
+    port::Task<Result<void>> update_users();
+    void say_once(const std::string& sentence);
+
+    Sites& sites_;
+    const MirrorConfig config_;
+    Link link_;
+    GroupCopy groups_;
+    port::StopSignal stopping_;
+    port::Gate duties_;
+    port::Gate copies_;
+    std::string source_cluster_;
+    std::map<std::string, Topic> topics_;
+    std::vector<std::string> survey_problems_;
+    std::map<Duty, Error> errors_;
+    std::unique_ptr<transfer::ClusterState> users_;  ///< The state that was last applied.
+    Instant users_due_ = {};
+    std::set<std::string> said_;
+};
+
+}  // namespace dlog::mirror

@@ -1,0 +1,213 @@
+#include "mirror/partition_copy.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "mirror/comparison.h"
+#include "port/clock.h"
+#include "transfer/notes.h"
+#include "transfer/trees.h"
+
+namespace dlog::mirror {
+
+using protocol::ErrorCode;
+
+namespace {
+
+/// An election takes less, and is no problem to tell of.
+constexpr Duration kQuietFailure = seconds(3);
+/// The pause after a failure that will not pass by itself.
+constexpr Duration kLongPause = seconds(10);
+constexpr Duration kEmptyPause = milliseconds(200);
+
+/// A node may take a moment to learn that the topic is a copy.
+bool may_pass(const Error& error) {
+    return error.is_retriable() || error.code == ErrorCode::kPolicyViolation;
+}
+
+std::int64_t record_count_of(const Page& page) {
+    std::int64_t count = 0;
+    for (const auto& batch : page.batches) count += batch.header.record_count;
+    return count;
+}
+
+}  // namespace
+
+PartitionCopy::PartitionCopy(Link& link, Config config)
+    : link_(link), config_(std::move(config)), caught_up_at_(now()) {}
+
+Instant PartitionCopy::now() const {
+    return link_.sites.ports().clock.now();
+}
+
+port::Task<void> PartitionCopy::run([[maybe_unused]] port::Gate::Hold hold,
+                                    std::shared_ptr<PartitionCopy> self) {
+    client::Cluster& target = self->link_.sites.target;
+    client::Backoff backoff(target.config(), target.random());
+    while (!self->is_done_ && !self->stopping_.is_raised()) {
+        auto followed = co_await self->follow();
+        if (followed || self->stopping_.is_raised()) continue;
+        if (!self->error_) {
+            self->failing_since_ = self->now();
+            backoff.reset();
+        }
+        self->error_ = std::move(followed).error();
+        const bool passes = may_pass(*self->error_);
+        const bool is_late = self->now() - self->failing_since_ > target.config().request_timeout;
+        if (self->link_.is_once && (!passes || is_late)) break;
+        static_cast<void>(co_await self->stopping_.pause_for(target.ports().clock,
+                                                             passes ? backoff.next() : kLongPause));
+    }
+    self->has_ended_ = true;
+}
+
+port::Task<Result<void>> PartitionCopy::follow() {
+    witness_.reset();
+    DLOG_CO_TRY_ASSIGN(
+        const client::CopyRange range,
+        at_target(co_await link_.writer.append(config_.target, {.source = config_.mirror_source})));
+    copy_ = {.start = range.start, .end = range.end};
+    Reader::ReadPtr read = link_.source.begin(config_.source, copy_.end, ReadKind::kBulk);
+    while (!is_done_ && !stopping_.is_raised()) {
+        const Reader::ReadPtr answered = std::exchange(read, nullptr);
+        const Result<Page> page = at_source(co_await answered->page.get());
+        if (!page) {
+            DLOG_CO_TRY_ASSIGN(const Offset start,
+                               co_await offset_after_refusal(answered->from, page.error()));
+            read = link_.source.begin(config_.source, start, ReadKind::kBulk);
+            continue;
+        }
+        // A new leader of Kafka's tells an old end until its followers have answered.
+        if (page->log.end < page->next) {
+            co_return at_source<void>(unexpected(
+                client::broker_error(ErrorCode::kOffsetNotAvailable, config_.source.text())));
+        }
+        source_end_ = page->log.end;
+        if (!goal_) goal_ = page->stable_end;
+        const bool is_behind = page->next < page->stable_end;
+        if (is_behind && page->batches.empty() && answered->kind == ReadKind::kBulk) {
+            co_await port::sleep_for(link_.sites.ports().clock, kEmptyPause);
+        }
+        // The next page is fetched while this one is appended.
+        if (!link_.is_once || page->next < *goal_) {
+            read = link_.source.begin(config_.source, page->next,
+                                      is_behind ? ReadKind::kBulk : ReadKind::kWait);
+        }
+        const bool is_known =
+            witness_ && witness_->connection == page->connection &&
+            (page->batches.empty() || witness_->epoch == page->batches.front().header.leader_epoch);
+        if (!is_known) {
+            witness_.reset();
+            DLOG_CO_TRY(co_await check(page->log));
+            witness_ = {.connection = page->connection};
+        }
+        if (!page->batches.empty()) witness_->epoch = page->batches.back().header.leader_epoch;
+        DLOG_CO_TRY_ASSIGN(const bool is_alone, co_await append(&*page));
+        if (!is_alone) break;
+        DLOG_CO_TRY(co_await complete_tree());
+        note_progress(*page);
+    }
+    co_return Result<void>();
+}
+
+/// Returns the source's start if it has passed the offset. Every other refusal is an error.
+port::Task<Result<Offset>> PartitionCopy::offset_after_refusal(Offset asked, Error refusal) {
+    if (refusal.code != ErrorCode::kOffsetOutOfRange) co_return unexpected(std::move(refusal));
+    DLOG_CO_TRY_ASSIGN(const Range source,
+                       at_source(co_await link_.source.range_of(config_.source)));
+    source_end_ = source.end;
+    witness_.reset();
+    if (source.start > asked) co_return source.start;
+    DLOG_CO_TRY(co_await check(source));
+    co_return unexpected(
+        client::broker_error(ErrorCode::kOffsetNotAvailable, std::move(refusal.detail)));
+}
+
+port::Task<Result<void>> PartitionCopy::check(Range source) {
+    // The target's retention may have moved the copy's start.
+    DLOG_CO_TRY_ASSIGN(
+        const client::CopyRange range,
+        at_target(co_await link_.writer.append(config_.target, {.source = config_.mirror_source})));
+    copy_.start = std::min(range.start, copy_.end);
+    // If the logs have differed once, it is not enough that retention removes the difference.
+    const Evidence evidence = has_diverged_ ? Evidence::kProof : Evidence::kNoDifference;
+    DLOG_CO_TRY_ASSIGN(const Comparison comparison,
+                       co_await compare({&link_.target, config_.target, copy_},
+                                        {&link_.source, config_.source, source}, evidence));
+    has_diverged_ = !comparison.is_prefix;
+    if (has_diverged_) co_return transfer::refused(divergence_text(comparison, copy_, source));
+    co_return Result<void>();
+}
+
+port::Task<Result<bool>> PartitionCopy::append(const Page* page) {
+    const Offset from = copy_.end;
+    // The source's start may lie inside a batch, so the copy must not end there without that batch.
+    const bool is_at_batch_end = !page->batches.empty() || page->next == page->log.end;
+    const Offset to = is_at_batch_end ? page->next : from;
+    DLOG_ASSERT(to >= from, to, from);
+    const Offset start = std::min(page->log.start, to);
+    if (to == from && start <= copy_.start) co_return true;
+    const Offset first = page->batches.empty() ? to : page->batches.front().header.base_offset;
+    if (first < from && page->batches.front().header.record_count > 0) {
+        has_diverged_ = true;
+        co_return transfer::refused(divergence_text({.difference = from}, copy_, page->log));
+    }
+    may_lack_leaves_ = may_lack_leaves_ || record_count_of(*page) < to.since(from);
+    client::CopyAppend wanted{.source = config_.mirror_source,
+                              .from = from,
+                              .to = to,
+                              .start = start > copy_.start ? start : kNoOffset,
+                              .batches = page->bytes};
+    DLOG_CO_TRY_ASSIGN(const client::CopyRange range,
+                       at_target(co_await link_.writer.append(config_.target, std::move(wanted))));
+    copy_ = {.start = range.start, .end = range.end};
+    if (range.end != to) co_return false;
+    link_.copied_bytes += static_cast<std::int64_t>(page->bytes.size());
+    // A new copy begins where the source begins, and has missed nothing.
+    const Offset resumed = std::min(first, start);
+    if (resumed > from && (has_followed_ || from > Offset{0})) {
+        missed_ += resumed.since(from);
+        link_.sites.say(config_.source.text() + ": the source has deleted the offsets " +
+                        std::to_string(from.value) + " to " + std::to_string(resumed.value - 1) +
+                        " before they were copied; the copy goes on behind them");
+    }
+    co_return true;
+}
+
+port::Task<Result<void>> PartitionCopy::complete_tree() {
+    if (!config_.is_verified || !may_lack_leaves_) co_return Result<void>();
+    DLOG_CO_TRY(co_await transfer::copy_leaves(link_.sites.source, link_.sites.target,
+                                               {config_.source.topic, config_.source.partition},
+                                               config_.mirror_source));
+    may_lack_leaves_ = false;
+    co_return Result<void>();
+}
+
+void PartitionCopy::note_progress(const Page& page) {
+    error_.reset();
+    has_followed_ = has_followed_ || copy_.end == page.next;
+    if (!mark_ || copy_.end >= page.log.end) mark_ = {.end = page.log.end, .time = now()};
+    if (copy_.end >= mark_->end) caught_up_at_ = std::exchange(mark_, std::nullopt)->time;
+    is_done_ = link_.is_once && page.next >= *goal_;
+}
+
+PartitionStatus PartitionCopy::status() const {
+    PartitionStatus status{.source_end = source_end_, .copy_end = copy_.end, .missed = missed_};
+    if (!is_done_) status.behind = now() - caught_up_at_;
+    if (error_ && (has_ended_ || !may_pass(*error_) || now() - failing_since_ > kQuietFailure)) {
+        status.problem = error_->text();
+    }
+    return status;
+}
+
+std::optional<Offset> PartitionCopy::checked_end() const {
+    return witness_ && !has_diverged_ ? std::optional(copy_.end) : std::nullopt;
+}
+
+void PartitionCopy::note_source_end(Offset end) {
+    source_end_ = end;
+}
+
+}  // namespace dlog::mirror

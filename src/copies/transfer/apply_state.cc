@@ -1,0 +1,361 @@
+/// Applies the state of one cluster to another.
+#include <algorithm>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "base/joined.h"
+#include "base/result.h"
+#include "base/text.h"
+#include "client/outcome.h"
+#include "protocol/messages/import_secrets.h"
+#include "transfer/access_plan.h"
+#include "transfer/cluster_state.h"
+#include "transfer/described.h"
+
+namespace dlog::transfer {
+
+using client::ConfigTarget;
+using port::Task;
+using protocol::ErrorCode;
+using protocol::ImportSecretsRequest;
+
+namespace {
+
+/// Nodes take no more credentials in one request.
+constexpr std::size_t kItemsPerRequest = 1'000;
+
+using QuotaValues = std::map<std::string, double>;
+
+std::map<client::QuotaEntity, QuotaValues> by_entity(const ClusterState& state) {
+    std::map<client::QuotaEntity, QuotaValues> all;
+    for (client::Quota quota : state.quotas.value_or(std::vector<client::Quota>())) {
+        std::ranges::sort(quota.entity);
+        all[quota.entity].insert(quota.values.begin(), quota.values.end());
+    }
+    return all;
+}
+
+/// Returns the values to set, and without a value the names to remove.
+template <class Map, class Value = typename Map::mapped_type>
+std::vector<std::pair<std::string, std::optional<Value>>> changes_of(const Map& present,
+                                                                     const Map& wanted,
+                                                                     const Map& earlier) {
+    std::vector<std::pair<std::string, std::optional<Value>>> changes;
+    for (const auto& [name, value] : wanted) {
+        const auto found = present.find(name);
+        if (found == present.end() || found->second != value) changes.emplace_back(name, value);
+    }
+    for (const auto& [name, value] : earlier) {
+        if (present.contains(name) && !wanted.contains(name))
+            changes.emplace_back(name, std::nullopt);
+    }
+    return changes;
+}
+
+access::RuleFilter filter_of(const access::Rule& rule) {
+    return {.resource_type = rule.resource_type,
+            .pattern_type = rule.pattern_type,
+            .resource_name = rule.resource_name,
+            .principal = rule.principal,
+            .host = rule.host,
+            .operation = rule.operation,
+            .permission = rule.permission};
+}
+
+/// One call of `apply_cluster_state`. Its functions run one after the other.
+class Application {
+  public:
+    Application(client::Cluster& cluster, ClusterState wanted, ClusterState earlier,
+                Instant deadline)
+        : cluster_(cluster),
+          wanted_(std::move(wanted)),
+          earlier_(std::move(earlier)),
+          deadline_(deadline) {}
+
+    Task<Result<AppliedState>> run() {
+        DLOG_CO_TRY_ASSIGN(caller_, co_await client::describe_caller(cluster_, deadline_));
+        DLOG_CO_TRY_ASSIGN(present_, co_await read_cluster_state(cluster_, deadline_, false));
+        // The rules come first, so that no new user enters a cluster that is still open.
+        if (wanted_.rules || wanted_.roles) DLOG_CO_TRY(co_await apply_access());
+        if (wanted_.has_secrets()) DLOG_CO_TRY(co_await apply_secrets());
+        if (wanted_.node_settings) DLOG_CO_TRY(co_await apply_node_settings());
+        if (wanted_.group_settings) DLOG_CO_TRY(co_await apply_group_settings());
+        if (wanted_.quotas) DLOG_CO_TRY(co_await apply_quotas());
+        co_return std::move(outcome_);
+    }
+
+  private:
+    /// Counts changes that were made, and notes those that the cluster has refused.
+    Result<void> count(const Result<void>& changed, const std::string& subject,
+                       std::size_t changes = 1) {
+        if (changed) {
+            outcome_.changes += static_cast<std::int32_t>(changes);
+        } else if (is_refusal(changed.error())) {
+            outcome_.notes.push_back(printable(subject) +
+                                     " is not applied: " + printable(changed.error().text()));
+        } else {
+            return changed;
+        }
+        return {};
+    }
+
+    void note_unreadable(std::string_view part) {
+        outcome_.notes.push_back(std::string(part) +
+                                 " are not applied: " + printable(caller_.caller.principal.text()) +
+                                 " may not read those of this cluster");
+    }
+
+    // Rules and roles. After an error here nothing goes on: half of them may allow too much.
+
+    Task<Result<void>> alter_roles(std::vector<RoleStep> steps) {
+        for (const RoleStep& step : steps) {
+            const auto altered = co_await client::alter_role(cluster_, step.change, step.role,
+                                                             step.member, deadline_);
+            // The node that told the present roles may have been behind.
+            const bool is_so = !altered && (altered.error().code == ErrorCode::kDuplicateResource ||
+                                            altered.error().code == ErrorCode::kResourceNotFound);
+            if (!altered && !is_so) co_return altered;
+            if (altered) ++outcome_.changes;
+        }
+        co_return Result<void>();
+    }
+
+    Task<Result<void>> alter_rules(std::span<const access::Rule> rules, bool are_added) {
+        while (!rules.empty()) {
+            const auto part = rules.first(std::min(rules.size(), kItemsPerRequest));
+            rules = rules.subspan(part.size());
+            if (are_added) {
+                std::vector<access::Rule> added(part.begin(), part.end());
+                DLOG_CO_TRY(co_await client::create_rules(cluster_, std::move(added), deadline_));
+            } else {
+                std::vector<access::RuleFilter> filters;
+                for (const access::Rule& rule : part) filters.push_back(filter_of(rule));
+                DLOG_CO_TRY(co_await client::delete_rules(cluster_, std::move(filters), deadline_));
+            }
+            outcome_.changes += static_cast<std::int32_t>(part.size());
+        }
+        co_return Result<void>();
+    }
+
+    Task<Result<void>> carry_out(const AccessPlan* plan) {
+        DLOG_CO_TRY(co_await alter_roles(plan->grants));
+        DLOG_CO_TRY(co_await alter_rules(plan->added, true));
+        DLOG_CO_TRY(co_await alter_rules(plan->removed, false));
+        co_return co_await alter_roles(plan->revocations);
+    }
+
+    Task<Result<void>> apply_access() {
+        if (!present_.rules || !present_.roles) {
+            note_unreadable("rules and roles");
+            co_return Result<void>();
+        }
+        const AccessPlan plan = plan_access(present_, wanted_, earlier_, caller_);
+        outcome_.notes.insert(outcome_.notes.end(), plan.notes.begin(), plan.notes.end());
+        const auto done = co_await carry_out(&plan);
+        if (done || done.error().code != ErrorCode::kClusterAuthorizationFailed) co_return done;
+        co_return count(done, "the change of rules and roles");
+    }
+
+    // Secrets.
+
+    [[nodiscard]] bool is_caller(const std::string& user) const {
+        const access::Caller& caller = caller_.caller;
+        return !caller.is_owner && caller.principal == access::Principal{.name = user};
+    }
+
+    /// `subjects` name the credentials of the request, or its key.
+    Task<Result<void>> send_import(ImportSecretsRequest request,
+                                   std::vector<std::string> subjects) {
+        DLOG_CO_TRY_ASSIGN(const auto answer,
+                           co_await cluster_.call_any(std::move(request), deadline_));
+        DLOG_CO_TRY(
+            count(client::outcome(answer->error_code, answer->error_message), subjects.front(), 0));
+        for (std::size_t i = 0; i < std::min(answer->results.size(), subjects.size()); ++i) {
+            const auto& result = answer->results[i];
+            DLOG_CO_TRY(count(client::outcome(result.error_code, result.error_message), subjects[i],
+                              result.is_changed ? 1 : 0));
+        }
+        co_return Result<void>();
+    }
+
+    Task<Result<void>> import_credentials() {
+        std::vector<Credential> all = *wanted_.credentials;
+        if (std::erase_if(all, [&](const Credential& one) { return is_caller(one.user); }) > 0) {
+            outcome_.notes.push_back("the password of " + printable(caller_.caller.principal.name) +
+                                     " stays as it is here, because that user applies the others");
+        }
+        for (std::size_t first = 0; first < all.size(); first += kItemsPerRequest) {
+            ImportSecretsRequest request;
+            std::vector<std::string> subjects;
+            for (std::size_t i = first; i < std::min(all.size(), first + kItemsPerRequest); ++i) {
+                const sasl::ScramCredential& scram = all[i].scram;
+                request.credentials.push_back(
+                    {.user = all[i].user,
+                     .mechanism = static_cast<std::int8_t>(all[i].mechanism),
+                     .iterations = static_cast<std::int32_t>(scram.iterations),
+                     .salt = ByteView(scram.salt),
+                     .stored_key = ByteView(scram.stored_key),
+                     .server_key = ByteView(scram.server_key)});
+                subjects.push_back("the password of " + all[i].user);
+            }
+            DLOG_CO_TRY(co_await send_import(std::move(request), std::move(subjects)));
+        }
+        co_return Result<void>();
+    }
+
+    Task<Result<void>> remove_credentials() {
+        std::set<std::pair<std::string, sasl::ScramMechanism>> gone;
+        for (const Credential& one : *earlier_.credentials) gone.emplace(one.user, one.mechanism);
+        for (const Credential& one : *wanted_.credentials) gone.erase({one.user, one.mechanism});
+        if (gone.empty()) co_return Result<void>();
+        DLOG_CO_TRY_ASSIGN(auto users, co_await client::describe_users(cluster_, deadline_));
+        for (client::User& user : users) {
+            std::erase_if(user.mechanisms, [&](const auto& mechanism) {
+                return !gone.contains({user.name, mechanism.first});
+            });
+            if (user.mechanisms.empty() || is_caller(user.name)) continue;
+            DLOG_CO_TRY(count(co_await client::delete_user(cluster_, user, deadline_),
+                              "the removal of user " + user.name));
+        }
+        co_return Result<void>();
+    }
+
+    Task<Result<void>> apply_secrets() {
+        if (caller_.rights != access::Reason::kOwner &&
+            caller_.rights != access::Reason::kSuperUser) {
+            outcome_.notes.emplace_back(
+                "users and signing keys are not applied: only super users may do that; sign in as "
+                "one, or connect through the socket in a node's data folder");
+            co_return Result<void>();
+        }
+        if (wanted_.credentials) DLOG_CO_TRY(co_await import_credentials());
+        if (wanted_.credentials && earlier_.credentials) DLOG_CO_TRY(co_await remove_credentials());
+        if (!wanted_.signing_keys) co_return Result<void>();
+        for (const SigningKey& key : *wanted_.signing_keys) {
+            ImportSecretsRequest request;
+            request.keys.push_back({.chain = as_bytes(key.chain), .private_key = key.private_key});
+            const std::string cluster_id = key.chain.substr(0, key.chain.find('+'));
+            std::vector<std::string> subjects(1, "the signing key of cluster " + cluster_id);
+            DLOG_CO_TRY(co_await send_import(std::move(request), std::move(subjects)));
+        }
+        co_return Result<void>();
+    }
+
+    // Settings and quotas.
+
+    /// Tries all changes together first, because one may be right only with another.
+    Task<Result<void>> alter(ConfigTarget target, std::vector<client::SettingChange> changes) {
+        if (changes.empty()) co_return Result<void>();
+        const auto all =
+            co_await client::alter_settings(cluster_, target, changes, false, deadline_);
+        if (all || !is_refusal(all.error())) co_return count(all, "", changes.size());
+        const std::string owner = target.name.empty() ? "nodes" : "group " + target.name;
+        for (const client::SettingChange& change : changes) {
+            const std::vector<client::SettingChange> one(1, change);
+            DLOG_CO_TRY(
+                count(co_await client::alter_settings(cluster_, target, one, false, deadline_),
+                      "the setting " + change.name + " of " + owner));
+        }
+        co_return Result<void>();
+    }
+
+    /// A node would store settings that it does not know, such as Kafka's, without effect.
+    Task<Result<std::set<std::string>>> read_changeable_settings() {
+        DLOG_CO_TRY(co_await cluster_.all_topics(deadline_));
+        const std::vector<NodeId> nodes = cluster_.known_brokers();
+        if (nodes.empty()) co_return refused("the cluster names none of its nodes");
+        const ConfigTarget node{.kind = ConfigTarget::Kind::kBroker,
+                                .name = std::to_string(nodes.front().value)};
+        DLOG_CO_TRY_ASSIGN(const auto settings,
+                           co_await client::describe_settings(cluster_, node, deadline_));
+        std::set<std::string> names;
+        for (const client::Setting& one : settings) {
+            if (!one.is_read_only) names.insert(one.name);
+        }
+        co_return names;
+    }
+
+    Task<Result<void>> apply_node_settings() {
+        if (!present_.node_settings) {
+            note_unreadable("the settings of nodes");
+            co_return Result<void>();
+        }
+        const auto found = changes_of(*present_.node_settings, *wanted_.node_settings,
+                                      earlier_.node_settings.value_or(Settings()));
+        if (found.empty()) co_return Result<void>();
+        DLOG_CO_TRY_ASSIGN(const auto known, co_await read_changeable_settings());
+        std::vector<client::SettingChange> changes;
+        for (const auto& [name, value] : found) {
+            if (known.contains(name)) {
+                changes.push_back({name, value});
+            } else {
+                outcome_.notes.push_back(
+                    "the setting " + printable(name) +
+                    " of nodes is left out: running nodes here do not take it");
+            }
+        }
+        const ConfigTarget every_node{.kind = ConfigTarget::Kind::kBroker, .name = ""};
+        co_return co_await alter(every_node, std::move(changes));
+    }
+
+    Task<Result<void>> apply_group_settings() {
+        if (!present_.group_settings) {
+            note_unreadable("the settings of groups");
+            co_return Result<void>();
+        }
+        auto& wanted = *wanted_.group_settings;
+        auto earlier = earlier_.group_settings.value_or(std::map<std::string, Settings>());
+        for (const auto& [group, settings] : earlier) wanted.try_emplace(group);
+        for (const auto& [group, settings] : wanted) {
+            std::vector<client::SettingChange> changes;
+            for (const auto& [name, value] :
+                 changes_of((*present_.group_settings)[group], settings, earlier[group])) {
+                changes.push_back({name, value});
+            }
+            const ConfigTarget target{.kind = kGroupResource, .name = group};
+            DLOG_CO_TRY(co_await alter(target, std::move(changes)));
+        }
+        co_return Result<void>();
+    }
+
+    Task<Result<void>> apply_quotas() {
+        if (!present_.quotas) {
+            note_unreadable("quotas");
+            co_return Result<void>();
+        }
+        auto present = by_entity(present_);
+        auto wanted = by_entity(wanted_);
+        auto earlier = by_entity(earlier_);
+        for (const auto& [entity, values] : earlier) wanted.try_emplace(entity);
+        for (const auto& [entity, values] : wanted) {
+            const client::QuotaChange change{
+                .entity = entity, .values = changes_of(present[entity], values, earlier[entity])};
+            if (change.values.empty()) continue;
+            const std::string owner = joined(entity, ", ", [](const auto& part) {
+                return part.first + " " + part.second.value_or("(default)");
+            });
+            DLOG_CO_TRY(count(co_await client::alter_quota(cluster_, change, deadline_),
+                              "the quota of " + owner, change.values.size()));
+        }
+        co_return Result<void>();
+    }
+
+    client::Cluster& cluster_;
+    ClusterState wanted_;
+    const ClusterState earlier_;
+    const Instant deadline_;
+    ClusterState present_;
+    client::CallerReport caller_;
+    AppliedState outcome_;
+};
+
+}  // namespace
+
+Task<Result<AppliedState>> apply_cluster_state(client::Cluster& cluster, ClusterState state,
+                                               Instant deadline, ClusterState earlier) {
+    Application application(cluster, std::move(state), std::move(earlier), deadline);
+    co_return co_await application.run();
+}
+
+}  // namespace dlog::transfer

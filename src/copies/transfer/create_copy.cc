@@ -1,0 +1,340 @@
+/// Creates the copy of a topic, or brings its partitions and settings up to date.
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "base/text.h"
+#include "client/access.h"
+#include "client/admin.h"
+#include "client/copies.h"
+#include "client/topic_check.h"
+#include "metadata/config_definition.h"
+#include "metadata/copy_origin.h"
+#include "schema/live.h"
+#include "transfer/described.h"
+#include "transfer/topics.h"
+
+namespace dlog::transfer {
+
+using client::SettingChange;
+using port::Task;
+using protocol::ErrorCode;
+
+namespace {
+
+using Changes = std::vector<SettingChange>;
+
+/// Without one of these the records of a copy would mean something else, or be deleted early.
+constexpr std::string_view kEssential[] = {
+    "cleanup.policy", "constraints", "encryption",      "indexes",
+    "live.inputs",    "live.owner",  "live.query",      "mirror.origin",
+    "mirror.source",  "model",       "retention.bytes", "retention.ms",
+    "schema",         "sequence",    "verification",    "view"};
+
+/// An update leaves these alone: they are chosen when a topic is made, or are the target's own.
+constexpr std::string_view kNotUpdated[] = {"encryption",
+                                            "follower.replication.throttled.replicas",
+                                            "leader.replication.throttled.replicas",
+                                            "live.error",
+                                            "live.inputs",
+                                            "live.owner",
+                                            "live.query",
+                                            "mirror.origin",
+                                            "mirror.source",
+                                            "replication.mode",
+                                            "verification"};
+
+constexpr std::string_view kMinInsync = "min.insync.replicas";
+
+bool is_among(std::span<const std::string_view> names, std::string_view name) {
+    return std::ranges::find(names, name) != names.end();
+}
+
+/// One call of `create_copy`. Its functions run one after the other.
+class CopyMaker {
+  public:
+    CopyMaker(client::Cluster& cluster, TopicDefinition definition, std::string source,
+              Instant deadline)
+        : cluster_(cluster),
+          wanted_(std::move(definition)),
+          source_(std::move(source)),
+          deadline_(deadline) {}
+
+    Task<Result<CreatedCopy>> run(CopyOptions options) {
+        const std::vector<std::string> names(1, wanted_.name);
+        DLOG_CO_TRY_ASSIGN(auto found,
+                           co_await describe_all(cluster_, target().kind, names, deadline_));
+        if (found.empty()) {
+            DLOG_CO_TRY(co_await create());
+            DLOG_CO_TRY_ASSIGN(found[wanted_.name],
+                               co_await describe_topic(cluster_, wanted_.name, deadline_));
+        }
+        const Described& present = found.begin()->second;
+        const std::string_view source = value_in(present.own, client::kMirrorSourceSetting);
+        if (source == source_ + std::string(kPromotingEnding) && !options.converts_existing) {
+            co_return CreatedCopy{.is_being_promoted = true};
+        }
+        if (source != source_ && !options.converts_existing) co_return exists_already(source);
+        DLOG_CO_TRY(check_kind(present.own));
+        DLOG_CO_TRY(co_await update(present));
+        co_return std::move(outcome_);
+    }
+
+  private:
+    [[nodiscard]] client::ConfigTarget target() const {
+        return {.kind = client::ConfigTarget::Kind::kTopic, .name = wanted_.name};
+    }
+    [[nodiscard]] std::string subject() const { return "topic " + printable(wanted_.name); }
+    void note(const std::string& text) { outcome_.notes.push_back(subject() + ": " + text); }
+
+    [[nodiscard]] std::unexpected<client::Error> exists_already(std::string_view source) const {
+        auto error = refused(subject() + " exists already, and is " +
+                             (source.empty() ? "no copy" : "a copy of " + printable(source)));
+        error.error().code = ErrorCode::kTopicAlreadyExists;
+        return error;
+    }
+
+    [[nodiscard]] Result<void> check_kind(const Settings& present) const {
+        std::string_view other;
+        if (is_encrypted(present) != wanted_.is_encrypted()) other = "encryption";
+        if (is_verified(present) != wanted_.is_verified()) other = "verification";
+        const std::string_view query = schema::kLiveQuerySetting;
+        if (value_in(present, query) != value_in(wanted_.settings, query)) other = query;
+        if (other.empty()) return {};
+        return refused(subject() + " differs from its source in the setting " + std::string(other) +
+                       ", which cannot be changed: delete the topic here, and copy it anew");
+    }
+
+    /// The node takes the owner of a view, and the origin of a verified topic, from super users
+    /// only.
+    Task<Result<void>> fit_to_rights() {
+        const std::string origin(metadata::kMirrorOriginSetting);
+        if (!metadata::copy_origin_of(wanted_.name, wanted_.settings))
+            wanted_.settings.erase(origin);
+        const bool signs_as_origin = wanted_.is_verified() && wanted_.settings.contains(origin);
+        if (!wanted_.is_live() && !signs_as_origin) co_return Result<void>();
+        DLOG_CO_TRY_ASSIGN(const client::CallerReport caller,
+                           co_await client::describe_caller(cluster_, deadline_));
+        if (caller.rights == access::Reason::kOwner ||
+            caller.rights == access::Reason::kSuperUser) {
+            co_return Result<void>();
+        }
+        if (wanted_.is_live()) {
+            auto error = refused(subject() +
+                                 " is a live view, and only super users may copy one: sign in as "
+                                 "one, or connect through the socket in a node's data folder");
+            error.error().code = ErrorCode::kTopicAuthorizationFailed;
+            co_return error;
+        }
+        wanted_.settings.erase(origin);
+        note(
+            "its checkpoints will have a new name and this cluster's key, because only a super "
+            "user can have it go on as the same log");
+        co_return Result<void>();
+    }
+
+    /// Returns true if it has lowered the setting.
+    bool fit_min_insync(std::int64_t replicas) {
+        const auto wanted = metadata::parse_integer(value_in(wanted_.settings, kMinInsync));
+        if (replicas <= 0 || !wanted || *wanted <= replicas) return false;
+        wanted_.settings[std::string(kMinInsync)] = std::to_string(replicas);
+        return true;
+    }
+
+    [[nodiscard]] client::NewTopic new_topic(const Changes& settings) const {
+        client::NewTopic topic{.name = wanted_.name,
+                               .partition_count = wanted_.partition_count,
+                               .replication_factor = wanted_.replication_factor,
+                               .configs = {}};
+        for (const SettingChange& one : settings) topic.configs.emplace_back(one.name, *one.value);
+        return topic;
+    }
+
+    /// Asks whether the target would take the changes.
+    Task<Result<void>> try_out(Changes changes, bool is_new) {
+        client::Backoff backoff(cluster_.config(), cluster_.random());
+        while (true) {
+            Result<void> tried;
+            if (is_new) {
+                tried = co_await client::check_new_topic(cluster_, new_topic(changes), deadline_);
+            } else {
+                tried =
+                    co_await client::alter_settings(cluster_, target(), changes, true, deadline_);
+            }
+            if (tried || !tried.error().is_retriable()) co_return tried;
+            if (!co_await cluster_.wait(backoff.next(), deadline_)) co_return tried;
+        }
+    }
+
+    /// Returns the changes that the target takes, and notes the others.
+    Task<Result<Changes>> choose(Changes all, bool is_new) {
+        const Result<void> whole = co_await try_out(all, is_new);
+        if (whole) co_return all;
+        if (whole.error().code != ErrorCode::kInvalidConfig) co_return unexpected(whole.error());
+        Changes taken;
+        Changes open;
+        for (SettingChange& one : all) {
+            (is_among(kEssential, one.name) ? taken : open).push_back(std::move(one));
+        }
+        DLOG_CO_TRY(co_await try_out(taken, is_new));
+        // A value may be right only together with a later one, so each gets a second try.
+        for (const bool is_last : {false, true}) {
+            for (const SettingChange& one : std::exchange(open, {})) {
+                taken.push_back(one);
+                const Result<void> tried = co_await try_out(taken, is_new);
+                if (tried) continue;
+                if (tried.error().code != ErrorCode::kInvalidConfig) {
+                    co_return unexpected(tried.error());
+                }
+                taken.pop_back();
+                open.push_back(one);
+                if (is_last) leave_out(one, tried.error().detail);
+            }
+        }
+        co_return taken;
+    }
+
+    void leave_out(const SettingChange& change, std::string reason) {
+        if (reason.ends_with('.')) reason.pop_back();
+        note("the setting " + printable(change.name) + "=" + printable(change.value.value_or("")) +
+             " is left out: " + printable(reason));
+        wanted_.settings.erase(change.name);
+    }
+
+    /// Clients are not told of nodes that are down, so the cluster is asked how many replicas fit.
+    Task<void> fit_replicas() {
+        // This tells which brokers there are.
+        (void)co_await cluster_.all_topics(deadline_);
+        const auto serving = std::ssize(cluster_.known_brokers());
+        const std::int16_t asked = wanted_.replication_factor;
+        std::int16_t& factor = wanted_.replication_factor;
+        while (serving > 0 && factor > serving) {
+            const Result<void> tried = co_await try_out({}, true);
+            if (tried || tried.error().code != ErrorCode::kInvalidReplicationFactor) break;
+            // A cluster that answers has most of its nodes.
+            factor = static_cast<std::int16_t>(std::min<std::int64_t>(factor - 1, 2 * serving));
+        }
+        if (factor == asked) co_return;
+        note("it has " + std::to_string(factor) + " replicas here and not " +
+             std::to_string(asked) + ", because there are no more nodes");
+    }
+
+    Task<Result<void>> create() {
+        DLOG_CO_TRY(co_await fit_to_rights());
+        co_await fit_replicas();
+        if (fit_min_insync(wanted_.replication_factor)) {
+            note("min.insync.replicas is lowered to its number of replicas");
+        }
+        Changes settings;
+        for (const auto& [name, value] : wanted_.settings) {
+            if (name != client::kMirrorSourceSetting) settings.push_back({name, value});
+        }
+        settings.push_back({std::string(client::kMirrorSourceSetting), source_});
+        // The rules for tables and views look at the policy, which the target may not inherit.
+        const std::string_view policy = value_in(wanted_.inherited, "cleanup.policy");
+        if (policy.contains("compact") && !wanted_.settings.contains("cleanup.policy")) {
+            settings.push_back({"cleanup.policy", std::string(policy)});
+        }
+        auto taken = co_await choose(std::move(settings), true);
+        Result<void> created = taken ? Result<void>() : unexpected(taken.error());
+        if (taken) created = co_await send_creation(new_topic(*taken));
+        // The source has chosen the query and its owner, so the user has to learn of both.
+        if (created && wanted_.is_live()) {
+            note("its query will read and write this cluster's topics with the rights of " +
+                 printable(value_in(wanted_.settings, schema::kLiveOwnerSetting)));
+        }
+        // Another mirror was faster, or an answer was lost. `run` finds out whose topic it is.
+        if (!created && created.error().code == ErrorCode::kTopicAlreadyExists) created = {};
+        co_return created;
+    }
+
+    Task<Result<void>> send_creation(client::NewTopic topic) {
+        client::Backoff backoff(cluster_.config(), cluster_.random());
+        const std::vector<client::NewTopic> topics(1, std::move(topic));
+        outcome_.is_new = true;
+        while (true) {
+            const auto outcomes = co_await client::create_topics(cluster_, topics, deadline_);
+            if (outcomes && outcomes->size() != 1) co_return refused("CreateTopics has no answer");
+            const Result<void> created =
+                outcomes ? outcomes->front().result : unexpected(outcomes.error());
+            if (created || !created.error().is_retriable()) co_return created;
+            if (!co_await cluster_.wait(backoff.next(), deadline_)) co_return created;
+        }
+    }
+
+    [[nodiscard]] Changes differences(const Described& present) const {
+        Settings wanted = wanted_.settings;
+        for (const auto& [name, value] : wanted_.inherited) {
+            if (present.own.contains(name) || value_in(present.all, name) != value) {
+                wanted.emplace(name, value);
+            }
+        }
+        Changes changes;
+        for (const auto& [name, value] : wanted) {
+            const auto found = present.own.find(name);
+            const bool is_same = found != present.own.end() && found->second == value;
+            if (!is_same && !is_among(kNotUpdated, name)) changes.push_back({name, value});
+        }
+        for (const auto& [name, value] : present.own) {
+            if (!wanted.contains(name) && !is_among(kNotUpdated, name)) {
+                changes.push_back({name, std::nullopt});
+            }
+        }
+        // Only a conversion sets it. An update must not undo a promotion that has come in between.
+        if (value_in(present.own, client::kMirrorSourceSetting) != source_) {
+            changes.push_back({std::string(client::kMirrorSourceSetting), source_});
+        }
+        return changes;
+    }
+
+    Task<Result<void>> update(Described present) {
+        cluster_.forget_topic(wanted_.name);
+        DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
+                           co_await cluster_.shape_of(wanted_.name, deadline_));
+        const auto count = std::ssize(topic->partitions);
+        if (count > wanted_.partition_count) {
+            co_return refused(subject() + " has " + std::to_string(count) +
+                              " partitions here, and its source only " +
+                              std::to_string(wanted_.partition_count));
+        }
+        if (count > 0) (void)fit_min_insync(std::ssize(topic->partitions.front().replicas));
+        Changes changes = differences(present);
+        if (!changes.empty()) {
+            DLOG_CO_TRY_ASSIGN(changes, co_await choose(std::move(changes), false));
+        }
+        if (!changes.empty()) {
+            DLOG_CO_TRY(co_await client::alter_settings(cluster_, target(), std::move(changes),
+                                                        false, deadline_));
+        }
+        if (count < wanted_.partition_count) {
+            const auto grown = co_await client::create_partitions(
+                cluster_, wanted_.name, wanted_.partition_count, deadline_);
+            // The node that was asked may not have known that it has them already.
+            if (!grown && grown.error().code != ErrorCode::kInvalidPartitions) co_return grown;
+        }
+        co_return Result<void>();
+    }
+
+    client::Cluster& cluster_;
+    TopicDefinition wanted_;
+    const std::string source_;
+    const Instant deadline_;
+    CreatedCopy outcome_;
+};
+
+}  // namespace
+
+Task<Result<CreatedCopy>> create_copy(client::Cluster& cluster, TopicDefinition definition,
+                                      std::string source, Instant deadline, CopyOptions options) {
+    DLOG_ASSERT(!source.empty());
+    if (!is_copied(definition.name)) {
+        co_return refused("topic " + printable(definition.name) +
+                          " is the brokers' own, and cannot be copied");
+    }
+    CopyMaker maker(cluster, std::move(definition), std::move(source), deadline);
+    co_return co_await maker.run(options);
+}
+
+}  // namespace dlog::transfer

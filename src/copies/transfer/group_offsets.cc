@@ -1,0 +1,132 @@
+#include "transfer/group_offsets.h"
+
+#include <map>
+#include <numeric>
+#include <set>
+#include <utility>
+
+#include "base/result.h"
+#include "base/text.h"
+#include "client/admin.h"
+#include "transfer/described.h"
+
+namespace dlog::transfer {
+
+using port::Task;
+using protocol::ErrorCode;
+
+namespace {
+
+/// By topic and partition.
+using Ends = std::map<std::string, std::vector<Offset>>;
+
+/// Returns no ends for a topic that does not exist.
+Task<Result<std::vector<Offset>>> read_ends(client::Cluster* cluster, std::string topic,
+                                            Instant deadline) {
+    const auto info = co_await cluster->shape_of(topic, deadline);
+    if (!info && info.error().code == ErrorCode::kUnknownTopicOrPartition) {
+        co_return std::vector<Offset>();
+    }
+    if (!info) co_return unexpected(info.error());
+    std::vector<std::int32_t> partitions((*info)->partitions.size());
+    std::iota(partitions.begin(), partitions.end(), 0);
+    DLOG_CO_TRY_ASSIGN(const auto listed,
+                       co_await client::list_offsets(*cluster, topic, partitions,
+                                                     client::kLatestOffset, deadline));
+    std::vector<Offset> ends;
+    for (const client::ListedOffset& one : listed) ends.push_back(one.offset);
+    co_return ends;
+}
+
+/// Removes the offsets of partitions that do not exist. Returns how many it has lowered.
+std::int32_t clamp(std::vector<client::CommittedOffset>& offsets, const Ends& ends) {
+    std::erase_if(offsets, [&](const client::CommittedOffset& one) {
+        return one.partition < 0 || one.partition >= std::ssize(ends.at(one.topic)) ||
+               one.offset < Offset{0};
+    });
+    std::int32_t count = 0;
+    for (client::CommittedOffset& one : offsets) {
+        const Offset end = ends.at(one.topic)[static_cast<std::size_t>(one.partition)];
+        if (one.offset <= end) continue;
+        one.offset = end;
+        ++count;
+    }
+    return count;
+}
+
+Task<Result<std::vector<client::GroupSummary>>> list_groups(client::Cluster* cluster,
+                                                            Instant deadline) {
+    client::Backoff backoff(cluster->config(), cluster->random());
+    while (true) {
+        auto groups = co_await client::list_groups(*cluster, {}, deadline);
+        if (groups || !groups.error().is_retriable()) co_return groups;
+        if (!co_await cluster->wait(backoff.next(), deadline)) co_return groups;
+    }
+}
+
+Task<Result<std::vector<client::CommittedOffset>>> read_offsets(client::Cluster* cluster,
+                                                                std::string group,
+                                                                Instant deadline) {
+    client::Backoff backoff(cluster->config(), cluster->random());
+    while (true) {
+        auto offsets = co_await client::committed_offsets(*cluster, group, deadline);
+        if (offsets || !offsets.error().is_retriable()) co_return offsets;
+        if (!co_await cluster->wait(backoff.next(), deadline)) co_return offsets;
+    }
+}
+
+}  // namespace
+
+Task<Result<std::vector<GroupOffsets>>> read_group_offsets(client::Cluster& cluster,
+                                                           std::vector<std::string> topics,
+                                                           Instant deadline) {
+    const std::set<std::string> wanted(topics.begin(), topics.end());
+    DLOG_CO_TRY_ASSIGN(const auto groups, co_await list_groups(&cluster, deadline));
+    std::vector<GroupOffsets> found;
+    for (const client::GroupSummary& group : groups) {
+        // Two brokers list a group whose coordinator is moving.
+        if (!found.empty() && found.back().group == group.id) continue;
+        auto offsets = co_await read_offsets(&cluster, group.id, deadline);
+        if (!offsets) {
+            // Kafka does not find share groups, which have no offsets of this kind.
+            const ErrorCode code = offsets.error().code;
+            if (code == ErrorCode::kGroupIdNotFound) continue;
+            if (code == ErrorCode::kGroupAuthorizationFailed) continue;
+            co_return unexpected(offsets.error());
+        }
+        std::erase_if(*offsets, [&](const auto& one) { return !wanted.contains(one.topic); });
+        if (!offsets->empty()) found.push_back({.group = group.id, .offsets = *std::move(offsets)});
+    }
+    co_return found;
+}
+
+Task<Result<CommittedGroups>> commit_group_offsets(client::Cluster& cluster,
+                                                   std::vector<GroupOffsets> groups,
+                                                   Instant deadline) {
+    CommittedGroups outcome;
+    Ends ends;
+    for (GroupOffsets& group : groups) {
+        for (const client::CommittedOffset& one : group.offsets) {
+            if (ends.contains(one.topic)) continue;
+            DLOG_CO_TRY_ASSIGN(ends[one.topic], co_await read_ends(&cluster, one.topic, deadline));
+        }
+        const std::int32_t clamped = clamp(group.offsets, ends);
+        if (group.offsets.empty()) continue;
+        const auto committed = co_await client::commit_offsets(cluster, group.group, {},
+                                                               std::move(group.offsets), deadline);
+        if (committed) {
+            ++outcome.groups;
+            outcome.clamped_offsets += clamped;
+            continue;
+        }
+        const client::Error& error = committed.error();
+        if (!is_refusal(error)) co_return unexpected(error);
+        const bool has_members = error.code == ErrorCode::kUnknownMemberId;
+        outcome.notes.push_back(
+            "the offsets of group " + printable(group.group) +
+            " are left alone: " + (has_members ? "it has members here" : error.text()));
+    }
+    co_return outcome;
+}
+
+}  // namespace dlog::transfer

@@ -1,0 +1,96 @@
+#include "transfer/keyrings.h"
+
+#include <utility>
+
+#include "base/result.h"
+#include "port/clock.h"
+#include "protocol/messages/copy_keyring.h"
+#include "sealing/keyring.h"
+
+namespace dlog::transfer {
+
+using port::Task;
+using protocol::CopyKeyringRequest;
+using protocol::CopyKeyringResponse;
+using protocol::ErrorCode;
+
+namespace {
+
+client::Error error_of(const CopyKeyringResponse& response, const std::string& topic) {
+    if (response.error_code == ErrorCode::kClusterAuthorizationFailed) {
+        return {.kind = client::ErrorKind::kRefused,
+                .code = response.error_code,
+                .detail = "topic " + topic +
+                          " is encrypted, and only super users may copy its keyring: sign in as "
+                          "one, or connect through the socket in a node's data folder"};
+    }
+    std::string detail = "the keyring of topic " + topic;
+    if (response.error_message) detail += ": " + *response.error_message;
+    return client::broker_error(response.error_code, std::move(detail));
+}
+
+/// A node may not know a new topic or its new setting yet, so these two errors get a few more
+/// tries.
+Task<Result<client::Answer<CopyKeyringResponse>>> ask(client::Cluster* cluster,
+                                                      CopyKeyringRequest request,
+                                                      Instant deadline) {
+    client::Backoff backoff(cluster->config(), cluster->random());
+    for (int tries = 1;; ++tries) {
+        request.timeout_ms = client::wire_ms(deadline - cluster->ports().clock.now());
+        DLOG_CO_TRY_ASSIGN(auto answer, co_await cluster->call_any(request, deadline));
+        const ErrorCode code = answer->error_code;
+        if (code == ErrorCode::kNone) co_return answer;
+        const bool may_be_late =
+            code == ErrorCode::kUnknownTopicOrPartition || code == ErrorCode::kPolicyViolation;
+        const bool may_pass = may_be_late ? tries < cluster->config().unknown_topic_tries
+                                          : protocol::is_retriable(code);
+        if (!may_pass || !co_await cluster->wait(backoff.next(), deadline)) {
+            co_return std::unexpected(error_of(answer.message, request.topic));
+        }
+    }
+}
+
+Result<sealing::Keyring> decode(ByteView bytes) {
+    auto keyring = sealing::Keyring::decode(bytes);
+    if (!keyring) return refused("the keyring is damaged: " + keyring.error());
+    return *std::move(keyring);
+}
+
+}  // namespace
+
+Task<Result<ExportedKeyring>> export_keyring(client::Cluster& cluster, std::string topic,
+                                             std::string known_version, Instant deadline) {
+    CopyKeyringRequest request;
+    request.topic = std::move(topic);
+    request.known_version = std::move(known_version);
+    DLOG_CO_TRY_ASSIGN(const auto answer, co_await ask(&cluster, std::move(request), deadline));
+    ExportedKeyring exported{.version = answer->version};
+    if (!answer->keyring.empty()) exported.bytes = answer.frame.slice_of(answer->keyring);
+    co_return exported;
+}
+
+Task<Result<void>> import_keyring(client::Cluster& cluster, std::string topic, std::string source,
+                                  Buffer keyring, Instant deadline) {
+    // The node would take the request for one that reads.
+    if (keyring.empty()) co_return refused("the keyring of topic " + topic + " is empty");
+    CopyKeyringRequest request;
+    request.topic = std::move(topic);
+    request.source = std::move(source);
+    request.keyring = keyring.view();
+    DLOG_CO_TRY(co_await ask(&cluster, std::move(request), deadline));
+    co_return Result<void>();
+}
+
+Result<void> check_keyring(ByteView keyring) {
+    DLOG_TRY(decode(keyring));
+    return {};
+}
+
+Result<Buffer> merge_keyrings(ByteView one, ByteView other) {
+    DLOG_TRY_ASSIGN(sealing::Keyring merged, decode(one));
+    DLOG_TRY_ASSIGN(const sealing::Keyring second, decode(other));
+    merged.merge(second);
+    return Buffer::copy_of(merged.encode());
+}
+
+}  // namespace dlog::transfer

@@ -1,0 +1,58 @@
+#include "transfer/relations.h"
+
+#include <algorithm>
+
+#include "base/sql_lexer.h"
+#include "schema/live.h"
+#include "transfer/described.h"
+
+namespace dlog::transfer {
+
+namespace {
+
+/// A comma behind one of these words separates no tables.
+constexpr std::string_view kOtherClauses[] = {"select", "group", "order", "window", "values"};
+
+/// Returns the last part of the next name, or an empty text if a function or a subquery follows.
+std::string peek_relation(SqlLexer lexer) {
+    for (;;) {
+        const SqlToken name = lexer.next();
+        if (name.kind != SqlToken::Kind::kWord && name.kind != SqlToken::Kind::kName) return {};
+        const SqlToken next = lexer.next();
+        if (next.is_sign('(') || name.is("select")) return {};
+        if (!next.is_sign('.')) return name.value();
+    }
+}
+
+}  // namespace
+
+std::string target_of(const TopicDefinition& definition) {
+    SqlLexer lexer(value_in(definition.settings, schema::kLiveQuerySetting));
+    if (!lexer.next().is("into")) return {};
+    std::string name = lexer.next().value();
+    while (lexer.next().is_sign('.')) name = lexer.next().value();
+    return name;
+}
+
+std::vector<std::string> relations_in(std::string_view query) {
+    std::vector<std::string> names;
+    // One for each open bracket.
+    std::vector<bool> is_in_from = {false};
+    bool is_table_next = false;
+    SqlLexer lexer(query);
+    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
+        if (token.is_sign('(')) is_in_from.push_back(is_table_next);
+        if (token.is_sign(')') && is_in_from.size() > 1) is_in_from.pop_back();
+        if (token.is("from")) is_in_from.back() = true;
+        if (std::ranges::any_of(kOtherClauses, [&](auto word) { return token.is(word); })) {
+            is_in_from.back() = false;
+        }
+        is_table_next = token.is("from") || token.is("join") ||
+                        (is_in_from.back() && (token.is_sign(',') || token.is_sign('(')));
+        if (is_table_next) names.push_back(peek_relation(lexer));
+    }
+    std::erase(names, "");
+    return names;
+}
+
+}  // namespace dlog::transfer

@@ -1,0 +1,159 @@
+// The parts of this room that need no cluster.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include "transfer/access_plan.h"
+#include "transfer/cluster_state.h"
+#include "transfer/topics.h"
+#include "transfer/trees.h"
+
+namespace dlog::transfer {
+namespace {
+
+using access::Operation;
+using access::Permission;
+using access::ResourceType;
+using access::Rule;
+
+ClusterState state_of(std::vector<Rule> rules, std::vector<client::Role> roles = {}) {
+    return {.cluster_id = "c", .rules = std::move(rules), .roles = std::move(roles)};
+}
+
+std::vector<Rule> all_rights_of(const std::string& principal) {
+    return {{.resource_type = ResourceType::kCluster,
+             .resource_name = "kafka-cluster",
+             .principal = principal},
+            {.resource_type = ResourceType::kTopic, .resource_name = "*", .principal = principal},
+            {.resource_type = ResourceType::kGroup, .resource_name = "*", .principal = principal}};
+}
+
+client::CallerReport ann(access::Reason rights) {
+    return {.caller = {.principal = {.name = "ann"}}, .proof = "", .roles = {}, .rights = rights};
+}
+
+const Rule kBobReads{.resource_name = "t", .principal = "User:bob", .operation = Operation::kRead};
+
+TEST_CASE("rules that would close an open cluster to their client are not applied") {
+    const ClusterState wanted = state_of({kBobReads}, {{"readers", {"User:bob"}}});
+    const AccessPlan plan =
+        plan_access(state_of({}), wanted, {}, ann(access::Reason::kNoRulesAtAll));
+    CHECK(plan.added.empty());
+    CHECK(plan.grants.empty());
+    REQUIRE(plan.notes.size() == 1);
+    CHECK(plan.notes[0].contains("User:ann would lose"));
+    CHECK(plan_access(state_of({}), wanted, {}, ann(access::Reason::kSuperUser)).added.size() == 1);
+}
+
+TEST_CASE("the client's own rules come first, also those that it has by a new role") {
+    std::vector<Rule> rules = {kBobReads, kBobReads};
+    rules[1].permission = Permission::kDeny;
+    for (const Rule& rule : all_rights_of("Role:admins")) rules.push_back(rule);
+    const AccessPlan plan = plan_access(state_of({}), state_of(rules, {{"admins", {"User:ann"}}}),
+                                        {}, ann(access::Reason::kNoRulesAtAll));
+    REQUIRE(plan.added.size() == 5);
+    CHECK(plan.added[2].principal == "Role:admins");
+    CHECK(plan.added[3].permission == Permission::kDeny);
+    CHECK(plan.grants.size() == 2);
+}
+
+TEST_CASE("neither a denial nor the end of a role takes a right from the client") {
+    const ClusterState present = state_of(all_rights_of("Role:admins"), {{"admins", {"User:ann"}}});
+    const auto caller = ann(access::Reason::kNoRule);
+    const Rule denial{.resource_name = "secret", .permission = Permission::kDeny};
+    CHECK(plan_access(present, state_of({denial}), {}, caller).added.empty());
+    CHECK(plan_access(present, state_of({kBobReads}), {}, caller).added.size() == 1);
+    const ClusterState without_ann = state_of(*present.rules, {{"admins", {}}});
+    CHECK(plan_access(present, without_ann, present, caller).revocations.empty());
+    CHECK(plan_access(present, without_ann, present, ann(access::Reason::kOwner)).revocations ==
+          std::vector<RoleStep>{{client::RoleChange::kRevoke, "admins", "User:ann"}});
+}
+
+TEST_CASE("a part that could not be read removes nothing") {
+    const ClusterState present = state_of({kBobReads}, {{"readers", {}}});
+    const AccessPlan plan = plan_access(present, {}, present, ann(access::Reason::kOwner));
+    CHECK(plan.removed.empty());
+    CHECK(plan.revocations.empty());
+}
+
+TEST_CASE("JSON keeps names that are not UTF-8, and refuses what is damaged or newer") {
+    ClusterState state = state_of({kBobReads}, {{"r\xff", {"User:bob"}}});
+    state.group_settings = std::map<std::string, Settings>{{"g", {{"a", "\xfe"}}}};
+    const std::string text = cluster_state_json(state);
+    const auto read = parse_cluster_state(text);
+    REQUIRE(read.has_value());
+    CHECK(read->roles->at(0).name == "r\xff");
+    CHECK(read->rules == state.rules);
+    CHECK(read->group_settings == state.group_settings);
+    CHECK_FALSE(read->has_secrets());
+
+    const auto error_with = [&](std::string_view part, std::string_view other) {
+        std::string changed = text;
+        changed.replace(changed.find(part), part.size(), other);
+        return parse_cluster_state(changed).error().text();
+    };
+    CHECK(error_with("\"allow\"", "\"perhaps\"").contains("\"permission\""));
+    CHECK(error_with("\"version\": 1", "\"version\": 2").contains("newer version"));
+    CHECK_FALSE(parse_cluster_state(text.substr(0, text.size() / 2)).has_value());
+    CHECK_FALSE(parse_cluster_state(std::string(10'000, '[') + std::string(10'000, ']')));
+    CHECK_FALSE(
+        parse_definition(definition_json({.name = "../t", .id = {}, .partition_count = 1})));
+}
+
+TopicDefinition view_of(std::string name, std::string inputs, std::string query = "SELECT 1") {
+    return {.name = std::move(name),
+            .id = {},
+            .settings = {{"live.query", std::move(query)}, {"live.inputs", std::move(inputs)}}};
+}
+
+TEST_CASE("a table needs its sequences and the tables that it refers to") {
+    const TopicDefinition table{
+        .name = "orders",
+        .id = {},
+        .settings = {{"schema", "id BIGINT PRIMARY KEY DEFAULT nextval('\"Ids\"'), who BIGINT"},
+                     {"constraints", "orders_who_fkey FOREIGN KEY (who) REFERENCES users (id)"}}};
+    CHECK(needed_topics(table) == std::vector<std::string>{"Ids", "orders__constraints", "users"});
+    CHECK(needed_topics(view_of("q", "a,b:12", "INTO \"out\" SELECT 1")) ==
+          std::vector<std::string>{"a", "b", "out", "q.late"});
+}
+
+TEST_CASE("a stored view needs the tables that it reads") {
+    const char* const query =
+        "SELECT x, y FROM public.a, (SELECT p, q FROM \"B\" GROUP BY p, q) s, range(1, n), "
+        "(c JOIN d USING (k, l)) WHERE x IN (SELECT z FROM e) ORDER BY x, y";
+    CHECK(needed_topics({.name = "v", .id = {}, .settings = {{"view", query}}}) ==
+          std::vector<std::string>{"B", "a", "c", "d", "e"});
+}
+
+TEST_CASE("live views are sorted behind what they read") {
+    std::vector<TopicDefinition> chain = {view_of("reader", "out"),
+                                          view_of("writer", "in", "INTO out SELECT 1")};
+    sort_by_dependence(chain);
+    CHECK(chain[0].name == "writer");
+    std::vector<TopicDefinition> all = {view_of("top", "middle"), view_of("middle", "base"),
+                                        TopicDefinition{.name = "base", .id = {}}};
+    sort_by_dependence(all);
+    CHECK(all[0].name + all[1].name + all[2].name == "basemiddletop");
+}
+
+TEST_CASE("a piece is refused if it is cut off, out of order, or lacks the next leaf") {
+    const std::vector<std::uint8_t> leaf(32, 7);
+    const auto piece_of = [&](std::vector<std::int64_t> offsets) {
+        std::vector<std::uint8_t> bytes;
+        for (const auto offset : offsets)
+            leaves::DeletedLeaves::append_run(bytes, Offset(offset), leaf);
+        return Buffer::copy_of(bytes);
+    };
+    TreeCheck tree;
+    CHECK_FALSE(tree.take_piece(piece_of({0}).slice(0, 43)));
+    CHECK_FALSE(tree.take_piece(piece_of({0, 2, 1})));
+    CHECK_FALSE(tree.take_piece(piece_of({0, INT64_MAX})));
+    CHECK_FALSE(tree.take_piece(piece_of({1})));
+    REQUIRE(tree.take_piece(piece_of({0, 1, 3})));
+    CHECK(tree.add({}, Offset(4)).value() == false);
+    CHECK(tree.end() == Offset(2));
+}
+
+}  // namespace
+}  // namespace dlog::transfer

@@ -1,0 +1,190 @@
+#include "transfer/topics.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/result.h"
+#include "base/sorted.h"
+#include "base/sql_lexer.h"
+#include "client/copies.h"
+#include "metadata/copy_origin.h"
+#include "metadata/topic_name.h"
+#include "schema/columns.h"
+#include "schema/constraints.h"
+#include "schema/live.h"
+#include "transfer/described.h"
+#include "transfer/relations.h"
+
+namespace dlog::transfer {
+
+using port::Task;
+
+namespace {
+
+/// A copy that took these from other brokers could delete records early, or refuse producers.
+constexpr std::string_view kInherited[] = {
+    "cleanup.policy",        "delete.retention.ms", "max.message.bytes", "message.timestamp.type",
+    "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
+
+/// These describe the state of one cluster, and name its nodes.
+constexpr std::string_view kLocal[] = {client::kMirrorSourceSetting, schema::kLiveErrorSetting,
+                                       "leader.replication.throttled.replicas",
+                                       "follower.replication.throttled.replicas"};
+
+TopicDefinition define(const client::TopicInfo& topic, Described described,
+                       const std::string& cluster_id) {
+    TopicDefinition definition{
+        .name = topic.name,
+        .id = topic.id,
+        .partition_count = static_cast<std::int32_t>(topic.partitions.size()),
+        .settings = std::move(described.own)};
+    // A partition that moves has its old and its new replicas, so the smallest number counts.
+    for (const client::PartitionInfo& partition : topic.partitions) {
+        const auto count = static_cast<std::int16_t>(partition.replicas.size());
+        std::int16_t& factor = definition.replication_factor;
+        if (count > 0 && (factor < 0 || count < factor)) factor = count;
+    }
+    for (const std::string_view name : kLocal) definition.settings.erase(std::string(name));
+    for (const std::string_view name : kInherited) {
+        const auto found = described.all.find(name);
+        if (found != described.all.end() && !definition.settings.contains(name)) {
+            definition.inherited.insert(*found);
+        }
+    }
+    const bool is_from_dlog = described.all.contains("verification");
+    if (is_from_dlog && !metadata::copy_origin_of(topic.name, definition.settings)) {
+        const metadata::CopyOrigin origin{
+            .cluster_id = cluster_id, .topic = topic.name, .topic_id = topic.id};
+        definition.settings[std::string(metadata::kMirrorOriginSetting)] = origin.text();
+    }
+    return definition;
+}
+
+/// Reads a name, and returns its last part: `public.orders` is the topic orders.
+std::string take_relation(SqlLexer& lexer) {
+    std::string name = lexer.next().value();
+    while (lexer.next().is_sign('.')) name = lexer.next().value();
+    return name;
+}
+
+void add_sequences(std::string_view columns, std::vector<std::string>& topics) {
+    SqlLexer lexer(columns);
+    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
+        if (!token.is("nextval") || !lexer.next().is_sign('(')) continue;
+        const std::string text = lexer.next().value();
+        SqlLexer name(text);
+        topics.push_back(take_relation(name));
+    }
+}
+
+void add_constraints(const TopicDefinition& table, std::vector<std::string>& topics) {
+    const auto constraints =
+        schema::parse_constraints(value_in(table.settings, schema::kConstraintsSetting));
+    if (!constraints || constraints->empty()) return;
+    topics.push_back(table.name + std::string(schema::kCompanionEnding));
+    for (const schema::Constraint& one : *constraints) {
+        if (one.kind == schema::ConstraintKind::kIdentity) topics.push_back(one.name);
+        if (one.kind == schema::ConstraintKind::kForeignKey) topics.push_back(one.table);
+    }
+}
+
+}  // namespace
+
+bool TopicDefinition::is_encrypted() const {
+    return transfer::is_encrypted(settings);
+}
+
+bool TopicDefinition::is_verified() const {
+    return transfer::is_verified(settings);
+}
+
+bool TopicDefinition::is_live() const {
+    return !value_in(settings, schema::kLiveQuerySetting).empty();
+}
+
+bool is_copied(std::string_view topic) {
+    // Notifications are for the sessions of one cluster, and only for a moment.
+    return !metadata::is_internal_topic(topic) && !metadata::is_for_super_users(topic) &&
+           topic != "__notifications" && topic != "__remote_log_metadata";
+}
+
+Task<Result<std::vector<std::string>>> list_topics(client::Cluster& cluster, Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(const auto topics, co_await cluster.all_topics(deadline));
+    std::vector<std::string> names;
+    for (const client::TopicInfoPtr& topic : topics) {
+        if (!topic->is_internal && is_copied(topic->name)) names.push_back(topic->name);
+    }
+    std::ranges::sort(names);
+    co_return names;
+}
+
+Task<Result<std::vector<TopicDefinition>>> read_definitions(client::Cluster& cluster,
+                                                            std::vector<std::string> names,
+                                                            Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(const std::string cluster_id, co_await read_cluster_id(cluster, deadline));
+    DLOG_CO_TRY_ASSIGN(
+        const auto described,
+        co_await describe_all(cluster, client::ConfigTarget::Kind::kTopic, names, deadline));
+    DLOG_CO_TRY_ASSIGN(const auto all, co_await cluster.all_topics(deadline));
+    std::map<std::string_view, client::TopicInfoPtr> topics;
+    for (const client::TopicInfoPtr& topic : all) topics[topic->name] = topic;
+    std::vector<TopicDefinition> definitions;
+    for (const std::string& name : names) {
+        if (!described.contains(name)) continue;
+        // The list lacks topics that have an error at the moment. They must not be left out.
+        Result<client::TopicInfoPtr> topic = topics[name];
+        if (*topic == nullptr) topic = co_await cluster.shape_of(name, deadline);
+        if (!topic && topic.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) continue;
+        if (!topic) co_return unexpected(topic.error());
+        definitions.push_back(define(**topic, described.at(name), cluster_id));
+    }
+    co_return definitions;
+}
+
+std::vector<std::string> needed_topics(const TopicDefinition& definition) {
+    std::vector<std::string> topics = relations_in(value_in(definition.settings, "view"));
+    add_sequences(value_in(definition.settings, schema::kSetting), topics);
+    add_constraints(definition, topics);
+    if (definition.is_live()) {
+        const auto inputs =
+            schema::parse_inputs(value_in(definition.settings, schema::kLiveInputsSetting));
+        for (const schema::LiveInput& input : inputs) topics.push_back(input.topic);
+        const std::string target = target_of(definition);
+        if (!target.empty()) topics.push_back(target);
+        topics.push_back(schema::late_topic_of(definition.name));
+    }
+    sort_without_repeats(topics);
+    std::erase(topics, definition.name);
+    return topics;
+}
+
+void sort_by_dependence(std::vector<TopicDefinition>& definitions) {
+    std::vector<TopicDefinition> views;
+    for (TopicDefinition& one : std::exchange(definitions, {})) {
+        (one.is_live() ? views : definitions).push_back(std::move(one));
+    }
+    while (!views.empty()) {
+        std::set<std::string> waiting;
+        for (const TopicDefinition& view : views) waiting.insert({view.name, target_of(view)});
+        const auto is_ready = [&](const TopicDefinition& view) {
+            const std::string target = target_of(view);
+            return std::ranges::none_of(needed_topics(view), [&](const std::string& name) {
+                return name != target && waiting.contains(name);
+            });
+        };
+        // Only a damaged backup has views that read each other.
+        const bool is_circle = std::ranges::none_of(views, is_ready);
+        for (TopicDefinition& view : std::exchange(views, {})) {
+            (is_circle || is_ready(view) ? definitions : views).push_back(std::move(view));
+        }
+    }
+}
+
+Task<Result<std::string>> source_of(client::Cluster& cluster, std::string topic, Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(const Described described,
+                       co_await describe_topic(cluster, std::move(topic), deadline));
+    co_return std::string(value_in(described.own, client::kMirrorSourceSetting));
+}
+
+}  // namespace dlog::transfer

@@ -1,0 +1,332 @@
+// metrics.proto of opentelemetry-proto, as Prometheus' series (OpenTelemetry's specification,
+// "OTLP Metric points to Prometheus").
+
+#include <algorithm>
+#include <bit>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/hex.h"
+#include "telemetry/decoders.h"
+#include "telemetry/metric_names.h"
+#include "telemetry/otlp_values.h"
+#include "telemetry/protobuf.h"
+#include "telemetry/series.h"
+
+namespace dlog::telemetry {
+
+namespace {
+
+/// The numbers of the fields of a Metric that have its data points.
+enum class Data : std::uint8_t {
+    kGauge = 5,
+    kSum = 7,
+    kHistogram = 9,
+    kExponential = 10,
+    kSummary = 11,
+};
+constexpr std::uint64_t kDeltaTemporality = 1;
+constexpr std::uint64_t kNoRecordedValue = 1;
+/// Half of the time for which PromQL looks back, so that every point finds a sample of target_info.
+constexpr Duration kInfoInterval = seconds(150);
+/// For a metric's name and its unit.
+constexpr std::size_t kNameBytesMax = 1 << 10;
+
+/// The numbers of the fields that data points have in different places. 0 stands for none.
+struct PointFields {
+    std::uint32_t attributes;
+    std::uint32_t exemplars;
+    std::uint32_t flags;
+};
+
+PointFields fields_of(Data data) {
+    if (data == Data::kHistogram) return {.attributes = 9, .exemplars = 8, .flags = 10};
+    if (data == Data::kExponential) return {.attributes = 1, .exemplars = 11, .flags = 10};
+    return {.attributes = 7, .exemplars = data == Data::kSummary ? 0U : 5U, .flags = 8};
+}
+
+/// A value is a double in the field of that number, or an integer in field 6.
+double value_of(std::string_view bytes, std::uint32_t number) {
+    if (const auto value = double_of(bytes, number)) return *value;
+    return static_cast<double>(static_cast<std::int64_t>(fixed64_of(bytes, 6)));
+}
+
+/// Attributes as labels. It takes a little more than a series may have, which then is refused.
+class LabelSet {
+  public:
+    /// The values of keys that become the same name are joined by semicolons.
+    void add(std::string name, std::string_view value) {
+        if (value.empty() || labels_.size() > kLabelsMax || bytes_ > kSeriesBytesMax) return;
+        value = value.substr(0, kSeriesBytesMax);
+        bytes_ += name.size() + value.size();
+        std::string& joined = labels_[std::move(name)];
+        if (!joined.empty()) joined += ';';
+        joined += value;
+    }
+
+    void add_attributes(std::string_view message, std::uint32_t number, std::string_view prefix) {
+        for_each_field(message, number, [&](std::string_view attribute) {
+            const std::string_view key = last_field(attribute, 1).substr(0, kSeriesBytesMax);
+            storage_.clear();
+            std::string_view text = text_of_value(last_field(attribute, 2), storage_);
+            // A label has no type that the fraction of a whole number would show.
+            if (!storage_.empty() && text.ends_with(".0")) text.remove_suffix(2);
+            add(std::string(prefix) + prometheus_label(key), text);
+        });
+    }
+
+    /// Removes a label, and returns its value.
+    std::string take(const std::string& name) {
+        auto label = labels_.extract(name);
+        return label.empty() ? std::string() : std::move(label.mapped());
+    }
+
+    /// Adds its labels to `list`, but for those whose names are there already.
+    void list_in(std::vector<Label>& list) const {
+        const std::size_t before = list.size();
+        for (const auto& [name, value] : labels_) {
+            const std::span<const Label> earlier(list.data(), before);
+            if (std::ranges::find(earlier, name, &Label::name) != earlier.end()) continue;
+            list.push_back({name, value});
+        }
+    }
+
+    [[nodiscard]] bool empty() const { return labels_.empty(); }
+
+  private:
+    std::map<std::string, std::string> labels_;
+    std::size_t bytes_ = 0;
+    std::string storage_;
+};
+
+Exemplar read_exemplar(std::string_view bytes) {
+    LabelSet set;
+    set.add("trace_id", hex(as_bytes(id_or_none(last_field(bytes, 5), kTraceIdBytes))));
+    set.add("span_id", hex(as_bytes(id_or_none(last_field(bytes, 4), kSpanIdBytes))));
+    set.add_attributes(bytes, 7, "");
+    std::vector<Label> labels;
+    set.list_in(labels);
+    Exemplar exemplar{time_of_ns(fixed64_of(bytes, 2)), value_of(bytes, 3), {}};
+    append_labels(exemplar.labels, labels);
+    return exemplar;
+}
+
+/// Reads a repeated field of 64 bits, packed or not. It stops beyond kBucketsMax.
+template <class Number>
+std::vector<Number> numbers_of(std::string_view bytes, std::uint32_t number) {
+    std::vector<Number> numbers;
+    const auto add = [&numbers](std::uint64_t bits) {
+        if (numbers.size() <= kBucketsMax + 1) numbers.push_back(std::bit_cast<Number>(bits));
+    };
+    for (Message message = open_message(bytes); message.next(number);) {
+        if (message.tag_and_type() == fixed64_field(number)) {
+            add(message.get_fixed64());
+        } else if (message.tag_and_type() == bytes_field(number)) {
+            for (const std::uint64_t bits : message.get_packed_fixed64()) add(bits);
+        } else {
+            message.skip();
+        }
+    }
+    return numbers;
+}
+
+std::vector<Bucket> explicit_buckets(std::string_view point) {
+    const auto counts = numbers_of<std::uint64_t>(point, 6);
+    std::vector<Bucket> buckets;
+    double sum = 0;
+    for (const double bound : numbers_of<double>(point, 7)) {
+        if (buckets.size() == counts.size()) break;
+        sum += static_cast<double>(counts[buckets.size()]);
+        buckets.push_back({bound, sum});
+    }
+    return buckets;
+}
+
+/// Calls `take(index, count)` for each bucket of the message Buckets.
+template <class Take>
+void for_each_bucket(std::string_view bytes, Take take) {
+    std::int64_t index = sint32_of(bytes, 1);
+    for (Message message = open_message(bytes); message.next(2);) {
+        if (message.tag_and_type() == varint_field(2)) {
+            take(index++, static_cast<double>(message.get_uint64()));
+        } else if (message.tag_and_type() == bytes_field(2)) {
+            for (const std::uint64_t count : message.get_packed_uint64()) {
+                take(index++, static_cast<double>(count));
+            }
+        } else {
+            message.skip();
+        }
+    }
+}
+
+std::vector<Bucket> exponential_buckets(std::string_view point, int scale) {
+    PowerBuckets powers;
+    powers.add_zero_or_negative(static_cast<double>(fixed64_of(point, 7)));
+    for_each_bucket(last_field(point, 9),
+                    [&](std::int64_t, double count) { powers.add_zero_or_negative(count); });
+    // An index is that of the bucket's lower bound.
+    for_each_bucket(last_field(point, 8),
+                    [&](std::int64_t index, double count) { powers.add(scale, index + 1, count); });
+    return powers.buckets();
+}
+
+std::vector<Bucket> quantiles(std::string_view point) {
+    std::vector<Bucket> buckets;
+    for_each_field(point, 6, [&buckets](std::string_view one) {
+        if (buckets.size() > kBucketsMax) return;
+        buckets.push_back({double_of(one, 1).value_or(0), double_of(one, 2).value_or(0)});
+    });
+    return buckets;
+}
+
+class MetricsReader {
+  public:
+    explicit MetricsReader(Intake& intake) : intake_(intake), writer_(intake) {}
+
+    void read_resource(std::string_view bytes) {
+        LabelSet resource;
+        resource.add_attributes(last_field(bytes, 1), 1, "");
+        const std::string space = resource.take("service_namespace");
+        const std::string service = resource.take("service_name");
+        target_ = {};
+        target_.add("job", space.empty() || service.empty() ? service : space + '/' + service);
+        target_.add("instance", resource.take("service_instance_id"));
+        earliest_ = {INT64_MAX};
+        latest_ = kNoTimestamp;
+        for_each_field(bytes, 2, [this](std::string_view scope) { read_scope(scope); });
+        // The other attributes would be repeated in each series. Queries join this one instead.
+        if (latest_ == kNoTimestamp || resource.empty()) return;
+        labels_.clear();
+        target_.list_in(labels_);
+        resource.list_in(labels_);
+        writer_.set_series("target_info", labels_);
+        for (Timestamp time = earliest_; time < latest_ && !intake_.is_too_large();
+             time.ms += kInfoInterval.ms()) {
+            writer_.add_derived(time, 1);
+        }
+        writer_.add_derived(latest_, 1);
+    }
+
+  private:
+    void read_scope(std::string_view bytes) {
+        const std::string_view scope = last_field(bytes, 1);
+        scope_ = {};
+        scope_.add("otel_scope_name", last_field(scope, 1));
+        scope_.add("otel_scope_version", last_field(scope, 2));
+        scope_.add_attributes(scope, 3, "otel_scope_");
+        for_each_field(bytes, 2, [this](std::string_view metric) {
+            for (const Data data :
+                 {Data::kGauge, Data::kSum, Data::kHistogram, Data::kExponential, Data::kSummary}) {
+                const std::string_view points = last_field(metric, std::to_underlying(data));
+                if (!points.empty()) return read_metric(metric, data, points);
+            }
+        });
+    }
+
+    static std::pair<MetricType, std::string_view> type_of(Data data, std::string_view points) {
+        if (data == Data::kSummary) return {MetricType::kSummary, "summary"};
+        if (data == Data::kHistogram || data == Data::kExponential) {
+            return {MetricType::kHistogram, "histogram"};
+        }
+        const bool is_monotonic = data == Data::kSum && varint_of(points, 3) != 0;
+        if (is_monotonic) return {MetricType::kCounter, "counter"};
+        return {data == Data::kSum ? MetricType::kUpDownCounter : MetricType::kGauge, "gauge"};
+    }
+
+    void read_metric(std::string_view metric, Data data, std::string_view points) {
+        const std::string_view own_name = last_field(metric, 1);
+        const std::string_view unit = last_field(metric, 3).substr(0, kNameBytesMax);
+        const auto [type, type_name] = type_of(data, points);
+        const std::string name =
+            own_name.size() > kNameBytesMax ? "" : prometheus_name(own_name, unit, type);
+        const bool is_delta = varint_of(points, 2) == kDeltaTemporality;
+        const std::uint64_t accepted_before = intake_.outcome.accepted;
+        for_each_field(points, 1, [&](std::string_view point) {
+            if (is_delta) return drop_delta(own_name);
+            if (!intake_.is_too_large()) read_point(name, data, point);
+        });
+        if (intake_.outcome.accepted == accepted_before) return;
+        writer_.describe(name, type_name, prometheus_unit(unit), last_field(metric, 2));
+    }
+
+    void drop_delta(std::string_view name) {
+        intake_.drop(Reason::kDelta, [name] {
+            return "the metric " + shown(name) +
+                   " has delta temporality, and PromQL needs cumulative: set "
+                   "OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=cumulative";
+        });
+    }
+
+    void read_point(std::string_view name, Data data, std::string_view bytes) {
+        const PointFields fields = fields_of(data);
+        LabelSet own;
+        own.add_attributes(bytes, fields.attributes, "");
+        labels_.clear();
+        target_.list_in(labels_);
+        own.list_in(labels_);
+        scope_.list_in(labels_);
+        writer_.set_series(name, labels_);
+        std::vector<Exemplar> exemplars;
+        for_each_field(bytes, fields.exemplars, [&exemplars](std::string_view one) {
+            if (exemplars.size() < kExemplarsMax) exemplars.push_back(read_exemplar(one));
+        });
+        const Point point{.time = time_of_ns(fixed64_of(bytes, 3)),
+                          .is_stale = (varint_of(bytes, fields.flags) & kNoRecordedValue) != 0,
+                          .exemplars = exemplars};
+        const std::uint64_t accepted_before = intake_.outcome.accepted;
+        if (data == Data::kGauge || data == Data::kSum) {
+            writer_.add(point, value_of(bytes, 4));
+        } else {
+            add_distribution(name, data, bytes, point);
+        }
+        if (intake_.outcome.accepted == accepted_before) return;
+        earliest_ = std::min(earliest_, point.time);
+        latest_ = std::max(latest_, point.time);
+    }
+
+    void add_distribution(std::string_view name, Data data, std::string_view bytes,
+                          const Point& point) {
+        Distribution distribution{.is_summary = data == Data::kSummary,
+                                  .count = static_cast<double>(fixed64_of(bytes, 4)),
+                                  .sum = double_of(bytes, 5)};
+        if (data == Data::kSummary) {
+            // Its sum is not optional, so a zero is left out of the message.
+            distribution.sum = distribution.sum.value_or(0);
+            distribution.buckets = quantiles(bytes);
+        } else if (data == Data::kHistogram) {
+            distribution.buckets = explicit_buckets(bytes);
+        } else if (const int scale = sint32_of(bytes, 6); PowerBuckets::is_scale(scale)) {
+            distribution.buckets = exponential_buckets(bytes, scale);
+        } else {
+            return intake_.drop(Reason::kInvalid, [name] {
+                return "the metric " + shown(name) + " has a scale that is not from -10 to 20";
+            });
+        }
+        writer_.add(point, distribution);
+    }
+
+    Intake& intake_;
+    SeriesWriter writer_;
+    LabelSet target_;  ///< job and instance
+    LabelSet scope_;
+    std::vector<Label> labels_;
+    // Of the resource's accepted points.
+    Timestamp earliest_;
+    Timestamp latest_;
+};
+
+}  // namespace
+
+void decode_otlp_metrics(std::string_view request, Intake& intake) {
+    MetricsReader reader(intake);
+    for_each_field(request, 1, [&reader](std::string_view bytes) { reader.read_resource(bytes); });
+}
+
+}  // namespace dlog::telemetry

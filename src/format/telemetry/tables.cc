@@ -1,0 +1,93 @@
+#include "telemetry/tables.h"
+
+#include "base/assert.h"
+
+namespace dlog::telemetry {
+
+namespace {
+
+constexpr Duration kHour = seconds(3'600);
+constexpr Duration kDay = kHour * 24;
+
+constexpr std::string_view kSpanColumns =
+    "timestamp TIMESTAMP WITH TIME ZONE, trace_id TEXT, span_id TEXT, parent_span_id TEXT, "
+    "span_name TEXT, service TEXT, kind TEXT, duration_ms DOUBLE, status TEXT, "
+    "status_message TEXT, attributes JSON, resource JSON, scope JSON, events JSON, links JSON, "
+    "trace_state TEXT";
+constexpr std::string_view kSampleColumns =
+    "timestamp TIMESTAMP WITH TIME ZONE, name TEXT, labels JSON, value DOUBLE, is_stale BOOLEAN, "
+    "exemplars JSON";
+constexpr std::string_view kLogColumns =
+    "timestamp TIMESTAMP WITH TIME ZONE, severity TEXT, service TEXT, message TEXT, "
+    "trace_id TEXT, span_id TEXT, event_name TEXT, severity_number INTEGER, severity_text TEXT, "
+    "attributes JSON, resource JSON, scope JSON";
+constexpr std::string_view kMetadataColumns =
+    "name TEXT PRIMARY KEY, type TEXT, unit TEXT, help TEXT";
+
+using Settings = std::vector<std::pair<std::string, std::string>>;
+
+/// Retention removes whole segments, so these are much shorter than it.
+Settings signal_settings(Table table, std::string_view columns) {
+    return {{"schema", std::string(columns)},
+            {"columns", "always"},
+            {"cleanup.policy", "delete"},
+            {"message.timestamp.type", "CreateTime"},
+            // A Kafka client must not write rows that are too large for everybody's queries.
+            {"max.decompressed.message.bytes", std::to_string(2 << 20)},
+            {"retention.ms", std::to_string(retention_of(table).ms())},
+            {"segment.ms", std::to_string((kHour * 6).ms())}};
+}
+
+}  // namespace
+
+std::string_view topic_of(Table table) {
+    switch (table) {
+        case Table::kTraces:
+            return "dlog_traces";
+        case Table::kMetrics:
+            return "dlog_metrics";
+        case Table::kLogs:
+            return "dlog_logs";
+        case Table::kMetadata:
+            return "dlog_metrics_metadata";
+        case Table::kPending:
+            return "__pending_spans";
+    }
+    DLOG_UNREACHABLE();
+}
+
+Duration retention_of(Table table) {
+    // Prometheus keeps samples for 15 days too.
+    return kDay * (table == Table::kMetrics ? 15 : 7);
+}
+
+Settings settings_of(Table table) {
+    switch (table) {
+        case Table::kTraces: {
+            Settings settings = signal_settings(table, kSpanColumns);
+            settings.emplace_back("indexes", "dlog_traces_trace_id_idx btree (trace_id)");
+            return settings;
+        }
+        case Table::kMetrics:
+            return signal_settings(table, kSampleColumns);
+        case Table::kLogs:
+            return signal_settings(table, kLogColumns);
+        case Table::kMetadata:
+            return {{"schema", std::string(kMetadataColumns)},
+                    {"model", "table"},
+                    {"max.decompressed.message.bytes", std::to_string(2 << 20)},
+                    {"cleanup.policy", "compact"},
+                    {"message.timestamp.type", "LogAppendTime"}};
+        case Table::kPending:
+            // The sampler deletes what it has decided on. Nothing else may.
+            return {{"columns", "never"},
+                    {"cleanup.policy", "delete"},
+                    {"message.timestamp.type", "CreateTime"},
+                    {"retention.ms", "-1"},
+                    {"retention.bytes", "-1"},
+                    {"segment.bytes", std::to_string(64 << 20)}};
+    }
+    DLOG_UNREACHABLE();
+}
+
+}  // namespace dlog::telemetry

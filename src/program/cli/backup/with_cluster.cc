@@ -1,0 +1,165 @@
+// `dlog backup create` and `dlog backup restore`.
+#include <algorithm>
+#include <utility>
+
+#include "backup/create.h"
+#include "backup/restore.h"
+#include "base/joined.h"
+#include "base/json.h"
+#include "base/time_text.h"
+#include "cli/backup/backup.h"
+#include "cli/backup/destination.h"
+#include "cli/exit_code.h"
+#include "cli/progress.h"
+#include "cli/session.h"
+#include "cli/settings.h"
+#include "cli/table.h"
+#include "cli/text.h"
+#include "reactor/wall_clock.h"
+
+namespace dlog::cli {
+
+using port::Task;
+
+namespace {
+
+using ClusterBody = std::function<Task<BackupResult>(backup::Destination, client::Cluster&)>;
+
+/// Runs `body` with a client that gets the values of encrypted topics as they are stored.
+Task<int> run_as_copier(Session& session, const Invocation* invocation, ClusterBody body) {
+    client::ClusterConfig config = session.cluster.config();
+    config.connection.client_id = transfer::kCopyClientId;
+    client::Cluster cluster(session.cluster.ports(), std::move(config));
+    co_return co_await run_on_destination(
+        &session.ports, invocation, [&](backup::Destination at) { return body(at, cluster); });
+}
+
+backup::Selection selection_of(const Invocation& invocation) {
+    return {.topics = {invocation.arguments.begin() + 1, invocation.arguments.end()},
+            .pattern = invocation.option("pattern"),
+            .excluded = invocation.all("exclude")};
+}
+
+std::expected<backup::CreateOptions, std::string> create_options(const Invocation& invocation) {
+    backup::CreateOptions options{.selection = selection_of(invocation),
+                                  .is_full = invocation.is_on("full"),
+                                  .wants_secrets = invocation.is_on("secrets")};
+    if (invocation.is_given("node")) {
+        DLOG_TRY_ASSIGN(const std::int64_t node,
+                        whole_number("node", invocation.option("node"), 0, INT32_MAX));
+        options.node = NodeId(static_cast<std::int32_t>(node));
+    }
+    DLOG_TRY_ASSIGN(const std::int64_t mib,
+                    whole_number("segment-mib", invocation.option("segment-mib"), 1, 1'024));
+    options.limits.segment_bytes = static_cast<std::uint64_t>(mib) << 20;
+    options.limits.fetch_bytes =
+        std::min(options.limits.fetch_bytes, static_cast<std::int32_t>(mib << 20));
+    return options;
+}
+
+Task<BackupResult> make_backup(backup::Destination at, client::Cluster& cluster,
+                               backup::CreateOptions options) {
+    DLOG_CO_TRY_ASSIGN(const backup::Created created,
+                       co_await backup::create(at, cluster, std::move(options)));
+    const backup::Manifest& manifest = created.manifest;
+    const BackupTotals totals = totals_of(manifest);
+    co_return BackupOutput{
+        .text = "backup " + manifest.id + " has " + plural(manifest.topics.size(), "topic") + ", " +
+                plural(totals.record_count, "record") + " and " + size_text(totals.size_bytes) +
+                ", of which " + size_text(totals.own_bytes) + " are new\n",
+        .json = summary_json(manifest, /*is_finished=*/true)};
+}
+
+std::expected<backup::RestoreOptions, std::string> restore_options(const Invocation& invocation,
+                                                                   Timestamp now) {
+    backup::RestoreOptions options{.backups = invocation.all("backup"),
+                                   .selection = selection_of(invocation),
+                                   .new_name = invocation.option("as"),
+                                   .skips_existing = invocation.is_on("skip-existing"),
+                                   .allows_partial = invocation.is_on("partial"),
+                                   .wants_groups = invocation.is_on("groups"),
+                                   .wants_state = invocation.is_on("users")};
+    if (invocation.is_given("as") && (options.selection.topics.size() != 1 ||
+                                      invocation.is_given("pattern") || options.new_name.empty())) {
+        return unexpected(
+            "--as needs one topic, as in `dlog backup restore DESTINATION orders "
+            "--as orders_before`");
+    }
+    if (invocation.is_given("to")) {
+        DLOG_TRY_ASSIGN(options.time, parse_time(invocation.option("to"), now));
+        if (options.time->ms < 0) return unexpected("--to is before 1970");
+    }
+    for (const std::string& text : invocation.all("config")) {
+        DLOG_TRY_ASSIGN(const auto setting, parse_setting("config", text));
+        if (setting.first.starts_with("mirror.")) {
+            return unexpected("the restore sets " + setting.first + " itself");
+        }
+        options.settings[setting.first] = setting.second;
+    }
+    return options;
+}
+
+Task<BackupResult> restore_backup(backup::Destination at, client::Cluster& cluster,
+                                  backup::RestoreOptions options) {
+    const std::optional<Timestamp> time = options.time;
+    DLOG_CO_TRY_ASSIGN(const backup::Restored restored,
+                       co_await backup::restore(at, cluster, std::move(options)));
+    std::vector<std::vector<std::string>> rows;
+    std::vector<std::string> topics;
+    for (const backup::RestoredTopic& topic : restored.topics) {
+        const std::string offsets = plural(static_cast<std::size_t>(topic.offset_count), "offset");
+        rows.push_back({topic.name,
+                        plural(static_cast<std::size_t>(topic.partition_count), "partition"),
+                        topic.was_there ? "was restored before" : offsets});
+        topics.push_back(json_object({{"name", json_string(topic.name)},
+                                      {"partitions", std::to_string(topic.partition_count)},
+                                      {"offsets", std::to_string(topic.offset_count)},
+                                      {"was_there", json_bool(topic.was_there)}}));
+    }
+    std::string text = "restored " + plural(topics.size(), "topic") + " from backup " +
+                       joined(restored.backups, " and ");
+    if (time) text += ", as of " + utc_text(*time);
+    text += '\n' + table_text(std::move(rows));
+    if (restored.group_count > 0) {
+        text += "committed the offsets of " +
+                plural(static_cast<std::size_t>(restored.group_count), "group") + '\n';
+    }
+    if (restored.state_changes > 0) {
+        text += "made " + plural(static_cast<std::size_t>(restored.state_changes), "change") +
+                " to users, rules, quotas, settings and keys\n";
+    }
+    co_return BackupOutput{
+        .text = std::move(text),
+        .json = json_object({{"backups", json_array(restored.backups, json_string)},
+                             {"time", time ? json_string(utc_text(*time)) : "null"},
+                             {"topics", json_array(topics)},
+                             {"groups", std::to_string(restored.group_count)},
+                             {"state_changes", std::to_string(restored.state_changes)}})};
+}
+
+}  // namespace
+
+int backup_create(const Invocation& invocation) {
+    const auto options = create_options(invocation);
+    if (!options) return tell(kUsage, options.error());
+    if (const auto checked = check_no_links(invocation); !checked) {
+        return tell(kFailed, checked.error());
+    }
+    return run_session(invocation, [&](Session& session) {
+        return run_as_copier(session, &invocation, [&](auto at, client::Cluster& cluster) {
+            return make_backup(at, cluster, *options);
+        });
+    });
+}
+
+int backup_restore(const Invocation& invocation) {
+    const auto options = restore_options(invocation, Timestamp{reactor::unix_ns_now() / 1'000'000});
+    if (!options) return tell(kUsage, options.error());
+    return run_session(invocation, [&](Session& session) {
+        return run_as_copier(session, &invocation, [&](auto at, client::Cluster& cluster) {
+            return restore_backup(at, cluster, *options);
+        });
+    });
+}
+
+}  // namespace dlog::cli

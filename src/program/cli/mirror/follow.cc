@@ -1,0 +1,184 @@
+#include "cli/mirror/follow.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "base/time_text.h"
+#include "cli/exit_code.h"
+#include "cli/parse.h"
+#include "cli/progress.h"
+#include "cli/session.h"
+#include "http/server.h"
+#include "port/clock.h"
+#include "port/spawn.h"
+#include "port/stop_signal.h"
+#include "port/sync.h"
+
+namespace dlog::cli {
+
+using mirror::counted;
+
+namespace {
+
+/// If a site is away, every partition has the same problem.
+constexpr std::size_t kProblemsShown = 5;
+
+class MetricsHandler final : public http::Handler {
+  public:
+    explicit MetricsHandler(const mirror::Mirror& mirror) : mirror_(mirror) {}
+    port::Task<http::Response> answer(http::Request request) override {
+        if (request.head.path != "/metrics") co_return http::refusal(404);
+        if (request.head.method != "GET") co_return http::method_not_allowed("GET, HEAD");
+        co_return http::Response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
+                                 .body = mirror::status_metrics(mirror_.status())};
+    }
+
+  private:
+    const mirror::Mirror& mirror_;
+};
+
+std::string summary_of(const mirror::Status& status) {
+    const mirror::Totals totals = status.totals();
+    std::int64_t topics = 0;
+    for (const mirror::TopicStatus& topic : status.topics)
+        topics += topic.partitions.empty() ? 0 : 1;
+    std::string text = counted(topics, "topic") + ", " + counted(totals.partitions, "partition") +
+                       ": " + size_text(static_cast<std::uint64_t>(status.copied_bytes)) +
+                       " copied, " + counted(totals.lag, "record") + " behind";
+    if (totals.missed > 0) text += ", " + std::to_string(totals.missed) + " missed";
+    if (const auto problems = status.all_problems(); !problems.empty()) {
+        text += ", " + counted(std::ssize(problems), "problem");
+    }
+    return text;
+}
+
+struct Following {
+    const port::Ports& ports;
+    const FollowOptions& options;
+    mirror::Mirror mirror;
+    http::Server server;
+    port::StopSignal ending = {};
+    port::Gate helpers = {};
+    std::set<std::string> told = {};
+
+    /// Tells of each problem once, as long as it lasts.
+    void tell_problems(const mirror::Status& status) {
+        const std::vector<std::string> problems = status.all_problems();
+        std::size_t count = 0;
+        for (const std::string& problem : problems) {
+            if (!told.contains(problem) && ++count <= kProblemsShown) tell(kOk, problem);
+        }
+        if (count > kProblemsShown) {
+            tell(kOk, "and " + std::to_string(count - kProblemsShown) +
+                          " more problems; `dlog mirror status` shows them");
+        }
+        if (problems.empty() && !told.empty()) tell(kOk, "the problems are over");
+        told = {problems.begin(), problems.end()};
+    }
+};
+
+port::Task<void> report([[maybe_unused]] port::Gate::Hold hold, Following* following) {
+    port::Clock& clock = following->ports.clock;
+    const FollowOptions& options = following->options;
+    std::string last;
+    while (co_await following->ending.pause_for(clock, options.config.interval)) {
+        const mirror::Status status = following->mirror.status();
+        following->tell_problems(status);
+        std::string line = summary_of(status);
+        if (options.is_quiet || line == last) continue;
+        static_cast<void>(write_out(options.is_json
+                                        ? mirror::status_json(status) + '\n'
+                                        : utc_text(clock.wall_now()) + ' ' + line + '\n'));
+        last = std::move(line);
+    }
+}
+
+port::Task<void> accept_all([[maybe_unused]] port::Gate::Hold hold, Following* following,
+                            port::Listener* listener) {
+    while (!following->ending.is_raised()) {
+        auto connection = co_await listener->accept();
+        if (connection) {
+            following->server.serve(*std::move(connection),
+                                    std::make_unique<MetricsHandler>(following->mirror));
+        } else {
+            static_cast<void>(
+                co_await following->ending.pause_for(following->ports.clock, milliseconds(100)));
+        }
+    }
+}
+
+}  // namespace
+
+std::expected<mirror::Selection, std::string> topics_of(const Invocation& invocation) {
+    return mirror::Selection::make(invocation.all("topics"), invocation.all("exclude"));
+}
+
+std::expected<mirror::MirrorConfig, std::string> mirror_config_of(const Invocation& invocation) {
+    mirror::MirrorConfig config{.copies_users = invocation.is_on("users")};
+    DLOG_TRY_ASSIGN(config.topics, topics_of(invocation));
+    DLOG_TRY_ASSIGN(config.groups, mirror::Selection::make(invocation.all("groups"),
+                                                           invocation.all("exclude-groups")));
+    return config;
+}
+
+std::expected<FollowOptions, std::string> follow_options_of(const Invocation& invocation) {
+    FollowOptions options{.is_quiet = invocation.is_on("quiet"),
+                          .is_json = invocation.is_on("json")};
+    DLOG_TRY_ASSIGN(options.config, mirror_config_of(invocation));
+    options.config.is_once = invocation.is_on("once");
+    DLOG_TRY_ASSIGN(const std::int64_t interval_ms,
+                    whole_number("interval-ms", invocation.option("interval-ms"), 10, 3'600'000));
+    options.config.interval = milliseconds(interval_ms);
+    const std::string address = invocation.option("http");
+    if (!address.empty() && !port::parse_endpoint(address, options.http.emplace())) {
+        return unexpected("--http is HOST:PORT, not " + address);
+    }
+    return options;
+}
+
+port::Task<int> follow(TwoSites* both, FollowOptions options) {
+    const port::Ports& ports = both->ports;
+    port::ListenerPtr listener;
+    if (options.http) {
+        auto listening = co_await ports.net.listen(*options.http);
+        if (!listening) {
+            co_return tell(kFailed, "cannot listen on " + options.http->text() + ": " +
+                                        std::string(port::net_error_name(listening.error())));
+        }
+        listener = *std::move(listening);
+    }
+    Following following{ports, options, {both->sites, options.config}, http::Server(ports)};
+    ports.spawn.spawn(report(following.helpers.enter(), &following));
+    if (listener)
+        ports.spawn.spawn(accept_all(following.helpers.enter(), &following, listener.get()));
+    // A signal ends --once at once, which is as safe as any other end.
+    if (!options.config.is_once) {
+        both->stop = [&following, both] {
+            following.mirror.stop();
+            both->sites.source.close();
+            both->sites.target.close();
+        };
+    }
+    co_await following.mirror.run();
+    both->stop = {};
+    following.ending.raise();
+    if (listener) listener->close();
+    following.server.close();
+    co_await following.server.drain();
+    while (following.helpers.held() > 0) co_await following.helpers.left().wait();
+    if (!options.config.is_once) co_return kOk;
+    const mirror::Status status = following.mirror.status();
+    following.tell_problems(status);
+    if (options.is_json || !options.is_quiet) {
+        static_cast<void>(
+            write_out((options.is_json ? mirror::status_json(status) : summary_of(status)) + '\n'));
+    }
+    co_return following.told.empty() && status.totals().missed == 0 ? kOk : kFailed;
+}
+
+}  // namespace dlog::cli

@@ -1,0 +1,159 @@
+#include "cli/records/rewind_plan.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/sorted.h"
+#include "proof/blake3.h"
+#include "record/expectation.h"
+#include "schema/constraints.h"
+#include "schema/live.h"
+#include "schema/sequence.h"
+
+namespace dlog::cli {
+
+namespace {
+
+/// A node of the hash table with its bucket, and a KeyChange.
+constexpr std::size_t kBytesPerKey = 200;
+
+/// The length comes first, so that different lists of fields never have the same bytes.
+void append_field(proof::Blake3& hasher, std::optional<ByteView> field) {
+    std::array<std::uint8_t, 8> length{};
+    store_little_endian<std::uint64_t>(length.data(), field ? field->size() + 1 : 0);
+    hasher.update(length);
+    if (field) hasher.update(*field);
+}
+
+std::string_view setting_of(const TopicSettings& settings, std::string_view name) {
+    const auto found = settings.find(name);
+    return found == settings.end() ? std::string_view() : found->second;
+}
+
+}  // namespace
+
+std::vector<record::RecordHeader> lasting_headers(const record::Record& record) {
+    std::vector<record::RecordHeader> headers;
+    for (record::RecordHeaders rest = record.headers; rest.count() > 0;) {
+        const record::RecordHeader header = rest.next();
+        if (!record::is_expect_header(header.key)) headers.push_back(header);
+    }
+    return headers;
+}
+
+Fingerprint fingerprint_of(const record::Record& record) {
+    if (!record.value) return std::nullopt;
+    proof::Blake3 fields;
+    append_field(fields, record.value);
+    for (const record::RecordHeader& header : lasting_headers(record)) {
+        append_field(fields, header.key);
+        append_field(fields, header.value);
+    }
+    const proof::Hash hash = fields.finish();
+    Fingerprint print(std::in_place);
+    std::copy_n(hash.begin(), print->size(), print->begin());
+    return print;
+}
+
+void RewindPlan::add_later(const record::Record& record) {
+    DLOG_ASSERT(record.offset >= cut_, record.offset, cut_);
+    if (!record.key) return;  // It was written before the topic was compacted.
+    Key& key = keys_[std::string(as_text(*record.key))];
+    DLOG_ASSERT(key.earlier == kNoOffset, key.earlier);
+    if (key.latest == kNoOffset) memory_bytes_ += kBytesPerKey + record.key->size();
+    key.latest = record.offset;
+    key.latest_print = fingerprint_of(record);
+}
+
+void RewindPlan::add_earlier(const record::Record& record) {
+    DLOG_ASSERT(record.offset < cut_, record.offset, cut_);
+    if (!record.key) return;
+    const auto found = keys_.find(as_text(*record.key));
+    if (found == keys_.end()) return;
+    found->second.earlier = record.offset;
+    found->second.earlier_print = fingerprint_of(record);
+}
+
+void RewindPlan::add_gap(Offset first, Offset end) {
+    DLOG_ASSERT(first < end, first, end);
+    has_earlier_gap_ = has_earlier_gap_ || first < cut_;
+    has_later_gap_ = has_later_gap_ || end > cut_;
+}
+
+HistoryLoss RewindPlan::loss(bool is_protected) const {
+    if (log_start_ > Offset(0) && cut_ <= log_start_) return HistoryLoss::kRetention;
+    // Compaction that has stopped before the cut leaves the state there as it was. A gap after the
+    // cut shows that it has not stopped, whatever the setting says today.
+    if (has_earlier_gap_ && (has_later_gap_ || !is_protected)) return HistoryLoss::kCompaction;
+    return HistoryLoss::kNone;
+}
+
+std::vector<KeyChange> RewindPlan::take_changes() {
+    std::vector<KeyChange> changes;
+    changes.reserve(keys_.size());
+    while (!keys_.empty()) {
+        auto node = keys_.extract(keys_.begin());
+        const Key& key = node.mapped();
+        if (key.earlier_print == key.latest_print) continue;
+        changes.push_back({.kind = !key.earlier_print ? KeyChange::Kind::kDelete
+                                   : key.latest_print ? KeyChange::Kind::kRestore
+                                                      : KeyChange::Kind::kUndelete,
+                           .key = std::move(node.key()),
+                           .latest = key.latest,
+                           .source = key.earlier_print ? key.earlier : kNoOffset,
+                           .source_print = key.earlier_print});
+    }
+    std::ranges::sort(changes, {}, [](const KeyChange& change) {
+        return std::tie(change.source, change.latest);
+    });
+    return changes;
+}
+
+std::optional<std::string> find_obstacle(const std::string& topic, const TopicSettings& settings) {
+    const auto has = [&](std::string_view name) { return !setting_of(settings, name).empty(); };
+    if (has("mirror.source")) {
+        return topic +
+               " is a copy of another log, and takes no other records\n  rewind the topic "
+               "that it is copied from";
+    }
+    if (has("view") || has(schema::kLiveQuerySetting)) {
+        return topic +
+               " is a view, whose rows follow from its query\n  rewind the tables that it "
+               "reads";
+    }
+    if (has(schema::kSequenceSetting)) {
+        return topic +
+               " is a sequence, which would give the same numbers again\n  SQL's setval() "
+               "changes its next number";
+    }
+    if (topic.ends_with(schema::kCompanionEnding)) {
+        return topic +
+               " only makes transactions conflict, and has no state to restore\n  rewind "
+               "its table";
+    }
+    if (!setting_of(settings, "cleanup.policy").contains("compact")) {
+        return topic +
+               " is not compacted, so its records do not replace each other by key\n  to "
+               "read it again from a time, use `dlog group reset`; for a topic that ends "
+               "there, restore a backup";
+    }
+    return std::nullopt;
+}
+
+std::vector<std::string> related_tables(const std::string& topic, const TopicSettings& settings) {
+    std::vector<std::string> tables;
+    const auto constraints =
+        schema::parse_constraints(setting_of(settings, schema::kConstraintsSetting));
+    if (!constraints) return tables;
+    for (const schema::Constraint& constraint : *constraints) {
+        if (!constraint.table.empty() && constraint.table != topic) {
+            tables.push_back(constraint.table);
+        }
+    }
+    sort_without_repeats(tables);
+    return tables;
+}
+
+}  // namespace dlog::cli

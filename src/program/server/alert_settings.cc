@@ -1,0 +1,57 @@
+#include "server/alert_settings.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/result.h"
+#include "http/answer.h"
+#include "server/lists.h"
+
+namespace dlog::server {
+
+namespace {
+
+ConfigResult<void> add_receivers(const Config& config, const std::string& key,
+                                 alerts::Receiver::Kind kind, alerts::Settings& settings) {
+    for (const std::string& url : parts_of(config.text(key))) {
+        auto receiver = alerts::parse_receiver(kind, url);
+        if (!receiver) return unexpected(ConfigError{key + ": " + receiver.error()});
+        if (settings.files.empty()) {
+            return unexpected(ConfigError{key + " needs rules, such as --alerts-rules builtin"});
+        }
+        settings.receivers.push_back(*std::move(receiver));
+    }
+    return {};
+}
+
+}  // namespace
+
+ConfigResult<alerts::Settings> make_alert_settings(const Config& config) {
+    using Kind = alerts::Receiver::Kind;
+    alerts::Settings settings;
+    for (std::string& file : parts_of(config.text("alerts.rules"))) {
+        if (std::ranges::count(settings.files, file) == 0)
+            settings.files.push_back(std::move(file));
+    }
+    DLOG_TRY(add_receivers(config, "alerts.alertmanager", Kind::kAlertmanager, settings));
+    DLOG_TRY(add_receivers(config, "alerts.webhook", Kind::kWebhook, settings));
+    for (const std::string& label : parts_of(config.text("alerts.external.labels"))) {
+        const std::size_t equals = label.find('=');
+        if (equals == 0 || equals == std::string::npos) {
+            return unexpected(
+                ConfigError{"alerts.external.labels: " + label + " is not NAME=VALUE"});
+        }
+        alerting::set_label(settings.externals.labels, label.substr(0, equals),
+                            label.substr(equals + 1));
+    }
+    std::string& url = settings.externals.url = config.text("alerts.external.url");
+    while (url.ends_with('/')) url.pop_back();
+    // Alertmanager refuses alerts whose link is no URL.
+    if (const auto parsed = http::parse_url(url); !parsed && !url.empty()) {
+        return unexpected(ConfigError{"alerts.external.url: " + parsed.error()});
+    }
+    return settings;
+}
+
+}  // namespace dlog::server

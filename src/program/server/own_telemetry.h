@@ -1,0 +1,24 @@
+/// From the settings `observe...` to a node's observer.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "observe/log_tap.h"
+#include "observe/observer.h"
+#include "otlp/store.h"
+#include "port/task.h"
+#include "server/config.h"
+
+namespace dlog::server {
+
+/// Returns null without `observe`.
+[[nodiscard]] std::shared_ptr<observe::LogTap> make_log_tap(const Config& config);
+
+/// Returns null if `log` is. `home` and `store` outlive the observer.
+[[nodiscard]] std::unique_ptr<observe::Observer> make_observer(
+    const Config& config, std::shared_ptr<observe::LogTap> log, node::Core& home,
+    otlp::Store& store, std::function<port::Task<std::string>()> metrics);
+
+}  // namespace dlog::server

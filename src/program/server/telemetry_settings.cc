@@ -1,0 +1,52 @@
+#include "server/telemetry_settings.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string_view>
+
+#include "base/result.h"
+#include "base/time.h"
+#include "server/config_keys.h"
+#include "server/listener_security.h"
+
+namespace dlog::server {
+
+namespace {
+
+constexpr std::string_view kPortKeys[] = {"otlp.grpc", "otlp.http"};
+
+bool is_open(const Config& config, std::string_view key) {
+    const bool is_wanted = config.boolean("otlp") || config.source(key) != ConfigSource::kDefault;
+    return is_wanted && config.text(key) != "off";
+}
+
+}  // namespace
+
+bool opens_otlp(const Config& config) {
+    return std::ranges::any_of(kPortKeys,
+                               [&](std::string_view key) { return is_open(config, key); });
+}
+
+otlp::Config make_otlp_config(const Config& config) {
+    const auto count_of = [&config](std::string_view key) {
+        return static_cast<std::size_t>(config.integer(key));
+    };
+    return {.series = {.label_values_max = count_of("telemetry.label.values.max"),
+                       .series_max = count_of("telemetry.series.max")},
+            .sampling = {.keep_percent = config.integer("telemetry.traces.keep.percent"),
+                         .slow_span = milliseconds(config.integer("telemetry.traces.slow.ms")),
+                         .wait = milliseconds(config.integer("telemetry.traces.wait.ms"))}};
+}
+
+ConfigResult<std::vector<otlp::Port>> make_otlp_ports(const Config& config,
+                                                      std::span<const node::Listener> listeners) {
+    std::vector<otlp::Port> ports;
+    for (const std::string_view key : kPortKeys) {
+        ports.push_back({.flag = "--" + flag_name(key)});
+        if (!is_open(config, key)) continue;
+        DLOG_TRY_ASSIGN(ports.back().config, make_http_config(config, listeners, key));
+    }
+    return ports;
+}
+
+}  // namespace dlog::server

@@ -1,0 +1,99 @@
+#include "ledger/key_transfer.h"
+
+#include <set>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/random_bytes.h"
+#include "base/result.h"
+#include "ledger/ledgers.h"
+#include "ledger/log_keys.h"
+#include "metadata/copy_origin.h"
+#include "node/core.h"
+#include "port/clock.h"
+#include "port/entropy.h"
+
+namespace dlog::ledger {
+
+namespace {
+
+constexpr std::size_t kClusterIdBytesMax = 255;
+
+/// The clusters whose keys sign for topics here that are no copies any more.
+std::set<std::string> promoted_origins(const node::View& view) {
+    std::set<std::string> clusters;
+    for (const auto& [id, topic] : view.topics()) {
+        if (!topic->config.verification || topic->config.is_copy) continue;
+        const auto origin = metadata::copy_origin_of(topic->topic->name, topic->topic->configs);
+        if (origin) clusters.insert(origin->cluster_id);
+    }
+    return clusters;
+}
+
+}  // namespace
+
+Result<std::vector<KeyTexts>> export_keys(node::Core& core) {
+    const metadata::State& state = core.view->state();
+    std::vector<std::string> clusters;
+    if (!state.secret().empty()) clusters.push_back(core.shared.folder.meta.cluster_id);
+    for (const auto& [cluster, key] : state.adopted_keys()) clusters.push_back(cluster);
+    std::vector<KeyTexts> keys;
+    for (const std::string& cluster : clusters) {
+        DLOG_TRY_ASSIGN(const KeyChainPtr chain, core.part<Ledgers>().keys().get(cluster));
+        DLOG_TRY_ASSIGN(const proof::SignerKey signer, signer_for(core, cluster));
+        keys.push_back({.chain = chain->text(), .private_key = signer.text()});
+    }
+    return keys;
+}
+
+Result<metadata::ImportedKey> check_imported_key(node::Core& core, std::string_view chain_text,
+                                                 std::string_view private_key) {
+    const auto chain = proof::KeyChain::parse(chain_text);
+    if (!chain) return unexpected("its public keys are damaged: " + chain.error().reason);
+    const auto signer = proof::SignerKey::parse(private_key);
+    if (!signer || signer->verifier() != chain->newest()) {
+        return unexpected(std::string("its private key is not that of its newest public key"));
+    }
+    const std::string& cluster = chain->first().name();
+    if (cluster.contains('/') || cluster.size() > kClusterIdBytesMax) {
+        return unexpected(std::string("its name is not that of a cluster"));
+    }
+    metadata::ImportedKey imported{.cluster_id = cluster,
+                                   .key = {.first_key = chain->first().text(), .keys = {}}};
+    imported.key.keys.seed = as_text(signer->seed());
+    for (const proof::KeyRotation& rotation : chain->rotations()) {
+        imported.key.keys.notes.push_back(rotation.note);
+    }
+    if (cluster != core.shared.folder.meta.cluster_id) return imported;
+    DLOG_TRY_ASSIGN(const KeyChainPtr own, core.part<Ledgers>().keys().get(cluster));
+    if (own->first() != chain->first()) {
+        return unexpected(std::string("it has this cluster's name, and is not its key"));
+    }
+    imported.cluster_id.clear();
+    return imported;
+}
+
+Result<metadata::ImportSecrets> draw_adopted_keys(const node::Core& core) {
+    metadata::ImportSecrets drawn;
+    const metadata::AdoptedKeys& adopted = core.view->state().adopted_keys();
+    if (adopted.empty()) return drawn;
+    for (const std::string& cluster : promoted_origins(*core.view)) {
+        const auto known = adopted.find(cluster);
+        if (known == adopted.end()) continue;
+        metadata::AdoptedKey key = *known->second;
+        if (key.keys.notes.size() >= metadata::kLogKeyRotationsMax) {
+            return unexpected("the key of cluster " + cluster + " was changed too often");
+        }
+        DLOG_TRY_ASSIGN(const proof::SignerKey before, signer_for(core, cluster));
+        const auto seed = random_bytes<digest::SigningKey::kSeedBytes>(core.ports.entropy);
+        const auto after = proof::SignerKey::make(proof::KeyKind::kLog, cluster, seed);
+        if (!after) return unexpected(after.error().reason);
+        key.keys.seed = as_text(seed);
+        key.keys.notes.push_back(
+            proof::sign_key_rotation(before, *after, core.ports.clock.wall_now()));
+        drawn.keys.push_back({.cluster_id = cluster, .key = std::move(key)});
+    }
+    return drawn;
+}
+
+}  // namespace dlog::ledger

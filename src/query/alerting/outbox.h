@@ -1,0 +1,55 @@
+/// The messages that wait for one receiver, and when to try the next one.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+
+#include "alerting/messages.h"
+#include "base/time.h"
+
+namespace dlog::alerting {
+
+/// Bounded: the oldest messages make room for new ones. One message is under way at a time.
+class Outbox {
+  public:
+    static constexpr std::size_t kMessagesMax = 1'000;
+    static constexpr std::size_t kBytesMax = 32 << 20;
+
+    struct Counts {
+        std::uint64_t sent = 0;
+        std::uint64_t failures = 0;  ///< attempts
+        std::uint64_t dropped = 0;
+    };
+
+    void add(Instant now, Message message);
+    /// When `begin` may return a message; kNever if none waits.
+    [[nodiscard]] Instant next_attempt() const;
+    /// Returns the message to send now, if there is one. `end` follows it.
+    [[nodiscard]] std::optional<Message> begin(Instant now);
+    /// `status` is that of the HTTP answer, or nothing if none came.
+    void end(Instant now, std::optional<int> status);
+
+    [[nodiscard]] std::size_t size() const { return waiting_.size() + (sending_ ? 1 : 0); }
+    [[nodiscard]] const Counts& counts() const { return counts_; }
+
+  private:
+    struct Entry {
+        Message message;
+        Instant expires;
+    };
+    Entry take_first();
+    void put_last(const std::string& key);
+    void make_room();
+
+    std::deque<Entry> waiting_;
+    std::size_t waiting_bytes_ = 0;
+    std::optional<Entry> sending_;
+    Duration backoff_;
+    Instant not_before_{INT64_MIN};
+    Counts counts_;
+};
+
+}  // namespace dlog::alerting

@@ -1,0 +1,335 @@
+// The grammar is that of pkg.go.dev/text/template.
+#include "alerting/template_tree.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/result.h"
+
+namespace dlog::alerting {
+
+namespace {
+
+constexpr std::size_t kDepthMax = 32;
+constexpr std::string_view kBlanks = " \t\r\n";
+constexpr std::string_view kDataFields[] = {"Labels", "Value", "ExternalLabels", "ExternalURL"};
+
+std::unexpected<std::string> refuse(std::string reason) {
+    return unexpected(std::move(reason));
+}
+
+bool is_digit(char c) {
+    return c >= '0' && c <= '9';
+}
+
+bool is_in_name(char c) {
+    return lower_ascii(c) != upper_ascii(c) || is_digit(c) || c == '_';
+}
+
+class Parser {
+  public:
+    explicit Parser(std::string_view text) : rest_(text) {
+        for (const std::string_view name : kGivenVariables) declare(name);
+    }
+
+    Result<TemplateTree> whole() {
+        TemplateTree tree;
+        DLOG_TRY_ASSIGN(const std::string_view ending, block(tree.actions, 0));
+        if (!ending.empty()) return refuse(std::string(ending) + " has no if, with or range");
+        tree.slot_count = slot_count_;
+        return tree;
+    }
+
+  private:
+    struct Variable {
+        std::string_view name;
+        std::size_t slot = 0;
+    };
+
+    std::size_t declare(std::string_view name) {
+        variables_.push_back({name, slot_count_});
+        return slot_count_++;
+    }
+
+    [[nodiscard]] Result<std::size_t> slot_of(std::string_view name) const {
+        const auto found =
+            std::ranges::find(variables_.rbegin(), variables_.rend(), name, &Variable::name);
+        if (found != variables_.rend()) return found->slot;
+        return refuse("there is no variable " + std::string(name));
+    }
+
+    void skip_blanks() {
+        rest_.remove_prefix(std::min(rest_.find_first_not_of(kBlanks), rest_.size()));
+    }
+
+    bool take(std::string_view sign) {
+        skip_blanks();
+        if (!rest_.starts_with(sign)) return false;
+        rest_.remove_prefix(sign.size());
+        return true;
+    }
+
+    /// Returns the name at the front, with its $ if it has one. It may be empty.
+    [[nodiscard]] std::string_view next_name() const {
+        std::size_t size = rest_.starts_with('$') ? 1 : 0;
+        while (size < rest_.size() && is_in_name(rest_[size])) ++size;
+        return rest_.substr(0, size);
+    }
+
+    std::string_view take_name() {
+        const std::string_view name = next_name();
+        rest_.remove_prefix(name.size());
+        return name;
+    }
+
+    bool is_at_word(std::string_view word) {
+        skip_blanks();
+        return next_name() == word;
+    }
+
+    bool take_word(std::string_view word) { return is_at_word(word) && take(word); }
+
+    [[nodiscard]] std::unexpected<std::string> expected_here(std::string_view what) const {
+        if (rest_.empty()) return refuse(std::string(what) + " is missing at the end");
+        return refuse(std::string(what) + " is expected before \"" +
+                      std::string(rest_.substr(0, 20)) + '"');
+    }
+
+    Result<void> close_action() {
+        if (take("-}}")) {
+            skip_blanks();
+        } else if (!take("}}")) {
+            return expected_here("}}");
+        }
+        return {};
+    }
+
+    /// Takes the text before the next action, and that action's braces. Returns false at the end.
+    bool open_action(std::vector<Action>& actions) {
+        const std::size_t open = rest_.find("{{");
+        std::string_view text = rest_.substr(0, open);
+        const bool has_action = open != std::string_view::npos;
+        rest_.remove_prefix(has_action ? open + 2 : rest_.size());
+        if (rest_.size() > 1 && rest_[0] == '-' && kBlanks.contains(rest_[1])) {
+            rest_.remove_prefix(1);
+            text = text.substr(0, text.find_last_not_of(kBlanks) + 1);
+        }
+        if (!text.empty()) actions.push_back({.term = {.constant = std::string(text)}});
+        return has_action;
+    }
+
+    /// Returns the word that ends the block, "else" or "end", or nothing at the end of the text.
+    Result<std::string_view> block(std::vector<Action>& actions, std::size_t depth) {
+        while (open_action(actions)) {
+            if (take("/*")) {
+                const std::size_t end = rest_.find("*/");
+                if (end == std::string_view::npos) return refuse("a comment has no end");
+                rest_.remove_prefix(end + 2);
+                DLOG_TRY(close_action());
+                continue;
+            }
+            for (const std::string_view ending : {"else", "end"}) {
+                if (take_word(ending)) return ending;
+            }
+            DLOG_TRY_ASSIGN(Action next, action(depth));
+            actions.push_back(std::move(next));
+        }
+        return std::string_view();
+    }
+
+    Result<Action> action(std::size_t depth) {
+        if (take_word("if")) return control(Action::Kind::kIf, depth + 1);
+        if (take_word("with")) return control(Action::Kind::kWith, depth + 1);
+        if (take_word("range")) return control(Action::Kind::kRange, depth + 1);
+        Action made;
+        DLOG_TRY(head(made, depth));
+        if (!made.slots.empty()) made.kind = Action::Kind::kAssign;
+        return made;
+    }
+
+    Result<Action> control(Action::Kind kind, std::size_t depth) {
+        Action made{.kind = kind};
+        const std::size_t outside = variables_.size();
+        DLOG_TRY(head(made, depth));
+        const std::size_t in_head = variables_.size();
+        DLOG_TRY_ASSIGN(std::string_view ending, block(made.body, depth));
+        variables_.resize(in_head);
+        if (ending == "else" && !is_at_word("if") && !is_at_word("with")) {
+            DLOG_TRY(close_action());
+            DLOG_TRY_ASSIGN(ending, block(made.otherwise, depth));
+            if (ending == "else") return refuse("else is there twice");
+        }
+        if (ending.empty()) return refuse("{{ end }} is missing");
+        if (ending == "end") {
+            DLOG_TRY(close_action());
+        } else {
+            // `else if` shares its `end` with the first `if`.
+            DLOG_TRY_ASSIGN(Action chained, action(depth));
+            made.otherwise.push_back(std::move(chained));
+        }
+        variables_.resize(outside);
+        return made;
+    }
+
+    /// Reads `$a, $b := pipeline }}`, where the variables may be missing.
+    Result<void> head(Action& made, std::size_t depth) {
+        skip_blanks();
+        const std::string_view beginning = rest_;
+        std::vector<std::string_view> names;
+        while (rest_.starts_with('$')) {
+            names.push_back(take_name());
+            if (!take(",")) break;
+            skip_blanks();
+        }
+        const bool declares = !names.empty() && take(":=");
+        if (!declares && (names.empty() || !take("="))) {
+            names.clear();
+            rest_ = beginning;
+        }
+        if (names.size() > (made.kind == Action::Kind::kRange ? 2 : 1)) {
+            return refuse("too many variables are set at once");
+        }
+        DLOG_TRY_ASSIGN(made.term, pipeline(depth));
+        for (const std::string_view name : names) {
+            DLOG_TRY_ASSIGN(const std::size_t slot, declares ? declare(name) : slot_of(name));
+            made.slots.push_back(slot);
+        }
+        return close_action();
+    }
+
+    Result<Term> pipeline(std::size_t depth) {
+        DLOG_TRY_ASSIGN(Term term, command(depth));
+        DLOG_TRY(check_arguments(term));
+        while (take("|")) {
+            skip_blanks();
+            if (rest_.starts_with('(')) return expected_here("a function");
+            DLOG_TRY_ASSIGN(Term next, command(++depth));
+            if (next.kind != Term::Kind::kCall) return refuse("a function is expected after |");
+            next.arguments.push_back(std::move(term));
+            term = std::move(next);
+            DLOG_TRY(check_arguments(term));
+        }
+        return term;
+    }
+
+    static Result<void> check_arguments(const Term& term) {
+        if (term.kind != Term::Kind::kCall) return {};
+        const Function& function = *term.function;
+        const std::size_t count = term.arguments.size();
+        if (count >= function.arguments_min && count <= function.arguments_max) return {};
+        return refuse(std::string(function.name) + " has too " +
+                      (count < function.arguments_min ? "few" : "many") + " arguments");
+    }
+
+    Result<Term> command(std::size_t depth) {
+        if (depth > kDepthMax) return refuse("it is nested too deeply");
+        skip_blanks();
+        Term call{.kind = Term::Kind::kCall, .function = find_function(next_name())};
+        if (call.function == nullptr) return operand(depth);
+        take_name();
+        for (skip_blanks(); !is_at_command_end(); skip_blanks()) {
+            DLOG_TRY_ASSIGN(Term argument, operand(depth));
+            call.arguments.push_back(std::move(argument));
+        }
+        return call;
+    }
+
+    [[nodiscard]] bool is_at_command_end() const {
+        return rest_.empty() || rest_.starts_with("-}}") ||
+               std::string_view("|)}").contains(rest_[0]);
+    }
+
+    Result<Term> operand(std::size_t depth) {
+        if (is_at_command_end()) return expected_here("a value");
+        const char first = rest_[0];
+        if (first == '"' || first == '`') return quoted_text();
+        const bool is_fraction = first == '.' && rest_.size() > 1 && is_digit(rest_[1]);
+        if (is_digit(first) || first == '-' || is_fraction) return number();
+        Term term{.kind = Term::Kind::kDot};
+        if (first == '$') {
+            term.kind = Term::Kind::kVariable;
+            DLOG_TRY_ASSIGN(term.slot, slot_of(take_name()));
+        } else if (take("(")) {
+            DLOG_TRY_ASSIGN(term, pipeline(depth + 1));
+            if (!take(")")) return expected_here(")");
+        } else if (first != '.') {
+            return word();
+        } else if (rest_.size() == 1 || !is_in_name(rest_[1])) {
+            rest_.remove_prefix(1);
+            return term;
+        }
+        while (rest_.size() > 1 && rest_[0] == '.' && is_in_name(rest_[1])) {
+            rest_.remove_prefix(1);
+            term.fields.emplace_back(take_name());
+        }
+        // Only inside `with` and `range` is the dot something else than the alert.
+        const bool is_of_data = first == '.' && depth == 0;
+        if (is_of_data && std::ranges::count(kDataFields, term.fields.at(0)) == 0) {
+            return refuse("there is no ." + term.fields[0] + "; a label is $labels.NAME");
+        }
+        return term;
+    }
+
+    Result<Term> word() {
+        const std::string_view name = take_name();
+        if (name.empty()) return expected_here("a value");
+        if (name == "true" || name == "false") return Term{.constant = name == "true"};
+        if (find_function(name) != nullptr) {
+            return refuse("a call of " + std::string(name) + " needs parentheses here");
+        }
+        return refuse(std::string(name) + " is not supported; there are if, with, range, " +
+                      function_names());
+    }
+
+    Result<Term> number() {
+        const char* const begin = rest_.data();
+        const char* const end = begin + rest_.size();
+        double fraction = 0;
+        std::int64_t whole = 0;
+        const auto as_fraction = std::from_chars(begin, end, fraction);
+        const auto as_whole = std::from_chars(begin, end, whole);
+        if (as_fraction.ec != std::errc()) return expected_here("a number");
+        rest_.remove_prefix(static_cast<std::size_t>(as_fraction.ptr - begin));
+        const bool is_whole = as_whole.ec == std::errc() && as_whole.ptr == as_fraction.ptr;
+        return Term{.constant = is_whole ? Value(whole) : Value(fraction)};
+    }
+
+    Result<Term> quoted_text() {
+        constexpr std::string_view kEscapes = "nrt\"\\";
+        constexpr std::string_view kEscaped = "\n\r\t\"\\";
+        const char quote = rest_[0];
+        std::string text;
+        for (std::size_t at = 1; at < rest_.size(); ++at) {
+            if (rest_[at] == quote) {
+                rest_.remove_prefix(at + 1);
+                return Term{.constant = std::move(text)};
+            }
+            if (rest_[at] != '\\' || quote == '`' || at + 1 == rest_.size()) {
+                text += rest_[at];
+                continue;
+            }
+            const std::size_t escape = kEscapes.find(rest_[++at]);
+            if (escape == std::string_view::npos) {
+                return refuse(R"(the escapes in a string are \n, \r, \t, \" and \\)");
+            }
+            text += kEscaped[escape];
+        }
+        return refuse("a string has no end");
+    }
+
+    std::string_view rest_;
+    /// The variables in scope, the innermost last.
+    std::vector<Variable> variables_;
+    std::size_t slot_count_ = 0;
+};
+
+}  // namespace
+
+Result<TemplateTree> parse_template(std::string_view text) {
+    if (text.size() > kTextBytesMax) return refuse("it has more than 16 KiB");
+    return Parser(text).whole();
+}
+
+}  // namespace dlog::alerting

@@ -1,0 +1,11 @@
+/// The paths of Loki's HTTP API that Grafana's data source asks
+/// (https://grafana.com/docs/loki/latest/reference/loki-http-api/).
+#pragma once
+
+#include "api/api.h"
+
+namespace dlog::logql {
+
+[[nodiscard]] api::Response answer(const api::Request& request, api::Source& source);
+
+}  // namespace dlog::logql

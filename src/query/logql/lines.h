@@ -1,0 +1,52 @@
+/// Reads the table `dlog_logs` as streams of lines, with the labels that Loki gives logs of OTLP
+/// (https://grafana.com/docs/loki/latest/send-data/otel/#format-considerations).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "api/api.h"
+#include "logql/line.h"
+#include "logql/tree.h"
+
+namespace dlog::logql {
+
+/// Nanoseconds since 1970, from `start_ns` on and before `end_ns`.
+struct TimeRange {
+    std::int64_t start_ns = 0;
+    std::int64_t end_ns = 0;
+};
+
+struct StreamSize {
+    std::int64_t line_count = 0;
+    std::int64_t bytes = 0;
+};
+
+/// The sizes are zero unless they are asked for.
+[[nodiscard]] engine::Result<std::map<Labels, StreamSize>> read_streams(
+    api::Source& source, const std::vector<Matcher>& selector, TimeRange range, bool wants_sizes);
+
+/// Calls `take` with each line that passes the query, in any order. Lines need only have the
+/// `wanted` labels; null stands for all.
+[[nodiscard]] engine::Result<void> read_lines(
+    api::Source& source, const LogQuery& query, TimeRange range, const Names* wanted,
+    const std::function<engine::Result<void>(Line&)>& take);
+
+struct Entry {
+    std::int64_t time_ns = 0;
+    std::string labels;  ///< as JSON
+    std::string text;
+
+    auto operator<=>(const Entry&) const = default;
+};
+
+/// Returns the newest lines that pass the query, newest first; or the oldest, oldest first.
+[[nodiscard]] engine::Result<std::vector<Entry>> read_entries(api::Source& source,
+                                                              const LogQuery& query,
+                                                              TimeRange range, std::int64_t limit,
+                                                              bool is_backward);
+
+}  // namespace dlog::logql

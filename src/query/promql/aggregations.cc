@@ -1,0 +1,133 @@
+// sum, topk, count_values and the other aggregations across series.
+#include <algorithm>
+#include <cmath>
+#include <tuple>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "promql/operations.h"
+#include "promql/statistics.h"
+#include "promql/text.h"
+
+namespace dlog::promql {
+namespace {
+
+struct Group {
+    Labels labels;
+    std::vector<Row*> rows = {};
+};
+
+/// In the order of their first rows.
+Result<std::vector<Group>> groups_of(const Operation& operation) {
+    std::vector<Group> groups;
+    std::unordered_map<std::string, std::size_t> indexes;
+    for (Row& row : operation.operands.back()) {
+        DLOG_TRY(operation.context.work(row.labels.key().size()));
+        Labels labels = group_labels(row.labels, operation.expr.grouping);
+        const auto [found, is_new] = indexes.try_emplace(labels.key(), groups.size());
+        if (is_new) groups.push_back({std::move(labels)});
+        groups[found->second].rows.push_back(&row);
+    }
+    return groups;
+}
+
+Result<Rows> reduce(const Operation& operation) {
+    const Statistic statistic = find_statistic(operation.expr.text);
+    DLOG_ASSERT(statistic != nullptr, operation.expr.text);
+    const bool has_parameter = operation.operands.size() == 2;
+    if (has_parameter) {
+        for (const double share : operation.scalar(0))
+            operation.context.check_quantile(operation.expr.operands[0], share);
+    }
+    DLOG_TRY_ASSIGN(const std::vector<Group> groups, groups_of(operation));
+    Rows rows;
+    std::vector<double> values;
+    for (const Group& group : groups) {
+        DLOG_TRY_ASSIGN(Row result, operation.context.new_row(group.labels, operation.grid.count));
+        for (std::size_t step = 0; step < operation.grid.count; ++step) {
+            DLOG_TRY(operation.context.work(group.rows.size()));
+            values.clear();
+            for (const Row* row : group.rows) {
+                if (!is_absent(row->values[step])) values.push_back(row->values[step]);
+            }
+            if (values.empty()) continue;
+            result.values[step] = statistic(values, has_parameter ? operation.scalar(0)[step] : 0);
+        }
+        rows.push_back(std::move(result));
+    }
+    return rows;
+}
+
+Result<void> check_counts(const std::vector<double>& counts) {
+    constexpr double kLimit = 0x1p63 - 1024;  // the greatest double that fits into 64 bits
+    for (const double count : counts) {
+        if (std::isnan(count)) return execution_error("Parameter value is NaN");
+        if (count >= kLimit)
+            return execution_error("Scalar value " + value_text(count) + " overflows int64");
+    }
+    return {};
+}
+
+/// topk and bottomk. An instant query gets the rows of each group with the best first.
+Result<Rows> keep_best(const Operation& operation) {
+    const std::vector<double>& counts = operation.scalar(0);
+    DLOG_TRY(check_counts(counts));
+    const double sign = operation.expr.text == "topk" ? -1 : 1;
+    DLOG_TRY_ASSIGN(const std::vector<Group> groups, groups_of(operation));
+    Rows rows;
+    std::vector<Row*> ranked;
+    for (const Group& group : groups) {
+        for (std::size_t step = 0; step < counts.size(); ++step) {
+            DLOG_TRY(operation.context.work(group.rows.size()));
+            ranked = group.rows;
+            std::erase_if(ranked, [&](const Row* row) { return is_absent(row->values[step]); });
+            // NaN is the worst for both. Of equal values, the earlier row wins.
+            const auto rank = [&](const Row* row) {
+                const double value = row->values[step];
+                return std::tuple(std::isnan(value), std::isnan(value) ? 0 : sign * value, row);
+            };
+            const double count = std::clamp(counts[step], 0.0, static_cast<double>(ranked.size()));
+            const auto end = ranked.begin() + static_cast<std::ptrdiff_t>(count);
+            std::ranges::partial_sort(ranked, end, {}, rank);
+            for (auto lost = end; lost != ranked.end(); ++lost) (*lost)->values[step] = kAbsent;
+        }
+        for (Row* row : counts.size() == 1 ? ranked : group.rows) rows.push_back(std::move(*row));
+    }
+    return rows;
+}
+
+Result<Rows> count_values(const Operation& operation) {
+    const std::string& name = operation.expr.operands[0].text;
+    if (!is_label_name(name)) return execution_error("invalid label name " + quote(name));
+    Grouping grouping = operation.expr.grouping;
+    if (grouping.keeps)
+        grouping.labels.insert(std::ranges::lower_bound(grouping.labels, name), name);
+    RowSet results(operation.context, operation.grid.count);
+    for (const Row& row : operation.operands[1]) {
+        std::uint64_t last_bits = kAbsentBits;
+        std::size_t result = 0;
+        for (std::size_t step = 0; step < row.values.size(); ++step) {
+            const double value = row.values[step];
+            if (is_absent(value)) continue;
+            if (const auto bits = std::bit_cast<std::uint64_t>(value); bits != last_bits) {
+                last_bits = bits;
+                DLOG_TRY(operation.context.work(row.labels.key().size() + name.size()));
+                const Labels labels = row.labels.with(name, plain_text(value));
+                DLOG_TRY_ASSIGN(result, results.find(group_labels(labels, grouping)));
+            }
+            double& count = results.values(result)[step];
+            count = is_absent(count) ? 1 : count + 1;
+        }
+    }
+    return std::move(results).finish();
+}
+
+}  // namespace
+
+Result<Rows> aggregate(const Operation& operation) {
+    const std::string& name = operation.expr.text;
+    if (name == "topk" || name == "bottomk") return keep_best(operation);
+    return name == "count_values" ? count_values(operation) : reduce(operation);
+}
+
+}  // namespace dlog::promql

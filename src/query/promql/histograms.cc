@@ -1,0 +1,163 @@
+// Quantiles and fractions of classic histograms, whose buckets are series with the label `le`.
+// https://prometheus.io/docs/prometheus/latest/querying/functions/#histogram_quantile
+#include <algorithm>
+#include <cmath>
+#include <span>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "promql/operations.h"
+#include "promql/text.h"
+
+namespace dlog::promql {
+namespace {
+
+struct Bucket {
+    double bound = 0;
+    /// Of all observations up to the bound.
+    double count = 0;
+};
+
+struct Histogram {
+    Labels labels;
+    std::vector<std::pair<double, const Row*>> buckets = {};  ///< sorted by bound
+};
+
+std::string for_metric(const Labels& labels) {
+    const std::string_view name = labels.get(kNameLabel);
+    return name.empty() ? "" : " for metric name " + quote(name);
+}
+
+Result<std::vector<Histogram>> histograms_of(const Operation& operation) {
+    std::vector<Histogram> histograms;
+    std::unordered_map<std::string, std::size_t> indexes;
+    for (const Row& row : operation.operands.back()) {
+        DLOG_TRY(operation.context.work(row.labels.key().size()));
+        const std::optional<double> bound = parse_value(row.labels.get("le"));
+        if (!bound || std::isnan(*bound)) {
+            operation.context.warn(operation.expr.operands.back(),
+                                   "bucket label \"le\" is missing or has a malformed value of " +
+                                       quote(row.labels.get("le")) + for_metric(row.labels));
+            continue;
+        }
+        Labels labels = row.labels.with("le", "");
+        const auto [found, is_new] = indexes.try_emplace(labels.key(), histograms.size());
+        if (is_new) histograms.push_back({std::move(labels)});
+        histograms[found->second].buckets.emplace_back(*bound, &row);
+    }
+    for (Histogram& histogram : histograms) std::ranges::sort(histogram.buckets);
+    return histograms;
+}
+
+/// Calls `value_of(labels, buckets, step)` wherever a histogram has buckets. These have distinct
+/// bounds: the counts of `le="1"` and `le="1.0"` are added.
+template <class ValueOf>
+Result<Rows> for_histograms(const Operation& operation, ValueOf value_of) {
+    DLOG_TRY_ASSIGN(const std::vector<Histogram> histograms, histograms_of(operation));
+    Rows rows;
+    std::vector<Bucket> buckets;
+    for (const Histogram& histogram : histograms) {
+        DLOG_TRY_ASSIGN(Row result,
+                        operation.context.new_row(histogram.labels, operation.grid.count));
+        for (std::size_t step = 0; step < operation.grid.count; ++step) {
+            DLOG_TRY(operation.context.work(histogram.buckets.size()));
+            buckets.clear();
+            for (const auto& [bound, row] : histogram.buckets) {
+                if (is_absent(row->values[step])) continue;
+                if (buckets.empty() || buckets.back().bound != bound) buckets.push_back({bound});
+                buckets.back().count += row->values[step];
+            }
+            if (!buckets.empty()) result.values[step] = value_of(histogram.labels, buckets, step);
+        }
+        rows.push_back(std::move(result));
+    }
+    DLOG_TRY(drop_names(rows));
+    return rows;
+}
+
+/// Raises counts that are below an earlier one, and evens out errors of rounding. Returns true if a
+/// count has fallen by more than such an error.
+bool make_monotonic(std::span<Bucket> buckets) {
+    constexpr double kRoundingShare = 1e-12;
+    bool has_fallen = false;
+    for (std::size_t i = 1; i < buckets.size(); ++i) {
+        const double before = buckets[i - 1].count;
+        double& count = buckets[i].count;
+        const bool is_rounding =
+            std::fabs(count - before) < kRoundingShare * (std::fabs(count) + std::fabs(before));
+        has_fallen = has_fallen || (count < before && !is_rounding);
+        if (count < before || is_rounding) count = before;
+    }
+    return has_fallen;
+}
+
+double quantile_of(std::span<const Bucket> buckets, double share) {
+    DLOG_ASSERT(buckets.back().bound == HUGE_VAL);
+    if (buckets.size() < 2 || buckets.back().count == 0) return std::nan("");
+    const double rank = share * buckets.back().count;
+    std::size_t found = 0;
+    while (found + 1 < buckets.size() && !(buckets[found].count >= rank)) ++found;
+    if (found + 1 == buckets.size()) return buckets[found - 1].bound;
+    if (found == 0 && buckets[0].bound <= 0) return buckets[0].bound;
+    // The first bucket begins at 0.
+    const Bucket below = found == 0 ? Bucket() : buckets[found - 1];
+    return below.bound + (buckets[found].bound - below.bound) *
+                             ((rank - below.count) / (buckets[found].count - below.count));
+}
+
+/// Estimates how many observations are at most `value`.
+double rank_of(std::span<const Bucket> buckets, double value) {
+    const double all = buckets.back().count;
+    Bucket below{.bound = buckets[0].bound <= 0 ? -HUGE_VAL : 0};
+    for (const Bucket& bucket : buckets) {
+        if (value <= below.bound) return std::min(below.count, all);
+        if (value < bucket.bound) {
+            if (below.bound == -HUGE_VAL) return std::min(bucket.count, all);
+            const double more =
+                (bucket.count - below.count) * (value - below.bound) / (bucket.bound - below.bound);
+            return std::min(below.count + more, all);
+        }
+        below = bucket;
+    }
+    return all;
+}
+
+}  // namespace
+
+Result<Rows> histogram_quantile(const Operation& operation) {
+    const std::vector<double>& shares = operation.scalar(0);
+    for (const double share : shares)
+        operation.context.check_quantile(operation.expr.operands[0], share);
+    const Labels* reported = nullptr;
+    return for_histograms(
+        operation, [&](const Labels& labels, std::span<Bucket> buckets, std::size_t step) {
+            const double share = shares[step];
+            if (share < 0 || share > 1) return share < 0 ? -HUGE_VAL : HUGE_VAL;
+            if (std::isnan(share) || buckets.back().bound != HUGE_VAL) return std::nan("");
+            if (make_monotonic(buckets) && std::exchange(reported, &labels) != &labels) {
+                operation.context.inform(
+                    operation.expr.operands[1],
+                    "input to histogram_quantile needed to be fixed for monotonicity (see "
+                    "https://prometheus.io/docs/prometheus/latest/querying/functions/"
+                    "#histogram_quantile)" +
+                        for_metric(labels));
+            }
+            return quantile_of(buckets, share);
+        });
+}
+
+Result<Rows> histogram_fraction(const Operation& operation) {
+    return for_histograms(
+        operation, [&](const Labels& /*labels*/, std::span<Bucket> buckets, std::size_t step) {
+            const double lower = operation.scalar(0)[step];
+            const double upper = operation.scalar(1)[step];
+            const Bucket& last = buckets.back();
+            if (last.bound != HUGE_VAL || last.count == 0 || std::isnan(lower) || std::isnan(upper))
+                return std::nan("");
+            if (lower >= upper) return 0.0;
+            return (rank_of(buckets, upper) - rank_of(buckets, lower)) / last.count;
+        });
+}
+
+}  // namespace dlog::promql

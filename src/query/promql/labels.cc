@@ -1,0 +1,219 @@
+#include "promql/labels.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <cstring>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/joined.h"
+#include "base/text.h"
+#include "base/trim.h"
+#include "base/utf8.h"
+#include "promql/text.h"
+
+namespace dlog::promql {
+namespace {
+
+// Each name and each value is its size in four bytes, and then its text.
+
+void append(std::string& to, const Label& label) {
+    for (const std::string_view text : {label.name, label.value}) {
+        DLOG_ASSERT(text.size() <= UINT32_MAX, text.size());
+        const auto size = static_cast<std::uint32_t>(text.size());
+        to.append(reinterpret_cast<const char*>(&size), sizeof size).append(text);
+    }
+}
+
+std::string_view take_text(std::string_view& rest) {
+    std::uint32_t size = 0;
+    std::memcpy(&size, rest.data(), sizeof size);
+    const std::string_view text = rest.substr(sizeof size, size);
+    rest.remove_prefix(sizeof size + size);
+    return text;
+}
+
+Label take_label(std::string_view& rest) {
+    return {.name = take_text(rest), .value = take_text(rest)};
+}
+
+/// Reads the one kind of JSON that labels are: an object of strings (RFC 8259).
+class JsonReader {
+  public:
+    explicit JsonReader(std::string_view text) : rest_(text) {}
+
+    /// Appends names and values in turn.
+    bool read_object(std::vector<std::string>& texts) {
+        if (!accept('{')) return false;
+        if (accept('}')) return true;
+        do {
+            if (!read_string(texts.emplace_back()) || !accept(':') ||
+                !read_string(texts.emplace_back()))
+                return false;
+        } while (accept(','));
+        return accept('}');
+    }
+
+  private:
+    bool accept(char c) {
+        rest_ = trim(rest_);
+        if (!rest_.starts_with(c)) return false;
+        rest_.remove_prefix(1);
+        return true;
+    }
+
+    bool read_string(std::string& to) {
+        if (!accept('"')) return false;
+        while (true) {
+            const std::size_t end = rest_.find_first_of("\"\\");
+            if (end == std::string_view::npos) return false;
+            to += rest_.substr(0, end);
+            const bool is_closed = rest_[end] == '"';
+            rest_.remove_prefix(end + 1);
+            if (is_closed) return true;
+            if (!read_escape(to)) return false;
+        }
+    }
+
+    bool read_escape(std::string& to) {
+        constexpr std::string_view kLetters = "\"\\/bfnrt";
+        if (rest_.empty()) return false;
+        if (const std::size_t at = kLetters.find(rest_[0]); at != std::string_view::npos) {
+            to += "\"\\/\b\f\n\r\t"[at];
+            rest_.remove_prefix(1);
+            return true;
+        }
+        char32_t code = read_unit();
+        if (!is_character(code) && rest_.starts_with('\\')) {
+            rest_.remove_prefix(1);
+            code = join_surrogates(code, read_unit());
+        }
+        append_utf8(to, code);
+        return is_character(code);
+    }
+
+    /// Reads "u00e9".
+    char32_t read_unit() {
+        std::uint16_t unit = 0;
+        if (rest_.size() < 5 || rest_[0] != 'u') return kNoCharacter;
+        const char* end = rest_.data() + 5;
+        if (std::from_chars(rest_.data() + 1, end, unit, 16).ptr != end) return kNoCharacter;
+        rest_.remove_prefix(5);
+        return unit;
+    }
+
+    std::string_view rest_;
+};
+
+bool needs_quotes(std::string_view name) {
+    const auto is_plain = [](char c) {
+        return c == '_' || (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z');
+    };
+    return name.empty() || (name[0] >= '0' && name[0] <= '9') ||
+           !std::ranges::all_of(name, is_plain);
+}
+
+}  // namespace
+
+Labels::Labels(const std::vector<Label>& labels) {
+    std::vector<const Label*> order;
+    for (const Label& label : labels) order.push_back(&label);
+    std::ranges::sort(order, {}, [](const Label* label) { return std::pair(label->name, label); });
+    for (std::size_t i = 0; i < order.size(); ++i) {
+        const bool is_replaced = i + 1 < order.size() && order[i + 1]->name == order[i]->name;
+        if (!is_replaced && !order[i]->value.empty()) append(bytes_, *order[i]);
+    }
+}
+
+std::optional<Labels> Labels::from_json(std::string_view name, std::string_view json) {
+    std::vector<std::string> texts;
+    if (!JsonReader(json).read_object(texts)) return std::nullopt;
+    std::vector<Label> labels;
+    for (std::size_t i = 0; i < texts.size(); i += 2) labels.push_back({texts[i], texts[i + 1]});
+    labels.push_back({kNameLabel, name});
+    return Labels(labels);
+}
+
+std::vector<Label> Labels::all() const {
+    std::vector<Label> labels;
+    for (std::string_view rest = bytes_; !rest.empty();) labels.push_back(take_label(rest));
+    return labels;
+}
+
+std::string_view Labels::get(std::string_view name) const {
+    for (std::string_view rest = bytes_; !rest.empty();) {
+        if (const Label label = take_label(rest); label.name == name) return label.value;
+    }
+    return "";
+}
+
+Labels Labels::with(std::string_view name, std::string_view value) const {
+    std::vector<Label> labels = all();
+    labels.push_back({name, value});
+    return Labels(labels);
+}
+
+template <class Keeps>
+Labels Labels::filtered(Keeps keeps) const {
+    Labels kept;
+    for (std::string_view rest = bytes_; !rest.empty();) {
+        if (const Label label = take_label(rest); keeps(label.name)) append(kept.bytes_, label);
+    }
+    return kept;
+}
+
+Labels Labels::only(std::span<const std::string> names) const {
+    return filtered([&](std::string_view name) {
+        return std::binary_search(names.begin(), names.end(), name);
+    });
+}
+
+Labels Labels::without(std::span<const std::string> names) const {
+    return filtered([&](std::string_view name) {
+        return !std::binary_search(names.begin(), names.end(), name);
+    });
+}
+
+Labels Labels::without_name() const {
+    return filtered([](std::string_view name) {
+        return name != kNameLabel && name != "__type__" && name != "__unit__";
+    });
+}
+
+std::string Labels::text() const {
+    const auto text_of = [](const Label& label) {
+        const std::string name(label.name);
+        return (needs_quotes(name) ? quote(name) : name) + '=' + quote(label.value);
+    };
+    return '{' + joined(all(), ", ", text_of) + '}';
+}
+
+void Labels::append_json(std::string& to) const {
+    to += '{';
+    for (std::string_view rest = bytes_; !rest.empty();) {
+        const Label label = take_label(rest);
+        to += '"';
+        append_json_text(to, label.name);
+        to += "\":\"";
+        append_json_text(to, label.value);
+        to += rest.empty() ? "\"" : "\",";
+    }
+    to += '}';
+}
+
+bool Labels::operator<(const Labels& other) const {
+    std::string_view mine = bytes_;
+    std::string_view theirs = other.bytes_;
+    while (!mine.empty() && !theirs.empty()) {
+        if (const auto order = take_label(mine) <=> take_label(theirs); order != 0)
+            return order < 0;
+    }
+    return !theirs.empty();
+}
+
+bool is_label_name(std::string_view name) {
+    return !name.empty() && is_utf8(name);
+}
+
+}  // namespace dlog::promql

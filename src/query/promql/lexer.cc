@@ -1,0 +1,237 @@
+#include "promql/lexer.h"
+
+#include <algorithm>
+
+#include "base/ascii.h"
+#include "base/hex.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "promql/text.h"
+
+namespace dlog::promql {
+namespace {
+
+using Kind = Token::Kind;
+
+bool is_digit(char c) {
+    return c >= '0' && c <= '9';
+}
+
+bool is_letter(char c) {
+    return c == '_' || (lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z');
+}
+
+class Lexer {
+  public:
+    explicit Lexer(std::string_view text) : text_(text) {}
+
+    Token next() {
+        skip_blanks();
+        start_ = at_;
+        if (at_ == text_.size()) return end();
+        const char c = peek();
+        if (c == '"' || c == '\'') return string(c);
+        if (c == '`') return raw_string();
+        if (is_letter(c) || (c == ':' && allows_colons())) return word();
+        if (is_in_braces_) return symbol_in_braces();
+        if (is_digit(c) || (c == '.' && is_digit(peek(1)))) return number();
+        return symbol();
+    }
+
+  private:
+    [[nodiscard]] char peek(std::size_t ahead = 0) const {
+        return at_ + ahead < text_.size() ? text_[at_ + ahead] : '\0';
+    }
+
+    bool accept(std::string_view wanted) {
+        if (!text_.substr(at_).starts_with(wanted)) return false;
+        at_ += wanted.size();
+        return true;
+    }
+
+    bool accept_one_of(std::string_view characters) {
+        if (!characters.contains(peek())) return false;
+        ++at_;
+        return true;
+    }
+
+    /// Only names of metrics have colons.
+    [[nodiscard]] bool allows_colons() const { return !is_in_braces_ && !is_in_brackets_; }
+
+    [[nodiscard]] std::string_view taken() const { return text_.substr(start_, at_ - start_); }
+
+    [[nodiscard]] Token token(Kind kind, std::string value = {}) const {
+        return {.kind = kind, .position = start_, .text = taken(), .value = std::move(value)};
+    }
+
+    [[nodiscard]] Token error(std::string message) const {
+        return token(Kind::kError, std::move(message));
+    }
+
+    /// The next character as Go's %q writes it: 'x'.
+    [[nodiscard]] std::string shown_character() const {
+        std::string_view rest = text_.substr(at_);
+        std::string shown = quote(rest.empty() ? "\uFFFD" : take_character(rest).bytes);
+        shown.front() = shown.back() = '\'';
+        return shown;
+    }
+
+    void skip_blanks() {
+        while (true) {
+            if (peek() == '#') at_ = std::min(text_.find_first_of("\r\n", at_), text_.size());
+            if (!accept_one_of(" \t\r\n")) return;
+        }
+    }
+
+    [[nodiscard]] Token end() const {
+        if (is_in_braces_) return error("unexpected end of input inside braces");
+        if (open_parentheses_ > 0) return error("unclosed left parenthesis");
+        if (is_in_brackets_) return error("unclosed left bracket");
+        return token(Kind::kEnd);
+    }
+
+    Token word() {
+        while (is_letter(peek()) || is_digit(peek()) || (peek() == ':' && allows_colons())) ++at_;
+        std::string lower = lower_ascii(taken());
+        if (!is_in_braces_ && (lower == "inf" || lower == "nan")) return token(Kind::kNumber);
+        return token(Kind::kWord, std::move(lower));
+    }
+
+    /// An underscore may stand between two digits.
+    void skip_digits(bool is_hex) {
+        const auto counts = [&](char c) { return is_hex ? hex_value(c) >= 0 : is_digit(c); };
+        while (counts(peek()) || (peek() == '_' && counts(peek(1)))) ++at_;
+    }
+
+    Token number() {
+        const bool is_hex = accept("0x") || accept("0X");
+        skip_digits(is_hex);
+        if (!is_hex && accept(".") && is_digit(peek())) skip_digits(false);
+        const std::size_t sign_size = peek(1) == '+' || peek(1) == '-' ? 1 : 0;
+        if (!is_hex && lower_ascii(peek()) == 'e' && is_digit(peek(1 + sign_size))) {
+            at_ += 1 + sign_size;
+            skip_digits(false);
+        }
+        Kind kind = Kind::kNumber;
+        while (accept_one_of("smhdwy")) {
+            kind = Kind::kDuration;
+            while (is_digit(peek())) ++at_;
+        }
+        const bool lacks_unit = kind == Kind::kDuration && is_digit(text_[at_ - 1]);
+        if (lacks_unit || is_letter(peek()) || accept("."))
+            return error("bad number or duration syntax: " + quote(taken()));
+        return token(kind);
+    }
+
+    Token raw_string() {
+        const std::size_t close = text_.find('`', at_ + 1);
+        if (close == std::string_view::npos) return error("unterminated raw string");
+        at_ = close + 1;
+        if (!is_utf8(taken())) return error("invalid UTF-8 rune");
+        return token(Kind::kString, std::string(text_.substr(start_ + 1, close - start_ - 1)));
+    }
+
+    Token string(char quote_mark) {
+        std::string value;
+        for (++at_; peek() != quote_mark;) {
+            if (at_ == text_.size() || peek() == '\n') return error("unterminated quoted string");
+            if (!accept("\\")) {
+                value += text_[at_++];
+            } else if (std::string problem = escape(quote_mark, value); !problem.empty()) {
+                return error(std::move(problem));
+            }
+        }
+        ++at_;
+        if (!is_utf8(taken())) return error("invalid UTF-8 rune");
+        return token(Kind::kString, std::move(value));
+    }
+
+    /// "U+002E '.'"
+    [[nodiscard]] std::string shown_code() const {
+        std::string_view rest = text_.substr(at_);
+        const char32_t code = std::min<char32_t>(take_character(rest).code, 0x10ffff);
+        return "U+" + upper_ascii(hex(code, code > 0xffff ? 6 : 4)) + ' ' + shown_character();
+    }
+
+    /// Reads one of Go's escapes, after its backslash. Returns what is wrong with it, if anything.
+    std::string escape(char quote_mark, std::string& to) {
+        constexpr std::string_view kLetters = "abfnrtv\\";
+        if (at_ == text_.size()) return "escape sequence not terminated";
+        const char letter = peek();
+        if (letter == quote_mark || kLetters.contains(letter)) {
+            to += letter == quote_mark ? letter : "\a\b\f\n\r\t\v\\"[kLetters.find(letter)];
+            ++at_;
+            return "";
+        }
+        const bool is_octal = letter >= '0' && letter <= '7';
+        if (!is_octal && !accept_one_of("xuU")) return "unknown escape sequence " + shown_code();
+        const int base = is_octal ? 8 : 16;
+        const int digit_count = is_octal ? 3 : letter == 'x' ? 2 : letter == 'u' ? 4 : 8;
+        char32_t code = 0;
+        for (int left = digit_count; left > 0; --left) {
+            if (at_ == text_.size()) return "escape sequence not terminated";
+            const int digit = hex_value(peek());
+            if (digit < 0 || digit >= base)
+                return "illegal character " + shown_code() + " in escape sequence";
+            code = code * static_cast<char32_t>(base) + static_cast<char32_t>(digit);
+            ++at_;
+        }
+        const bool is_byte = is_octal || letter == 'x';
+        if (is_byte ? code > 0xff : !is_character(code))
+            return "escape sequence is an invalid Unicode code point";
+        if (is_byte) to += static_cast<char>(code);
+        if (!is_byte) append_utf8(to, code);
+        return "";
+    }
+
+    Token symbol_in_braces() {
+        if (accept("=~") || accept("!~") || accept("!=") || accept_one_of("=,"))
+            return token(Kind::kSymbol);
+        if (accept("}")) {
+            is_in_braces_ = false;
+            return token(Kind::kSymbol);
+        }
+        if (accept("!"))
+            return error("unexpected character after '!' inside braces: " + shown_character());
+        if (peek() == '{') return error("unexpected left brace '{'");
+        return error("unexpected character inside braces: " + shown_character());
+    }
+
+    Token symbol() {
+        if (accept("=~")) return error("unexpected character after '=': '~'");
+        for (const std::string_view pair : {"==", "!=", "<=", ">=", "</", ">/"}) {
+            if (accept(pair)) return token(Kind::kSymbol);
+        }
+        if (accept("!")) return error("unexpected character after '!': " + shown_character());
+        const char c = peek();
+        if (!accept_one_of("+-*/%^=<>,@:(){[]"))
+            return error("unexpected character: " + shown_character());
+        if (c == '(') ++open_parentheses_;
+        if (c == ')' && --open_parentheses_ < 0) return error("unexpected right parenthesis ')'");
+        if (c == '{') is_in_braces_ = true;
+        if (c == '[' && is_in_brackets_) return error("unexpected left bracket '['");
+        if (c == ']' && !is_in_brackets_) return error("unexpected right bracket ']'");
+        if (c == '[' || c == ']') is_in_brackets_ = c == '[';
+        return token(Kind::kSymbol);
+    }
+
+    const std::string_view text_;
+    std::size_t start_ = 0;
+    std::size_t at_ = 0;
+    int open_parentheses_ = 0;
+    bool is_in_braces_ = false;
+    bool is_in_brackets_ = false;
+};
+
+}  // namespace
+
+std::vector<Token> tokenize(std::string_view text) {
+    Lexer lexer(text);
+    std::vector<Token> tokens;
+    do {
+        tokens.push_back(lexer.next());
+    } while (tokens.back().kind != Kind::kEnd && tokens.back().kind != Kind::kError);
+    return tokens;
+}
+
+}  // namespace dlog::promql

@@ -1,0 +1,51 @@
+/// The samples from some time on, in memory, by series.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "promql/sample_table.h"
+#include "promql/storage.h"
+
+namespace dlog::promql {
+
+/// Has all samples that it was given whose time is `first_ms` or later, and no others.
+class RecentSamples {
+  public:
+    explicit RecentSamples(std::int64_t first_ms = 0) : first_ms_(first_ms) {}
+
+    [[nodiscard]] std::int64_t first_ms() const { return first_ms_; }
+    [[nodiscard]] std::size_t bytes() const { return bytes_; }
+
+    /// Rows may come in any order, and more than once.
+    void add(const SampleRow& row);
+    /// Moves `first_ms` forward, and frees the series that have no later sample.
+    void forget_before(std::int64_t ms);
+
+    using TakePoints = std::function<Result<void>(const Labels&, std::span<const Point>)>;
+    /// Calls `take` for the series that have samples in the selection. It calls it several times
+    /// for a series whose rows write the same labels in different ways.
+    [[nodiscard]] Result<void> select(const Selection& selection, const api::Source& source,
+                                      const TakePoints& take);
+
+  private:
+    struct Entry {
+        Labels labels;
+        std::vector<Point> points = {};
+        bool is_sorted = true;
+    };
+
+    std::int64_t first_ms_;
+    std::size_t bytes_ = 0;
+    std::unordered_map<std::string, Entry> series_;  ///< by `SampleRow::write_key`
+    std::map<std::string, std::vector<Entry*>, std::less<>> by_name_;
+    std::string key_;
+};
+
+}  // namespace dlog::promql

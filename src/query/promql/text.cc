@@ -1,0 +1,132 @@
+#include "promql/text.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+
+#include "base/ascii.h"
+#include "base/assert.h"
+#include "base/hex.h"
+#include "base/utf8.h"
+
+namespace dlog::promql {
+namespace {
+
+struct Unit {
+    std::string_view name;
+    std::int64_t ms;
+};
+
+constexpr std::int64_t kDayMs = 86'400'000;
+constexpr Unit kUnits[] = {{"y", 365 * kDayMs}, {"w", 7 * kDayMs}, {"d", kDayMs}, {"h", 3'600'000},
+                           {"m", 60'000},       {"s", 1'000},      {"ms", 1}};
+
+std::string_view take_front(std::string_view& text, std::size_t size) {
+    const std::string_view front = text.substr(0, size);
+    text.remove_prefix(front.size());
+    return front;
+}
+
+/// The fewest digits that read back as the value.
+std::string digits_of(double value, std::chars_format format) {
+    if (std::isnan(value)) return "NaN";
+    if (std::isinf(value)) return value > 0 ? "+Inf" : "-Inf";
+    char text[352];  // the least double has 324 digits after the point
+    const auto written = std::to_chars(text, text + sizeof text, value, format);
+    DLOG_ASSERT(written.ec == std::errc());
+    return {text, written.ptr};
+}
+
+std::string plain_between(double value, double least, double end) {
+    const double size = std::fabs(value);
+    if (size == 0 || (size >= least && size < end)) return plain_text(value);
+    return digits_of(value, std::chars_format::scientific);
+}
+
+}  // namespace
+
+std::expected<std::int64_t, std::string> parse_duration(std::string_view text) {
+    if (text == "0") return 0;
+    if (text.empty()) return std::unexpected("empty duration string");
+    constexpr std::string_view kDigits = "0123456789";
+    const auto invalid = [&] {
+        return std::unexpected("not a valid duration string: " + quote(text));
+    };
+    std::int64_t sum = 0;
+    const Unit* next_unit = kUnits;
+    for (std::string_view rest = text; !rest.empty();) {
+        const std::string_view digits = take_front(rest, rest.find_first_not_of(kDigits));
+        const std::string_view name = take_front(rest, rest.find_first_of(kDigits));
+        std::int64_t count = 0;
+        if (std::from_chars(digits.begin(), digits.end(), count).ec != std::errc() || name.empty())
+            return invalid();
+        const Unit* unit = std::ranges::find(kUnits, name, &Unit::name);
+        if (unit == std::end(kUnits))
+            return std::unexpected("unknown unit " + quote(name) + " in duration " + quote(text));
+        if (unit < next_unit) return invalid();
+        next_unit = unit + 1;
+        if (count > (kDurationMsMax - sum) / unit->ms)
+            return std::unexpected("duration out of range");
+        sum += count * unit->ms;
+    }
+    return sum;
+}
+
+std::optional<double> parse_value(std::string_view text) {
+    if (equal_ignoring_case(text, "nan")) return std::nan("");
+    if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
+    double value = 0;
+    const auto read = std::from_chars(text.begin(), text.end(), value);
+    if (read.ec != std::errc() || read.ptr != text.end() || std::isnan(value)) return std::nullopt;
+    return value;
+}
+
+std::string value_text(double value) {
+    return plain_between(value, 1e-6, 1e21);
+}
+
+std::string short_text(double value) {
+    return plain_between(value, 1e-4, 1e6);
+}
+
+std::string plain_text(double value) {
+    if (!std::isfinite(value) || std::fabs(value) < 1e16)
+        return digits_of(value, std::chars_format::fixed);
+    // C++ writes all digits of a large number, Go the fewest and then zeros.
+    std::string text = digits_of(value, std::chars_format::scientific);
+    std::erase(text, '.');
+    const std::size_t e = text.find('e');
+    std::size_t exponent = 0;
+    std::from_chars(text.data() + e + 2, text.data() + text.size(), exponent);
+    text.resize(e);
+    text.resize(exponent + (value < 0 ? 2 : 1), '0');
+    return text;
+}
+
+std::string quote(std::string_view text) {
+    constexpr std::string_view kEscaped = "\a\b\f\n\r\t\v\\\"";
+    constexpr std::string_view kLetters = "abfnrtv\\\"";
+    std::string all = "\"";
+    while (!text.empty()) {
+        const Character character = take_character(text);
+        if (const std::size_t at = kEscaped.find(character.bytes); at != std::string_view::npos) {
+            all.append(1, '\\').append(1, kLetters[at]);
+        } else if (character.code < 0x20 || character.code == 0x7f ||
+                   character.code == kNoCharacter) {
+            for (const char c : character.bytes)
+                all += "\\x" + hex(static_cast<std::uint8_t>(c), 2);
+        } else {
+            all += character.bytes;
+        }
+    }
+    return all + '"';
+}
+
+std::string position_text(std::string_view text, std::size_t position) {
+    const std::string_view before = text.substr(0, position);
+    const std::size_t line_start = before.rfind('\n') + 1;  // 0 if there is none
+    return std::to_string(std::ranges::count(before, '\n') + 1) + ':' +
+           std::to_string(before.size() - line_start + 1);
+}
+
+}  // namespace dlog::promql

@@ -1,0 +1,87 @@
+/// Evaluates each group of rules at its interval.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "alerting/rule_file.h"
+#include "alerting/rule_set.h"
+#include "alerts/sender.h"
+#include "alerts/settings.h"
+#include "base/time.h"
+#include "node/metric_sums.h"
+#include "otlp/store.h"
+#include "port/ports.h"
+#include "port/stop_signal.h"
+#include "port/sync.h"
+#include "port/task.h"
+#include "sql/service.h"
+
+namespace dlog::alerts {
+
+/// Belongs to core 0. All that it is given outlives it.
+class Evaluator {
+  public:
+    Evaluator(const port::Ports& ports, sql::Service& sql, otlp::Store& store,
+              const Settings& settings);
+
+    /// Restores the alerts from their series if it does not know them, and evaluates until `halt`.
+    void run();
+    /// Cancels the queries that are under way.
+    void interrupt();
+    [[nodiscard]] port::Task<void> halt();
+    /// Halts, and gives up the messages that wait.
+    [[nodiscard]] port::Task<void> stop();
+
+    // Only while it is halted.
+
+    /// Takes other rules. Those that stay keep their alerts; the alerts of the rest are resolved.
+    [[nodiscard]] port::Task<void> replace(std::vector<alerting::GroupPtr> groups);
+    /// Another node evaluates from now on, so what is known here gets out of date.
+    void forget();
+
+    [[nodiscard]] bool is_running() const { return halted_ != nullptr; }
+    [[nodiscard]] bool knows_alerts() const { return knows_alerts_; }
+    [[nodiscard]] const alerting::RuleSet& rules() const { return rules_; }
+    void measure(node::MetricSums& sums) const;
+
+  private:
+    using Signal = std::shared_ptr<port::StopSignal>;
+    struct Output;
+
+    [[nodiscard]] port::Task<void> begin(Signal halted);
+    [[nodiscard]] port::Task<alerting::Result<void>> restore(Signal halted);
+    [[nodiscard]] port::Task<void> run_group(std::size_t group, Signal halted);
+    [[nodiscard]] port::Task<void> evaluate(alerting::GroupState::Entry* entry, Timestamp now,
+                                            Signal halted);
+    [[nodiscard]] port::Task<alerting::Result<alerting::Vector>> query(std::string text,
+                                                                       Timestamp time,
+                                                                       Signal halted);
+    /// May be called on any thread.
+    [[nodiscard]] Output output_of(const alerting::Rule& rule,
+                                   const alerting::Effects& effects) const;
+    [[nodiscard]] port::Task<void> emit(Output output);
+
+    const port::Ports& ports_;
+    sql::Service& sql_;
+    otlp::Store& store_;
+    const Settings& settings_;
+    std::list<Sender> senders_;
+    alerting::RuleSet rules_;
+    bool knows_alerts_ = false;
+    /// Null while it is halted.
+    Signal halted_;
+    port::Gate work_;
+    std::uint64_t evaluations_ = 0;
+    std::uint64_t failures_ = 0;
+    std::uint64_t missed_ = 0;
+    std::uint64_t write_failures_ = 0;
+    bool has_write_failed_ = false;
+};
+
+}  // namespace dlog::alerts

@@ -1,0 +1,41 @@
+#include "alerts/receiver.h"
+
+#include <doctest/doctest.h>
+
+#include <string>
+
+namespace dlog::alerts {
+namespace {
+
+using Kind = Receiver::Kind;
+
+TEST_CASE("the user of a URL goes into a header, and not into the receiver's name") {
+    const auto hook = parse_receiver(Kind::kWebhook, "http://Aladdin:open%20sesame@h:81?to=a@b#c");
+    REQUIRE(hook);
+    CHECK(hook->name() == "http://h:81");
+    const std::string head = request_head(*hook, 7);
+    CHECK(head.starts_with("POST /?to=a@b HTTP/1.1\r\nHost: h:81\r\n"));
+    // The example of RFC 7617 §2.
+    CHECK(head.ends_with("Length: 7\r\nAuthorization: Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==\r\n\r\n"));
+    CHECK(request_head(*parse_receiver(Kind::kWebhook, "http://h"), 0).contains("Host: h\r\n"));
+}
+
+TEST_CASE("Alertmanager's path is added to its URL once") {
+    for (const char* url : {"http://h/am", "http://h/am/", "http://h/am/api/v2/alerts"}) {
+        CHECK(parse_receiver(Kind::kAlertmanager, url)->url.path == "/am/api/v2/alerts");
+    }
+    CHECK(parse_receiver(Kind::kAlertmanager, "http://[::1]:9093")->url.path == "/api/v2/alerts");
+}
+
+TEST_CASE("a wrong URL is refused without repeating it") {
+    for (const char* url :
+         {"u:secret@h", "ftp://u:secret@h", "http://u:secret@", "http://u:secret/x@h",
+          "http://u:secret%@h", "http://h/secret\r\nX: y", "http://h:99999/secret"}) {
+        const auto receiver = parse_receiver(Kind::kWebhook, url);
+        REQUIRE_MESSAGE(!receiver, std::string(url));
+        CHECK_FALSE(receiver.error().contains("secret"));
+    }
+}
+
+}  // namespace
+}  // namespace dlog::alerts

@@ -1,0 +1,46 @@
+/// Delivers messages to one receiver.
+#pragma once
+
+#include <expected>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "alerting/messages.h"
+#include "alerting/outbox.h"
+#include "alerts/receiver.h"
+#include "port/ports.h"
+#include "port/stop_signal.h"
+#include "port/sync.h"
+#include "port/task.h"
+
+namespace dlog::alerts {
+
+/// Belongs to one core. It has a coroutine only while messages wait.
+class Sender {
+  public:
+    Sender(const port::Ports& ports, Receiver receiver)
+        : ports_(ports), receiver_(std::move(receiver)) {}
+
+    /// Returns at once.
+    void send(const std::vector<alerting::Message>& messages);
+    /// Messages that still wait are lost.
+    [[nodiscard]] port::Task<void> stop();
+
+    [[nodiscard]] Receiver::Kind kind() const { return receiver_.kind; }
+    [[nodiscard]] const alerting::Outbox& outbox() const { return outbox_; }
+
+  private:
+    [[nodiscard]] port::Task<void> deliver();
+    void note(const std::expected<int, std::string>& status);
+
+    const port::Ports& ports_;
+    const Receiver receiver_;
+    alerting::Outbox outbox_;
+    /// Why the last attempt failed; empty if it did not. Only a change is logged.
+    std::string failure_;
+    port::StopSignal stopping_;
+    port::Gate delivering_;
+};
+
+}  // namespace dlog::alerts

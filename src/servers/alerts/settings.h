@@ -1,0 +1,19 @@
+/// The settings that begin with `alerts.`.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "alerting/rule_state.h"
+#include "alerts/receiver.h"
+
+namespace dlog::alerts {
+
+struct Settings {
+    /// Paths, or `alerting::kBuiltinFile`.
+    std::vector<std::string> files;
+    std::vector<Receiver> receivers;
+    alerting::Externals externals;
+};
+
+}  // namespace dlog::alerts

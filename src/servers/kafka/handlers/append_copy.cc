@@ -1,0 +1,191 @@
+/// AppendCopy: appends batches of another log to a topic with `mirror.source`, at the offsets that
+/// they have there.
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "kafka/handlers/handlers.h"
+#include "kafka/handlers/owners.h"
+#include "kafka/handlers/respond.h"
+#include "kafka/live_topics.h"
+#include "kafka/topic_traffic.h"
+#include "metadata/copies.h"
+#include "node/errors.h"
+#include "port/clock.h"
+#include "protocol/messages/append_copy.h"
+#include "record/copy.h"
+
+namespace dlog::kafka {
+
+namespace {
+
+using access::Operation;
+using protocol::AppendCopyRequest;
+using protocol::AppendCopyResponse;
+using protocol::ErrorCode;
+
+/// The bytes of records that are checked in one turn of the core's loop.
+constexpr std::size_t kTurnBytes = 512 << 10;
+constexpr Duration kWaitMost = seconds(60);
+
+struct Part {
+    using Answer = AppendCopyResponse::CopyPartitionResponse;
+
+    TopicId topic_id;
+    CoreId owner;
+    const AppendCopyRequest::CopyPartition* asked = nullptr;
+    Answer* answer = nullptr;
+    /// Set between the append and its commit, on the owner's core.
+    partition::PartitionPtr log = {};
+    partition::Admitted admitted = {};
+};
+
+void refuse(Part& part, ErrorCode code, std::string_view message) {
+    part.answer->error_code = code;
+    part.answer->error_message = std::string(message);
+    part.answer->is_appended = false;
+}
+
+void refuse(Part& part, partition::Error error) {
+    if (error == partition::Error::kReadOnly) {
+        return refuse(part, ErrorCode::kPolicyViolation, "The topic is no copy of this source.");
+    }
+    refuse(part, node::error_code_of(error), partition::error_name(error));
+}
+
+/// A copy may hold markers of transactions, and records that the topic's own rules would refuse. So
+/// it takes more than the right to write.
+ErrorCode check_access(const Request& request, const node::TopicView& topic,
+                       const AppendCopyRequest::CopyPartition& asked) {
+    const auto may_do = [&](Operation operation) {
+        return may(request, operation, access::ResourceType::kTopic, topic.topic->name);
+    };
+    const bool is_allowed = may_do(Operation::kWrite) &&
+                            (asked.start <= 0 || may_do(Operation::kDelete)) &&
+                            (!is_live(topic) || is_super(request));
+    if (!is_allowed) return ErrorCode::kTopicAuthorizationFailed;
+    return topic.is_internal ? ErrorCode::kInvalidTopicException : ErrorCode::kNone;
+}
+
+port::Task<record::Result<record::BatchRun>> read_batches(
+    node::Core* owner, Buffer* frame, const AppendCopyRequest::CopyPartition* asked) {
+    if (asked->start > asked->to) co_return unexpected(record::Error::kBadOffsets);
+    Buffer bytes = asked->records.size() > 0 ? frame->slice_of(asked->records.view()) : Buffer();
+    DLOG_CO_TRY_ASSIGN(
+        record::BatchRun run,
+        record::split_copy(std::move(bytes), Offset(asked->from), Offset(asked->to)));
+    std::size_t turn_bytes = 0;
+    for (const record::RunBatch& batch : run) {
+        DLOG_CO_TRY_ASSIGN(const std::size_t size_bytes,
+                           record::validate_for_copy(batch.bytes.view(), owner->scratch));
+        turn_bytes += std::max(size_bytes, batch.bytes.size());
+        if (turn_bytes < kTurnBytes) continue;
+        turn_bytes = 0;
+        co_await port::yield(owner->ports.spawn);
+    }
+    co_return run;
+}
+
+void count(node::Core& owner, TopicId topic, const record::BatchRun& run) {
+    std::uint64_t records = 0;
+    std::uint64_t bytes = 0;
+    for (const record::RunBatch& batch : run) {
+        records += static_cast<std::uint64_t>(batch.header.record_count);
+        bytes += batch.bytes.size();
+    }
+    owner.part<TopicTraffic>().add(topic, {.records_in = records, .bytes_in = bytes});
+}
+
+/// On the partition's core. It does not wait for the commit.
+port::Task<void> append(node::Core* owner, Part* part, Buffer* frame) {
+    const bool only_asks = part->asked->from < 0;
+    record::Result<record::BatchRun> run;
+    if (!only_asks) run = co_await read_batches(owner, frame, part->asked);
+    if (!run) {
+        co_return refuse(*part, node::error_code_of(run.error()), record::error_text(run.error()));
+    }
+    // From here on nothing waits, so the end that is compared is the end that is appended to.
+    const auto log = owner->shard.find(part->topic_id, PartitionId(part->asked->partition_index));
+    const node::TopicView* const topic =
+        owner->view == nullptr ? nullptr : owner->view->find(part->topic_id);
+    if (log == nullptr || topic == nullptr) {
+        part->answer->error_code = owner->missing_error(part->topic_id);
+        co_return;
+    }
+    const bool is_due = !only_asks && log->log_end_offset() == Offset(part->asked->from);
+    if (!is_due) run->clear();
+    if (log->leadership().accepts_appends && !run->empty() &&
+        std::cmp_less(log->live_replicas(), topic->config.min_insync_replicas)) {
+        co_return refuse(*part, ErrorCode::kNotEnoughReplicas, "Too few replicas are alive.");
+    }
+    const auto admitted = log->append_copy(*run);
+    if (!admitted) co_return refuse(*part, admitted.error());
+    count(*owner, part->topic_id, *run);
+    part->answer->is_appended = is_due;
+    part->log = log;
+    part->admitted = *admitted;
+}
+
+port::Task<partition::Result<void>> settle(partition::Partition* log, const Part* part,
+                                           Instant deadline) {
+    DLOG_CO_TRY(co_await log->committed(part->admitted, deadline));
+    // Without a lease this node may have lost the partition to a leader whose log is longer.
+    if (!log->may_serve_reads()) co_return unexpected(partition::Error::kNotLeader);
+    const Offset wanted(part->asked->start);
+    if (!part->answer->is_appended || wanted <= log->log_start_offset()) co_return {};
+    DLOG_CO_TRY_ASSIGN(const Offset start, co_await log->delete_records(wanted));
+    co_return co_await log->start_committed(start, deadline);
+}
+
+/// On the partition's core.
+port::Task<void> await_commit(Part* part, Instant deadline) {
+    const partition::PartitionPtr log = std::move(part->log);
+    if (log == nullptr) co_return;
+    const auto settled = co_await settle(log.get(), part, deadline);
+    if (!settled) co_return refuse(*part, settled.error());
+    part->answer->start = log->log_start_offset().value;
+    part->answer->end = part->admitted.next_offset.value;
+}
+
+}  // namespace
+
+port::Task<Response> handle_append_copy(Request request) {
+    node::Core& core = *request.core;
+    const auto body = decode_request<AppendCopyRequest>(request);
+    if (!body) co_return undecodable(request, body.error());
+    // A mirror sends many of these a second, so the audit gets only those that the rules forbid.
+    note_dry_run(request, true);
+    AppendCopyResponse response;
+    NamedPartitions named;
+    // `resolve_partitions` finds each topic once, in the order of the request.
+    std::size_t found_count = 0;
+    const auto find = [&](std::string_view name) {
+        ++found_count;
+        return find_topic(request, *core.view, name);
+    };
+    const auto check = [&](const node::TopicView& topic, const auto& asked) {
+        const ErrorCode error = check_access(request, topic, asked);
+        if (error != ErrorCode::kNone) return error;
+        const std::string_view source = metadata::mirror_source_of(topic.topic->configs);
+        if (source.empty() || source != body->topics[found_count - 1].source) {
+            return ErrorCode::kPolicyViolation;
+        }
+        return named.take(topic, asked.partition_index);
+    };
+    std::vector<Part> parts = resolve_partitions<Part>(*body, response, find, check);
+    const Instant deadline =
+        core.ports.clock.now() + std::min(milliseconds(std::max(0, body->timeout_ms)), kWaitMost);
+    // All partitions append before any waits, so that they share their syncs.
+    co_await visit_owners(&core, &parts, [&request](node::Core* owner, Part* part) {
+        return append(owner, part, &request.frame.bytes);
+    });
+    co_await visit_owners(&core, &parts, [deadline](node::Core* /*owner*/, Part* part) {
+        return await_commit(part, deadline);
+    });
+    co_return respond(request, response);
+}
+
+}  // namespace dlog::kafka

@@ -1,0 +1,104 @@
+/// AppendLeaves: gives the copy of a verified partition the leaves of records that its source had
+/// deleted.
+#include "protocol/messages/append_leaves.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/result.h"
+#include "kafka/handlers/copy_handlers.h"
+#include "kafka/handlers/respond.h"
+#include "kafka/partition_leaders.h"
+#include "kafka/permission.h"
+#include "ledger/ledgers.h"
+#include "metadata/copies.h"
+#include "node/core.h"
+#include "node/on.h"
+#include "port/clock.h"
+
+namespace dlog::kafka {
+
+namespace {
+
+using protocol::AppendLeavesRequest;
+using protocol::AppendLeavesResponse;
+using protocol::ErrorCode;
+
+constexpr Duration kPatienceMost = seconds(60);
+
+AppendLeavesResponse refusal(ErrorCode code, std::string message) {
+    AppendLeavesResponse response;
+    response.error_code = code;
+    if (!message.empty()) response.error_message = std::move(message);
+    return response;
+}
+
+/// It takes the rights that AppendCopy takes.
+ErrorCode check(const Request& request, const NamedTopic& named, const AppendLeavesRequest& asked) {
+    if (const ErrorCode code = named.error_of(asked.partition); code != ErrorCode::kNone)
+        return code;
+    if (!may(request, access::Operation::kAlter, access::ResourceType::kTopic, asked.topic)) {
+        return ErrorCode::kTopicAuthorizationFailed;
+    }
+    if (named.topic->is_internal) return ErrorCode::kInvalidTopicException;
+    const std::string_view source = metadata::mirror_source_of(named.topic->topic->configs);
+    return source.empty() || source != asked.source ? ErrorCode::kPolicyViolation
+                                                    : ErrorCode::kNone;
+}
+
+/// On the partition's core. The response views `head`.
+port::Task<AppendLeavesResponse> append(node::Core& owner, TopicId topic,
+                                        const AppendLeavesRequest* asked, proof::TreeHead* head) {
+    const PartitionId partition(asked->partition);
+    const Instant deadline = owner.ports.clock.now() +
+                             std::min(milliseconds(std::max(asked->timeout_ms, 0)), kPatienceMost);
+    const auto log = co_await find_latest(owner, topic, partition);
+    if (!log) co_return refusal(log.error(), "");
+    const ledger::LedgerPtr ledger = owner.part<ledger::Ledgers>().find(topic, partition);
+    if (ledger == nullptr) co_return refusal(ErrorCode::kNotLeaderOrFollower, "");
+    if (asked->leaves.size() > leaves::DeletedLeaves::kBytesMost) {
+        co_return refusal(ErrorCode::kMessageTooLarge, "The leaves have more than 4 MiB.");
+    }
+    auto offered = leaves::DeletedLeaves::parse(Buffer::copy_of(asked->leaves));
+    if (!offered) {
+        co_return refusal(ErrorCode::kInvalidRequest,
+                          "The leaves are damaged: " + offered.error() + ".");
+    }
+    ledger->offer(*std::move(offered));
+    const Offset end = (*log)->high_watermark();
+    auto done = co_await ledger->reach_or_await(end, deadline);
+    *head = ledger->head();
+    if (done && asked->waits_for_replicas && std::cmp_greater_equal(head->size, end.value)) {
+        done = co_await ledger->keep_on_most(*head, deadline);
+    }
+    if (!done) co_return refusal(ErrorCode::kRequestTimedOut, done.error());
+    AppendLeavesResponse response;
+    response.end = end.value;
+    response.size = static_cast<std::int64_t>(head->size);
+    response.root = ByteView(head->root);
+    co_return response;
+}
+
+}  // namespace
+
+port::Task<Response> handle_append_leaves(Request request) {
+    node::Core& core = *request.core;
+    const auto body = decode_request<AppendLeavesRequest>(request);
+    if (!body) co_return undecodable(request, body.error());
+    const NamedTopic named = find_topic(request, *core.view, body->topic);
+    AppendLeavesResponse response = refusal(check(request, named, *body), "");
+    if (response.error_code != ErrorCode::kNone) co_return respond(request, response);
+    if (!named.topic->config.verification) {
+        response = refusal(ErrorCode::kInvalidRequest, "The topic is not verified.");
+        co_return respond(request, response);
+    }
+    const TopicId topic = named.topic->topic->id;
+    proof::TreeHead head;
+    response =
+        co_await node::on(&core, &core.other(named.topic->owner(body->partition)),
+                          [&](node::Core& there) { return append(there, topic, &*body, &head); });
+    co_return respond(request, response);
+}
+
+}  // namespace dlog::kafka

@@ -1,0 +1,14 @@
+/// The handlers of the APIs that move secrets and leaves to backups and to other clusters.
+#pragma once
+
+#include "kafka/request.h"
+#include "port/task.h"
+
+namespace dlog::kafka {
+
+port::Task<Response> handle_export_secrets(Request request);
+port::Task<Response> handle_import_secrets(Request request);
+port::Task<Response> handle_copy_keyring(Request request);
+port::Task<Response> handle_append_leaves(Request request);
+
+}  // namespace dlog::kafka

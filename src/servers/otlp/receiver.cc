@@ -1,0 +1,209 @@
+#include "otlp/receiver.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "base/log.h"
+#include "base/result.h"
+#include "guard/core_guard.h"
+#include "port/clock.h"
+#include "port/entropy.h"
+#include "port/spawn.h"
+
+namespace dlog::otlp {
+
+using telemetry::Table;
+
+namespace {
+
+/// The node's log has at most one line about dropped items of each signal in this time.
+constexpr Duration kSilence = seconds(60);
+/// Metadata is written again after this time, since its topic may have been deleted.
+constexpr Duration kDescribedFor = seconds(3'600);
+constexpr std::size_t kDescribedMax = 20'000;
+/// An item is judged a while before the topic judges its batch.
+constexpr Duration kJudgedBefore = seconds(30);
+/// The year 2200. Later times would not fit into nanoseconds for long.
+constexpr std::int64_t kLatestMs = 7'258'118'400'000;
+
+bool is_temporary(const client::Error& error) {
+    return error.is_retriable() || error.kind == client::ErrorKind::kClosed;
+}
+
+std::size_t hash_of(const telemetry::MetricInfo& info) {
+    return std::hash<std::string>()(info.type + '\n' + info.unit + '\n' + info.help);
+}
+
+}  // namespace
+
+Receiver::Receiver(node::Core& core, Store& store, Counts& counts, const Config& config)
+    : core_(core),
+      store_(store),
+      counts_(counts),
+      config_(config),
+      // The pool has a thread for each core. One user has an eighth of this, so half of them.
+      decoders_(std::size_t{8} * std::max(core.ports.spawn.core_count() / 2, 1U)) {}
+
+web::Route Receiver::route(std::string path, Entry entry) {
+    return {.method = "POST",
+            .path = std::move(path),
+            .body_bytes_max = kBodyBytesMax,
+            .answer = [this, entry](http::Request request, access::Caller caller) {
+                return answer(entry, std::move(request), std::move(caller));
+            }};
+}
+
+std::vector<web::Route> Receiver::http_routes() {
+    return {route("/v1/traces", {Protocol::kOtlpHttp, Table::kTraces}),
+            route("/v1/metrics", {Protocol::kOtlpHttp, Table::kMetrics}),
+            route("/v1/logs", {Protocol::kOtlpHttp, Table::kLogs}),
+            route("/api/v1/write", {Protocol::kRemoteWrite, Table::kMetrics})};
+}
+
+std::vector<web::Route> Receiver::grpc_routes() {
+    const std::string package = "/opentelemetry.proto.collector.";
+    return {
+        route(package + "trace.v1.TraceService/Export", {Protocol::kOtlpGrpc, Table::kTraces}),
+        route(package + "metrics.v1.MetricsService/Export", {Protocol::kOtlpGrpc, Table::kMetrics}),
+        route(package + "logs.v1.LogsService/Export", {Protocol::kOtlpGrpc, Table::kLogs})};
+}
+
+std::unexpected<http::Response> Receiver::refuse(Refused reason, http::Response refusal) {
+    counts_.add(reason);
+    return unexpected(std::move(refusal));
+}
+
+port::Task<http::Response> Receiver::answer(Entry entry, http::Request request,
+                                            access::Caller caller) {
+    auto read = read_request(entry, request);
+    if (!read) co_return refuse(Refused::kBroken, std::move(read).error()).error();
+    auto outcome = co_await take(&*read, &caller, request.gone.get());
+    if (outcome) co_return answer_of(*read, *outcome);
+    if (entry.protocol != Protocol::kOtlpHttp) co_return std::move(outcome).error();
+    co_return as_status(read->format, std::move(outcome).error());
+}
+
+port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
+    const telemetry::Request* request, const access::Caller* caller, const port::StopSignal* gone) {
+    const port::Gate::Hold work = core_.work.enter();
+    const std::string topic(topic_of(request->signal));
+    if (!store_.may_write(*caller, request->signal)) {
+        core_.part<guard::CoreGuard>().audit.note({.event = "refusal",
+                                                   .caller = caller,
+                                                   .client_id = "dlog-http",
+                                                   .action = "Telemetry",
+                                                   .resources = "topic:" + topic,
+                                                   .outcome = "write is not allowed"});
+        co_return refuse(
+            Refused::kForbidden,
+            http::say(403, caller->principal.text() + " may not write to " + topic + '.'));
+    }
+    const Instant deadline = core_.ports.clock.now() + kQueueMost;
+    const auto turn = co_await requests_.take(1, caller->principal.name);
+    guard::MemoryBudget::Hold decoder = co_await decoders_.take(1, caller->principal.name);
+    // The request before has resumed this one, and a long queue must not grow the stack.
+    co_await port::yield(core_.ports.spawn);
+    if (core_.stopping.is_raised() || gone->is_raised() || core_.ports.clock.now() > deadline) {
+        co_return refuse(Refused::kUnavailable,
+                         http::come_later(503, "The node has too many requests.", seconds(1)));
+    }
+    if (const Duration wait = store_.throttle_of(*caller); wait.ns > 0) {
+        co_return refuse(Refused::kThrottled,
+                         http::come_later(429, "The quota producer_byte_rate is used up.", wait));
+    }
+    auto outcome = co_await decode(request);
+    decoder = {};
+    if (!outcome) {
+        auto& [is_too_large, sentence] = outcome.error();
+        co_return refuse(is_too_large ? Refused::kTooLarge : Refused::kBroken,
+                         http::say(is_too_large ? 413 : 400, std::move(sentence)));
+    }
+    // No user may write pending spans, but the user's quota counts for them.
+    access::Caller writer = *caller;
+    writer.is_owner |= outcome->table == Table::kPending;
+    const auto written =
+        co_await store_.write(std::move(writer), outcome->table, std::move(outcome->batches));
+    if (!written) {
+        const std::string sentence =
+            "Writing to " + topic + " failed: " + written.error().text() + '.';
+        if (!is_temporary(written.error()))
+            co_return refuse(Refused::kBroken, http::say(400, sentence));
+        co_return refuse(Refused::kUnavailable, http::come_later(503, sentence, seconds(1)));
+    }
+    co_await write_metadata(*caller, std::move(outcome->metadata));
+    counts_.add(request->signal, *outcome);
+    note_drops(request->signal, *caller, *outcome);
+    co_return *std::move(outcome);
+}
+
+telemetry::Rules Receiver::rules_for(Table signal) {
+    const metadata::TopicConfig defaults;
+    const node::TopicView* const topic = core_.view->find(topic_of(signal));
+    const metadata::TopicConfig& config = topic == nullptr ? defaults : topic->config;
+    const std::int64_t retention_ms =
+        topic == nullptr ? retention_of(signal).ms() : topic->log_config.retention_ms;
+    const Timestamp now = core_.ports.clock.wall_now();
+    const std::int64_t age_ms = std::min(
+        retention_ms < 0 ? INT64_MAX : retention_ms,
+        std::max<std::int64_t>(config.message_timestamp_before_max_ms - kJudgedBefore.ms(), 0));
+    const std::int64_t lead_ms =
+        std::min(config.message_timestamp_after_max_ms, kLatestMs - now.ms);
+    // A time of zero means that the sender has set none.
+    telemetry::Rules rules{.now = now,
+                           .earliest = {std::max<std::int64_t>(now.ms - age_ms, 1)},
+                           .latest = {now.ms + lead_ms}};
+    if (config_.sampling.keep_percent < 100) rules.slow_span = config_.sampling.slow_span;
+    if (signal != Table::kMetrics) return rules;
+    if (!series_) series_.emplace(config_.series, core_.ports.entropy.next());
+    rules.series = &*series_;
+    return rules;
+}
+
+port::Task<std::expected<telemetry::Outcome, telemetry::Refusal>> Receiver::decode(
+    const telemetry::Request* request) {
+    guard::MemoryBudget::Hold series_turn;
+    if (request->signal == Table::kMetrics) series_turn = co_await series_turn_.take(1);
+    const telemetry::Rules rules = rules_for(request->signal);
+    std::expected<telemetry::Outcome, telemetry::Refusal> outcome;
+    co_await core_.ports.spawn.offload([&] { outcome = telemetry::decode(*request, rules); });
+    if (rules.series != nullptr) counts_.series = rules.series->series_count();
+    co_return outcome;
+}
+
+port::Task<void> Receiver::write_metadata(access::Caller caller,
+                                          std::vector<telemetry::MetricInfo> metadata) {
+    if (metadata.empty() || !store_.may_write(caller, Table::kMetadata)) co_return;
+    if (const Instant now = core_.ports.clock.now(); now >= described_until_) {
+        described_.clear();
+        described_until_ = now + kDescribedFor;
+    }
+    std::erase_if(metadata, [this](const telemetry::MetricInfo& info) {
+        if (described_.size() == kDescribedMax && !described_.contains(info.name)) return true;
+        const std::size_t hash = hash_of(info);
+        return std::exchange(described_[info.name], hash) == hash;
+    });
+    if (metadata.empty()) co_return;
+    std::vector<Buffer> batches;
+    co_await core_.ports.spawn.offload([&] {
+        telemetry::Rows rows(Table::kMetadata);
+        for (const telemetry::MetricInfo& info : metadata) rows.add(info);
+        batches = rows.finish();
+    });
+    if (co_await store_.write(std::move(caller), Table::kMetadata, std::move(batches))) co_return;
+    // The samples are written, so the request succeeds. Senders repeat their metadata.
+    for (const telemetry::MetricInfo& info : metadata) described_.erase(info.name);
+}
+
+void Receiver::note_drops(Table signal, const access::Caller& caller,
+                          const telemetry::Outcome& outcome) {
+    Instant& silent_until = silent_until_.at(static_cast<std::size_t>(signal));
+    const Instant now = core_.ports.clock.now();
+    if (outcome.dropped_count() == 0 || now < silent_until) return;
+    silent_until = now + kSilence;
+    core_.ports.log.warn("telemetry is dropped", {{"topic", topic_of(signal)},
+                                                  {"user", caller.principal.text()},
+                                                  {"reason", outcome.complaint()}});
+}
+
+}  // namespace dlog::otlp

@@ -1,0 +1,103 @@
+#include "web/api_route.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <expected>
+#include <iterator>
+#include <optional>
+#include <utility>
+
+#include "api/failure.h"
+#include "api/times.h"
+#include "base/bytes.h"
+#include "http/request_head.h"
+#include "port/clock.h"
+#include "web/answer_stream.h"
+#include "web/json_answer.h"
+#include "wire/frames.h"
+
+namespace dlog::web {
+
+namespace {
+
+constexpr std::size_t kFormBytesMax = 1 << 20;
+constexpr std::size_t kParametersMax = 10'000;
+/// As Prometheus' --query.timeout.
+constexpr Duration kTimeLimit = seconds(120);
+
+/// Runs the request until its response is made. The error is the response if the engine made none.
+port::Task<std::expected<std::unique_ptr<AnswerStream>, api::Response>> run_request(
+    sql::Service* service, port::Spawn* home, access::Caller caller, api::Request request,
+    std::shared_ptr<port::StopSignal> gone) {
+    const std::string path = request.path;
+    const auto asked = api::parse_duration_or_seconds(request.parameter("timeout"));
+    const Duration limit = asked && asked->ns > 0 ? std::min(*asked, kTimeLimit) : kTimeLimit;
+    wire::ApiRequest kind{.request = std::move(request), .time_limit = limit};
+    auto session = co_await service->connect(*home, std::move(caller), std::move(kind));
+    if (!session) co_return std::unexpected(api::failure(path, session.error()));
+    auto stream =
+        std::make_unique<AnswerStream>(*home, *std::move(session), std::move(gone), std::nullopt);
+    const auto begun = co_await stream->begin();
+    if (!begun) co_return std::unexpected(api::failure(path, begun.error()));
+    co_return stream;
+}
+
+http::Response response_of(std::string_view path, api::Response made) {
+    const bool is_text = made.status >= 400 && api::product_of(path) == api::Product::kLoki;
+    if (is_text) return {.status = made.status, .body = std::move(made.body)};
+    return json_answer(std::move(made.body), made.status);
+}
+
+port::Task<http::Response> answer(sql::Service* service, const port::Ports* home,
+                                  http::Request request, access::Caller caller) {
+    const std::string& path = request.head.path;
+    api::Request asked{.path = path, .now = home->clock.wall_now()};
+    const std::string* const type = request.head.header("content-type");
+    if (type != nullptr && type->starts_with("application/x-www-form-urlencoded")) {
+        const auto count = static_cast<std::size_t>(std::ranges::count(request.body, '&'));
+        auto form = count < kParametersMax ? http::parse_parameters(request.body) : std::nullopt;
+        if (!form) co_return response_of(path, api::refusal(path, 400, "the form cannot be read"));
+        asked.parameters = *std::move(form);
+    }
+    std::ranges::move(request.head.query, std::back_inserter(asked.parameters));
+    auto stream = co_await run_request(service, &home->spawn, std::move(caller), std::move(asked),
+                                       std::move(request.gone));
+    if (!stream) co_return response_of(path, std::move(stream).error());
+    http::Response response = response_of(path, {.status = (*stream)->http_status()});
+    if ((*stream)->has_more_pieces()) {
+        response.stream = *std::move(stream);
+    } else if (const std::optional<Buffer> body = co_await (*stream)->next()) {
+        response.body = as_text(body->view());
+    }
+    co_return response;
+}
+
+}  // namespace
+
+Route api_route(sql::Service& service, const port::Ports& home, std::string method,
+                std::string path) {
+    const std::size_t body_bytes_max = method == "POST" ? kFormBytesMax : 0;
+    return {.method = std::move(method),
+            .path = std::move(path),
+            .body_bytes_max = body_bytes_max,
+            .answer = [&service, &home](http::Request request, access::Caller caller) {
+                return answer(&service, &home, std::move(request), std::move(caller));
+            }};
+}
+
+port::Task<api::Response> ask_api(sql::Service* service, port::Spawn* home, access::Caller caller,
+                                  api::Request request, std::shared_ptr<port::StopSignal> gone) {
+    const std::string path = request.path;
+    if (gone == nullptr) gone = std::make_shared<port::StopSignal>();
+    auto stream =
+        co_await run_request(service, home, std::move(caller), std::move(request), std::move(gone));
+    if (!stream) co_return std::move(stream).error();
+    api::Response response{.status = (*stream)->http_status()};
+    while (const std::optional<Buffer> piece = co_await (*stream)->next()) {
+        if (piece->empty()) co_return api::refusal(path, 503, "the SQL engine has ended");
+        response.body += as_text(piece->view());
+    }
+    co_return response;
+}
+
+}  // namespace dlog::web

@@ -1,0 +1,206 @@
+// AWS SDKs and Tools Reference Guide, "Shared config and credentials files" and "Settings
+// reference".
+#include "objects/s3_settings.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/assert.h"
+#include "base/result.h"
+#include "base/split.h"
+#include "base/text.h"
+#include "base/trim.h"
+
+namespace dlog::objects {
+
+namespace {
+
+constexpr std::size_t kKeyBytesMax = 1024;  // S3's limit for the key of an object
+constexpr std::string_view kExportHint =
+    "for single sign-on, roles and instance profiles, first run: eval \"$(aws configure "
+    "export-credentials --format env)\"";
+
+std::unexpected<Error> invalid(std::string text, std::string hint) {
+    return unexpected(Error{Fault::kInvalid, std::move(text), std::move(hint)});
+}
+
+/// True if the text has only small letters, digits and `others`.
+bool is_made_of(std::string_view text, std::string_view others) {
+    return std::ranges::all_of(text, [&](char letter) {
+        return (letter >= 'a' && letter <= 'z') || (letter >= '0' && letter <= '9') ||
+               others.contains(letter);
+    });
+}
+
+bool is_one_word(std::string_view text) {
+    return std::ranges::all_of(text, [](char letter) { return letter > ' ' && letter <= '~'; });
+}
+
+/// Adds the settings of one section of an INI file. Settings that are there already stay.
+void read_section(std::string_view text, std::string_view section, Parameters& settings) {
+    bool is_inside = false;
+    bool is_nested = false;  // behind a line such as "s3 ="
+    for (const std::string_view raw : split_at(text, '\n')) {
+        const std::string_view line = trim(raw);
+        if (line.empty() || line.starts_with('#') || line.starts_with(';')) continue;
+        if (is_nested && (raw.starts_with(' ') || raw.starts_with('\t'))) continue;
+        if (line.starts_with('[')) is_inside = trim(line.substr(1, line.find(']') - 1)) == section;
+        is_nested = line.find('=') == line.size() - 1;
+        if (!is_inside || !line.contains('=') || is_nested) continue;
+        settings.try_emplace(lower_ascii(trim(line.substr(0, line.find('=')))),
+                             trim(line.substr(line.find('=') + 1)));
+    }
+}
+
+/// The variables, and behind them one profile of the files.
+class Sources {
+  public:
+    Sources(const Environment& environment, const AwsFiles& files) : environment_(environment) {
+        name_ = variable("AWS_PROFILE");
+        if (name_.empty()) name_ = "default";
+        read_section(files.credentials, name_, profile_);
+        read_section(files.config, "profile " + name_, profile_);
+        if (name_ == "default") read_section(files.config, name_, profile_);
+    }
+
+    [[nodiscard]] std::string variable(const std::string& name) const {
+        return std::string(trim(environment_(name)));
+    }
+    [[nodiscard]] std::string setting(const std::string& name) const {
+        const auto found = profile_.find(name);
+        return found == profile_.end() ? "" : found->second;
+    }
+    [[nodiscard]] std::string first_of(const std::vector<std::string>& variables,
+                                       const std::string& name) const {
+        for (const std::string& one : variables) {
+            if (std::string value = variable(one); !value.empty()) return value;
+        }
+        return setting(name);
+    }
+    [[nodiscard]] std::string profile_text() const {
+        return "the profile '" + printable(name_) + "' in ~/.aws";
+    }
+
+  private:
+    const Environment& environment_;
+    std::string name_;
+    Parameters profile_;
+};
+
+Result<void> read_location(std::string_view location, S3Settings& settings) {
+    DLOG_ASSERT(location.starts_with(kS3Scheme));
+    const std::string_view rest = location.substr(kS3Scheme.size());
+    settings.bucket = rest.substr(0, rest.find('/'));
+    if (settings.bucket.size() < 3 || !is_made_of(lower_ascii(settings.bucket), ".-_")) {
+        return invalid(printable(location) + " names no bucket",
+                       "write s3://BUCKET/PREFIX; the address of a server that is not AWS goes "
+                       "into AWS_ENDPOINT_URL");
+    }
+    const std::string_view prefix = trim(rest.substr(settings.bucket.size()), "/");
+    const auto is_odd = [](std::string_view part) {
+        return part.empty() || part == "." || part == "..";
+    };
+    if (prefix.size() >= kKeyBytesMax - kNameBytesMax || printable(prefix) != prefix ||
+        std::ranges::any_of(split_at(prefix, '/'), is_odd)) {
+        return invalid("the prefix of " + printable(location) + " is not valid",
+                       "it has at most 255 bytes, and no part that is empty, . or ..");
+    }
+    if (!prefix.empty()) settings.prefix = std::string(prefix) + '/';
+    return {};
+}
+
+Result<void> read_key(const Sources& sources, S3Settings& settings) {
+    AccessKey& key = settings.key;
+    key = {sources.variable("AWS_ACCESS_KEY_ID"), sources.variable("AWS_SECRET_ACCESS_KEY"),
+           sources.variable("AWS_SESSION_TOKEN")};
+    settings.key_source = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
+    if (key.id.empty() != key.secret.empty()) {
+        return invalid("only one of " + settings.key_source + " is set", "set both, or neither");
+    }
+    if (key.id.empty()) {
+        key = {sources.setting("aws_access_key_id"), sources.setting("aws_secret_access_key"),
+               sources.setting("aws_session_token")};
+        settings.key_source = sources.profile_text();
+        // The key of such a profile is not the identity that the user means.
+        if (!sources.setting("role_arn").empty()) key = {};
+    }
+    if (key.id.empty() || key.secret.empty()) {
+        return unexpected(
+            Error{Fault::kDenied, "there are no credentials for s3://" + settings.bucket,
+                  "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put a key into " +
+                      sources.profile_text() + "; " + std::string(kExportHint)});
+    }
+    if (!is_one_word(key.id) || !is_one_word(key.session_token)) {
+        return invalid("the access key or its session token has a blank or a control character",
+                       "check " + settings.key_source + ", and AWS_SESSION_TOKEN");
+    }
+    return {};
+}
+
+Result<void> read_endpoint(const Sources& sources, S3Settings& settings) {
+    const std::string text =
+        sources.first_of({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, "endpoint_url");
+    if (text.empty()) return {};
+    auto url = http::parse_url(text);
+    // Where the port cannot be read, `parse_url` leaves it in the host.
+    const bool has_bad_port = url && url->endpoint.host.contains(':') && !text.contains("]:");
+    // The message leaves the text out, since it may have a password.
+    if (!url || has_bad_port || !is_one_word(text) || text.find_first_of("@?#%") != text.npos) {
+        return invalid("the endpoint of S3 is not a valid URL",
+                       "set AWS_ENDPOINT_URL to https://HOST[:PORT] or http://HOST[:PORT]");
+    }
+    if (!url->path.ends_with('/')) url->path += '/';
+    settings.endpoint = *std::move(url);
+    return {};
+}
+
+}  // namespace
+
+bool is_valid_region(std::string_view region) {
+    return !region.empty() && region.size() < 64 && is_made_of(lower_ascii(region), "-_");
+}
+
+Result<S3Settings> read_s3_settings(std::string_view location, const Environment& environment,
+                                    const AwsFiles& files) {
+    const Sources sources(environment, files);
+    S3Settings settings;
+    DLOG_TRY(read_location(location, settings));
+    DLOG_TRY(read_key(sources, settings));
+    DLOG_TRY(read_endpoint(sources, settings));
+    settings.authority_file = sources.first_of({"AWS_CA_BUNDLE"}, "ca_bundle");
+    const std::string region = sources.first_of({"AWS_REGION", "AWS_DEFAULT_REGION"}, "region");
+    if (!region.empty()) settings.region = region;
+    if (!is_valid_region(settings.region)) {
+        return invalid("'" + printable(region) + "' is not a region",
+                       "set AWS_REGION to a name such as eu-central-1");
+    }
+    const std::string attempts = sources.first_of({"AWS_MAX_ATTEMPTS"}, "max_attempts");
+    if (attempts.empty()) return settings;
+    const char* const end = attempts.data() + attempts.size();
+    const auto parsed = std::from_chars(attempts.data(), end, settings.attempts_max);
+    if (parsed.ec != std::errc() || parsed.ptr != end || settings.attempts_max < 1) {
+        return invalid("'" + printable(attempts) + "' is not a number of attempts",
+                       "set AWS_MAX_ATTEMPTS to 1 or more");
+    }
+    return settings;
+}
+
+http::Url bucket_url(const S3Settings& settings) {
+    const std::string domain = settings.region.starts_with("cn-") ? ".com.cn" : ".com";
+    http::Url url = settings.endpoint.value_or(
+        http::Url{.is_secure = true,
+                  .endpoint = {"s3." + settings.region + ".amazonaws" + domain, 443},
+                  .path = "/"});
+    // AWS' certificate covers one label before its own name. Other servers often have no such
+    // names.
+    if (!settings.endpoint && is_made_of(settings.bucket, "-")) {
+        url.endpoint.host.insert(0, settings.bucket + '.');
+    } else {
+        url.path += settings.bucket + '/';
+    }
+    return url;
+}
+
+}  // namespace dlog::objects

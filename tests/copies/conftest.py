@@ -1,0 +1,9 @@
+"""Backups, mirrors and rewinds of real nodes."""
+
+import pathlib
+import sys
+
+HERE = pathlib.Path(__file__).parent
+sys.path[:0] = [str(HERE), str(HERE.parent / "support")]
+
+from nightly import pytest_configure  # noqa: E402, F401

@@ -1,0 +1,107 @@
+"""Which commit a program was built from, and when ./run takes that program instead of building one."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+
+def script(file: pathlib.Path, text: str) -> pathlib.Path:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(f"#!/bin/sh\n{text}\n")
+    file.chmod(0o755)
+    return file
+
+
+class Clone:
+    """The real ./run in a tree whose set-up and build only say that they were called."""
+
+    def __init__(self, folder: pathlib.Path):
+        self.folder, self.root = folder, folder / "a clone"
+        script(self.root / "tools/setup/setup.sh", "echo set up")
+        script(self.root / "tools/build.sh", "echo built")
+        script(self.root / "build/release/dlog", "echo the own program")
+        for name in ("run", "tools/commit.sh"):
+            shutil.copy(ROOT / name, self.root / name)
+        (self.root / "src").mkdir()
+        (self.root / "src/main.cc").write_text("one")
+        self.git("init", "-q")
+        self.commit()
+
+    def git(self, *words: str) -> str:
+        command = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"]
+        return subprocess.run([*command, *words], cwd=self.root, check=True, capture_output=True, text=True).stdout
+
+    def commit(self) -> None:
+        self.git("add", "-A")
+        self.git("commit", "-q", "--allow-empty", "-m", "a commit")
+
+    def prebuilt(self, suffix: str = "") -> pathlib.Path:
+        version = f"dlog 0.1.0 (commit {self.git('rev-parse', 'HEAD').strip()}{suffix})"
+        text = f'[ "$1" = --version ] && echo "{version}" || echo "the prebuilt program: $* ${{DLOG_PREBUILT:-}}"'
+        return script(self.folder / "other folder/dlog", text)
+
+    def run(self, program: pathlib.Path) -> subprocess.CompletedProcess:
+        environment = {"PATH": os.environ["PATH"], "DLOG_PREBUILT": str(program)}
+        command = [self.root / "run", "topic", "list"]
+        return subprocess.run(command, env=environment, check=True, capture_output=True, text=True)
+
+    def why_it_builds(self, program: pathlib.Path) -> str:
+        ran = self.run(program)
+        assert ran.stdout == "set up\nbuilt\nthe own program\n"
+        return ran.stderr
+
+
+@pytest.fixture
+def clone(tmp_path):
+    return Clone(tmp_path)
+
+
+def test_a_program_of_the_same_commit_runs_without_a_set_up_or_a_build(clone):
+    (clone.root / "notes.txt").write_text("no source of the program")
+    ran = clone.run(clone.prebuilt())
+    assert (ran.stdout, ran.stderr) == ("the prebuilt program: topic list \n", "")
+
+
+def test_a_program_of_another_commit_is_not_used(clone):
+    program = clone.prebuilt()
+    clone.commit()
+    assert "it was built from the commit" in clone.why_it_builds(program)
+
+
+@pytest.mark.parametrize("file", ["src/main.cc", "src/new.cc"])
+def test_changed_sources_are_built(clone, file):
+    (clone.root / file).write_text("two")
+    assert "changes that are not committed" in clone.why_it_builds(clone.prebuilt("-dirty"))
+
+
+def test_a_program_that_cannot_show_its_commit_is_not_used(clone):
+    assert "not built from a commit as it is" in clone.why_it_builds(clone.prebuilt("-dirty"))
+    assert "no program that runs here" in clone.why_it_builds(clone.folder / "nothing")
+    program = clone.prebuilt()
+    shutil.rmtree(clone.root / ".git")
+    assert "git does not tell the commit" in clone.why_it_builds(program)
+
+
+def test_the_file_with_the_commit_is_written_only_when_the_commit_changes(clone):
+    file = clone.folder / "commit.cc"
+
+    def is_written() -> bool:
+        if file.exists():
+            os.utime(file, (0, 0))
+        subprocess.run([clone.root / "tools/commit.sh", file], check=True)
+        return file.stat().st_mtime != 0
+
+    assert is_written() and not is_written()
+    clone.commit()
+    assert is_written() and clone.git("rev-parse", "HEAD").strip() in file.read_text()
+
+
+def test_the_program_tells_the_commit_of_this_tree():
+    commit = subprocess.run([ROOT / "tools/commit.sh"], check=True, capture_output=True, text=True).stdout.strip()
+    version = subprocess.run([ROOT / "run", "--version"], check=True, capture_output=True, text=True).stdout
+    assert version.endswith(f" (commit {commit})\n")

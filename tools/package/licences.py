@@ -1,0 +1,64 @@
+"""The copyright file of a package: DLog's licences, and those of all that others wrote and the package holds."""
+
+import json
+import pathlib
+import re
+from collections.abc import Iterable
+
+from release import ROOT, DebianPackage, PackageError, Release, installed, owner_of
+
+COMMON = pathlib.Path("/usr/share/common-licenses")
+HEAD = """DLog
+Copyright (c) 2026 The DLog authors
+
+You may use DLog under the MIT License, which follows, or under the Apache License 2.0
+(/usr/share/common-licenses/Apache-2.0), at your option.
+
+The other sections have the licences of the work of others in this package. Parts from
+Debian 12 are unchanged, and `apt-get source NAME=VERSION` fetches their source there.
+"""
+
+
+def compiled_in(release: Release) -> list[DebianPackage]:
+    """The libraries of the build that the programs do not load: they are headers, or linked statically."""
+    part = re.search(r"^\[build\]$(.*?)^\[", (ROOT / "tools/setup/apt.txt").read_text(), re.MULTILINE | re.DOTALL)[1]
+    names = set(re.findall(r"^(\S+-dev)\b", part, re.MULTILINE)) - {"doctest-dev"}
+    loaded = {owner_of(file).source for file in release.libraries.values()}
+    return sorted(package for package in map(installed, names) if package.source not in loaded)
+
+
+def of_debian(packages: Iterable[DebianPackage]) -> dict[str, str]:
+    files = {f"{one.source}={one.source_version}": f"/usr/share/doc/{one.name}/copyright" for one in sorted(packages)}
+    return {f"{name}, from Debian": pathlib.Path(file).read_text() for name, file in files.items()}
+
+
+def of_duckdb() -> dict[str, str]:
+    folder = ROOT / ".cache/licences"
+    if not (folder / "LICENSE").exists():
+        raise PackageError("DuckDB's licences are missing: run ./dev setup package")
+    files = sorted(file for file in folder.rglob("*") if file.name in ("LICENSE", "NOTICES"))
+    return {f"DuckDB, {file.relative_to(folder)}": file.read_text(errors="replace") for file in files}
+
+
+def of_console() -> dict[str, str]:
+    found = {}
+    for path, package in json.loads((ROOT / "console/package-lock.json").read_text())["packages"].items():
+        # esbuild makes the page, and is not in it.
+        if not path or package.get("dev") or "esbuild" in path:
+            continue
+        files = sorted((ROOT / ".cache/console" / path).glob("LICEN[CS]E*"))
+        title = f"{path.removeprefix('node_modules/')} {package['version']}, in the console"
+        found[title] = files[0].read_text() if files else f"License: {package['license']}\n"
+    return found
+
+
+def copyright_text(release: Release, bundled: Iterable[DebianPackage] = ()) -> str:
+    """`bundled` have files in the package. Then it is for machines without Debian's folder of common licences."""
+    sections = {"DLog, MIT License": (ROOT / "LICENSE-MIT").read_text()}
+    sections |= of_duckdb() | of_console() | of_debian([*compiled_in(release), *bundled])
+    if bundled:
+        named = re.findall(rf"{COMMON}/([\w.-]*\w)", HEAD + "".join(sections.values()))
+        files = [COMMON / name for name in sorted(set(named))]
+        sections |= {str(file): file.read_text() for file in files if file.exists()}
+    rule = "=" * 78
+    return HEAD + "".join(f"\n{rule}\n{title}\n{rule}\n\n{text.strip()}\n" for title, text in sections.items())

@@ -1,0 +1,50 @@
+"""The tarball for any Linux on x86-64. It takes no library from the machine, and runs wherever it is unpacked.
+
+    bin/dlog                          a link to the launcher
+    lib/dlog/dlog, dlog-engine        launchers (launcher.c)
+    lib/dlog/dlog-loader              glibc's loader; server/own_program.cc knows this name
+    lib/dlog/names/dlog, dlog-engine  links to the loader, which give the processes their names
+    lib/dlog/bundled/                 the programs and their libraries
+    lib/dlog/locale/                  UTF-8 for the SQL shell
+"""
+
+import pathlib
+
+import licences
+from files import PROGRAM, Files
+from release import DEPLOY, DUCKDB, LOADER, Release, output_of, owner_of
+
+LOCALE = pathlib.Path("/usr/lib/locale/C.utf8/LC_CTYPE")
+
+
+def launcher(release: Release) -> bytes:
+    program = release.scratch / "launcher"
+    options = ["-std=c17", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror", "-fstack-protector-strong"]
+    linking = ["-fPIE", "-static-pie", "-fuse-ld=lld", "-s"]
+    output_of("clang-19", *options, *linking, "-o", program, "launcher.c", folder=pathlib.Path(__file__).parent)
+    return program.read_bytes()
+
+
+def make(release: Release) -> tuple[str, bytes]:
+    files = Files()
+    files.link("bin/dlog", "../lib/dlog/dlog")
+    start = launcher(release)
+    for program in (release.dlog, release.engine):
+        files.add(f"lib/dlog/{program.name}", start, PROGRAM)
+        files.link(f"lib/dlog/names/{program.name}", "../dlog-loader")
+        files.add(f"lib/dlog/bundled/{program.name}", program)
+    files.add(f"lib/dlog/bundled/{DUCKDB}", release.duckdb)
+    for name, library in release.libraries.items():
+        if name == LOADER:
+            files.add("lib/dlog/dlog-loader", library, PROGRAM)
+        else:
+            files.add(f"lib/dlog/bundled/{name}", library)
+    files.add("lib/dlog/locale/C.utf8/LC_CTYPE", LOCALE)
+
+    release.add_help(files, "share")
+    for name in ("dlog.service", "node.toml", "alerts.yml", "grafana-dashboard.json"):
+        files.add(f"share/dlog/{name}", DEPLOY / name)
+    bundled = {owner_of(library) for library in release.libraries.values()}
+    files.add("share/doc/dlog/copyright", licences.copyright_text(release, bundled))
+    top = f"dlog-{release.version}"
+    return f"{top}-linux-x86_64.tar.gz", release.compressed(files.tar(release.time, top))
