@@ -30,6 +30,25 @@ struct Pending {
     bool is_done = false;
 };
 
+std::vector<Pending> pending_of(std::vector<CopyAppend> appends) {
+    std::vector<Pending> all;
+    for (CopyAppend& append : appends) all.push_back({.append = std::move(append)});
+    return all;
+}
+
+std::vector<Result<CopyRange>> results_of(std::vector<Pending> all) {
+    std::vector<Result<CopyRange>> results;
+    for (Pending& one : all) results.push_back(std::move(one.result));
+    return results;
+}
+
+/// Forgets the topics of the appends that are not done, so the next try looks up their leaders.
+void forget_unfinished(Cluster& cluster, const std::vector<Pending>& all) {
+    for (const Pending& one : all) {
+        if (!one.is_done) cluster.forget_topic(one.append.topic);
+    }
+}
+
 /// The offset that the first record of the append may have.
 Offset first_offset_of(const CopyAppend& append) {
     const auto header = record::read_batch_header(append.batches.view());
@@ -156,33 +175,23 @@ port::Task<void> send_round(Cluster* cluster, std::vector<Pending>* all, Instant
 port::Task<std::vector<Result<CopyRange>>> append_copies(Cluster& cluster,
                                                          std::vector<CopyAppend> appends,
                                                          Instant deadline) {
-    std::vector<Pending> all;
-    for (CopyAppend& append : appends) all.push_back({.append = std::move(append)});
+    std::vector<Pending> all = pending_of(std::move(appends));
     Backoff backoff(cluster.config(), cluster.random());
     do {
         co_await send_round(&cluster, &all, deadline);
         if (std::ranges::all_of(all, &Pending::is_done)) break;
-        for (const Pending& one : all) {
-            if (!one.is_done) cluster.forget_topic(one.append.topic);
-        }
+        forget_unfinished(cluster, all);
     } while (co_await cluster.wait(backoff.next(), deadline));
-    std::vector<Result<CopyRange>> results;
-    for (Pending& one : all) results.push_back(std::move(one.result));
-    co_return results;
+    co_return results_of(std::move(all));
 }
 
 port::Task<std::vector<Result<CopyRange>>> try_copies(Cluster& cluster,
                                                       std::vector<CopyAppend> appends,
                                                       Instant deadline) {
-    std::vector<Pending> all;
-    for (CopyAppend& append : appends) all.push_back({.append = std::move(append)});
+    std::vector<Pending> all = pending_of(std::move(appends));
     co_await send_round(&cluster, &all, deadline);
-    std::vector<Result<CopyRange>> results;
-    for (Pending& one : all) {
-        if (!one.is_done) cluster.forget_topic(one.append.topic);
-        results.push_back(std::move(one.result));
-    }
-    co_return results;
+    forget_unfinished(cluster, all);
+    co_return results_of(std::move(all));
 }
 
 port::Task<Result<CopyRange>> append_copy(Cluster& cluster, CopyAppend append, Instant deadline) {

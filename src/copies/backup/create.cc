@@ -15,9 +15,9 @@
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/stop_signal.h"
-#include "protocol/messages/metadata.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
+#include "transfer/requests.h"
 
 namespace dlog::backup {
 
@@ -148,11 +148,8 @@ Task<Result<std::vector<TopicDefinition>>> Creator::read_topics() {
 }
 
 Task<Result<void>> Creator::choose_partitions(std::vector<TopicDefinition> topics) {
-    protocol::MetadataRequest request;
-    request.topics.emplace();
-    DLOG_CO_TRY_ASSIGN(const auto answer,
-                       co_await cluster_.call_any(request, cluster_.default_deadline()));
-    manifest_.cluster_id = answer->cluster_id.value_or("");
+    DLOG_CO_TRY_ASSIGN(manifest_.cluster_id,
+                       co_await transfer::read_cluster_id(cluster_, cluster_.default_deadline()));
     for (TopicDefinition& definition : topics) {
         DLOG_CO_TRY_ASSIGN(const auto shape, co_await cluster_.shape_of(
                                                  definition.name, cluster_.default_deadline()));

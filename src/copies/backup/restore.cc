@@ -14,6 +14,7 @@
 #include "base/time_text.h"
 #include "client/access.h"
 #include "port/clock.h"
+#include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
 #include "transfer/relations.h"
@@ -362,9 +363,7 @@ Task<Result<void>> Restorer::check_rights() {
     if (guarded == plans_.end()) co_return {};
     DLOG_CO_TRY_ASSIGN(const client::CallerReport caller,
                        co_await client::describe_caller(cluster_, cluster_.default_deadline()));
-    if (caller.rights == access::Reason::kOwner || caller.rights == access::Reason::kSuperUser) {
-        co_return {};
-    }
+    if (transfer::is_super_user(caller)) co_return {};
     const TopicDefinition& topic = guarded->copy.definition;
     co_return failed("nothing was restored: " + topic.name +
                          (topic.is_live() ? " is a live view" : " is encrypted") +

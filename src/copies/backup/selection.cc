@@ -2,20 +2,31 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
+#include "base/result.h"
 #include "pattern/search.h"
 
 namespace dlog::backup {
+
+namespace {
+
+Result<pattern::Search> whole_name_search(const std::string& text) {
+    auto search = pattern::Search::make("^(?:" + text + ")$", false);
+    if (!search) return failed("the pattern cannot be used: " + search.error());
+    return *std::move(search);
+}
+
+}  // namespace
 
 Result<std::vector<std::string>> Selection::choose(const std::vector<std::string>& names,
                                                    const std::string& owner) const {
     std::set<std::string> chosen;
     if (is_all()) chosen.insert(names.begin(), names.end());
     if (!pattern.empty()) {
-        const auto search = pattern::Search::make("^(?:" + pattern + ")$", false);
-        if (!search) return failed("the pattern cannot be used: " + search.error());
+        DLOG_TRY_ASSIGN(const pattern::Search search, whole_name_search(pattern));
         for (const std::string& name : names) {
-            if (search->find(name, 0, {})) chosen.insert(name);
+            if (search.find(name, 0, {})) chosen.insert(name);
         }
         if (chosen.empty()) {
             return failed(owner + " has no topic that matches " + pattern,
@@ -34,10 +45,9 @@ Result<std::vector<std::string>> Selection::choose(const std::vector<std::string
 
 Result<std::vector<std::string>> Selection::without_excluded(std::vector<std::string> names) const {
     for (const std::string& one : excluded) {
-        const auto search = pattern::Search::make("^(?:" + one + ")$", false);
-        if (!search) return failed("the pattern cannot be used: " + search.error());
+        DLOG_TRY_ASSIGN(const pattern::Search search, whole_name_search(one));
         std::erase_if(names, [&](const std::string& name) {
-            return static_cast<bool>(search->find(name, 0, {}));
+            return static_cast<bool>(search.find(name, 0, {}));
         });
     }
     return names;

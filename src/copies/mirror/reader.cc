@@ -13,6 +13,7 @@
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/messages/fetch.h"
+#include "transfer/requests.h"
 
 namespace dlog::mirror {
 
@@ -139,6 +140,11 @@ Result<Page> page_of(const Reader::Read& read, const Buffer& frame,
     return page;
 }
 
+/// Keeps the read alive until its page has come.
+port::Task<Result<Page>> await_page(Reader::ReadPtr read) {
+    co_return co_await read->page.get();
+}
+
 }  // namespace
 
 Reader::ReadPtr Reader::begin(Place place, Offset from, ReadKind kind) {
@@ -153,14 +159,8 @@ Reader::ReadPtr Reader::begin(Place place, Offset from, ReadKind kind) {
 }
 
 port::Task<Result<Page>> Reader::read(Place place, Offset from, ReadKind kind) {
-    const Instant deadline = cluster_.default_deadline();
-    client::Backoff backoff(cluster_.config(), cluster_.random());
-    for (;;) {
-        const ReadPtr begun = begin(place, from, kind);
-        auto page = co_await begun->page.get();
-        if (page || !page.error().is_retriable()) co_return page;
-        if (!co_await cluster_.wait(backoff.next(), deadline)) co_return page;
-    }
+    const auto read_once = [&] { return await_page(begin(place, from, kind)); };
+    co_return co_await transfer::retry(cluster_, cluster_.default_deadline(), read_once);
 }
 
 port::Task<Result<Range>> Reader::range_of(Place place) {

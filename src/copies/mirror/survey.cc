@@ -12,8 +12,8 @@
 #include "client/copies.h"
 #include "protocol/messages/append_copy.h"
 #include "protocol/messages/describe_configs.h"
-#include "protocol/messages/metadata.h"
 #include "schema/constraints.h"
+#include "transfer/requests.h"
 #include "transfer/topics.h"
 
 namespace dlog::mirror {
@@ -70,14 +70,10 @@ bool matches(const std::vector<pattern::Search>& searches, std::string_view name
 }
 
 port::Task<Result<std::string>> cluster_id_of(client::Cluster* cluster) {
-    protocol::MetadataRequest request;
-    request.allow_auto_topic_creation = false;
-    DLOG_CO_TRY_ASSIGN(const auto answer,
-                       co_await cluster->call_any(std::move(request), cluster->default_deadline()));
-    if (answer->cluster_id.value_or("").empty()) {
-        co_return transfer::refused("the cluster does not tell its id");
-    }
-    co_return *answer->cluster_id;
+    DLOG_CO_TRY_ASSIGN(std::string id,
+                       co_await transfer::read_cluster_id(*cluster, cluster->default_deadline()));
+    if (id.empty()) co_return transfer::refused("the cluster does not tell its id");
+    co_return id;
 }
 
 /// Fills in `mirror_source`, and removes the topics that have none to tell.

@@ -17,6 +17,7 @@
 #include "mirror/fence.h"
 #include "port/clock.h"
 #include "transfer/notes.h"
+#include "transfer/requests.h"
 
 namespace dlog::mirror {
 
@@ -34,14 +35,9 @@ port::Task<Result<void>> read_ends(client::Cluster* cluster, std::string topic,
     cluster->forget_topic(topic);
     DLOG_CO_TRY_ASSIGN(const auto info,
                        co_await cluster->shape_of(topic, cluster->default_deadline()));
-    std::vector<std::int32_t> partitions;
-    while (partitions.size() < info->partitions.size()) {
-        partitions.push_back(static_cast<std::int32_t>(partitions.size()));
-    }
-    DLOG_CO_TRY_ASSIGN(const auto listed, co_await client::list_offsets(
-                                              *cluster, topic, partitions, client::kLatestOffset,
-                                              cluster->default_deadline()));
-    for (const client::ListedOffset& one : listed) ends->push_back(one.offset);
+    DLOG_CO_TRY_ASSIGN(
+        *ends, co_await transfer::read_high_watermarks(*cluster, topic, info->partitions.size(),
+                                                       cluster->default_deadline()));
     co_return Result<void>();
 }
 

@@ -128,6 +128,10 @@ void order_additions(const Rules& next, const access::Caller& caller, std::vecto
 
 }  // namespace
 
+bool is_super_user(const client::CallerReport& caller) {
+    return caller.rights == access::Reason::kOwner || caller.rights == access::Reason::kSuperUser;
+}
+
 AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
                        const ClusterState& earlier, const client::CallerReport& caller) {
     DLOG_ASSERT(present.rules && present.roles);
@@ -137,9 +141,7 @@ AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
     plan_additions(wanted, next, plan);
     plan_removals(wanted, earlier, next, plan);
     order_additions(next, caller.caller, plan.added);
-    if (caller.rights == access::Reason::kOwner || caller.rights == access::Reason::kSuperUser) {
-        return plan;
-    }
+    if (is_super_user(caller)) return plan;
     const auto lost = find_lost_right(now, next, caller);
     if (!lost) return plan;
     AccessPlan nothing;

@@ -28,6 +28,9 @@ struct AccessPlan {
     Notes notes;
 };
 
+/// Returns true for a super user and for the node's owner. No rule limits their rights.
+[[nodiscard]] bool is_super_user(const client::CallerReport& caller);
+
 /// `present` is the target's state, with its rules and roles. The plan has no steps if they would
 /// take from `caller` a right to the cluster, to topics or to groups.
 [[nodiscard]] AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,

@@ -222,8 +222,7 @@ class Application {
     }
 
     Task<Result<void>> apply_secrets() {
-        if (caller_.rights != access::Reason::kOwner &&
-            caller_.rights != access::Reason::kSuperUser) {
+        if (!is_super_user(caller_)) {
             outcome_.notes.emplace_back(
                 "users and signing keys are not applied: only super users may do that; sign in as "
                 "one, or connect through the socket in a node's data folder");

@@ -13,6 +13,7 @@
 #include "protocol/messages/list_config_resources.h"
 #include "protocol/messages/prove_leaves.h"
 #include "transfer/described.h"
+#include "transfer/requests.h"
 
 namespace dlog::transfer {
 

@@ -13,7 +13,9 @@
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
 #include "schema/live.h"
+#include "transfer/access_plan.h"
 #include "transfer/described.h"
+#include "transfer/requests.h"
 #include "transfer/topics.h"
 
 namespace dlog::transfer {
@@ -117,10 +119,7 @@ class CopyMaker {
         if (!wanted_.is_live() && !signs_as_origin) co_return Result<void>();
         DLOG_CO_TRY_ASSIGN(const client::CallerReport caller,
                            co_await client::describe_caller(cluster_, deadline_));
-        if (caller.rights == access::Reason::kOwner ||
-            caller.rights == access::Reason::kSuperUser) {
-            co_return Result<void>();
-        }
+        if (is_super_user(caller)) co_return Result<void>();
         if (wanted_.is_live()) {
             auto error = refused(subject() +
                                  " is a live view, and only super users may copy one: sign in as "
@@ -154,18 +153,11 @@ class CopyMaker {
 
     /// Asks whether the target would take the changes.
     Task<Result<void>> try_out(Changes changes, bool is_new) {
-        client::Backoff backoff(cluster_.config(), cluster_.random());
-        while (true) {
-            Result<void> tried;
-            if (is_new) {
-                tried = co_await client::check_new_topic(cluster_, new_topic(changes), deadline_);
-            } else {
-                tried =
-                    co_await client::alter_settings(cluster_, target(), changes, true, deadline_);
-            }
-            if (tried || !tried.error().is_retriable()) co_return tried;
-            if (!co_await cluster_.wait(backoff.next(), deadline_)) co_return tried;
-        }
+        const auto ask = [&] {
+            if (is_new) return client::check_new_topic(cluster_, new_topic(changes), deadline_);
+            return client::alter_settings(cluster_, target(), changes, true, deadline_);
+        };
+        co_return co_await retry(cluster_, deadline_, ask);
     }
 
     /// Returns the changes that the target takes, and notes the others.
@@ -251,17 +243,17 @@ class CopyMaker {
     }
 
     Task<Result<void>> send_creation(client::NewTopic topic) {
-        client::Backoff backoff(cluster_.config(), cluster_.random());
-        const std::vector<client::NewTopic> topics(1, std::move(topic));
         outcome_.is_new = true;
-        while (true) {
-            const auto outcomes = co_await client::create_topics(cluster_, topics, deadline_);
-            if (outcomes && outcomes->size() != 1) co_return refused("CreateTopics has no answer");
-            const Result<void> created =
-                outcomes ? outcomes->front().result : unexpected(outcomes.error());
-            if (created || !created.error().is_retriable()) co_return created;
-            if (!co_await cluster_.wait(backoff.next(), deadline_)) co_return created;
-        }
+        const auto send = [&] { return send_creation_once(topic); };
+        co_return co_await retry(cluster_, deadline_, send);
+    }
+
+    Task<Result<void>> send_creation_once(client::NewTopic topic) {
+        const std::vector<client::NewTopic> topics(1, std::move(topic));
+        DLOG_CO_TRY_ASSIGN(const auto outcomes,
+                           co_await client::create_topics(cluster_, topics, deadline_));
+        if (outcomes.size() != 1) co_return refused("CreateTopics has no answer");
+        co_return outcomes.front().result;
     }
 
     [[nodiscard]] Changes differences(const Described& present) const {

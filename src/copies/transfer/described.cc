@@ -8,7 +8,6 @@
 #include "client/outcome.h"
 #include "metadata/config_definition.h"
 #include "protocol/messages/describe_configs.h"
-#include "protocol/messages/metadata.h"
 
 namespace dlog::transfer {
 
@@ -73,14 +72,6 @@ Task<Result<Described>> describe_topic(client::Cluster& cluster, std::string top
                 client::broker_error(ErrorCode::kUnknownTopicOrPartition, "topic " + topic));
         }
     }
-}
-
-Task<Result<std::string>> read_cluster_id(client::Cluster& cluster, Instant deadline) {
-    protocol::MetadataRequest request;
-    request.topics.emplace();
-    request.allow_auto_topic_creation = false;
-    DLOG_CO_TRY_ASSIGN(const auto answer, co_await cluster.call_any(std::move(request), deadline));
-    co_return answer->cluster_id.value_or("");
 }
 
 std::string_view value_in(const Settings& settings, std::string_view name) {

@@ -34,9 +34,6 @@ struct Described {
 [[nodiscard]] port::Task<Result<Described>> describe_topic(client::Cluster& cluster,
                                                            std::string topic, Instant deadline);
 
-[[nodiscard]] port::Task<Result<std::string>> read_cluster_id(client::Cluster& cluster,
-                                                              Instant deadline);
-
 /// Empty if the setting is not there.
 [[nodiscard]] std::string_view value_in(const Settings& settings, std::string_view name);
 [[nodiscard]] bool is_verified(const Settings& settings);

@@ -1,7 +1,6 @@
 #include "transfer/group_offsets.h"
 
 #include <map>
-#include <numeric>
 #include <set>
 #include <utility>
 
@@ -9,6 +8,7 @@
 #include "base/text.h"
 #include "client/admin.h"
 #include "transfer/described.h"
+#include "transfer/requests.h"
 
 namespace dlog::transfer {
 
@@ -28,14 +28,7 @@ Task<Result<std::vector<Offset>>> read_ends(client::Cluster* cluster, std::strin
         co_return std::vector<Offset>();
     }
     if (!info) co_return unexpected(info.error());
-    std::vector<std::int32_t> partitions((*info)->partitions.size());
-    std::iota(partitions.begin(), partitions.end(), 0);
-    DLOG_CO_TRY_ASSIGN(const auto listed,
-                       co_await client::list_offsets(*cluster, topic, partitions,
-                                                     client::kLatestOffset, deadline));
-    std::vector<Offset> ends;
-    for (const client::ListedOffset& one : listed) ends.push_back(one.offset);
-    co_return ends;
+    co_return co_await read_high_watermarks(*cluster, topic, (*info)->partitions.size(), deadline);
 }
 
 /// Removes the offsets of partitions that do not exist. Returns how many it has lowered.
@@ -54,39 +47,20 @@ std::int32_t clamp(std::vector<client::CommittedOffset>& offsets, const Ends& en
     return count;
 }
 
-Task<Result<std::vector<client::GroupSummary>>> list_groups(client::Cluster* cluster,
-                                                            Instant deadline) {
-    client::Backoff backoff(cluster->config(), cluster->random());
-    while (true) {
-        auto groups = co_await client::list_groups(*cluster, {}, deadline);
-        if (groups || !groups.error().is_retriable()) co_return groups;
-        if (!co_await cluster->wait(backoff.next(), deadline)) co_return groups;
-    }
-}
-
-Task<Result<std::vector<client::CommittedOffset>>> read_offsets(client::Cluster* cluster,
-                                                                std::string group,
-                                                                Instant deadline) {
-    client::Backoff backoff(cluster->config(), cluster->random());
-    while (true) {
-        auto offsets = co_await client::committed_offsets(*cluster, group, deadline);
-        if (offsets || !offsets.error().is_retriable()) co_return offsets;
-        if (!co_await cluster->wait(backoff.next(), deadline)) co_return offsets;
-    }
-}
-
 }  // namespace
 
 Task<Result<std::vector<GroupOffsets>>> read_group_offsets(client::Cluster& cluster,
                                                            std::vector<std::string> topics,
                                                            Instant deadline) {
     const std::set<std::string> wanted(topics.begin(), topics.end());
-    DLOG_CO_TRY_ASSIGN(const auto groups, co_await list_groups(&cluster, deadline));
+    const auto list_groups = [&] { return client::list_groups(cluster, {}, deadline); };
+    DLOG_CO_TRY_ASSIGN(const auto groups, co_await retry(cluster, deadline, list_groups));
     std::vector<GroupOffsets> found;
     for (const client::GroupSummary& group : groups) {
         // Two brokers list a group whose coordinator is moving.
         if (!found.empty() && found.back().group == group.id) continue;
-        auto offsets = co_await read_offsets(&cluster, group.id, deadline);
+        const auto read = [&] { return client::committed_offsets(cluster, group.id, deadline); };
+        auto offsets = co_await retry(cluster, deadline, read);
         if (!offsets) {
             // Kafka does not find share groups, which have no offsets of this kind.
             const ErrorCode code = offsets.error().code;

@@ -11,6 +11,7 @@
 #include "record/batch.h"
 #include "record/end_marker.h"
 #include "transfer/described.h"
+#include "transfer/requests.h"
 #include "transfer/topics.h"
 #include "transfer/tree_calls.h"
 
@@ -50,17 +51,14 @@ class Promotion {
 
   private:
     Task<Result<void>> set_source(std::optional<std::string> source) {
-        client::Backoff backoff(cluster_.config(), cluster_.random());
         const client::ConfigTarget target{.kind = client::ConfigTarget::Kind::kTopic,
                                           .name = topic_};
         std::vector<client::SettingChange> changes;
         changes.push_back({std::string(client::kMirrorSourceSetting), std::move(source)});
-        while (true) {
-            const auto set =
-                co_await client::alter_settings(cluster_, target, changes, false, deadline_);
-            if (set || !set.error().is_retriable()) co_return set;
-            if (!co_await cluster_.wait(backoff.next(), deadline_)) co_return set;
-        }
+        const auto alter = [&] {
+            return client::alter_settings(cluster_, target, changes, false, deadline_);
+        };
+        co_return co_await retry(cluster_, deadline_, alter);
     }
 
     Task<Result<std::vector<Result<client::CopyRange>>>> ask_leaders() {

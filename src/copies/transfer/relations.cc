@@ -26,12 +26,16 @@ std::string peek_relation(SqlLexer lexer) {
 
 }  // namespace
 
-std::string target_of(const TopicDefinition& definition) {
-    SqlLexer lexer(value_in(definition.settings, schema::kLiveQuerySetting));
-    if (!lexer.next().is("into")) return {};
+std::string take_relation(SqlLexer& lexer) {
     std::string name = lexer.next().value();
     while (lexer.next().is_sign('.')) name = lexer.next().value();
     return name;
+}
+
+std::string target_of(const TopicDefinition& definition) {
+    SqlLexer lexer(value_in(definition.settings, schema::kLiveQuerySetting));
+    if (!lexer.next().is("into")) return {};
+    return take_relation(lexer);
 }
 
 std::vector<std::string> relations_in(std::string_view query) {

@@ -15,6 +15,7 @@
 #include "schema/live.h"
 #include "transfer/described.h"
 #include "transfer/relations.h"
+#include "transfer/requests.h"
 
 namespace dlog::transfer {
 
@@ -59,13 +60,6 @@ TopicDefinition define(const client::TopicInfo& topic, Described described,
         definition.settings[std::string(metadata::kMirrorOriginSetting)] = origin.text();
     }
     return definition;
-}
-
-/// Reads a name, and returns its last part: `public.orders` is the topic orders.
-std::string take_relation(SqlLexer& lexer) {
-    std::string name = lexer.next().value();
-    while (lexer.next().is_sign('.')) name = lexer.next().value();
-    return name;
 }
 
 void add_sequences(std::string_view columns, std::vector<std::string>& topics) {

@@ -1,0 +1,36 @@
+#include "transfer/requests.h"
+
+#include <cstdint>
+#include <numeric>
+#include <utility>
+
+#include "base/result.h"
+#include "client/admin.h"
+#include "protocol/messages/metadata.h"
+
+namespace dlog::transfer {
+
+using port::Task;
+
+Task<Result<std::string>> read_cluster_id(client::Cluster& cluster, Instant deadline) {
+    protocol::MetadataRequest request;
+    request.topics.emplace();
+    request.allow_auto_topic_creation = false;
+    DLOG_CO_TRY_ASSIGN(const auto answer, co_await cluster.call_any(std::move(request), deadline));
+    co_return answer->cluster_id.value_or("");
+}
+
+Task<Result<std::vector<Offset>>> read_high_watermarks(client::Cluster& cluster, std::string topic,
+                                                       std::size_t partition_count,
+                                                       Instant deadline) {
+    std::vector<std::int32_t> partitions(partition_count);
+    std::iota(partitions.begin(), partitions.end(), 0);
+    DLOG_CO_TRY_ASSIGN(
+        const auto listed,
+        co_await client::list_offsets(cluster, topic, partitions, client::kLatestOffset, deadline));
+    std::vector<Offset> ends;
+    for (const client::ListedOffset& one : listed) ends.push_back(one.offset);
+    co_return ends;
+}
+
+}  // namespace dlog::transfer

@@ -1,0 +1,38 @@
+/// Small requests that backups and mirrors share, and the loop that repeats a failed request.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "client/cluster.h"
+#include "port/task.h"
+#include "transfer/notes.h"
+
+namespace dlog::transfer {
+
+/// Repeats `attempt`, which returns a `Task<Result<T>>`, with a backoff while its error is
+/// retriable. Returns the last result if the deadline comes or the cluster is closed.
+template <class Attempt>
+[[nodiscard]] std::invoke_result_t<Attempt&> retry(client::Cluster& cluster, Instant deadline,
+                                                   Attempt attempt) {
+    client::Backoff backoff(cluster.config(), cluster.random());
+    while (true) {
+        auto result = co_await attempt();
+        if (result || !result.error().is_retriable()) co_return result;
+        if (!co_await cluster.wait(backoff.next(), deadline)) co_return result;
+    }
+}
+
+/// Returns an empty text if the broker does not tell the id.
+[[nodiscard]] port::Task<Result<std::string>> read_cluster_id(client::Cluster& cluster,
+                                                              Instant deadline);
+
+/// Returns the high watermarks of the partitions 0 to `partition_count` - 1, in that order.
+[[nodiscard]] port::Task<Result<std::vector<Offset>>> read_high_watermarks(
+    client::Cluster& cluster, std::string topic, std::size_t partition_count, Instant deadline);
+
+}  // namespace dlog::transfer
