@@ -13,7 +13,8 @@ using port::Task;
 
 namespace {
 
-/// Backups of other topics may lie between two of the same ones.
+/// `note_changes` reads at most this many earlier backups to find one of the same cluster and
+/// scope.
 constexpr int kEarlierBackupsMost = 8;
 
 /// Adds the partitions that `into` lacks.
@@ -113,8 +114,8 @@ std::string change_between(const SavedTopic& before, const SavedTopic* after) {
     return {};
 }
 
-/// People restore to a time just before a DROP, a TRUNCATE or an ALTER, and the first backup after
-/// that time has these already.
+/// Warns of a DROP, a TRUNCATE or an ALTER since the last backup before the time. People restore to
+/// a time just before such a change, but the first backup after that time already has it.
 Task<void> note_changes(Destination at, std::vector<Listed> all, const Manifest* chosen,
                         const RestoreOptions* options) {
     auto listed = std::ranges::lower_bound(all, make_id(*options->time, 0), {}, &Listed::id);

@@ -26,11 +26,12 @@ using transfer::TopicDefinition;
 
 namespace {
 
-/// A partition that none of so many backups has is saved whole.
+/// A partition is saved whole if it is in none of this many newest backups.
 constexpr std::size_t kEarlierBackupsMost = 32;
-/// The manifest of the unfinished backup is written at least so often, as a sign of life for prune.
+/// The unfinished backup's manifest is written at this interval even if it has not changed, so that
+/// prune sees that the backup still runs.
 constexpr Duration kSignOfLife = seconds(60);
-/// Writing that manifest takes at most one part in so many of the time.
+/// The pause after a write of that manifest is this many times as long as the write took.
 constexpr std::int64_t kPauseFactor = 10;
 constexpr std::string_view kRunAgain = "run the command again; it keeps what is saved already";
 
@@ -44,7 +45,7 @@ struct Job {
     const TopicDefinition* topic = nullptr;
     SavedPartition* saved = nullptr;
     Range range = {};
-    /// These are from the newest finished backup that has the partition, and unfinished ones since.
+    /// The partition in the newest finished backup that has it, and in later unfinished backups.
     std::vector<Earlier> earlier = {};
     bool has_finished_one = false;
 };
@@ -108,7 +109,7 @@ Task<Result<Created>> Creator::run() {
     manifest_.is_full = options_.is_full;
     DLOG_CO_TRY_ASSIGN(std::vector<TopicDefinition> topics, co_await read_topics());
     DLOG_CO_TRY(co_await choose_partitions(std::move(topics)));
-    // Earlier backups are read before the ends, so that none of them is ahead of these.
+    // Earlier backups are read first, so that none of them ends after the ends that are read next.
     DLOG_CO_TRY(co_await find_earlier());
     DLOG_CO_TRY(co_await find_ends());
     DLOG_CO_TRY_ASSIGN(sizes_, co_await list_data(at_));
@@ -271,8 +272,9 @@ Task<Result<void>> Creator::choose_base(Job* job) {
     co_return {};
 }
 
-/// Prune removes manifests first, and then the files that no manifest lists. So if the bases are
-/// still there after this manifest is, no prune removes their files.
+/// Writes the first manifest, and checks that the bases still exist. Prune removes manifests first,
+/// and then the files that no manifest lists. So if the bases exist after this write, no prune
+/// removes their files.
 Task<Result<void>> Creator::announce() {
     DLOG_CO_TRY(co_await write_progress());
     DLOG_CO_TRY_ASSIGN(const std::vector<Listed> all, co_await list_backups(at_));
@@ -318,7 +320,7 @@ Task<Result<void>> Creator::keep_progress() {
         }
         if (stopping_.is_raised()) break;
         const Instant began = clock.exact_now();
-        // A failure only makes the next try after a kill fetch more.
+        // A failed write is harmless: after a kill, the next backup only fetches more again.
         static_cast<void>(co_await write_progress());
         const Duration pause = (clock.exact_now() - began) * kPauseFactor;
         static_cast<void>(co_await stopping_.pause_for(clock, std::min(pause, kSignOfLife)));
@@ -326,7 +328,8 @@ Task<Result<void>> Creator::keep_progress() {
     co_return {};
 }
 
-/// Fetches name topics, so those of a topic that was made anew meanwhile would go unnoticed.
+/// Fails if a topic was deleted and made anew during the backup. A fetch asks for a topic by name,
+/// so it would not notice that.
 Task<Result<void>> Creator::check_topics() {
     DLOG_CO_TRY_ASSIGN(const auto all, co_await cluster_.all_topics(cluster_.default_deadline()));
     std::map<std::string_view, TopicId> ids;
@@ -402,7 +405,7 @@ Task<Result<void>> Creator::finish() {
 }  // namespace
 
 Task<Result<Created>> create(Destination at, client::Cluster& cluster, CreateOptions options) {
-    // Another client would get the values of encrypted topics in the clear.
+    // With a different client id it would get the values of encrypted topics in the clear.
     DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
     Creator creator(at, cluster, std::move(options));
     co_return co_await creator.run();

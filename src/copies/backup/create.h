@@ -30,9 +30,9 @@ struct Created {
     std::uint64_t written_bytes = 0;
 };
 
-/// The cluster's client id is `transfer::kCopyClientId`. The backup has every record that was
-/// committed, and before its partition's oldest open transaction, when this was called. After an
-/// error or a kill, the next call takes over the files that were finished.
+/// The cluster's client id must be `transfer::kCopyClientId`. The backup has every record that was
+/// before its partition's high watermark when this was called. After an error or a kill, the next
+/// call takes over the files that were finished.
 [[nodiscard]] port::Task<Result<Created>> create(Destination at, client::Cluster& cluster,
                                                  CreateOptions options);
 

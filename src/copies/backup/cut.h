@@ -40,8 +40,8 @@ struct Ending {
 /// The ending of a partition that is restored whole.
 [[nodiscard]] Ending whole_ending(const SavedPartition& saved);
 
-/// Gets a partition's segments in order. A transaction that is open at the cut ends as it did
-/// later, because SQL shows its records if it was committed.
+/// Finds the cut in a partition's segments, which it must get in order. A transaction that is open
+/// at the cut ends as it did later, because SQL shows its records if it was committed.
 class CutFinder {
   public:
     CutFinder(const SavedPartition& saved, Timestamp time);
@@ -52,7 +52,7 @@ class CutFinder {
     [[nodiscard]] record::Result<void> take(ByteView batches);
     /// The transactions that have records behind the cut, in the batches that were taken.
     [[nodiscard]] const TransactionSet& later() const { return later_; }
-    /// Those in `undone` are aborted, even if they were committed later.
+    /// The transactions in `undone` are aborted, even if they were committed later.
     [[nodiscard]] Ending finish(const TransactionSet& undone = {});
 
   private:

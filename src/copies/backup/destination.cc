@@ -145,7 +145,7 @@ Task<Result<Keyrings>> merge_stored(Destination at, TopicId topic, Buffer first)
     DLOG_CO_TRY_ASSIGN(const auto entries, co_await at.store.list(keyring_folder(topic)));
     for (const objects::Entry& entry : entries) {
         const auto bytes = co_await at.store.get(entry.name, kSmallBytesMax);
-        // Another backup has replaced it since it was listed.
+        // A concurrent backup has replaced the file since it was listed.
         if (!bytes && bytes.error().fault == objects::Fault::kNotFound) continue;
         if (!bytes) co_return unexpected(bytes.error());
         const Buffer& other = found.merged.empty() ? *bytes : found.merged;

@@ -20,7 +20,7 @@ namespace dlog::backup {
 
 inline constexpr std::string_view kKeyringFolder = "keyrings/";
 
-/// The name of a manifest. That of an unfinished backup lists the files that it has so far.
+/// Names the manifest of a backup. The manifest of an unfinished backup lists its files so far.
 struct Listed {
     std::string id;
     bool is_finished = true;
@@ -28,7 +28,7 @@ struct Listed {
     [[nodiscard]] std::string name() const;
 };
 
-/// Is told of long work as it goes on.
+/// Receives the progress of long work, and notes for the user.
 class Observer {
   public:
     virtual ~Observer() = default;
@@ -39,7 +39,7 @@ class Observer {
     virtual void noted(std::string /*note*/) {}
 };
 
-/// A view; all three outlive the work that gets it.
+/// Owns nothing. The ports, the store and the observer must outlive the work that uses them.
 struct Destination {
     const port::Ports& ports;
     objects::Store& store;

@@ -10,8 +10,8 @@
 
 namespace dlog::backup {
 
-/// Frequent backups of a quiet partition make many small files. So many of them at its end are
-/// fetched again as one.
+/// Frequent backups of a quiet partition make many small segments. If the partition ends with this
+/// many, they are fetched again as one.
 inline constexpr std::size_t kSmallSegmentsMost = 32;
 inline constexpr std::uint64_t kSmallSegmentBytes = 256 << 10;
 

@@ -79,11 +79,11 @@ struct SavedPartition {
     /// The first segment may have records before `start`. They are not restored.
     Offset start;
     Offset end;
-    /// At this time the partition ended at `caught_up_end`, and a backup has saved it up to there.
-    /// In a finished backup these are its beginning and `end`.
+    /// The last backup that caught up with the partition began at `caught_up_at`, and saved it up
+    /// to `caught_up_end`. In a finished backup they equal `Manifest::started_at` and `end`.
     Timestamp caught_up_at;
     Offset caught_up_end;
-    /// They ascend and do not overlap.
+    /// Sorted by offset. The segments do not overlap.
     std::vector<Segment> segments = {};
     /// For a verified topic, these cover every offset before `start`.
     std::vector<LeafFile> early_leaves = {};
@@ -95,7 +95,7 @@ struct SavedPartition {
 
 struct SavedTopic {
     transfer::TopicDefinition definition;
-    /// They ascend. The backup of a node lacks the partitions that the node does not hold.
+    /// Sorted by number. The backup of a node lacks the partitions that the node does not hold.
     std::vector<SavedPartition> partitions = {};
     bool operator==(const SavedTopic&) const = default;
 };
@@ -107,7 +107,7 @@ struct Manifest {
     /// The end of the backup, or the last sign of life of an unfinished one.
     Timestamp written_at;
     std::string cluster_id;
-    /// Says what was asked for: "cluster", "node 2", "topics a, b".
+    /// Says what was asked for: "cluster", "node 2", "topics a,b", "cluster without c".
     std::string scope;
     /// It was made with --full, and shares no file with a finished backup before it.
     bool is_full = false;

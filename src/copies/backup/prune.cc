@@ -13,7 +13,8 @@ using port::Task;
 
 namespace {
 
-/// A backup that runs writes its manifest every minute. The rest allows for clocks that differ.
+/// An unfinished backup counts as stopped if its manifest is older than this. A running backup
+/// writes its manifest every minute; the margin allows for clocks that differ.
 constexpr Duration kSilenceMost = seconds(3'600);
 
 Task<Result<Manifest>> read_kept(Destination at, Listed listed) {

@@ -14,8 +14,8 @@
 namespace dlog::backup {
 
 struct PruneOptions {
-    /// Keeps the newest backups of each cluster and scope, so many of them. Without a value it
-    /// keeps all.
+    /// Keeps this many of the newest backups of each cluster and scope. Without a value it keeps
+    /// all.
     std::optional<std::size_t> keep = {};
     /// The beginnings of ids. These backups are removed, even if they cannot be read.
     std::vector<std::string> backups = {};

@@ -27,8 +27,9 @@ using transfer::TopicDefinition;
 namespace {
 
 constexpr std::size_t kFindingsShownMost = 10;
-/// A million records a second reach it in two years. Each 2^31 offsets without records cost the
-/// cluster a segment, so a forged manifest must not ask for any number of them.
+/// The largest end offset that a restore accepts. A million records a second reach it in two years.
+/// Each 2^31 offsets without records cost the cluster a segment, so a forged manifest needs this
+/// limit.
 constexpr Offset kEndMost{std::int64_t{1} << 46};
 
 enum class Stage : std::uint8_t {
@@ -319,7 +320,8 @@ Task<Result<void>> Restorer::find_endings() {
     co_return {};
 }
 
-/// A finished topic has no sign of its backup, so its last batches tell.
+/// Returns true if an earlier restore has finished the topic. A promoted topic no longer names its
+/// backup, so this compares its last batches with the saved ones.
 Task<Result<bool>> Restorer::has_ending(const Plan* plan) {
     const TopicDefinition& topic = plan->copy.definition;
     if (plan->endings.empty()) co_return false;
@@ -354,7 +356,8 @@ bool Restorer::needs_state() const {
     return manifest_.state && (wants_all_state() || std::ranges::any_of(plans_, is_verified));
 }
 
-/// The cluster would refuse these topics too, but only after the restore has made the others.
+/// Only a super user may restore a live view or an encrypted topic. The cluster checks that too,
+/// but only after the restore has made the other topics.
 Task<Result<void>> Restorer::check_rights() {
     const auto guarded = std::ranges::find_if(plans_, [](const Plan& plan) {
         const TopicDefinition& topic = plan.copy.definition;
@@ -379,7 +382,8 @@ Task<Result<void>> Restorer::check() {
     for (const Plan& plan : plans_) {
         if (!plan.takes_records()) continue;
         SavedTopic& topic = needed.front().topics.emplace_back(*plan.saved);
-        // Damage behind the time does no harm, but only a whole tree has a signature.
+        // Segments after the cut need no check, except in a verified topic: its signature covers
+        // the whole tree.
         if (topic.definition.is_verified()) continue;
         for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
             std::erase_if(topic.partitions[i].segments, [&](const Segment& segment) {
@@ -543,7 +547,7 @@ void Restorer::note(const transfer::Notes& notes) {
 }  // namespace
 
 Task<Result<Restored>> restore(Destination at, client::Cluster& cluster, RestoreOptions options) {
-    // Another client would get decrypted batches, whose CRCs are not the saved ones.
+    // With a different client id it would get decrypted batches, whose CRCs are not the saved ones.
     DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
     Restorer restorer(at, cluster, std::move(options));
     co_return co_await restorer.run();

@@ -23,7 +23,7 @@ struct RestoreOptions {
     Selection selection = {};
     /// Restores the topics as they were then.
     std::optional<Timestamp> time = {};
-    /// Another name for the only selected topic.
+    /// Restores the only selected topic under this name.
     std::string new_name = {};
     /// These replace the saved ones in every restored topic.
     transfer::Settings settings = {};

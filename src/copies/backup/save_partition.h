@@ -27,7 +27,7 @@ struct Saving {
     /// It lists only files that are on stable storage, so it can be written at any moment.
     Manifest manifest = {};
     std::uint64_t written_bytes = 0;
-    /// Is notified when `manifest` has got a file, and `has_changed` is set.
+    /// Notified each time a file is written. `has_changed` is then true until `manifest` is stored.
     port::Notifier changed = {};
     bool has_changed = false;
     /// A partition has failed, so the others close their segments and stop.

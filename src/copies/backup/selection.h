@@ -8,7 +8,7 @@
 
 namespace dlog::backup {
 
-/// If both are empty, it chooses all topics.
+/// Chooses all topics if `topics` and `pattern` are empty.
 struct Selection {
     std::vector<std::string> topics = {};
     /// A regular expression that matches whole names.
@@ -17,8 +17,8 @@ struct Selection {
     std::vector<std::string> excluded = {};
 
     [[nodiscard]] bool is_all() const { return topics.empty() && pattern.empty(); }
-    /// Returns the chosen ones of `names`, sorted. It is an error if a name or the pattern finds
-    /// nothing; `owner` is "the cluster" or "backup …" for that text.
+    /// Returns the chosen ones of `names`, sorted. Fails if a name or the pattern finds nothing.
+    /// The error names `owner`, which is "the cluster" or "backup …".
     [[nodiscard]] Result<std::vector<std::string>> choose(const std::vector<std::string>& names,
                                                           const std::string& owner) const;
     [[nodiscard]] Result<std::vector<std::string>> without_excluded(

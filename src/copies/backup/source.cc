@@ -15,8 +15,8 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Asks as any Kafka client would. Partitions that are asked one after the other end at different
-/// moments.
+/// Uses ListOffsets, which every Kafka broker has. The ends are read at different moments, so a
+/// transaction may have ended in only some of the partitions.
 Task<Result<void>> add_listed_ranges(client::Cluster& cluster, const SavedTopic* topic,
                                      Ranges* ranges) {
     const std::string& name = topic->definition.name;

@@ -28,8 +28,8 @@ struct Ranges {
     bool has_whole_transactions = true;
 };
 
-/// Returns each partition in `topics`, which are sorted by dependence, up to its high watermark.
-/// The last stable offset would leave out committed records that lie behind an open transaction.
+/// Returns the range of each partition, up to its high watermark. The last stable offset would
+/// leave out committed records after an open transaction. `topics` must be sorted by dependence.
 [[nodiscard]] port::Task<Result<Ranges>> read_ranges(client::Cluster& cluster,
                                                      const std::vector<SavedTopic>* topics);
 

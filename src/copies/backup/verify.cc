@@ -32,7 +32,8 @@ struct Tree {
     const SavedPartition* saved = nullptr;
 };
 
-/// Trees that one pass over the records of the last one checks. They ascend by their ends.
+/// Trees of one partition, sorted by their ends. Each is a prefix of the next, so one pass over the
+/// last tree's records checks them all.
 using TreeLine = std::vector<Tree>;
 
 bool begins_with(const Tree& longer, const Tree& shorter) {
