@@ -1,10 +1,10 @@
 #include "storage/offset_map.h"
 
 #include <algorithm>
-#include <bit>
 #include <cstdlib>
 
 #include "base/assert.h"
+#include "base/siphash.h"
 
 namespace dlog::storage {
 namespace {
@@ -19,66 +19,11 @@ constexpr std::uint64_t words_for(std::uint64_t bits) {
     return bits / kWordBits + 1;
 }
 
-class SipState {
-  public:
-    explicit SipState(HashKey secret)
-        : v0_(secret.low ^ 0x736f6d6570736575ULL),
-          // 0xee marks the variant of 128 bits.
-          v1_(secret.high ^ 0x646f72616e646f6dULL ^ 0xee),
-          v2_(secret.low ^ 0x6c7967656e657261ULL),
-          v3_(secret.high ^ 0x7465646279746573ULL) {}
-
-    void add(std::uint64_t word) {
-        v3_ ^= word;
-        mix(2);
-        v0_ ^= word;
-    }
-    [[nodiscard]] KeyHash finish() {
-        KeyHash hash;
-        v2_ ^= 0xee;
-        mix(4);
-        hash.low = v0_ ^ v1_ ^ v2_ ^ v3_;
-        v1_ ^= 0xdd;
-        mix(4);
-        hash.high = v0_ ^ v1_ ^ v2_ ^ v3_;
-        return hash;
-    }
-
-  private:
-    void mix(int rounds) {
-        for (int round = 0; round < rounds; ++round) {
-            v0_ += v1_;
-            v2_ += v3_;
-            v1_ = std::rotl(v1_, 13) ^ v0_;
-            v3_ = std::rotl(v3_, 16) ^ v2_;
-            v0_ = std::rotl(v0_, 32);
-            v2_ += v1_;
-            v0_ += v3_;
-            v1_ = std::rotl(v1_, 17) ^ v2_;
-            v3_ = std::rotl(v3_, 21) ^ v0_;
-            v2_ = std::rotl(v2_, 32);
-        }
-    }
-
-    std::uint64_t v0_;
-    std::uint64_t v1_;
-    std::uint64_t v2_;
-    std::uint64_t v3_;
-};
-
 }  // namespace
 
 KeyHash hash_key(ByteView key, HashKey secret) {
-    SipState state(secret);
-    std::uint64_t last = static_cast<std::uint64_t>(key.size()) << 56;
-    for (; key.size() >= 8; key = key.subspan(8)) {
-        state.add(load_little_endian<std::uint64_t>(key.data()));
-    }
-    for (std::size_t i = 0; i < key.size(); ++i) {
-        last |= static_cast<std::uint64_t>(key[i]) << (8 * i);
-    }
-    state.add(last);
-    return state.finish();
+    const auto [low, high] = SipHash<2, 4>::wide(key, secret.low, secret.high);
+    return {.low = low, .high = high};
 }
 
 void OffsetMap::Free::operator()(void* memory) const {
