@@ -12,6 +12,7 @@ dlog_generate_message_cases(protocol GROUPS 4)
 dlog_room(pattern LIBRARIES -l:libre2.a) # static: the shared library keeps its hooks to itself
 dlog_room(digest LIBRARIES crypto TEST_LIBRARIES crypto)
 dlog_room(schema)
+dlog_room(hashing)
 dlog_room(telemetry)
 
 # system
