@@ -95,7 +95,7 @@ port::Task<client::Result<Transfer>> export_file(Session* session, client::SqlSe
                                                  FileStatement copy) {
     auto statement = copy.for_node(fs::path(copy.path).extension().string());
     if (!statement) co_return unknown_format(copy.path);
-    const auto file = NewFile::create(copy.path);
+    const auto file = files::NewFile::create(copy.path);
     if (!file) co_return failed(file.error(), "Name a file in a folder of this machine.");
     DLOG_CO_TRY_ASSIGN(Transfer transfer,
                        co_await download(session, sql, *std::move(statement), file->get()));

@@ -248,7 +248,7 @@ class Export {
     }
 
     Step<void> write(Part part) {
-        auto file = NewFile::create(plan_.folder / part.name);
+        auto file = files::NewFile::create(plan_.folder / part.name);
         if (!file) co_return fail(file.error());
         const auto transfer = co_await download(
             &session_, &sql_, "COPY (" + part.query + ") TO STDOUT (FORMAT parquet)", file->get(),
@@ -286,7 +286,7 @@ class Export {
     /// At the export's moment; 0 for a table with a PRIMARY KEY or a view.
     std::uint64_t record_count_ = 0;
     /// Complete, but hidden until all are.
-    std::vector<std::unique_ptr<NewFile>> files_;
+    std::vector<std::unique_ptr<files::NewFile>> files_;
     std::uint64_t rows_ = 0;
     std::uint64_t bytes_ = 0;
     bool is_stopped_ = false;

@@ -46,7 +46,7 @@ port::Task<client::Result<void>> send_file(client::SqlSession* sql, std::string 
 }  // namespace
 
 port::Task<client::Result<Transfer>> download(Session* session, client::SqlSession* sql,
-                                              std::string statement, NewFile* file,
+                                              std::string statement, files::NewFile* file,
                                               std::function<void(std::size_t)> watcher) {
     DLOG_CO_TRY(co_await sql->ask(std::move(statement)));
     Transfer transfer;

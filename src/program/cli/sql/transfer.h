@@ -8,9 +8,9 @@
 #include <string>
 
 #include "cli/session.h"
-#include "cli/sql/new_file.h"
 #include "client/error.h"
 #include "client/sql_session.h"
+#include "files/new_file.h"
 #include "port/task.h"
 
 namespace dlog::cli {
@@ -26,7 +26,7 @@ struct Transfer {
 /// Runs a COPY ... TO STDOUT, and closes `file` if it succeeds. `watcher` is told the size of each
 /// piece.
 [[nodiscard]] port::Task<client::Result<Transfer>> download(
-    Session* session, client::SqlSession* sql, std::string statement, NewFile* file,
+    Session* session, client::SqlSession* sql, std::string statement, files::NewFile* file,
     std::function<void(std::size_t)> watcher = {});
 
 /// Runs a COPY ... FROM STDIN with the bytes of the file at `path`.

@@ -1,4 +1,4 @@
-#include "cli/sql/new_file.h"
+#include "files/new_file.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -11,7 +11,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 
-namespace dlog::cli {
+namespace dlog::files {
 
 namespace {
 
@@ -99,4 +99,4 @@ NewFile::Done NewFile::publish() {
     return {};
 }
 
-}  // namespace dlog::cli
+}  // namespace dlog::files

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace dlog::cli {
+namespace dlog::files {
 
 /// The file has no name while it is written, a hidden name after `close`, and its own name after
 /// `publish`. If it is destroyed before `publish`, nothing is left. Errors are for the user.
@@ -42,4 +42,4 @@ class NewFile {
     std::string unwritten_;
 };
 
-}  // namespace dlog::cli
+}  // namespace dlog::files
