@@ -13,6 +13,7 @@ dlog_room(pattern LIBRARIES -l:libre2.a) # static: the shared library keeps its 
 dlog_room(digest LIBRARIES crypto TEST_LIBRARIES crypto)
 dlog_room(schema)
 dlog_room(hashing)
+dlog_room(tablefile)
 dlog_room(telemetry)
 
 # system

@@ -1,0 +1,113 @@
+#include "tablefile/layout.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "base/result.h"
+#include "codec/crc32c.h"
+#include "tablefile/row.h"
+#include "tablefile/words.h"
+
+namespace dlog::tablefile {
+
+namespace {
+
+constexpr std::string_view kMagic = "DLTB";
+constexpr std::uint16_t kVersion = 1;
+constexpr std::size_t kVersionAt = 4;
+constexpr std::size_t kFieldsAt = 6;
+constexpr std::size_t kCrcAt = kHeaderBytes - sizeof(std::uint32_t);
+
+constexpr std::uint32_t kNameBytesMax = 255;
+constexpr std::uint64_t kEntryBytesMax = std::uint64_t{1} << 46;
+
+/// A tail takes a quarter of the keys and of the bytes, and at least so much. A file is thus
+/// written again only after changes in proportion to its size.
+constexpr std::uint64_t kSlotsLeast = 1 << 16;
+constexpr std::uint64_t kChangeBytesLeast = 16 << 20;
+/// A slot has 36 bits for the word at which a change begins.
+constexpr std::uint64_t kChangeBytesMax = std::uint64_t{1} << 38;
+
+/// Calls `visit` with each field and its position, in the order of the file.
+template <class AnyHeader>
+void visit_fields(AnyHeader& header, auto visit) {
+    std::size_t at = kFieldsAt;
+    const auto each = [&](auto&... fields) { ((visit(fields, at), at += sizeof(fields)), ...); };
+    each(header.builder);
+    ++at;
+    each(header.secret.low, header.secret.high, header.topic_id.high, header.topic_id.low,
+         header.entry_bytes, header.key_count, header.partition_count, header.name_bytes,
+         header.stride, header.function_bytes);
+}
+
+bool is_sound(const Header& header) {
+    const bool has_its_entries =
+        header.stride == 0 || header.entry_bytes == std::uint64_t{header.stride} * header.key_count;
+    return header.partition_count > 0 && header.partition_count <= kPartitionsMax &&
+           header.name_bytes <= kNameBytesMax && header.entry_bytes <= kEntryBytesMax &&
+           has_its_entries;
+}
+
+std::uint64_t round_up(std::uint64_t bytes, std::uint64_t unit) {
+    return (bytes + unit - 1) / unit * unit;
+}
+
+}  // namespace
+
+std::array<std::uint8_t, kHeaderBytes> write_header(const Header& header) {
+    DLOG_ASSERT(is_sound(header), header.partition_count, header.name_bytes, header.entry_bytes);
+    std::array<std::uint8_t, kHeaderBytes> bytes{};
+    std::ranges::copy(as_bytes(kMagic), bytes.begin());
+    store_little_endian(&bytes[kVersionAt], kVersion);
+    visit_fields(header,
+                 [&](auto field, std::size_t at) { store_little_endian(&bytes[at], field); });
+    store_little_endian(&bytes[kCrcAt], codec::crc32c(ByteView(bytes).first(kCrcAt)));
+    return bytes;
+}
+
+Result<Header> read_header(ByteView bytes) {
+    if (!as_text(bytes).starts_with(kMagic)) return unexpected(Error::kNoTable);
+    if (bytes.size() < kHeaderBytes) return unexpected(Error::kCut);
+    const auto version = load_little_endian<std::uint16_t>(&bytes[kVersionAt]);
+    if (version > kVersion) return unexpected(Error::kNewer);
+    if (load_little_endian<std::uint32_t>(&bytes[kCrcAt]) != codec::crc32c(bytes.first(kCrcAt))) {
+        return unexpected(Error::kDamaged);
+    }
+    Header header;
+    visit_fields(header, [&]<class T>(T& field, std::size_t at) {
+        field = load_little_endian<T>(&bytes[at]);
+    });
+    if (std::to_underlying(header.builder) >= hashing::kBuilders.size()) {
+        return unexpected(Error::kNewer);
+    }
+    if (version != kVersion || !is_sound(header)) return unexpected(Error::kDamaged);
+    return header;
+}
+
+std::int64_t Progress::lag() const {
+    std::int64_t sum = 0;
+    for (const Position& one : partitions) {
+        sum += std::clamp<std::int64_t>(one.end.since(one.next), 0, INT64_MAX - sum);
+    }
+    return sum;
+}
+
+Layout::Layout(const Header& header) {
+    const std::uint64_t keys = header.key_count;
+    const std::uint64_t position_bytes = header.partition_count * kPositionWords * kWordBytes;
+    name = kHeaderBytes;
+    positions = round_up(name + header.name_bytes, kWordBytes);
+    function = positions + position_bytes;
+    offsets = round_up(function + header.function_bytes, kWordBytes);
+    entries = round_up(offsets + (header.stride == 0 ? (keys + 1) * kWordBytes : 0), 64);
+    origins = round_up(entries + header.entry_bytes, kWordBytes);
+    sums = round_up(origins + (header.partition_count > 1 ? keys * kWordBytes : 0), kBlockBytes);
+    status = round_up(sums + sums / kBlockBytes * sizeof(std::uint32_t), kBlockBytes);
+    slots = status + kStatusWords * kWordBytes + position_bytes;
+    changes = slots + std::bit_ceil(std::max(kSlotsLeast, keys / 2)) * kWordBytes;
+    end = changes + std::clamp(round_up(header.entry_bytes / 4, kWordBytes), kChangeBytesLeast,
+                               kChangeBytesMax);
+}
+
+}  // namespace dlog::tablefile

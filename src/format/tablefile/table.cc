@@ -1,0 +1,50 @@
+#include "tablefile/table.h"
+
+#include "base/result.h"
+#include "codec/crc32c.h"
+
+namespace dlog::tablefile {
+
+Result<Table> Table::open(ByteView file, Owner owner) {
+    DLOG_TRY_ASSIGN(const Header header, read_header(file));
+    if (file.size() < Layout(header).slots) return unexpected(Error::kCut);
+    DLOG_TRY_ASSIGN(Entries entries, Entries::open(file, header));
+    return Table(file, header, std::move(entries), owner);
+}
+
+std::string_view Table::topic() const {
+    return as_text(file_.subspan(Layout(header_).name, header_.name_bytes));
+}
+
+std::uint32_t Table::checksum() const {
+    const Layout layout(header_);
+    return codec::crc32c(file_.first(layout.status).subspan(layout.sums));
+}
+
+Result<std::optional<std::string_view>> Table::get(std::string_view key) {
+    const std::uint64_t hash = hashing::hash_key(key, header_.secret);
+    DLOG_TRY_ASSIGN(const std::optional<Row> change, tail_.find(key, hash));
+    if (change) return change->value;
+    if (header_.key_count == 0) return std::nullopt;
+    DLOG_TRY_ASSIGN(const Row row, entries_.row_at(entries_.index_of(hash)));
+    return row.key == key ? row.value : std::nullopt;
+}
+
+Result<std::optional<Origin>> Table::origin_of(std::string_view key) {
+    const std::uint64_t hash = hashing::hash_key(key, header_.secret);
+    DLOG_TRY_ASSIGN(const std::optional<Row> change, tail_.find(key, hash));
+    if (change) return change->origin;
+    if (header_.key_count == 0) return std::nullopt;
+    const std::uint32_t index = entries_.index_of(hash);
+    DLOG_TRY_ASSIGN(const Row row, entries_.row_at(index));
+    if (row.key != key) return std::nullopt;
+    return entries_.origin_at(index);
+}
+
+Result<Rows> Table::checked_rows() {
+    DLOG_TRY_ASSIGN(Rows entries, entries_.checked_rows());
+    DLOG_TRY_ASSIGN(Rows changes, tail_.checked_rows());
+    return std::move(entries) + std::move(changes);
+}
+
+}  // namespace dlog::tablefile

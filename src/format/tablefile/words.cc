@@ -1,0 +1,39 @@
+#include "tablefile/words.h"
+
+#include <algorithm>
+#include <array>
+
+namespace dlog::tablefile {
+
+void store_position(MutableBytes words, std::size_t partition, const Position& position) {
+    // In this order a writer that is killed in between claims no record that it has not checked.
+    const std::array<std::int64_t, kPositionWords> numbers{
+        position.start.value, position.end.value, position.last.value, position.epoch.value,
+        position.next.value};
+    for (std::size_t i = 0; i < kPositionWords; ++i) {
+        store_word(words, partition * kPositionWords + i,
+                   static_cast<std::uint64_t>(numbers[i] + 1));
+    }
+}
+
+std::optional<Position> load_position(ByteView words, std::size_t partition) {
+    std::array<std::int64_t, kPositionWords> numbers{};
+    for (std::size_t i = 0; i < kPositionWords; ++i) {
+        const auto word = load_word(words, partition * kPositionWords + i);
+        if (!word) return std::nullopt;
+        numbers[i] = static_cast<std::int64_t>(*word) - 1;
+    }
+    if (numbers[3] > INT32_MAX) return std::nullopt;
+    return Position{.start = Offset{numbers[0]},
+                    .next = Offset{numbers[4]},
+                    .end = Offset{numbers[1]},
+                    .last = Offset{numbers[2]},
+                    .epoch = LeaderEpoch{static_cast<std::int32_t>(numbers[3])}};
+}
+
+void store_time(MutableBytes status, StatusWord word, Timestamp time) {
+    store_word(status, word,
+               static_cast<std::uint64_t>(std::clamp<std::int64_t>(time.ms, 0, kWordMax)));
+}
+
+}  // namespace dlog::tablefile
