@@ -5,7 +5,7 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 set(DLOG_CLIENT_ROOMS base schema codec record protocol pattern access digest proof leaves sasl port
-    reactor tls sparql telemetry client sdk blake3)
+    reactor tls sparql telemetry hashing tablefile files client mapped sdk blake3)
 list(TRANSFORM DLOG_CLIENT_ROOMS REPLACE "(.+)" "$<TARGET_OBJECTS:dlog_\\1>" OUTPUT_VARIABLE client_objects)
 add_library(dlog_client_archive STATIC ${client_objects})
 set_target_properties(dlog_client_archive PROPERTIES

@@ -5,7 +5,7 @@ project(dlog_client_example LANGUAGES CXX)
 
 find_package(dlog REQUIRED)
 
-foreach(program produce consume deliveries group sign_in transactions copy query graph facts typed_query arrow seats prove stream observe)
+foreach(program produce consume deliveries group sign_in transactions copy query graph facts typed_query arrow seats prove stream observe lookup)
     add_executable(${program} ${program}.cc)
     target_link_libraries(${program} PRIVATE dlog::client)
 endforeach()

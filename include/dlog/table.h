@@ -22,6 +22,7 @@
 #include "dlog/consumer.h"
 #include "dlog/result.h"
 #include "dlog/sql.h"
+#include "dlog/table_file.h"
 #include "dlog/time.h"
 
 namespace dlog {
@@ -100,6 +101,9 @@ class Table {
     /// All entries whose keys begin with `prefix`, in the order of the keys.
     [[nodiscard]] Result<TableScan> scan(std::string_view prefix = {}, TimePoint as_of = {});
     [[nodiscard]] Result<TableWatch> watch(std::string_view key);
+    /// Opens the table as a file of this machine, and builds the file first if it is missing. While
+    /// the result lives, a thread keeps the file up to date, unless another process does.
+    [[nodiscard]] Result<TableFile> map(std::string_view path);
 
     /// Replaces the whole value and returns the new version. Where the topic declares columns,
     /// `value` is a JSON object; another one is refused with ErrorKind::kBadRequest.

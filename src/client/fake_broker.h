@@ -246,6 +246,7 @@ class FakeBroker {
                 auto& answer = answered.partitions.emplace_back();
                 answer.partition_index = wanted.partition;
                 answer.high_watermark = partition.next_offset;
+                answer.last_stable_offset = partition.next_offset;
                 if (wanted.fetch_offset > partition.next_offset) {
                     answer.error_code = ErrorCode::kOffsetOutOfRange;
                 }

@@ -499,6 +499,31 @@ def test_the_example_takes_a_seat_once(example, broker):
     assert run([*command, "bob"]) == "ann sits there\n7A: ann\n"
 
 
+def test_the_example_looks_up_in_a_file_that_outlives_its_keeper(example, tmp_path):
+    def put(value: str) -> None:
+        run([str(BINARY), "kv", "put", "users", "7", value, "--bootstrap", node.bootstrap])
+
+    def start() -> subprocess.Popen:
+        command = [example / "lookup", node.bootstrap, "users", tmp_path / "users.tbl"]
+        return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def ask(program: subprocess.Popen, key: str) -> str:
+        print(key, file=program.stdin, flush=True)
+        return program.stdout.readline().strip()
+
+    with Node(tmp_path / "node") as node:
+        run([str(BINARY), "topic", "create", "users", "-c", "cleanup.policy=compact", "--bootstrap", node.bootstrap])
+        put("ann")
+        with start() as first:
+            assert [ask(first, "7"), ask(first, "8")] == ["ann", "(none)"]
+            with start() as second:
+                assert ask(second, "7") == "ann"
+                first.kill()
+                put("anna")
+                wait_until(lambda: ask(second, "7") == "anna", "the second program has taken over")
+        assert second.returncode == 0
+
+
 def test_the_example_proves_a_payment(example, broker):
     proven, checked = run([str(example / "prove"), broker.bootstrap]).splitlines()
     assert proven.startswith("ann pays bob 10, signed by ")

@@ -1,4 +1,4 @@
-"""Backups, mirrors and rewinds of real nodes."""
+"""Backups, mirrors, rewinds and table files of real nodes."""
 
 import pathlib
 import sys

@@ -93,7 +93,7 @@ def telemetry() -> Outcome:
 
 @group(minutes=2)
 def copies() -> Outcome:
-    """backups, mirrors and rewinds of real nodes, with kills in between"""
+    """backups, mirrors, rewinds and table files of real nodes, with kills in between"""
     return programs.pytest_files("tests/copies", "-m", "not nightly", at_once=2)
 
 

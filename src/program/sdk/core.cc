@@ -40,8 +40,10 @@ client::ClusterConfig cluster_config(const ClientOptions& options,
 
 }  // namespace
 
-Core::Core(const ClientOptions& options)
-    : request_timeout_(duration_of(options.request_timeout)),
+Core::Core(std::string_view bootstrap, const ClientOptions& options)
+    : bootstrap_(bootstrap),
+      options_(options),
+      request_timeout_(duration_of(options.request_timeout)),
       reactor_(std::make_unique<reactor::Reactor>(reactor::Options{.core_count = 1,
                                                                    .io_threads = 1,
                                                                    .compute_threads = 1,
@@ -62,7 +64,7 @@ Result<Ref<Core>> Core::open(std::string_view bootstrap, const ClientOptions& op
     }
     const auto security = security_of(options.security);
     if (!security) return std::unexpected(security.error());
-    Ref<Core> core(new Core(options));
+    Ref<Core> core(new Core(bootstrap, options));
     auto secured = client::SecurePorts::open(core->ports(), *security);
     if (!secured) return std::unexpected(error_of(ErrorKind::kBadRequest, secured.error()));
     core->secured_ = *std::move(secured);

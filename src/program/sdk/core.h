@@ -60,6 +60,8 @@ class Core final : public Shared {
   public:
     [[nodiscard]] static Result<Ref<Core>> open(std::string_view bootstrap,
                                                 const ClientOptions& options);
+    /// Opens a client with the same options, for work that blocks its thread.
+    [[nodiscard]] Result<Ref<Core>> open_another() const { return open(bootstrap_, options_); }
     ~Core() override;
     void shut_down();
     /// Comes before the first producer, whose requests are traced then.
@@ -155,9 +157,11 @@ class Core final : public Shared {
         answering.waiting->result.emplace(std::move(result));
     }
 
-    explicit Core(const ClientOptions& options);
+    Core(std::string_view bootstrap, const ClientOptions& options);
     static port::Task<void> close(Core* core);
 
+    const std::string bootstrap_;
+    const ClientOptions options_;
     const Duration request_timeout_;
     std::unique_ptr<reactor::Reactor> reactor_;
     std::unique_ptr<client::SecurePorts> secured_;

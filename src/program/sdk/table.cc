@@ -13,6 +13,7 @@
 #include "sdk/core.h"
 #include "sdk/outcome.h"
 #include "sdk/rows_core.h"
+#include "sdk/table_file_core.h"
 
 namespace dlog {
 
@@ -189,6 +190,11 @@ Result<TableWatch> Table::watch(std::string_view key) {
     DLOG_TRY(consumer.assign_topic(core_->topic, From::end()));
     DLOG_TRY_ASSIGN(Entry now, get(key));
     return TableWatch(std::move(consumer), std::move(now));
+}
+
+Result<TableFile> Table::map(std::string_view path) {
+    DLOG_TRY_ASSIGN(auto file, sdk::TableFileCore::follow(*core_->core, core_->topic, path));
+    return TableFile(std::move(file));
 }
 
 Result<std::int64_t> Table::put(std::string_view key, std::string_view value) {

@@ -52,6 +52,8 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> mirror_commands();
 /// The command `kv`.
 [[nodiscard]] std::vector<Command> key_value_commands();
+/// The command `table`.
+[[nodiscard]] std::vector<Command> table_commands();
 /// The command `backup`.
 [[nodiscard]] std::vector<Command> backup_commands();
 /// The commands `prove`, `notarize`, `verify`, `audit` and `witness`.

@@ -294,10 +294,11 @@ const std::vector<Command>& commands() {
             cluster_remove(), cluster_upgrade(), cluster_balance(),    cluster_loss(),
             cluster_rescue(), cluster_secret(),  cluster_rotate_key(), cluster_local(),
             log_dump(),       log_check(),       alerts_check(),       completion()};
-        for (const auto& family : {administration_commands(), transaction_commands(),
-                                   access_commands(), record_commands(), sql_commands(),
-                                   view_commands(), graph_commands(), key_value_commands(),
-                                   proof_commands(), backup_commands(), mirror_commands(), nodes}) {
+        for (const auto& family :
+             {administration_commands(), transaction_commands(), access_commands(),
+              record_commands(), sql_commands(), view_commands(), graph_commands(),
+              key_value_commands(), table_commands(), proof_commands(), backup_commands(),
+              mirror_commands(), nodes}) {
             all.insert(all.end(), family.begin(), family.end());
         }
         for (Command& command : all) {

@@ -51,6 +51,7 @@
 #include "cli/sql/sql.h"
 #include "cli/sql/topic_export.h"
 #include "cli/sql/topic_infer.h"
+#include "cli/tables/commands.h"
 #include "cli/top/top.h"
 #include "server/config.h"
 #include "server/serve.h"
@@ -222,6 +223,11 @@ constexpr Handler kHandlers[] = {
     {"kv erase", kv_erase},
     {"kv scan", kv_scan},
     {"kv watch", kv_watch},
+    {"table build", table_build},
+    {"table follow", table_follow},
+    {"table get", table_get},
+    {"table info", table_info},
+    {"table verify", table_verify},
     {"backup create", backup_create},
     {"backup list", backup_list},
     {"backup verify", backup_verify},

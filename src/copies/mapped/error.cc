@@ -1,0 +1,32 @@
+#include "mapped/error.h"
+
+#include "base/assert.h"
+
+namespace dlog::mapped {
+
+Error error_of(tablefile::Error error, std::string_view path) {
+    const std::string name(path);
+    switch (error) {
+        case tablefile::Error::kNoTable:
+            return {ErrorKind::kUnfit, name + " is not a table file"};
+        case tablefile::Error::kNewer:
+            return {
+                ErrorKind::kUnfit,
+                name + " is of a newer version of DLog: use that, or remove it and build it again"};
+        case tablefile::Error::kCut:
+            return {ErrorKind::kDamaged, name + " is cut short: build it again"};
+        case tablefile::Error::kDamaged:
+            return {ErrorKind::kDamaged, name + " is damaged: build it again"};
+    }
+    DLOG_UNREACHABLE();
+}
+
+Error error_of(client::Error error) {
+    return {.kind = ErrorKind::kCluster, .text = error.text(), .cause = std::move(error)};
+}
+
+Error error_of(std::string text) {
+    return {.kind = ErrorKind::kFile, .text = std::move(text)};
+}
+
+}  // namespace dlog::mapped

@@ -1,0 +1,37 @@
+/// Holds rows on the disk until a table file is made of them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "files/open_file.h"
+#include "mapped/error.h"
+#include "tablefile/row.h"
+
+namespace dlog::mapped {
+
+/// Takes 8 bytes of memory for each row. Its file has no name, so it goes with the process.
+class Spool {
+  public:
+    [[nodiscard]] static Result<Spool> beside(const std::string& path);
+
+    [[nodiscard]] std::size_t count() const { return positions_.size(); }
+    [[nodiscard]] Result<void> add(const tablefile::Row& row);
+    /// They are valid until the next call, and until the spool is moved.
+    [[nodiscard]] Result<tablefile::Rows> rows();
+
+  private:
+    explicit Spool(files::OpenFile file) : file_(std::move(file)) {}
+    [[nodiscard]] Result<void> flush();
+
+    files::OpenFile file_;
+    files::Mapping mapping_;
+    std::uint64_t written_ = 0;
+    std::vector<std::uint8_t> unwritten_;
+    std::vector<std::uint64_t> positions_;
+};
+
+}  // namespace dlog::mapped

@@ -1,0 +1,253 @@
+#include "mapped/topic_reader.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdlib>
+#include <numeric>
+#include <utility>
+
+#include "base/result.h"
+#include "client/admin.h"
+#include "client/partition_text.h"
+#include "client/ranges.h"
+#include "port/clock.h"
+#include "record/batch.h"
+#include "record/error.h"
+#include "tablefile/words.h"
+
+namespace dlog::mapped {
+
+using port::Task;
+using protocol::ErrorCode;
+
+namespace {
+
+// These two bound how old the time `as_of` gets while nothing is written.
+constexpr Duration kWaitMax = milliseconds(250);
+constexpr std::int64_t kShapeAgeMaxMs = 500;
+
+std::size_t index_of(const client::Fetched& fetched) {
+    return static_cast<std::size_t>(fetched.partition);
+}
+
+std::unexpected<Error> unfit(std::string text) {
+    return unexpected(Error{ErrorKind::kUnfit, std::move(text)});
+}
+
+}  // namespace
+
+TopicReader::TopicReader(client::Cluster& cluster, std::string topic)
+    : cluster_(cluster),
+      topic_(std::move(topic)),
+      fetcher_(cluster, {.wait_max = kWaitMax,
+                         .partition_bytes_max = 4 << 20,
+                         .isolation = client::Isolation::kReadCommitted}) {}
+
+Timestamp TopicReader::now() const {
+    return cluster_.ports().clock.wall_now();
+}
+
+std::unexpected<Error> TopicReader::outdated(std::string_view change) const {
+    return unexpected(Error{ErrorKind::kOutdated, "topic " + topic_ + " " + std::string(change)});
+}
+
+/// Learns the topic's id anew, and returns its number of partitions.
+Task<Result<std::size_t>> TopicReader::describe() {
+    shape_time_ = now();
+    cluster_.forget_topic(topic_);
+    DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
+                       converted(co_await cluster_.shape_of(topic_, cluster_.default_deadline())));
+    id_ = topic->id;
+    co_return topic->partitions.size();
+}
+
+Task<Result<void>> TopicReader::check_settings() {
+    const auto settings =
+        co_await client::describe_settings(cluster_, {.name = topic_}, cluster_.default_deadline());
+    if (!settings) {
+        // The right to read a topic does not include its settings.
+        const bool is_hidden = settings.error().code == ErrorCode::kTopicAuthorizationFailed;
+        if (is_hidden || settings.error().kind == client::ErrorKind::kUnsupported) co_return {};
+        co_return unexpected(error_of(settings.error()));
+    }
+    for (const client::Setting& setting : *settings) {
+        const std::string value = setting.value.value_or("");
+        if (setting.name == "cleanup.policy" && !value.contains("compact")) {
+            co_return unfit("topic " + topic_ +
+                            " is not compacted, so it does not keep each key's "
+                            "latest record: `dlog topic alter " +
+                            topic_ + " --config cleanup.policy=compact` changes that");
+        }
+        if (setting.name == "encryption" && value == "per-key") {
+            co_return unfit("topic " + topic_ +
+                            " has encryption=per-key: a table file would keep "
+                            "the values that `dlog forget` has to erase");
+        }
+        if (setting.name == "delete.retention.ms") {
+            std::from_chars(value.data(), value.data() + value.size(), delete_retention_ms_);
+        }
+    }
+    co_return {};
+}
+
+Task<Result<void>> TopicReader::check_shape() {
+    const TopicId known = id_;
+    DLOG_CO_TRY_ASSIGN(const std::size_t count, co_await describe());
+    if (id_ != known) co_return outdated("was deleted and made again");
+    if (count != progress_.partitions.size()) co_return outdated("has more partitions now");
+    co_return {};
+}
+
+/// A log that has lost records gives their offsets to others, under a later epoch (KIP-101).
+Task<Result<void>> TopicReader::check_epochs() {
+    std::vector<LeaderEpoch> epochs;
+    for (const tablefile::Position& one : progress_.partitions) epochs.push_back(one.epoch);
+    const auto ends =
+        co_await client::list_epoch_ends(cluster_, topic_, epochs, cluster_.default_deadline());
+    // Apache Kafka does not have this request.
+    if (!ends && ends.error().kind == client::ErrorKind::kUnsupported) co_return {};
+    if (!ends) co_return unexpected(error_of(ends.error()));
+    for (std::size_t i = 0; i < epochs.size() && i < ends->size(); ++i) {
+        const bool is_kept = (*ends)[i].epoch_end > progress_.partitions[i].last.value;
+        if (epochs[i] != kNoEpoch && !is_kept) co_return outdated("has lost records");
+    }
+    co_return {};
+}
+
+Task<Result<void>> TopicReader::begin() {
+    DLOG_CO_TRY_ASSIGN(const std::size_t count, co_await describe());
+    if (count == 0 || count > tablefile::kPartitionsMax || topic_.size() > UINT8_MAX) {
+        co_return unfit("topic " + topic_ + " has a name or partitions that no table file holds");
+    }
+    DLOG_CO_TRY(co_await check_settings());
+    std::vector<std::int32_t> partitions(count);
+    std::iota(partitions.begin(), partitions.end(), 0);
+    DLOG_CO_TRY_ASSIGN(const auto starts,
+                       converted(co_await client::list_offsets(
+                           cluster_, topic_, std::move(partitions), client::kEarliestOffset,
+                           cluster_.default_deadline())));
+    progress_ = {.as_of = kNoTimestamp, .partitions = std::vector<tablefile::Position>(count)};
+    for (const client::ListedOffset& start : starts) {
+        const Offset first = std::clamp(start.offset, Offset{0}, tablefile::kOffsetMax);
+        progress_.partitions.at(static_cast<std::size_t>(start.partition)) = {
+            .start = first, .next = first, .end = first};
+    }
+    assign();
+    co_return {};
+}
+
+Task<Result<void>> TopicReader::resume(TopicId id, tablefile::Progress progress) {
+    id_ = id;
+    progress_ = std::move(progress);
+    DLOG_CO_TRY(co_await check_shape());
+    DLOG_CO_TRY(co_await check_settings());
+    if (now().ms - progress_.as_of.ms > delete_retention_ms_) {
+        co_return outdated("was last read longer ago than its delete.retention.ms");
+    }
+    DLOG_CO_TRY(co_await check_epochs());
+    assign();
+    co_return {};
+}
+
+void TopicReader::assign() {
+    freshness_.assign(progress_.partitions.size(),
+                      {.as_of = progress_.as_of, .asked_after = now()});
+    for (std::size_t i = 0; i < progress_.partitions.size(); ++i) {
+        fetcher_.assign(topic_, static_cast<std::int32_t>(i), progress_.partitions[i].next);
+    }
+}
+
+Task<Result<void>> TopicReader::read(Take take) {
+    const Timestamp polled_at = now();
+    DLOG_CO_TRY_ASSIGN(const std::vector<client::Fetched> answers,
+                       converted(co_await fetcher_.poll(cluster_.default_deadline())));
+    // Fetches go by the topic's name. After a failed one, the metadata may be another topic's.
+    const client::TopicInfoPtr known = cluster_.known_topic(topic_);
+    if (known == nullptr || known->id != id_ ||
+        std::abs(now().ms - shape_time_.ms) >= kShapeAgeMaxMs) {
+        DLOG_CO_TRY(co_await check_shape());
+    }
+    for (const client::Fetched& fetched : answers) DLOG_CO_TRY(check_answer(fetched));
+    if (std::ranges::any_of(answers, [this](const auto& one) { return has_new_epoch(one); })) {
+        DLOG_CO_TRY(co_await check_epochs());
+    }
+    for (const client::Fetched& fetched : answers) {
+        for (const ByteView batch : fetched.batches) DLOG_CO_TRY(read_batch(fetched, batch, take));
+        note_answer(fetched, polled_at);
+    }
+    const Timestamp oldest = std::ranges::min(freshness_, {}, &Freshness::as_of).as_of;
+    progress_.as_of = std::min(oldest, shape_time_);
+    co_return {};
+}
+
+Result<void> TopicReader::check_answer(const client::Fetched& fetched) const {
+    if (fetched.error && fetched.error->code == ErrorCode::kOffsetOutOfRange) {
+        return outdated("no longer has the offset that comes next");
+    }
+    if (fetched.error) return unexpected(error_of(*fetched.error));
+    // Retention, TRUNCATE and DeleteRecords remove keys without a record that says so.
+    if (fetched.log_start_offset > progress_.partitions[index_of(fetched)].start) {
+        return outdated("begins at a later offset now");
+    }
+    if (std::max(fetched.next_offset, fetched.high_watermark) >= tablefile::kOffsetMax) {
+        return unfit("topic " + topic_ + " has offsets that no table file holds");
+    }
+    return {};
+}
+
+bool TopicReader::has_new_epoch(const client::Fetched& fetched) const {
+    const LeaderEpoch known = progress_.partitions[index_of(fetched)].epoch;
+    if (known == kNoEpoch || fetched.batches.empty()) return false;
+    const auto header = record::read_batch_header(fetched.batches.back());
+    return !header || header->leader_epoch != known;
+}
+
+Result<void> TopicReader::read_batch(const client::Fetched& fetched, ByteView batch,
+                                     const Take& take) {
+    const auto unreadable = [&](record::Error error) {
+        return unexpected(
+            error_of(client::Error{.kind = client::ErrorKind::kCorrupt,
+                                   .detail = client::partition_text(topic_, fetched.partition) +
+                                             ": " + std::string(record::error_text(error))}));
+    };
+    auto reader = record::BatchReader::open(batch, scratch_);
+    if (!reader) return unreadable(reader.error());
+    tablefile::Position& position = progress_.partitions[index_of(fetched)];
+    for (record::Record record;;) {
+        const auto has_record = reader->next(record);
+        if (!has_record) return unreadable(has_record.error());
+        if (!*has_record) return {};
+        // A topic may have records without keys from before it was compacted.
+        if (record.offset < position.next || !record.key) continue;
+        if (record.offset >= fetched.next_offset) return unreadable(record::Error::kCorruptRecord);
+        position.last = record.offset;
+        position.next = record.offset + 1;
+        position.end = std::max(fetched.high_watermark, position.next);
+        position.epoch = std::max(reader->header().leader_epoch, kNoEpoch);
+        tablefile::Row row{.key = as_text(*record.key),
+                           .origin = tablefile::Origin::of(
+                               static_cast<std::uint32_t>(fetched.partition), record.timestamp)};
+        if (record.value) row.value = as_text(*record.value);
+        DLOG_TRY(take(row));
+    }
+}
+
+void TopicReader::note_answer(const client::Fetched& fetched, Timestamp polled_at) {
+    tablefile::Position& position = progress_.partitions[index_of(fetched)];
+    position.next = std::max(position.next, fetched.next_offset);
+    position.end = std::max(fetched.high_watermark, position.next);
+
+    // A reader that never reaches the end still passes the ends that it has seen before.
+    Freshness& freshness = freshness_[index_of(fetched)];
+    if (freshness.goal == kNoOffset || position.next == position.end) {
+        freshness.goal = position.end;
+        freshness.goal_time = freshness.asked_after;
+    }
+    if (position.next >= freshness.goal) {
+        freshness.as_of = freshness.goal_time;
+        freshness.goal = kNoOffset;
+    }
+    freshness.asked_after = polled_at;
+}
+
+}  // namespace dlog::mapped
