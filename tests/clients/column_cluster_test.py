@@ -9,7 +9,7 @@ import subprocess
 import confluent_kafka
 import psycopg
 import pytest
-from node import BINARY, Node, NodeCluster, wait_until
+from node import BINARY, STEADY_LEADERS, Node, NodeCluster, wait_until
 from sql_clients import connect
 
 SETTINGS = {"sql-columns-cpu-percent": "100", "log-retention-check-interval-ms": "200"}
@@ -65,7 +65,7 @@ def check_sum(node: Node, end: int) -> None:
 
 
 def test_the_leader_makes_files_the_others_copy_them_and_a_new_leader_goes_on(tmp_path):
-    with NodeCluster(tmp_path, 3, SETTINGS) as cluster:
+    with NodeCluster(tmp_path, 3, SETTINGS | STEADY_LEADERS) as cluster:
         nodes = list(cluster.nodes.values())
         create(nodes[0], "columns=always")
         produce(cluster.bootstrap, 0, GROUP)

@@ -247,6 +247,11 @@ def new_secret(folder: pathlib.Path) -> pathlib.Path:
     return file
 
 
+# For tests that count on which node has done a leader's work. By default a node that a busy machine holds up for
+# 300 ms loses its partitions, and gets them back later. With these settings a failover takes four seconds.
+STEADY_LEADERS = {"failure-detection-ms": "4000", "auto-leader-rebalance-enable": "false"}
+
+
 class NodeCluster:
     """Several nodes that form a cluster, in `nodes` by their numbers from 1 on. Their racks are r1, r2, …"""
 

@@ -12,7 +12,7 @@ import time
 import pytest
 from alert_tools import Webhook, alerts_of, ask, query, rules_of, set_gauge, write_rules
 from certificates import Authority
-from node import BINARY, ROOT, Node, NodeCluster, wait_until
+from node import BINARY, ROOT, STEADY_LEADERS, Node, NodeCluster, wait_until
 
 HOT = {
     "alert": "Hot", "expr": "heat > 50", "for": "400ms", "labels": {"severity": "page"},
@@ -206,7 +206,7 @@ def test_one_node_of_a_cluster_evaluates_and_another_takes_over(tmp_path):
     with Webhook() as hook:
         rules = write_rules(tmp_path / "rules.yml", ALWAYS, HOT, PATIENT)
         settings = {"alerts-rules": rules, "alerts-webhook": hook.url, "cores": "2"}
-        with NodeCluster(tmp_path, settings=settings) as cluster:
+        with NodeCluster(tmp_path, settings=settings | STEADY_LEADERS) as cluster:
             nodes = list(cluster.nodes.values())
             # Nobody has written a sample yet, so the nodes have to make the topic.
             hook.wait_for("firing", alertname="Always")
