@@ -38,8 +38,8 @@ def dlog(*words, at=None, code: int = 0, **options) -> str:
     return ran.stdout + ran.stderr
 
 
-def create(at, topic: str, *settings: str, partitions: int = 1) -> None:
-    configs = [word for setting in ("cleanup.policy=compact", *settings) for word in ("-c", setting)]
+def create(at, topic: str, *settings: str, partitions: int = 1, policy: str = "compact") -> None:
+    configs = [word for setting in (f"cleanup.policy={policy}", *settings) for word in ("-c", setting)]
     dlog("topic", "create", topic, "--partitions", partitions, *configs, at=at)
 
 
@@ -184,7 +184,7 @@ def test_a_second_follower_takes_over_and_a_build_is_refused_meanwhile(node, fil
 
 
 def test_changes_that_no_record_tells_of_make_a_follower_build_again(node, file):
-    create(node, "moving", "cleanup.policy=compact,delete")
+    create(node, "moving", policy="compact,delete")
     write(node, "moving", {"a": "1", "b": "2"})
     with Follower(node, "moving", file) as follower:
         follower.says("following")
