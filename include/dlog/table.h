@@ -1,5 +1,5 @@
 /// Keys and their values: a compacted topic that many clients read and change. Not included by
-/// <dlog/client.h>. Works only with DLog's brokers.
+/// <dlog/client.h>. Only `Table::map` works with other brokers than DLog's.
 ///
 ///     auto seats = client.table("seats");
 ///     if (!seats) return fail(seats.error().text.c_str());

@@ -28,7 +28,7 @@ struct TableProgress {
     TimePoint as_of;
     /// By partition: the file has the records before this offset.
     std::vector<std::int64_t> offsets;
-    /// The number of offsets behind those that the topic had when it last answered.
+    /// How many offsets the file was behind when the topic last answered.
     std::int64_t lag = 0;
 };
 
@@ -48,8 +48,9 @@ class TableFile {
     [[nodiscard]] Result<std::optional<std::string_view>> get(std::string_view key);
 
     [[nodiscard]] Result<TableProgress> progress();
-    /// Waits until the file has every record that was committed before the call. Fails with
-    /// ErrorKind::kTimedOut, or with the reason for which this handle cannot follow the topic.
+    /// Waits until the file has every record that was committed before the call, which takes up to
+    /// a second. Fails with ErrorKind::kTimedOut, or with the reason for which this handle cannot
+    /// follow the topic.
     [[nodiscard]] Result<void> wait_until_current(TimeSpan timeout);
 
   private:

@@ -254,6 +254,7 @@ def test_a_copy_lacks_the_later_changes_says_so_and_can_be_followed(node, file):
     copy = shutil.copy(file, file.with_name("copy.tbl"))
     assert (values(file, "a"), info(file)["offsets"]) == ({"a": "new"}, [2])
     assert (values(copy, "a"), info(copy)["offsets"]) == ({"a": "old"}, [1])
+    assert "tail is ignored" in dlog("table", "verify", copy)
     with Follower(node, "copied", copy):
         wait_until_current(copy)
         assert values(copy, "a") == {"a": "new"}

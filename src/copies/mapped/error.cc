@@ -10,13 +10,11 @@ Error error_of(tablefile::Error error, std::string_view path) {
         case tablefile::Error::kNoTable:
             return {ErrorKind::kUnfit, name + " is not a table file"};
         case tablefile::Error::kNewer:
-            return {
-                ErrorKind::kUnfit,
-                name + " is of a newer version of DLog: use that, or remove it and build it again"};
+            return {ErrorKind::kUnfit, name + " is of a newer version of DLog"};
         case tablefile::Error::kCut:
-            return {ErrorKind::kDamaged, name + " is cut short: build it again"};
+            return {ErrorKind::kDamaged, name + " is cut short"};
         case tablefile::Error::kDamaged:
-            return {ErrorKind::kDamaged, name + " is damaged: build it again"};
+            return {ErrorKind::kDamaged, name + " is damaged"};
     }
     DLOG_UNREACHABLE();
 }

@@ -27,6 +27,8 @@ constexpr Duration kPauseMax = seconds(10);
 /// With a shorter delete.retention.ms, a file would be built again after every hiccup.
 constexpr std::int64_t kSilenceLeastMs = 60'000;
 
+constexpr std::string_view kMakeRoom = ": remove it, or choose another name";
+
 bool needs_rebuild(const Result<void>& result) {
     return !result && (result.error().kind == ErrorKind::kOutdated ||
                        result.error().kind == ErrorKind::kDamaged);
@@ -43,7 +45,7 @@ Result<void> check_topic(const MappedFile& file, std::string_view topic) {
     if (file.table.topic() == topic) return {};
     return unexpected(Error{ErrorKind::kUnfit, file.file.path() + " is the table of topic " +
                                                    std::string(file.table.topic()) +
-                                                   ": remove it, or choose another name"});
+                                                   std::string(kMakeRoom)});
 }
 
 Task<Result<void>> Keeper::build() {
@@ -118,6 +120,9 @@ Result<void> Keeper::check_old_file() {
     if (file.size() == 0) return {};
     const auto old = MappedFile::open(config_.path, OpenFile::Mode::kRead);
     if (!old && old.error().kind == ErrorKind::kDamaged) return {};
+    if (!old && old.error().kind == ErrorKind::kUnfit) {
+        return unexpected(Error{ErrorKind::kUnfit, old.error().text + std::string(kMakeRoom)});
+    }
     if (!old) return unexpected(old.error());
     if (!config_.builder) config_.builder = (*old)->table.header().builder;
     return check_topic(**old, config_.topic);

@@ -30,8 +30,12 @@ Result<void> mark_replaced(const std::string& path) {
 }  // namespace
 
 Result<std::optional<OpenFile>> try_lock(const std::string& path) {
-    // Symbolic links to one file share its lock.
     std::error_code failed;
+    const std::filesystem::path folder = std::filesystem::path(path).parent_path();
+    if (!folder.empty() && !std::filesystem::exists(folder, failed) && !failed) {
+        return unexpected(error_of("there is no folder " + folder.string()));
+    }
+    // Symbolic links to one file share its lock.
     const std::filesystem::path target = std::filesystem::canonical(path, failed);
     const std::string name = (failed ? path : target.string()) + ".lock";
     DLOG_TRY_ASSIGN(OpenFile file, converted(OpenFile::open(name, OpenFile::Mode::kLock)));

@@ -22,8 +22,8 @@ std::vector<Option> keeper_options() {
              .choices = "pthash|bbhash|recsplit|chd|bdz"},
             {.name = "secret",
              .value_name = "HEX",
-             .documentation = "Hash the keys with these 32 digits instead of random ones: the same "
-                              "records then give the same checksum."},
+             .documentation = "Hash the keys with these 32 digits instead of random ones: builds "
+                              "of one topic at the same offsets then have the same checksum."},
             {.name = "threads",
              .value_name = "N",
              .documentation = "Build with so many threads, instead of one for each core."},
@@ -53,7 +53,8 @@ std::vector<Command> table_commands() {
          .examples = {{"dlog table follow users users.tbl", "One for all programs of a machine"}}},
         {.name = "table get",
          .summary = "Print the values of keys from a table file",
-         .description = "Needs no node. Several keys are printed as lines of key, tab and value.",
+         .description = "Needs no node. Several keys are printed as lines of key, tab and "
+                        "value.\nPut -- before keys that begin with a dash.",
          .arguments = {file_argument(),
                        {.name = "KEY", .documentation = "the key as text", .is_repeated = true}},
          .options = {json_option()},

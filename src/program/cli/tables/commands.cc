@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <cstdio>
 #include <optional>
@@ -31,9 +32,18 @@ namespace dlog::cli {
 
 namespace {
 
+constexpr std::string_view kTailIgnored =
+    "ignored, since this is a copy or the machine has restarted";
+
 int tell_failure(const mapped::Error& error) {
     return error.kind == mapped::ErrorKind::kCluster ? tell(error.cause)
                                                      : tell(kFailed, error.text);
+}
+
+/// For the commands that only read a file.
+int tell_unreadable(const mapped::Error& error) {
+    if (error.kind == mapped::ErrorKind::kUnfit) return tell(kFailed, error.text);
+    return tell(kFailed, error.text + "\n  `dlog table build TOPIC FILE` makes a table file");
 }
 
 /// All that `info` shows.
@@ -43,6 +53,7 @@ struct Summary {
     std::uint32_t checksum = 0;
     std::uint64_t file_bytes = 0;
     std::uint64_t change_bytes = 0;
+    bool is_tail_ignored = false;
     tablefile::Progress progress;
 
     [[nodiscard]] std::string bits_per_key() const {
@@ -61,9 +72,11 @@ mapped::Result<Summary> summarize(const std::string& path) {
                     .header = table.header(),
                     .checksum = table.checksum()};
     DLOG_TRY_ASSIGN(summary.progress, mapped::converted(table.tail().progress(), path));
-    DLOG_TRY_ASSIGN(summary.file_bytes, mapped::converted(table.tail().file_bytes(), path));
+    DLOG_TRY_ASSIGN(summary.file_bytes, mapped::converted(file->file.size()));
+    DLOG_TRY_ASSIGN(summary.is_tail_ignored, mapped::converted(table.tail().is_foreign(), path));
+    DLOG_TRY_ASSIGN(const std::uint64_t used, mapped::converted(table.tail().file_bytes(), path));
     const std::uint64_t changes = tablefile::Layout(summary.header).changes;
-    summary.change_bytes = std::max(summary.file_bytes, changes) - changes;
+    summary.change_bytes = std::max(used, changes) - changes;
     return summary;
 }
 
@@ -79,6 +92,7 @@ std::string summary_json(const Summary& summary) {
                         {"stride", std::to_string(summary.header.stride)},
                         {"bytes", std::to_string(summary.file_bytes)},
                         {"tail_bytes", std::to_string(summary.change_bytes)},
+                        {"is_tail_ignored", json_bool(summary.is_tail_ignored)},
                         {"checksum", json_string(hex(summary.checksum, 8))},
                         {"as_of", json_string(utc_text(summary.progress.as_of))},
                         {"offsets", json_array(summary.progress.partitions, offset_text)},
@@ -91,16 +105,18 @@ std::string summary_text(const Summary& summary) {
     const std::string places =
         header.stride == 0 ? "found by their offsets"
                            : "at their index, " + std::to_string(header.stride) + " bytes each";
-    return table_text({{"topic", summary.topic},
-                       {"entries", plural(header.key_count, "key") + ", " + places},
-                       {"function", std::string(name_of(header.builder)) + ", " +
-                                        summary.bits_per_key() + " bits a key"},
-                       {"size", size_text(summary.file_bytes)},
-                       {"later changes", size_text(summary.change_bytes)},
-                       {"checksum", hex(summary.checksum, 8)},
-                       {"as of", utc_text(summary.progress.as_of)},
-                       {"offsets", joined(summary.progress.partitions, " ", offset_text)},
-                       {"lag", std::to_string(summary.progress.lag())}});
+    return table_text(
+        {{"topic", summary.topic},
+         {"entries", plural(header.key_count, "key") + ", " + places},
+         {"function",
+          std::string(name_of(header.builder)) + ", " + size_text(header.function_bytes)},
+         {"size", size_text(summary.file_bytes)},
+         {"tail", summary.is_tail_ignored ? std::string(kTailIgnored)
+                                          : size_text(summary.change_bytes) + " of later changes"},
+         {"checksum", hex(summary.checksum, 8)},
+         {"as of", utc_text(summary.progress.as_of)},
+         {"offsets", joined(summary.progress.partitions, " ", offset_text)},
+         {"lag", std::to_string(summary.progress.lag())}});
 }
 
 /// Tells the user what the keeper does.
@@ -180,12 +196,11 @@ std::expected<hashing::Secret, std::string> read_secret(std::string_view text) {
         std::ranges::any_of(text, [](char c) { return hex_value(c) < 0; })) {
         return unexpected("--secret takes 32 hexadecimal digits, as `openssl rand -hex 16` prints");
     }
-    hashing::Secret secret;
+    std::array<std::uint8_t, kDigits / 2> bytes{};
     for (std::size_t i = 0; i < kDigits; ++i) {
-        std::uint64_t& word = i < kDigits / 2 ? secret.high : secret.low;
-        word = word * 16 + static_cast<std::uint64_t>(hex_value(text[i]));
+        bytes[i / 2] = static_cast<std::uint8_t>(bytes[i / 2] * 16 + hex_value(text[i]));
     }
-    return secret;
+    return load_little_endian<hashing::Secret>(bytes.data());
 }
 
 std::expected<mapped::KeeperConfig, std::string> read_config(const Invocation& invocation) {
@@ -222,12 +237,17 @@ int run_keeper(const Invocation& invocation, Work work) {
     });
 }
 
-mapped::Result<std::size_t> check_all(const std::string& path) {
+/// Says what a sound file has.
+mapped::Result<std::string> check_all(const std::string& path) {
     DLOG_TRY_ASSIGN(mapped::MappedTable opened, mapped::MappedTable::open(path));
     DLOG_TRY_ASSIGN(mapped::MappedFile* const file, opened.current());
-    DLOG_TRY_ASSIGN(const tablefile::Rows rows,
-                    mapped::converted(file->table.checked_rows(), path));
-    return rows.count;
+    tablefile::Table& table = file->table;
+    DLOG_TRY_ASSIGN(const tablefile::Rows rows, mapped::converted(table.checked_rows(), path));
+    const std::uint32_t keys = table.header().key_count;
+    return plural(keys, "key") +
+           (table.tail().is_foreign().value_or(false)
+                ? "; its tail is " + std::string(kTailIgnored)
+                : ", and " + plural(rows.count - keys, "change") + " in its tail");
 }
 
 }  // namespace
@@ -242,12 +262,12 @@ int table_follow(const Invocation& invocation) {
 
 int table_get(const Invocation& invocation) {
     auto table = mapped::MappedTable::open(invocation.arguments.front());
-    if (!table) return tell_failure(table.error());
+    if (!table) return tell_unreadable(table.error());
     const auto keys = std::span(invocation.arguments).subspan(1);
     int exit_code = kOk;
     for (const std::string& key : keys) {
         const auto value = table->get(key);
-        if (!value) return tell_failure(value.error());
+        if (!value) return tell_unreadable(value.error());
         if (!*value) {
             exit_code = tell(kFailed, "there is no key \"" + printable(key) + "\"");
             continue;
@@ -263,17 +283,16 @@ int table_get(const Invocation& invocation) {
 
 int table_info(const Invocation& invocation) {
     const auto summary = summarize(invocation.arguments.front());
-    if (!summary) return tell_failure(summary.error());
+    if (!summary) return tell_unreadable(summary.error());
     const bool is_json = invocation.is_on("json");
     return write_out(is_json ? summary_json(*summary) : summary_text(*summary)) ? kOk : kFailed;
 }
 
 int table_verify(const Invocation& invocation) {
     const std::string& path = invocation.arguments.front();
-    const auto count = check_all(path);
-    if (!count) return tell_failure(count.error());
-    return write_out(printable(path) + " is sound: " + plural(*count, "record") + '\n') ? kOk
-                                                                                        : kFailed;
+    const auto content = check_all(path);
+    if (!content) return tell_unreadable(content.error());
+    return write_out(printable(path) + " is sound: " + *content + '\n') ? kOk : kFailed;
 }
 
 }  // namespace dlog::cli
