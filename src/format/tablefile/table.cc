@@ -47,4 +47,21 @@ Result<Rows> Table::checked_rows() {
     return std::move(entries) + std::move(changes);
 }
 
+Result<std::size_t> Table::verify() {
+    DLOG_TRY_ASSIGN(const Rows rows, checked_rows());
+    for (std::size_t i = 0; i < rows.count; ++i) {
+        const std::string_view key = rows.at(i).key;
+        const std::uint64_t hash = hashing::hash_key(key, header_.secret);
+        if (i < header_.key_count) {
+            if (entries_.index_of(hash) != i) return unexpected(Error::kDamaged);
+            continue;
+        }
+        DLOG_TRY_ASSIGN(const std::optional<Row> latest, tail_.find(key, hash));
+        // The last change may not have its slot yet.
+        const bool is_found = latest && latest->key.data() >= key.data();
+        if (!is_found && i + 1 < rows.count) return unexpected(Error::kDamaged);
+    }
+    return rows.count - header_.key_count;
+}
+
 }  // namespace dlog::tablefile

@@ -35,6 +35,8 @@ class Table {
     /// Checks every byte, and returns the entries and then the changes. The table must stay where
     /// it is while they are used.
     [[nodiscard]] Result<Rows> checked_rows();
+    /// Like `checked_rows`, and checks that look-ups find each row. Returns the number of changes.
+    [[nodiscard]] Result<std::size_t> verify();
 
   private:
     Table(ByteView file, const Header& header, Entries entries, Owner owner)

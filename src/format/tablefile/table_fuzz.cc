@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "codec/crc32c.h"
 #include "tablefile/table.h"
+#include "tablefile/words.h"
 
 using namespace dlog;
 using namespace dlog::tablefile;
@@ -29,6 +30,7 @@ std::vector<std::uint8_t> file_of(ByteView input) {
     const Layout layout(*header);
     file.resize(layout.sums);
     file.resize(layout.slots);
+    clear_words(MutableBytes(file).subspan(layout.status));
     for (std::size_t block = 0; block < layout.sums / kBlockBytes; ++block) {
         store_little_endian(
             &file[layout.sums + block * sizeof(std::uint32_t)],
@@ -45,6 +47,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     auto table = Table::open(file, {});
     if (!table) return 0;
     static_cast<void>(table->tail().progress());
+    static_cast<void>(table->verify());
     const auto rows = table->checked_rows();
     for (int number = 0; number < 32; ++number) {
         const auto value = table->get(std::to_string(number));

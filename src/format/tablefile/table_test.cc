@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "codec/crc32c.h"
+#include "tablefile/words.h"
 #include "tablefile/writer.h"
 
 namespace dlog::tablefile {
@@ -109,6 +111,7 @@ TEST_CASE("a file, its tail, and the file made of both have the latest value of 
 
         for (const Record& record : random_records(200, random, model)) append(tail, record);
         CHECK((all_of(table) == model));
+        CHECK(table.verify() == 200);
         const Bytes merged = written(table.checked_rows().value(), described);
         Table next = opened(merged);
         CHECK(next.header().key_count == model.size());
@@ -214,6 +217,38 @@ TEST_CASE("a file that is cut, newer, or no table says so") {
     CHECK(opened(other).get("a").error() == Error::kCut);
 }
 
+TEST_CASE("a word of zeros or of ones does not bring old values back") {
+    Bytes bytes = written(rows_of({{"a", "old"}}));
+    TailWriter tail = tail_of(bytes);
+    append(tail, {"a", "new"});
+    bytes.resize(tail.file_bytes().value());
+    const Layout layout(read_header(bytes).value());
+    const std::size_t slot = hashing::hash_key("a", description().secret) % (1 << 16);
+    for (const std::size_t at :
+         {layout.status + kOwner * kWordBytes, layout.status + kTailEnd * kWordBytes,
+          layout.slots + slot * kWordBytes}) {
+        for (const std::uint64_t word : {std::uint64_t{0}, UINT64_MAX}) {
+            Bytes other = bytes;
+            store_little_endian(&other[at], word);
+            CHECK_FALSE(opened(other).get("a"));
+            CHECK_FALSE(opened(other).verify());
+        }
+    }
+}
+
+TEST_CASE("a file with true checksums is not sound if its keys cannot be found") {
+    Random random(1);
+    Model model;
+    Bytes bytes = written(rows_of(random_records(100, random, model)));
+    Header header = read_header(bytes).value();
+    ++header.secret.low;
+    std::ranges::copy(write_header(header), bytes.begin());
+    store_little_endian(&bytes[Layout(header).sums],
+                        codec::crc32c(ByteView(bytes).first(kBlockBytes)));
+    CHECK(opened(bytes).checked_rows());
+    CHECK_FALSE(opened(bytes).verify());
+}
+
 TEST_CASE("no flipped byte changes an answer, and checking finds each") {
     Random random(1);
     Model model;
@@ -228,7 +263,7 @@ TEST_CASE("no flipped byte changes an answer, and checking finds each") {
     for (std::size_t at = 0; at < bytes.size(); ++at) {
         const bool is_slot = at >= layout.slots && at < layout.changes;
         const bool is_small = at < kHeaderBytes || (at >= layout.status && at < layout.slots);
-        if (is_slot ? bytes[at] != 0 && at % 3 == 0 : is_small || at % 151 == 0)
+        if (is_slot ? bytes[at] != 0 && at % 8 < 2 : is_small || at % 151 == 0)
             places.push_back(at);
     }
     places.insert(places.end(), {layout.offsets, layout.origins, layout.sums, layout.slots});

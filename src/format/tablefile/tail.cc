@@ -166,6 +166,7 @@ std::optional<std::uint64_t> TailWriter::file_bytes_for(const Row& row) const {
 
 Result<void> TailWriter::append(const Row& row, std::uint64_t hash) {
     DLOG_ASSERT(file_bytes_for(row).has_value(), end_, key_count_);
+    if (end_ == 0) clear_words(writable_.first(layout_.changes).subspan(layout_.slots));
     DLOG_TRY_ASSIGN(const Found found, search(row.key, hash));
     const std::uint64_t at = end_;
     write_change(row, writable_.subspan(layout_.changes + at, change_bytes(row)));

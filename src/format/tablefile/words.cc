@@ -5,6 +5,10 @@
 
 namespace dlog::tablefile {
 
+void clear_words(MutableBytes words) {
+    for (std::size_t i = 0; i < words.size() / kWordBytes; ++i) store_word(words, i, 0);
+}
+
 void store_position(MutableBytes words, std::size_t partition, const Position& position) {
     // In this order a writer that is killed in between claims no record that it has not checked.
     const std::array<std::int64_t, kPositionWords> numbers{

@@ -183,10 +183,11 @@ void TableWriter::write(const Append& append) const {
 
     out.add_all(std::vector(out.sums()));
     out.pad_to(layout.status);
-    std::vector<std::uint8_t> status(kStatusWords * kWordBytes);
+    std::vector<std::uint8_t> status(layout.slots - layout.status);
+    clear_words(status);
     store_time(status, kWrittenAsOf, description_.progress.as_of);
     out.add_all(status);
-    out.pad_to(layout.slots);
+
     out.flush();
 }
 
