@@ -24,7 +24,8 @@ struct TableFileCore;
 
 /// How far a table file has followed its topic.
 struct TableProgress {
-    /// The file has every record that was committed before this time, by this machine's clock.
+    /// The file has every record that was committed before this time, by this machine's clock. An
+    /// open transaction holds back the records behind it, and this time does not show that.
     TimePoint as_of;
     /// By partition: the file has the records before this offset.
     std::vector<std::int64_t> offsets;

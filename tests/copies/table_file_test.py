@@ -321,6 +321,7 @@ def test_a_build_that_cannot_write_leaves_the_old_file(node, file):
     assert "cannot write" in dlog("table", "build", "full", file, at=node, code=1, preexec_fn=limit_files)
     assert values(file, "a") == {"a": "old"}
     assert sorted(os.listdir(file.parent)) == ["table.tbl", "table.tbl.lock"]
+    assert file.with_suffix(".tbl.lock").stat().st_mode & 0o044 == 0, "a reader could hold the lock"
 
 
 @pytest.mark.parametrize("verb", ["build", "follow"])

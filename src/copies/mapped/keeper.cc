@@ -139,7 +139,7 @@ Task<Result<void>> Keeper::resume() {
     DLOG_CO_TRY(co_await reader_->resume(table.header().topic_id, std::move(progress)));
     DLOG_CO_TRY_ASSIGN(const bool is_foreign, converted(table.tail().is_foreign(), config_.path));
     if (is_foreign || table.header().builder != config_.builder) co_return merge(**opened, {});
-    DLOG_CO_TRY(converted(table.checked_rows(), config_.path));
+    DLOG_CO_TRY(converted(table.verify(), config_.path));
     DLOG_CO_TRY_ASSIGN(file_, KeptFile::take(*std::move(opened)));
     co_return {};
 }
@@ -156,19 +156,24 @@ Task<Result<void>> Keeper::rebuild() {
 
 Task<Result<void>> Keeper::read_whole_topic() {
     DLOG_CO_TRY(co_await reader_->begin());
+    if (!reader_->knows_settings()) listener_.lacks_settings();
     DLOG_CO_TRY_ASSIGN(Spool spool, Spool::beside(config_.path));
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
-    for (std::size_t rows_max = config_.spooled_rows_least; !reader_->has_caught_up();) {
-        DLOG_CO_TRY(co_await reader_->read([&](const tablefile::Row& row) {
-            ++records;
-            bytes += row.key.size() + row.value.value_or("").size();
-            return spool.add(row);
-        }));
+    std::uint64_t spooled_max = config_.spooled_bytes_least;
+    // The size is checked for each row, since a small compressed answer may have gigabytes.
+    const auto take = [&](const tablefile::Row& row) -> Result<void> {
+        ++records;
+        bytes += row.key.size() + row.value.value_or("").size();
+        DLOG_TRY(spool.add(row));
+        if (spool.bytes() < spooled_max) return {};
+        DLOG_TRY(drop_replaced(spool));
+        spooled_max = std::max(spooled_max, 2 * spool.bytes());
+        return {};
+    };
+    while (!reader_->has_caught_up()) {
+        DLOG_CO_TRY(co_await reader_->read(take));
         listener_.read(records, bytes);
-        if (spool.count() < rows_max) continue;
-        DLOG_CO_TRY(drop_replaced(spool));
-        rows_max = std::max(rows_max, 2 * spool.count());
     }
     DLOG_CO_TRY_ASSIGN(const tablefile::Rows rows, spool.rows());
     DLOG_CO_TRY_ASSIGN(const std::uint64_t spread_keys, write(rows));
@@ -181,7 +186,7 @@ Result<void> Keeper::drop_replaced(Spool& spool) {
     DLOG_TRY_ASSIGN(const tablefile::Rows rows, spool.rows());
     if (rows.count > hashing::kKeysMax) return too_many_rows(config_.topic);
     auto latest = tablefile::find_latest(rows, secret_for(0), for_each());
-    if (!latest || latest->rows.size() > rows.count / 4 * 3) return {};
+    if (!latest || latest->rows.size() == rows.count) return {};
     std::ranges::sort(latest->rows, {}, &tablefile::LatestRow::number);
     DLOG_TRY_ASSIGN(Spool kept, Spool::beside(config_.path));
     for (const tablefile::LatestRow& row : latest->rows) DLOG_TRY(kept.add(rows.at(row.number)));

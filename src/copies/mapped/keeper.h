@@ -27,8 +27,8 @@ struct KeeperConfig {
     /// If it is not given, each file gets a random one.
     std::optional<hashing::Secret> secret = {};
     unsigned threads = 1;
-    /// While a topic is read, replaced rows are dropped from so many rows on.
-    std::size_t spooled_rows_least = 1 << 24;
+    /// While a topic is read, replaced rows are dropped once all rows have this size.
+    std::uint64_t spooled_bytes_least = 512 << 20;
 };
 
 /// Is told what a keeper does, on the keeper's thread.
@@ -37,6 +37,8 @@ class Listener {
     virtual ~Listener() = default;
     /// The topic is being read from its start; these are the sums so far.
     virtual void read(std::uint64_t /*records*/, std::uint64_t /*bytes*/) {}
+    /// The topic may be unfit for a table file: this client may not see its settings.
+    virtual void lacks_settings() {}
     /// A file was made from all of the topic, of whose keys so many lie in several partitions.
     virtual void built(std::uint64_t /*spread_keys*/) {}
     /// The file will be built again, for this reason.

@@ -31,7 +31,7 @@ struct Folder {
 struct Process final : Listener {
     Process(port::Ports& ports, const std::string& path)
         : cluster(ports, {.bootstrap = {{"broker", 9092}}}),
-          keeper(cluster, {.topic = "users", .path = path, .spooled_rows_least = 100}, *this) {
+          keeper(cluster, {.topic = "users", .path = path, .spooled_bytes_least = 4000}, *this) {
         ports.spawn.spawn(run(this));
     }
     static port::Task<void> run(Process* self) {

@@ -39,7 +39,7 @@ Result<tablefile::Rows> Spool::rows() {
         return unexpected(error_of("the disk of " + file_.path() +
                                    " has returned other bytes than were written"));
     }
-    return tablefile::Rows{count(), [this](std::size_t i) {
+    return tablefile::Rows{positions_.size(), [this](std::size_t i) {
                                const ByteView bytes = mapping_.bytes().subspan(positions_[i]);
                                return tablefile::read_change(bytes).value_or(tablefile::Row{});
                            }};

@@ -18,7 +18,7 @@ class Spool {
   public:
     [[nodiscard]] static Result<Spool> beside(const std::string& path);
 
-    [[nodiscard]] std::size_t count() const { return positions_.size(); }
+    [[nodiscard]] std::uint64_t bytes() const { return written_ + unwritten_.size(); }
     [[nodiscard]] Result<void> add(const tablefile::Row& row);
     /// They are valid until the next call, and until the spool is moved.
     [[nodiscard]] Result<tablefile::Rows> rows();

@@ -70,6 +70,7 @@ Task<Result<void>> TopicReader::check_settings() {
         if (is_hidden || settings.error().kind == client::ErrorKind::kUnsupported) co_return {};
         co_return unexpected(error_of(settings.error()));
     }
+    knows_settings_ = true;
     for (const client::Setting& setting : *settings) {
         const std::string value = setting.value.value_or("");
         if (setting.name == "cleanup.policy" && !value.contains("compact")) {

@@ -40,6 +40,8 @@ class TopicReader {
     [[nodiscard]] const tablefile::Progress& progress() const { return progress_; }
     /// True once it has read all that the topic had at `begin`.
     [[nodiscard]] bool has_caught_up() const { return progress_.as_of != kNoTimestamp; }
+    /// False if the broker has not shown the topic's settings, which were not checked then.
+    [[nodiscard]] bool knows_settings() const { return knows_settings_; }
     /// How long compaction keeps a deletion.
     [[nodiscard]] std::int64_t delete_retention_ms() const { return delete_retention_ms_; }
 
@@ -74,6 +76,7 @@ class TopicReader {
     TopicId id_;
     tablefile::Progress progress_;
     std::vector<Freshness> freshness_;
+    bool knows_settings_ = false;
     std::int64_t delete_retention_ms_ = 86'400'000;
     /// When the topic was last seen with this id and these partitions.
     Timestamp shape_time_;

@@ -41,10 +41,10 @@ Mapping::~Mapping() {
 
 Result<OpenFile> OpenFile::open(const std::string& path, Mode mode) {
     const int access = mode == Mode::kChange ? O_RDWR
-                       : mode == Mode::kLock ? O_RDONLY | O_CREAT | O_NOFOLLOW
+                       : mode == Mode::kLock ? O_WRONLY | O_CREAT | O_NOFOLLOW
                                              : O_RDONLY;
     // Without O_NONBLOCK, opening a pipe would wait for a writer.
-    const int descriptor = ::open(path.c_str(), access | O_CLOEXEC | O_NONBLOCK, 0666);
+    const int descriptor = ::open(path.c_str(), access | O_CLOEXEC | O_NONBLOCK, 0622);
     if (descriptor < 0) return cannot("open", path);
     OpenFile file(path, descriptor, mode);
     struct stat status{};

@@ -55,7 +55,7 @@ class OpenFile {
     enum class Mode : std::uint8_t {
         kRead,
         kChange,
-        kLock,  ///< Makes the file if it is missing. Others' files need only be readable.
+        kLock,  ///< Makes the file if it is missing, so that only those who may write can open it.
     };
 
     /// Fails if the path is something other than a regular file.

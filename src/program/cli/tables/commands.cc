@@ -147,6 +147,11 @@ class Narrator final : public mapped::Listener {
                                                    size_text(summary->file_bytes) + '\n'));
     }
 
+    void lacks_settings() override {
+        say("cannot see the settings of topic " + topic_ +
+            ", which should be compacted and not encrypted");
+    }
+
     void rebuilds(const mapped::Error& reason) override {
         say(reason.text + "\n  reading the topic from its start");
     }
@@ -242,12 +247,11 @@ mapped::Result<std::string> check_all(const std::string& path) {
     DLOG_TRY_ASSIGN(mapped::MappedTable opened, mapped::MappedTable::open(path));
     DLOG_TRY_ASSIGN(mapped::MappedFile* const file, opened.current());
     tablefile::Table& table = file->table;
-    DLOG_TRY_ASSIGN(const tablefile::Rows rows, mapped::converted(table.checked_rows(), path));
+    DLOG_TRY_ASSIGN(const std::size_t changes, mapped::converted(table.verify(), path));
     const std::uint32_t keys = table.header().key_count;
-    return plural(keys, "key") +
-           (table.tail().is_foreign().value_or(false)
-                ? "; its tail is " + std::string(kTailIgnored)
-                : ", and " + plural(rows.count - keys, "change") + " in its tail");
+    return plural(keys, "key") + (table.tail().is_foreign().value_or(false)
+                                      ? "; its tail is " + std::string(kTailIgnored)
+                                      : ", and " + plural(changes, "change") + " in its tail");
 }
 
 }  // namespace
