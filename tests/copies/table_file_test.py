@@ -205,7 +205,6 @@ def test_changes_that_no_record_tells_of_make_a_follower_build_again(node, file)
         write(node, "moving", {"d": "4", "e": "5", "f": "6"}, partition=0)
         write(node, "moving", {"g": "7"}, partition=1)
         follower.process.send_signal(signal.SIGCONT)
-        follower.says("was deleted and made again")
         wait_until_current(file)
         assert sorted(values(file, "abcdefg")) == list("defg")
 
@@ -218,8 +217,12 @@ def test_a_file_is_built_again_if_compaction_may_have_dropped_its_deletions(node
     create(node, "brief", "delete.retention.ms=0")
     dlog("table", "build", "brief", file, at=node)
     with Follower(node, "brief", file) as follower:
-        follower.says("delete.retention.ms")
+        follower.says("was last read longer ago")
         follower.says("following")
+        follower.process.send_signal(signal.SIGSTOP)
+        time.sleep(2.1)
+        follower.process.send_signal(signal.SIGCONT)
+        follower.says("is further behind")
 
 
 def test_a_file_is_built_again_if_the_log_has_lost_its_records(tmp_path, file):

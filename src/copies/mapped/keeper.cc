@@ -24,8 +24,8 @@ constexpr std::uint64_t kSecretsMax = 32;
 constexpr int kBuildsMax = 3;
 constexpr Duration kPauseLeast = milliseconds(200);
 constexpr Duration kPauseMax = seconds(10);
-/// With a shorter delete.retention.ms, a file would be built again after every hiccup.
-constexpr std::int64_t kSilenceLeastMs = 60'000;
+/// A follower at rest is up to a second behind, whatever delete.retention.ms is.
+constexpr std::int64_t kAgeLeastMs = 2'000;
 
 constexpr std::string_view kMakeRoom = ": remove it, or choose another name";
 
@@ -222,14 +222,14 @@ Result<void> Keeper::take_file() {
 
 /// Returns only with a failure.
 Task<Result<void>> Keeper::follow_tail() {
-    listener_.follows();
     const port::Clock& clock = cluster_.ports().clock;
     const Timestamp began = clock.wall_now();
+    listener_.follows();
     for (;;) {
         const Timestamp fresh = std::max(began, reader_->progress().as_of);
         DLOG_CO_TRY(co_await reader_->read([this](const auto& row) { return append(row); }));
         if (clock.wall_now().ms - fresh.ms >
-            std::max(reader_->delete_retention_ms(), kSilenceLeastMs)) {
+            std::max(reader_->delete_retention_ms(), kAgeLeastMs)) {
             co_return unexpected(
                 Error{ErrorKind::kOutdated, config_.path + " is further behind than the topic's "
                                                            "delete.retention.ms"});
