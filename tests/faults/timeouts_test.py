@@ -68,6 +68,8 @@ role revoke analyst ann
 schema migrate shop.schema
 sparql -c 'SELECT ?s { ?s ?p ?o }'
 sql -c 'SELECT * FROM lost'
+table build lost built.tbl
+table follow lost followed.tbl
 token create
 token expire ID
 token list
