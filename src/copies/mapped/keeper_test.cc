@@ -1,7 +1,6 @@
 #include "mapped/keeper.h"
 
 #include <doctest/doctest.h>
-#include <stdlib.h>
 
 #include <filesystem>
 #include <map>
@@ -10,6 +9,7 @@
 
 #include "base/random.h"
 #include "client/fake_broker.h"
+#include "reactor/test_support.h"
 #include "record/builder.h"
 #include "sim/world.h"
 
@@ -18,14 +18,6 @@ namespace {
 
 constexpr std::uint64_t kKeys = 60;
 constexpr std::size_t kPartitions = 3;
-
-struct Folder {
-    Folder() { REQUIRE(::mkdtemp(path.data()) != nullptr); }
-    Folder(const Folder&) = delete;
-    Folder& operator=(const Folder&) = delete;
-    ~Folder() { std::filesystem::remove_all(path); }
-    std::string path = std::filesystem::temp_directory_path() / "dlog-mapped-XXXXXX";
-};
 
 /// One process that follows the topic, on a simulated network and a real disk.
 struct Process final : Listener {
@@ -99,8 +91,8 @@ struct Scene {
         REQUIRE(world.run_until([&] { return process.has_ended; }, seconds(600)));
     }
 
-    Folder folder;
-    const std::string path = folder.path + "/users.tbl";
+    reactor::TempFolder folder;
+    const std::string path = folder.file("users.tbl");
     Random random;
     sim::World world;
     client::test::FakeBroker broker;

@@ -1,14 +1,13 @@
 #include "dlog/table_file.h"
 
 #include <doctest/doctest.h>
-#include <unistd.h>
 
-#include <filesystem>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "dlog/table.h"
+#include "reactor/test_support.h"
 #include "sdk/testing_broker.h"
 
 namespace dlog {
@@ -20,8 +19,8 @@ TEST_CASE("a reader beside the keeper's thread never sees a value torn, or go ba
     const auto value_of = [](int version) {
         return std::to_string(version) + std::string(8000, static_cast<char>('a' + version % 26));
     };
-    const std::string path = std::filesystem::temp_directory_path() /
-                             ("dlog-sdk-" + std::to_string(::getpid()) + ".tbl");
+    const reactor::TempFolder folder;
+    const std::string path = folder.file("orders.tbl");
     RunningBroker running(1);
     auto client = running.connect();
     REQUIRE(client);
@@ -51,8 +50,6 @@ TEST_CASE("a reader beside the keeper's thread never sees a value torn, or go ba
         CHECK(file->progress().value().offsets == std::vector<std::int64_t>{kVersions});
     }
     CHECK(TableFile::open(path)->wait_until_current({}).error().kind == ErrorKind::kTimedOut);
-    std::filesystem::remove(path);
-    std::filesystem::remove(path + ".lock");
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "files/write_all.h"
 
 namespace dlog::files {
 
@@ -68,12 +69,7 @@ NewFile::Done NewFile::append(std::string_view bytes) {
 
 NewFile::Done NewFile::flush() {
     DLOG_ASSERT(descriptor_ >= 0);
-    for (std::string_view rest = unwritten_; !rest.empty();) {
-        const ssize_t count = ::write(descriptor_, rest.data(), rest.size());
-        if (count < 0 && errno == EINTR) continue;
-        if (count < 0) return cannot_write();
-        rest.remove_prefix(static_cast<std::size_t>(count));
-    }
+    if (!write_all(descriptor_, as_bytes(unwritten_))) return cannot_write();
     unwritten_.clear();
     return {};
 }

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "base/result.h"
+#include "files/write_all.h"
 
 namespace dlog::files {
 
@@ -91,12 +92,7 @@ Result<std::string> OpenFile::read_start(std::size_t bytes) const {
 }
 
 Result<void> OpenFile::append(ByteView bytes) {
-    while (!bytes.empty()) {
-        const ssize_t count = ::write(descriptor_, bytes.data(), bytes.size());
-        if (count < 0 && errno == EINTR) continue;
-        if (count < 0) return cannot("write", path_);
-        bytes = bytes.subspan(static_cast<std::size_t>(count));
-    }
+    if (!write_all(descriptor_, bytes)) return cannot("write", path_);
     return {};
 }
 

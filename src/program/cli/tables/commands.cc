@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <cstdio>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/decimal.h"
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/result.h"
@@ -57,10 +57,8 @@ struct Summary {
     tablefile::Progress progress;
 
     [[nodiscard]] std::string bits_per_key() const {
-        char text[32];
-        std::snprintf(text, sizeof(text), "%.2f",
-                      header.key_count == 0 ? 0 : 8.0 * header.function_bytes / header.key_count);
-        return text;
+        return decimal(header.key_count == 0 ? 0 : 8.0 * header.function_bytes / header.key_count,
+                       2);
     }
 };
 
