@@ -83,14 +83,15 @@ void write_offsets(const std::vector<LatestRow>& by_index, BlockWriter& out) {
     out.add_all(offset);
 }
 
-/// Returns the rows' origins.
+/// Returns the rows' origins, if the file has a section for them.
 std::vector<Origin> write_entries(const std::vector<LatestRow>& by_index, const Rows& rows,
-                                  std::uint32_t stride, BlockWriter& out) {
+                                  const Header& header, BlockWriter& out) {
     // The rows lie all over the memory. A few are found before any is copied, so that their cache
     // misses overlap.
     std::array<Row, 32> ahead;
     std::vector<Origin> origins;
-    origins.reserve(by_index.size());
+    const bool has_origins = header.partition_count > 1;
+    if (has_origins) origins.reserve(by_index.size());
     for (std::size_t first = 0; first < by_index.size() && !out.has_failed();) {
         const auto found = std::span(ahead).first(std::min(ahead.size(), by_index.size() - first));
         for (Row& row : found) row = rows.at(by_index[first++].number);
@@ -101,8 +102,8 @@ std::vector<Origin> write_entries(const std::vector<LatestRow>& by_index, const 
             out.add_size(value.size());
             out.add(row.key);
             out.add(value);
-            if (stride != 0) out.pad_to(start + stride);
-            origins.push_back(row.origin);
+            if (header.stride != 0) out.pad_to(start + header.stride);
+            if (has_origins) origins.push_back(row.origin);
         }
     }
     return origins;
@@ -174,10 +175,10 @@ void TableWriter::write(const Append& append) const {
     out.pad_to(layout.offsets);
     if (header_.stride == 0) write_offsets(by_index_, out);
     out.pad_to(layout.entries);
-    const std::vector<Origin> origins = write_entries(by_index_, rows_, header_.stride, out);
+    const std::vector<Origin> origins = write_entries(by_index_, rows_, header_, out);
     if (out.has_failed()) return;
     out.pad_to(layout.origins);
-    if (header_.partition_count > 1) out.add_all(origins);
+    out.add_all(origins);
     out.pad_to(layout.sums);
     out.flush();
 
@@ -187,7 +188,6 @@ void TableWriter::write(const Append& append) const {
     clear_words(status);
     store_time(status, kWrittenAsOf, description_.progress.as_of);
     out.add_all(status);
-
     out.flush();
 }
 
