@@ -1,4 +1,4 @@
-/// What the programs of this benchmark share: the keys, the clock, and the timing of a function.
+/// Reads the keys and times a function, for all programs of this benchmark.
 #pragma once
 
 #include <chrono>

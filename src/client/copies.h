@@ -25,7 +25,7 @@ struct CopyAppend {
     std::int32_t partition = 0;
     /// The topic's `mirror.source`.
     std::string source;
-    /// Nothing changes unless the copy ends here. kNoOffset only asks where it ends.
+    /// The append is made only if the copy ends here. kNoOffset only asks for the copy's end.
     Offset from = kNoOffset;
     /// The copy ends here afterwards. Offsets that `batches` leaves out stay without records.
     Offset to = kNoOffset;

@@ -220,7 +220,7 @@ def test_a_file_is_built_again_if_compaction_may_have_dropped_its_deletions(node
         follower.says("was last read longer ago")
         follower.says("following")
         follower.process.send_signal(signal.SIGSTOP)
-        time.sleep(2.1)
+        time.sleep(2.1)  # The stall is the fault under test, and has to exceed two seconds.
         follower.process.send_signal(signal.SIGCONT)
         follower.says("is further behind")
 

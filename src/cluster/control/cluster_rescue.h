@@ -54,8 +54,8 @@ struct FolderSurvey {
 
 /// The survivor's first change of the metadata, before it serves anybody.
 [[nodiscard]] port::Task<std::expected<void, std::string>> take_over(node::Core* home);
-/// Another node has greeted with this name of a cluster. If that tells of a later rescue of this
-/// one, the node asks to be restarted. If it tells of a rival rescue, the node raises an alarm.
+/// Checks the cluster name in a peer's greeting. If it shows a later rescue of this cluster, the
+/// node asks to be restarted. If it shows a rival rescue, the node raises an alarm.
 void notice_rescue(node::Core& home, std::string_view cluster_name);
 /// At the end of a stop: writes a rescue that was noticed to the data folder.
 [[nodiscard]] port::Task<void> keep_missed_rescue(node::Core* home);

@@ -44,7 +44,7 @@ class Listener {
     /// The file will be built again, for this reason.
     virtual void rebuilds(const Error& /*reason*/) {}
     virtual void follows() {}
-    /// Another process keeps the file. This one takes over when that ends.
+    /// The keeper waits for the lock, which a different process holds.
     virtual void stands_by() {}
     /// Returns whether to try again.
     [[nodiscard]] virtual bool failed(const Error& /*error*/) { return true; }

@@ -163,7 +163,7 @@ port::Task<Result<void>> Takeover::choose_topics() {
             }
             continue;
         }
-        // Nothing marks a topic of Kafka's whose copy an earlier run has promoted.
+        // A source in Kafka has no fence that shows whether an earlier run has promoted its copy.
         const bool may_be_promoted =
             can_fence_ ? relation == Relation::kTakingOver && is_fenced(pair)
                        : relation == Relation::kTakingOver || relation == Relation::kBothLead;

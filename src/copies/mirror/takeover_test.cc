@@ -133,7 +133,7 @@ struct Loads {
             two.world.run_until([&] { return plain.has_ended && atomic.has_ended; }, seconds(300)));
     }
 
-    /// Nothing acknowledged is lost at west, nothing is there twice, and transactions are whole.
+    /// Checks that west has every acknowledged record once, and only whole transactions.
     void check() {
         end();
         std::multiset<std::string> found[2];

@@ -237,7 +237,7 @@ class CopyMaker {
             note("its query will read and write this cluster's topics with the rights of " +
                  printable(value_in(wanted_.settings, schema::kLiveOwnerSetting)));
         }
-        // Another mirror was faster, or an answer was lost. `run` finds out whose topic it is.
+        // The topic exists if a second mirror made it, or an answer was lost. `run` checks which.
         if (!created && created.error().code == ErrorCode::kTopicAlreadyExists) created = {};
         co_return created;
     }

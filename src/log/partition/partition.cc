@@ -58,7 +58,7 @@ bool is_amid_unknown(const storage::Log& log, ByteView batch) {
            !log.producers().states().contains(header->producer_id);
 }
 
-/// What a copy does with a batch that was not copied.
+/// The ways in which a copy treats a batch that does not come from its source.
 enum class OwnBatch : std::uint8_t { kRefused, kAdmitted, kIgnored };
 
 /// A topic that becomes a copy may have work under way: a producer sends a batch again whose answer

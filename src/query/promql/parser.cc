@@ -526,6 +526,7 @@ class Parser {
         const std::string& word = take().value;
         if (is_bare(expr, Expr::Kind::kSubquery))
             return fail(expr.position, word + " modifier is not supported for subqueries");
+        // The modifier is only for selectors. The error has Prometheus' own words.
         if (!is_bare(expr, Expr::Kind::kSelector))
             return fail(expr.outer_position, word + " modifier not implemented");
         const auto wanted =

@@ -13,7 +13,7 @@ namespace dlog::promql {
 
 inline constexpr std::size_t kQueryBytesMax = 256 * 1024;
 inline constexpr std::size_t kTokensMax = 20'000;
-/// Whoever walks a tree may recurse. `a + b + c` has the depth 3.
+/// Limits a query's tree, so that recursion over it is safe. `a + b + c` has the depth 3.
 inline constexpr std::size_t kDepthMax = 250;
 /// Regular expressions that are more than a list of texts: in a query, and in one selector.
 inline constexpr std::size_t kPatternsMax = 200;

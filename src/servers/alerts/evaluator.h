@@ -42,7 +42,7 @@ class Evaluator {
 
     /// Takes other rules. Those that stay keep their alerts; the alerts of the rest are resolved.
     [[nodiscard]] port::Task<void> replace(std::vector<alerting::GroupPtr> groups);
-    /// Another node evaluates from now on, so what is known here gets out of date.
+    /// Drops this node's state of the alerts. Call it when a different node takes over.
     void forget();
 
     [[nodiscard]] bool is_running() const { return halted_ != nullptr; }

@@ -44,7 +44,7 @@ bool FrameReader::take(Frame& frame) {
     if (peek(length) != Length::kKnown || unread() < kLengthBytes + length) return false;
     frame.bytes = block_.slice(begin_ + kLengthBytes, length);
     frame.memory = {};
-    // Nothing is read while a whole frame is here, so all that follows it came with the last read.
+    // Reading pauses while a whole frame waits, so the bytes behind it came with the last read.
     frame.arrived = std::exchange(first_read_, last_read_);
     begin_ += kLengthBytes + length;
     DLOG_ASSERT(begin_ <= end_, begin_, end_);

@@ -56,7 +56,7 @@ struct RequestTrace {
     std::size_t response_bytes = 0;
     std::string error = {};  ///< empty if all went well
 
-    // Of a produce request: its first partition, or the first one that was refused.
+    // These name a produce request's first refused partition, or else its first one.
     std::string topic = {};
     std::int32_t partition = 0;
     std::size_t partition_count = 0;

@@ -361,7 +361,7 @@ class BucketStore final : public Store {
     }
 
   private:
-    /// Nothing if the key is not that of an object whose name begins with `prefix`.
+    /// Returns the name of the key's object, or nothing unless it begins with `prefix`.
     [[nodiscard]] std::optional<std::string> name_of(const std::string& key,
                                                      const std::string& prefix) const {
         if (!key.starts_with(prefix_ + prefix)) return std::nullopt;

@@ -35,7 +35,7 @@ bool may_pass(int status, std::string_view code) {
                      "ConditionalRequestConflict", "IncompleteBody", "XAmzContentSHA256Mismatch"});
 }
 
-/// Nothing if the request has succeeded.
+/// Returns the reason for which the request failed, or nothing if it succeeded.
 std::optional<Refusal> refusal_of(const S3Request& request, const http::Reply& reply) {
     // CompleteMultipartUpload sends its status before it knows the outcome.
     if (reply.status / 100 == 2) {

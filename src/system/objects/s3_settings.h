@@ -24,7 +24,7 @@ struct S3Settings {
     std::string key_source;      ///< For messages: the variable or the profile that has the key.
     std::string authority_file;  ///< Empty: the authorities of this machine.
     int attempts_max = 10;
-    /// Of a multipart upload. All parts but the last have this size, as Cloudflare R2 demands.
+    /// All parts of a multipart upload but the last have this size, as Cloudflare R2 demands.
     std::size_t part_bytes = 8 << 20;
 };
 
