@@ -249,7 +249,7 @@ class CopyMaker {
     }
 
     Task<Result<void>> send_creation_once(client::NewTopic topic) {
-        const std::vector<client::NewTopic> topics(1, std::move(topic));
+        const std::vector<client::NewTopic> topics(1, topic);
         DLOG_CO_TRY_ASSIGN(const auto outcomes,
                            co_await client::create_topics(cluster_, topics, deadline_));
         if (outcomes.size() != 1) co_return refused("CreateTopics has no answer");
