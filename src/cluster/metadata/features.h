@@ -35,8 +35,11 @@ inline constexpr std::int16_t kRetiredKeysLevel = 7;
 /// Adds mirror.source: topics that are copies. Adds rescues of partitions and clusters.
 inline constexpr std::int16_t kCopiesLevel = 8;
 
+/// Adds compaction.strategy.
+inline constexpr std::int16_t kStrategiesLevel = 9;
+
 /// The highest feature level that this program understands.
-inline constexpr std::int16_t kLatestFeatureLevel = kCopiesLevel;
+inline constexpr std::int16_t kLatestFeatureLevel = kStrategiesLevel;
 
 /// Kafka's feature that tells clients how to use transactions. It follows the cluster's level.
 inline constexpr std::string_view kTransactionFeatureName = "transaction.version";

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/compaction_strategy.h"
 #include "metadata/config_definition.h"
 
 namespace dlog::metadata {
@@ -116,6 +117,7 @@ struct TopicConfig {
     bool is_copy = false;           ///< mirror.source is set
     bool spreads_records = false;   ///< replication.mode=record
     std::int32_t write_quorum = 0;  ///< Replicas that must hold a record; 0: the majority.
+    CompactionStrategy compaction_strategy = {};
 
     bool operator==(const TopicConfig&) const = default;
 };

@@ -3,6 +3,8 @@
 
 #include <cstdint>
 
+#include "base/compaction_strategy.h"
+
 namespace dlog::storage {
 
 enum class TimestampType : std::uint8_t { kCreateTime, kLogAppendTime };
@@ -30,6 +32,7 @@ struct LogConfig {
     bool spreads_records = false;  ///< replication.mode=record: the log has outlines of batches too
     bool is_copy = false;          ///< mirror.source is set
     std::int64_t producer_id_expiration_ms = 86'400'000;  ///< producer.id.expiration.ms
+    CompactionStrategy strategy = {};                     ///< compaction.strategy
 
     bool operator==(const LogConfig&) const = default;
 };

@@ -24,6 +24,8 @@
 
 namespace dlog::duck {
 
+class ViewRanks;
+
 /// The memory of the tails of all views. One of them may take half of `bytes_most`.
 struct TailMemory {
     explicit TailMemory(std::size_t most) : bytes_most(most) {}
@@ -163,6 +165,8 @@ class TableView {
     bool is_open_ = false;
     ViewState state_;
     std::shared_ptr<Tail> tail_;
+    /// Keeps losing records out of `tail`. Null if the last record of a key wins.
+    std::shared_ptr<ViewRanks> ranks_;
     std::size_t counted_bytes_ = 0;  ///< its part of `TailMemory::bytes`
     /// After a merge has failed, the next one waits until `tail` has so many bytes.
     std::size_t merge_bytes_least_ = 0;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "base/compaction_strategy.h"
 #include "engine/error.h"
 #include "engine/read_mark.h"
 #include "engine/table_copy.h"
@@ -84,6 +85,8 @@ struct Topic {
     Live live = {};
     /// The id of the topic of which this one was made as a copy; empty for other topics.
     std::string origin_id = {};
+    /// Decides which record of a key is its row.
+    CompactionStrategy strategy = {};
 
     /// The id by which live queries remember how far they have read the topic.
     [[nodiscard]] const std::string& first_id() const { return origin_id.empty() ? id : origin_id; }
