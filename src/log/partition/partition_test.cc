@@ -460,7 +460,7 @@ TEST_CASE("a clean stop keeps everything and the next start scans nothing") {
     CHECK_FALSE(partition->end_of_epoch(LeaderEpoch{2}).has_value());
 }
 
-constexpr storage::LogConfig kKeepsLittle{
+const storage::LogConfig kKeepsLittle{
     .segment_bytes = 500, .retention_ms = -1, .retention_bytes = 1000};
 
 TEST_CASE("retention drops old segments, and their files are gone") {
