@@ -127,9 +127,9 @@ def test_windows_and_interval_joins_stay_right_when_only_recent_records_are_read
 @contextlib.contextmanager
 def numbers_flowing(bootstrap: str):
     """Record n of the topic `numbers` has the value n."""
-    producer = confluent_kafka.Producer(
-        {"bootstrap.servers": bootstrap, "enable.idempotence": True, "log_level": 0, "reconnect.backoff.max.ms": 200}
-    )
+    settings = {"bootstrap.servers": bootstrap, "enable.idempotence": True, "log_level": 0}
+    # librdkafka leaves a frozen leader only when a request times out, by default after 60 s (docs/decisions/0009).
+    producer = confluent_kafka.Producer(settings | {"socket.timeout.ms": 5000, "reconnect.backoff.max.ms": 200})
     done, sent = threading.Event(), []
 
     def send() -> None:
@@ -147,7 +147,7 @@ def numbers_flowing(bootstrap: str):
     finally:
         done.set()
         thread.join()
-        assert producer.flush(60) == 0
+    assert producer.flush(60) == 0
 
 
 def make_counting_views(sql) -> None:
