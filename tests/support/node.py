@@ -295,5 +295,11 @@ class NodeCluster:
     def __enter__(self) -> "NodeCluster":
         return self
 
-    def __exit__(self, *_) -> None:
+    def __exit__(self, _type, error: BaseException | None, _traceback) -> None:
+        """Adds the state of each node to a failure, because a rare one may not come again."""
+        if error is not None:
+            for number, node in self.nodes.items():
+                state = "has not ended" if node.is_running() else f"has ended with {node.process.returncode}"
+                with contextlib.suppress(OSError):  # Some tests remove a node's folder.
+                    error.add_note(f"node {number} {state}:\n{node.log[-2000:]}")
         self.close()
