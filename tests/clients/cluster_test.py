@@ -18,7 +18,7 @@ from cpp_client_test import PROTOCOLS, client, look, member, prefix  # noqa: F40
 from drivers import run
 from members import Member, wait_for
 from nightly import one_daily
-from node import BINARY, NodeCluster, free_port
+from node import BINARY, STEADY_LEADERS, NodeCluster, free_port
 
 AGE = "metadata.max.age.ms=300"
 PARTITIONS = 6
@@ -173,7 +173,7 @@ def test_top_shows_the_nodes_of_a_cluster_and_what_each_leads(client, cluster, t
 
 
 def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path):
-    with NodeCluster(tmp_path) as nodes:
+    with NodeCluster(tmp_path, settings=STEADY_LEADERS) as nodes:
         create(nodes, "near", 1, 3)
         producer = confluent_kafka.Producer({"bootstrap.servers": nodes.bootstrap})
         for number in range(100):

@@ -10,7 +10,7 @@ import confluent_kafka
 import psycopg
 import pytest
 from greedy import LONG
-from node import Node, NodeCluster, wait_until
+from node import STEADY_LEADERS, Node, NodeCluster, wait_until
 from sql_clients import connect
 
 
@@ -136,7 +136,7 @@ def test_a_statement_sees_the_write_that_was_just_acknowledged(node):
 
 
 def test_an_engine_does_not_believe_a_leader_that_was_replaced(tmp_path):
-    cluster = NodeCluster(tmp_path)
+    cluster = NodeCluster(tmp_path, settings=STEADY_LEADERS)
     try:
         nodes = list(cluster.nodes.values())
         with connect(nodes[0]) as connection:
