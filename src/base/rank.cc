@@ -1,0 +1,112 @@
+#include "base/rank.h"
+
+#include <algorithm>
+#include <bit>
+#include <charconv>
+#include <cmath>
+#include <string>
+
+#include "base/trim.h"
+
+namespace dlog {
+
+namespace {
+
+using Kind = CompactionStrategy::Kind;
+
+template <class Number>
+std::optional<Number> whole_text_as(std::string_view text) {
+    Number number{};
+    const char* const end = text.data() + text.size();
+    const auto read = std::from_chars(text.data(), end, number);
+    if (read.ec != std::errc() || read.ptr != end) return std::nullopt;
+    return number;
+}
+
+/// KIP-280 has eight bytes, big-endian. Command lines can only write digits.
+Rank rank_of_header(std::string_view header) {
+    if (header.empty()) return kLowestRank;
+    if (const auto number = whole_text_as<std::int64_t>(header)) return rank_of_integer(*number);
+    if (header.size() != sizeof(std::int64_t)) return kLowestRank;
+    std::uint64_t bits = 0;
+    for (const char byte : header) bits = bits << 8 | static_cast<std::uint8_t>(byte);
+    return rank_of_integer(static_cast<std::int64_t>(bits));
+}
+
+/// Clients often write decimals in quotes, so those count too.
+Rank rank_of_number(std::string_view text) {
+    text = trim(text);
+    if (text.size() >= 2 && text.front() == '"' && text.back() == '"') {
+        text = text.substr(1, text.size() - 2);
+    }
+    const auto number = text.empty() ? std::nullopt : whole_text_as<double>(text);
+    if (!number || !std::isfinite(*number)) return kLowestRank;
+    // The bits of IEEE 754 ascend with the magnitude. Both zeros get one rank.
+    const auto bits = std::bit_cast<Rank>(*number == 0 ? 0.0 : *number);
+    return *number < 0 ? ~bits : bits | Rank{1} << 63;
+}
+
+/// Returns the position of the quote that ends the string at `start`, or the text's size.
+std::size_t string_end(std::string_view json, std::size_t start) {
+    std::size_t at = start + 1;
+    while (at < json.size() && json[at] != '"') at += json[at] == '\\' ? 2 : 1;
+    return std::min(at, json.size());
+}
+
+/// Returns the text of the object's first member of this name, if that is a number; otherwise some
+/// text that is none. It does not check the rest of the JSON.
+std::string_view find_member(std::string_view json, std::string_view name) {
+    json = trim(json);
+    if (!json.starts_with('{')) return {};
+    std::size_t depth = 1;
+    bool is_name = true;
+    for (std::size_t at = 1; at < json.size() && depth > 0; ++at) {
+        const char sign = json[at];
+        if (sign == '{' || sign == '[') ++depth;
+        if (sign == '}' || sign == ']') --depth;
+        if (sign == ',' && depth == 1) is_name = true;
+        if (sign != '"') continue;
+        const std::size_t end = string_end(json, at);
+        if (is_name && end < json.size() && json.substr(at + 1, end - at - 1) == name) {
+            const std::string_view rest = trim(json.substr(end + 1));
+            return rest.starts_with(':') ? rest.substr(1, rest.find_first_of(",}") - 1) : "";
+        }
+        is_name = false;
+        at = end;
+    }
+    return {};
+}
+
+}  // namespace
+
+std::optional<CompactionStrategy> parse_strategy(std::string_view name, std::string_view header,
+                                                 std::string_view field) {
+    name = trim(name);
+    if (name.empty() || name == "offset") return CompactionStrategy{};
+    if (name == "first") return CompactionStrategy{Kind::kFirst};
+    if (name == "timestamp") return CompactionStrategy{Kind::kTimestamp};
+    if (name == "header") return CompactionStrategy{Kind::kHeader, std::string(trim(header))};
+    if (name == "value") return CompactionStrategy{Kind::kValue, std::string(trim(field))};
+    return std::nullopt;
+}
+
+Rank rank_of(const CompactionStrategy& strategy, const RankInput& record) {
+    if (!record.value) return kLowestRank;
+    switch (strategy.kind) {
+        case Kind::kOffset:
+            break;
+        case Kind::kFirst:
+            return rank_of_first(record.offset);
+        case Kind::kTimestamp:
+            return rank_of_integer(record.timestamp_ms);
+        case Kind::kHeader:
+            return rank_of_header(record.header);
+        case Kind::kValue:
+            return rank_of_number(strategy.source.empty()
+                                      ? *record.value
+                                      : find_member(*record.value, strategy.source));
+    }
+    return kLowestRank;
+}
+
+}  // namespace dlog
