@@ -139,11 +139,12 @@ Task<bool> LogCleaner::clean_once() {
 
     const auto keys_max =
         static_cast<std::uint64_t>(cleanable.dirty_to.since(cleanable.dirty_from));
-    const auto memory = services_.cleaner_budget->take(storage::OffsetMap::bytes_for(keys_max));
+    const auto memory = services_.cleaner_budget->take(
+        storage::OffsetMap::bytes_for(keys_max, state_.config().strategy.is_ranked()));
     std::optional<storage::OffsetMap> map(
         std::in_place, memory.size_bytes(), keys_max,
         storage::HashKey{services_.ports.entropy.next(), services_.ports.entropy.next()},
-        cleanable.dirty_from);
+        cleanable.dirty_from, state_.config().strategy);
     auto aborted = std::make_shared<const storage::AbortedRecords>(log_.transactions().aborted());
     storage::DirtyScan scan({dirty, segments.end()}, cleanable.dirty_from, std::move(aborted),
                             *map);
@@ -154,7 +155,7 @@ Task<bool> LogCleaner::clean_once() {
 }
 
 Task<bool> LogCleaner::clean_segments(std::vector<Segment> segments, Timestamp now,
-                                      storage::DirtyScan* scan, const storage::OffsetMap* map) {
+                                      storage::DirtyScan* scan, storage::OffsetMap* map) {
     if (!co_await scan_keys(scan)) co_return false;
     storage::CleaningRules rules{
         .map_end = scan->end(),
@@ -273,7 +274,7 @@ Task<bool> LogCleaner::scan_keys(storage::DirtyScan* scan) {
 }
 
 Task<bool> LogCleaner::clean_group(std::vector<Segment> group, storage::CleaningRules rules,
-                                   const storage::OffsetMap* map) {
+                                   storage::OffsetMap* map) {
     storage::GroupCleaner cleaner(group, std::move(rules), *map);
     const storage::SwapFileName name{group.front().base_offset, group.back().end_offset};
     const auto file = co_await state_.folder.create_cleaned(name.base_offset);

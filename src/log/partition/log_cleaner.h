@@ -43,14 +43,14 @@ class LogCleaner {
     [[nodiscard]] storage::Cleanable find_cleanable(Timestamp now) const;
     [[nodiscard]] port::Task<bool> clean_segments(std::vector<storage::Segment> segments,
                                                   Timestamp now, storage::DirtyScan* scan,
-                                                  const storage::OffsetMap* map);
+                                                  storage::OffsetMap* map);
     void put_off();
     [[nodiscard]] bool breaks_off() const;
     [[nodiscard]] bool begin_round(const std::vector<storage::Segment>& segments);
     [[nodiscard]] port::Task<bool> scan_keys(storage::DirtyScan* scan);
     [[nodiscard]] port::Task<bool> clean_group(std::vector<storage::Segment> group,
                                                storage::CleaningRules rules,
-                                               const storage::OffsetMap* map);
+                                               storage::OffsetMap* map);
     [[nodiscard]] port::Task<bool> rewrite(storage::GroupCleaner* cleaner, port::FilePtr file);
     [[nodiscard]] port::Task<bool> swap_in(std::vector<storage::Segment> group,
                                            storage::GroupCleaner* cleaner, port::FilePtr file);

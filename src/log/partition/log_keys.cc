@@ -37,14 +37,16 @@ Task<void> free_elsewhere([[maybe_unused]] PartitionState::Work work, port::Spaw
 struct LogKeys::Walk {
     storage::HashKey secret;
     Offset next;
-    std::unique_ptr<storage::LatestRecords> records = std::make_unique<storage::LatestRecords>();
+    CompactionStrategy strategy;
+    std::unique_ptr<storage::LatestRecords> records =
+        std::make_unique<storage::LatestRecords>(strategy);
     record::ReaderScratch scratch = {};
 
     /// Takes the next of `batches`. False after the last, or before one that cannot be read.
     bool step(record::BatchSplitter& batches) {
         const auto batch = batches.next();
         if (!batch || !*batch) return false;
-        const auto keys = storage::read_keys((*batch)->bytes, secret, scratch);
+        const auto keys = storage::read_keys((*batch)->bytes, secret, scratch, strategy);
         if (!keys) return false;
         records->add(*keys, (*batch)->header.base_offset);
         next = (*batch)->header.next_offset();
@@ -82,15 +84,15 @@ void LogKeys::forget() {
 std::unique_ptr<const storage::BatchKeys> LogKeys::read(ByteView batch) {
     if (!is_ready()) return nullptr;
     record::ReaderScratch scratch;
-    auto keys = storage::read_keys(batch, secret(), scratch);
+    auto keys = storage::read_keys(batch, secret(), scratch, log_.config().strategy);
     if (!keys) return nullptr;
     return std::make_unique<const storage::BatchKeys>(*std::move(keys));
 }
 
-void LogKeys::appended(const storage::BatchKeys* keys, Offset base) {
+void LogKeys::appended(const storage::BatchKeys* keys, Offset base, Timestamp append_time) {
     if (records_ == nullptr) return;
     if (keys == nullptr || !is_ready()) return forget();
-    records_->add(*keys, base);
+    records_->add(*keys, base, append_time);
     records_->forget_before(log_.log_start_offset(), log_.cleaned_to());
 }
 
@@ -123,7 +125,8 @@ Task<void> LogKeys::run([[maybe_unused]] PartitionState::Work work) {
 
 Task<Result<void>> LogKeys::walk_log() {
     const History began = history();
-    Walk walk{.secret = secret(), .next = log_.log_start_offset()};
+    Walk walk{
+        .secret = secret(), .next = log_.log_start_offset(), .strategy = log_.config().strategy};
     while (walk.next < log_.log_end_offset()) {
         DLOG_CO_TRY(co_await walk_piece(&walk));
         if (state_.is_closed) co_return unexpected(Error::kClosed);

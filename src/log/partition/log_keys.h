@@ -42,7 +42,7 @@ class LogKeys {
     /// nobody needs them.
     [[nodiscard]] std::unique_ptr<const storage::BatchKeys> read(ByteView batch);
     /// A batch is in the log at `base`. Null: its keys are not known.
-    void appended(const storage::BatchKeys* keys, Offset base);
+    void appended(const storage::BatchKeys* keys, Offset base, Timestamp append_time);
     /// The expectations that do not hold. `is_ready()` is true.
     [[nodiscard]] std::vector<storage::Unmet> judge(const storage::BatchKeys& keys) const;
 

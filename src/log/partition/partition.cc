@@ -241,7 +241,8 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
     }
     if (may_be_behind_gap(batch.view())) return unexpected(Error::kNotLeader);
     std::unique_ptr<const storage::BatchKeys> own_keys;
-    if (keys == nullptr) {
+    // The keys that a writer has read have no ranks.
+    if (keys == nullptr || log_.config().strategy.is_ranked()) {
         own_keys = parts_->keys.read(batch.view());
         keys = own_keys.get();
     }
@@ -255,7 +256,7 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
     }
     if (!appended->is_duplicate) {
         note_appended(size_bytes, held_before);
-        parts_->keys.appended(keys, appended->base_offset);
+        parts_->keys.appended(keys, appended->base_offset, appended->log_append_time);
         if (state_.consensus != nullptr) state_.consensus->appended();
     }
     return Admitted{.base_offset = appended->base_offset,

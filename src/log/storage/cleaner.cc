@@ -6,6 +6,7 @@
 #include "record/batch.h"
 #include "record/builder.h"
 #include "record/end_marker.h"
+#include "record/rank.h"
 
 namespace dlog::storage {
 namespace {
@@ -22,6 +23,11 @@ Timestamp newest_of(const Segment& segment) {
 
 bool is_filler(const record::BatchHeader& header) {
     return header.record_count == 0 && !header.has_producer();
+}
+
+std::optional<Rank> rank_unless_deletion(const OffsetMap& map, const record::Record& record) {
+    if (!record.value) return std::nullopt;
+    return record::rank_of(map.strategy(), record);
 }
 
 }  // namespace
@@ -208,7 +214,11 @@ bool DirtyScan::add(const BatchWalker::Item& batch) {
     while (const KeyedRecords::Item* const item = records.next()) {
         const record::Record& record = item->record;
         if (record.offset < from_ || !record.key) continue;
-        if (map_.put(item->key, record.offset)) continue;
+        const bool has_room =
+            map_.strategy().is_ranked()
+                ? map_.put_ranked(item->key, record.offset, rank_unless_deletion(map_, record))
+                : map_.put(item->key, record.offset);
+        if (has_room) continue;
         end_ = record.offset;
         return false;
     }
@@ -228,7 +238,7 @@ std::shared_ptr<const ProducerTails> producer_tails(const ProducerMap& producers
     return tails;
 }
 
-GroupCleaner::GroupCleaner(std::vector<Segment> group, CleaningRules rules, const OffsetMap& map)
+GroupCleaner::GroupCleaner(std::vector<Segment> group, CleaningRules rules, OffsetMap& map)
     : group_(std::move(group)),
       rules_(std::move(rules)),
       map_(map),
@@ -264,8 +274,7 @@ bool GroupCleaner::step() {
     return false;
 }
 
-bool GroupCleaner::is_kept(const KeyedRecords::Item& item, bool has_bits,
-                           bool keeps_tombstones) const {
+bool GroupCleaner::is_kept(const KeyedRecords::Item& item, bool has_bits, bool keeps_tombstones) {
     const record::Record& record = item.record;
     // A record that the map has not seen may be the latest.
     if (record.offset >= rules_.map_end) return true;
@@ -273,6 +282,12 @@ bool GroupCleaner::is_kept(const KeyedRecords::Item& item, bool has_bits,
     if (!record.key) return false;
     if (has_bits) {
         if (!map_.is_latest(record.offset)) return false;
+    } else if (map_.strategy().is_ranked()) {
+        // The last deletion stays although a record follows: a reader that has the old winner would
+        // keep it otherwise.
+        if (!map_.keeps_ranked(item.key, record.offset, rank_unless_deletion(map_, record))) {
+            return false;
+        }
     } else if (const auto latest = map_.find(item.key); latest && record.offset < *latest) {
         return false;
     }

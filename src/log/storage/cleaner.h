@@ -172,8 +172,8 @@ struct CleaningRules {
 /// (need()) { feed; while (step()) ...; write take_output }.
 class GroupCleaner {
   public:
-    /// `map` outlives this.
-    GroupCleaner(std::vector<Segment> group, CleaningRules rules, const OffsetMap& map);
+    /// `map` outlives this. The groups of a round share it, and are cleaned in the log's order.
+    GroupCleaner(std::vector<Segment> group, CleaningRules rules, OffsetMap& map);
 
     [[nodiscard]] std::optional<NeedBytes> need() const;
     /// The bytes asked for, which live until step() has returned false.
@@ -202,7 +202,7 @@ class GroupCleaner {
     [[nodiscard]] bool is_due(const record::BatchHeader& header) const;
     [[nodiscard]] Timestamp new_horizon() const;
     [[nodiscard]] bool is_kept(const KeyedRecords::Item& item, bool has_bits,
-                               bool keeps_tombstones) const;
+                               bool keeps_tombstones);
     void keep(const record::BatchHeader& header, ByteView bytes);
     void drop(const record::BatchHeader& header);
     void fill_gap(Offset to);
@@ -210,7 +210,7 @@ class GroupCleaner {
 
     std::vector<Segment> group_;
     CleaningRules rules_;
-    const OffsetMap& map_;
+    OffsetMap& map_;
     std::size_t at_ = 0;
     SegmentStream stream_;
     record::ReaderScratch scratch_;

@@ -35,16 +35,19 @@ std::uint32_t high_of(const KeyHash& key) {
 
 }  // namespace
 
-KeyTable::KeyTable() : directory_(1, 0), buckets_(1) {
+template <class Slot>
+BasicKeyTable<Slot>::BasicKeyTable() : directory_(1, 0), buckets_(1) {
     fill(buckets_.front(), {});
 }
 
-std::uint32_t KeyTable::bucket_of(std::uint32_t high) const {
+template <class Slot>
+std::uint32_t BasicKeyTable<Slot>::bucket_of(std::uint32_t high) const {
     return directory_[depth_ == 0 ? 0 : high >> (kDepthMost - depth_)];
 }
 
 /// Where the key is, or would be.
-std::size_t KeyTable::slot_of(const std::vector<Slot>& slots, const Slot& wanted) {
+template <class Slot>
+std::size_t BasicKeyTable<Slot>::slot_of(const std::vector<Slot>& slots, const Slot& wanted) {
     auto at =
         static_cast<std::size_t>((static_cast<unsigned __int128>(wanted.low) * slots.size()) >> 64);
     while (slots[at].record != 0 &&
@@ -54,20 +57,27 @@ std::size_t KeyTable::slot_of(const std::vector<Slot>& slots, const Slot& wanted
     return at;
 }
 
-std::optional<LatestRecord> KeyTable::find(const KeyHash& key) const {
+template <class Slot>
+std::optional<LatestRecord> BasicKeyTable<Slot>::find(const KeyHash& key) const {
     const Slot wanted{.low = key.low, .high = high_of(key)};
     const std::vector<Slot>& slots = buckets_[bucket_of(wanted.high)].slots;
     const Slot& found = slots[slot_of(slots, wanted)];
     if (found.record == 0 || is_forgotten(found)) return std::nullopt;
-    return unpack(found.record);
+    LatestRecord record = unpack(found.record);
+    if constexpr (requires { found.rank; }) record.rank = found.rank;
+    return record;
 }
 
-void KeyTable::put(const KeyHash& key, LatestRecord record) {
+template <class Slot>
+void BasicKeyTable<Slot>::put(const KeyHash& key, LatestRecord record) {
     DLOG_ASSERT(record.offset.value >= 0, record.offset);
-    put({.low = key.low, .high = high_of(key), .record = pack(record)});
+    Slot slot{.low = key.low, .high = high_of(key), .record = pack(record)};
+    if constexpr (requires { slot.rank; }) slot.rank = record.rank;
+    put(slot);
 }
 
-void KeyTable::put(const Slot& slot) {
+template <class Slot>
+void BasicKeyTable<Slot>::put(const Slot& slot) {
     std::uint32_t at = bucket_of(slot.high);
     std::size_t place = slot_of(buckets_[at].slots, slot);
     while (buckets_[at].slots[place].record == 0 &&
@@ -83,20 +93,23 @@ void KeyTable::put(const Slot& slot) {
         old = slot;
     }
     // The offset is in the upper bits.
-    if (slot.record > old.record) old.record = slot.record;
+    if (slot.record > old.record) old = slot;
 }
 
-void KeyTable::forget_before(Offset records, Offset deletions) {
+template <class Slot>
+void BasicKeyTable<Slot>::forget_before(Offset records, Offset deletions) {
     records_from_ = std::max(records_from_, records);
     deletions_from_ = std::max(deletions_from_, deletions);
 }
 
-bool KeyTable::is_forgotten(const Slot& slot) const {
+template <class Slot>
+bool BasicKeyTable<Slot>::is_forgotten(const Slot& slot) const {
     const LatestRecord record = unpack(slot.record);
     return record.offset < records_from_ || (record.is_deletion && record.offset < deletions_from_);
 }
 
-void KeyTable::make_room(std::uint32_t at) {
+template <class Slot>
+void BasicKeyTable<Slot>::make_room(std::uint32_t at) {
     Bucket& bucket = buckets_[at];
     std::vector<Slot> kept;
     kept.reserve(bucket.count);
@@ -112,7 +125,8 @@ void KeyTable::make_room(std::uint32_t at) {
 }
 
 /// Half of the bucket's keys, more or less, get a new one.
-void KeyTable::split(std::uint32_t at, const std::vector<Slot>& kept) {
+template <class Slot>
+void BasicKeyTable<Slot>::split(std::uint32_t at, const std::vector<Slot>& kept) {
     const std::uint8_t depth = buckets_[at].depth;
     DLOG_ASSERT(depth < kDepthMost, depth);
     if (depth == depth_) {
@@ -144,7 +158,8 @@ void KeyTable::split(std::uint32_t at, const std::vector<Slot>& kept) {
 }
 
 /// Gives the bucket these keys only, and a quarter more room than they need.
-void KeyTable::fill(Bucket& bucket, const std::vector<Slot>& kept) {
+template <class Slot>
+void BasicKeyTable<Slot>::fill(Bucket& bucket, const std::vector<Slot>& kept) {
     std::size_t count = kFirstSlots;
     while (keys_most(count) <= kept.size() + kept.size() / 4) count += count / 4;
     count = std::min(count, kSlotsMost);
@@ -156,10 +171,14 @@ void KeyTable::fill(Bucket& bucket, const std::vector<Slot>& kept) {
     DLOG_ASSERT(bucket.count < keys_most(count), count);
 }
 
-void KeyTable::copy_bucket(std::size_t bucket, KeyTable& target) const {
+template <class Slot>
+void BasicKeyTable<Slot>::copy_bucket(std::size_t bucket, BasicKeyTable& target) const {
     for (const Slot& slot : buckets_[bucket].slots) {
         if (slot.record != 0 && !is_forgotten(slot)) target.put(slot);
     }
 }
+
+template class BasicKeyTable<KeySlot>;
+template class BasicKeyTable<RankedKeySlot>;
 
 }  // namespace dlog::storage

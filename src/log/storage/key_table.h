@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/rank.h"
 #include "storage/offset_map.h"
 
 namespace dlog::storage {
@@ -15,16 +16,31 @@ namespace dlog::storage {
 struct LatestRecord {
     Offset offset;
     bool is_deletion = false;  ///< It has no value.
+    Rank rank = kLowestRank;   ///< Only a `RankedKeyTable` keeps it.
     bool operator==(const LatestRecord&) const = default;
+};
+
+/// Packed: 20 bytes instead of 24.
+struct [[gnu::packed]] KeySlot {
+    std::uint64_t low = 0;
+    std::uint32_t high = 0;
+    std::uint64_t record = 0;  ///< 0 while the slot is free
+};
+struct [[gnu::packed]] RankedKeySlot {
+    std::uint64_t low = 0;
+    std::uint32_t high = 0;
+    std::uint64_t record = 0;
+    Rank rank = kLowestRank;
 };
 
 /// A hash table by extendible hashing (Fagin and others, 1979): buckets of up to 4,096 slots, each
 /// of which grows and splits by itself, so that no call takes longer than to move one bucket. A
 /// slot has 20 bytes; with what is free a key takes about 26. Of a KeyHash 96 bits count: among
 /// 10 million keys two are taken for one with a chance of 2^-50.
-class KeyTable {
+template <class Slot>
+class BasicKeyTable {
   public:
-    KeyTable();
+    BasicKeyTable();
 
     /// Notes a record; an earlier one than is known is ignored.
     void put(const KeyHash& key, LatestRecord record);
@@ -38,16 +54,10 @@ class KeyTable {
     [[nodiscard]] std::size_t memory_bytes() const { return memory_bytes_; }
 
     /// Puts all of one bucket into `target`. Buckets are numbered from 0.
-    void copy_bucket(std::size_t bucket, KeyTable& target) const;
+    void copy_bucket(std::size_t bucket, BasicKeyTable& target) const;
     [[nodiscard]] std::size_t bucket_count() const { return buckets_.size(); }
 
   private:
-    /// Packed: 20 bytes instead of 24.
-    struct [[gnu::packed]] Slot {
-        std::uint64_t low = 0;
-        std::uint32_t high = 0;
-        std::uint64_t record = 0;  ///< 0 while the slot is free
-    };
     struct Bucket {
         std::vector<Slot> slots;
         std::uint32_t count = 0;
@@ -70,5 +80,8 @@ class KeyTable {
     Offset records_from_;
     Offset deletions_from_;
 };
+
+using KeyTable = BasicKeyTable<KeySlot>;
+using RankedKeyTable = BasicKeyTable<RankedKeySlot>;
 
 }  // namespace dlog::storage

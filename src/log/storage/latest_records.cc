@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "record/batch.h"
 #include "record/end_marker.h"
+#include "record/rank.h"
 
 namespace dlog::storage {
 
@@ -15,7 +16,8 @@ void BatchKeys::add(std::int32_t index, const record::Record& record, HashKey se
                        .is_deletion = !record.value.has_value()});
 }
 
-Result<BatchKeys> read_keys(ByteView batch, HashKey secret, record::ReaderScratch& scratch) {
+Result<BatchKeys> read_keys(ByteView batch, HashKey secret, record::ReaderScratch& scratch,
+                            const CompactionStrategy& strategy) {
     const auto header = record::read_batch_header(batch);
     if (!header) return unexpected(Error::kBadBatch);
     BatchKeys keys;
@@ -38,12 +40,19 @@ Result<BatchKeys> read_keys(ByteView batch, HashKey secret, record::ReaderScratc
         // Compaction leaves gaps, so the place is told by the offset.
         keys.add(static_cast<std::int32_t>(record.offset.since(header->base_offset)), record,
                  secret);
+        if (strategy.is_ranked() && record.key)
+            keys.ranks.push_back(record::rank_of(strategy, record));
     }
 }
 
-void LatestRecords::add(const BatchKeys& batch, Offset base) {
+LatestRecords::LatestRecords(const CompactionStrategy& strategy) : kind_(strategy.kind) {
+    if (strategy.is_ranked()) winners_ = std::make_unique<Winners>();
+}
+
+void LatestRecords::add(const BatchKeys& batch, Offset base, Timestamp append_time) {
     DLOG_ASSERT(base >= next_, base, next_);
     next_ = base + 1;
+    if (winners_ != nullptr) return add_ranked(batch, base, append_time);
     if (batch.ends) {
         end(batch.transaction, *batch.ends);
     } else if (!batch.written.empty()) {
@@ -53,6 +62,26 @@ void LatestRecords::add(const BatchKeys& batch, Offset base) {
         }
     }
     settle_some();
+}
+
+void LatestRecords::add_ranked(const BatchKeys& batch, Offset base, Timestamp append_time) {
+    using Kind = CompactionStrategy::Kind;
+    constexpr std::size_t kSettledLeast = 1024;
+    DLOG_ASSERT(batch.ranks.size() == batch.written.size(), batch.ranks.size());
+    if (batch.ends) winners_->end(batch.transaction, *batch.ends);
+    for (std::size_t i = 0; i < batch.written.size(); ++i) {
+        const BatchKeys::Written& one = batch.written[i];
+        const Offset offset = base + one.index;
+        // The keys of a new batch are read before the log gives it offsets and a time.
+        Rank rank = batch.ranks[i];
+        if (kind_ == Kind::kFirst) rank = rank_of_first(offset.value);
+        if (kind_ == Kind::kTimestamp && append_time != kNoTimestamp) {
+            rank = rank_of_integer(append_time.ms);
+        }
+        if (one.is_deletion) rank = kLowestRank;
+        winners_->add(one.key, {offset, one.is_deletion, rank}, batch.transaction);
+    }
+    winners_->settle(kSettledLeast + batch.written.size());
 }
 
 void LatestRecords::end(ProducerId transaction, bool is_commit) {
@@ -77,6 +106,7 @@ void LatestRecords::settle_some() {
 
 std::optional<LatestRecord> LatestRecords::latest(const KeyHash& key,
                                                   ProducerId transaction) const {
+    if (winners_ != nullptr) return winners_->find(key, transaction);
     std::optional<LatestRecord> latest = settled_.find(key);
     const auto consider = [&latest, &key](const KeyTable& table) {
         const auto found = table.find(key);
@@ -89,6 +119,7 @@ std::optional<LatestRecord> LatestRecords::latest(const KeyHash& key,
 }
 
 bool LatestRecords::is_undecided(const KeyHash& key, ProducerId transaction) const {
+    if (winners_ != nullptr) return winners_->is_undecided(key, transaction);
     for (const auto& [producer, records] : open_) {
         if (producer != transaction && records.find(key)) return true;
     }
@@ -116,6 +147,7 @@ std::vector<Unmet> LatestRecords::judge(const BatchKeys& batch, Offset log_start
 }
 
 void LatestRecords::finish(const ProducerMap& producers) {
+    if (winners_ != nullptr) return winners_->finish(producers);
     for (auto at = open_.begin(); at != open_.end();) {
         const auto found = producers.find(at->first);
         if (found == producers.end() || !found->second.has_open_transaction()) {
@@ -129,11 +161,13 @@ void LatestRecords::finish(const ProducerMap& producers) {
 }
 
 void LatestRecords::forget_before(Offset log_start, Offset cleaned_to) {
+    if (winners_ != nullptr) return winners_->forget_before(log_start, cleaned_to);
     // A deletion must outlive the committed records before it that are still to be settled.
     if (committed_.empty()) settled_.forget_before(log_start, cleaned_to);
 }
 
 std::size_t LatestRecords::memory_bytes() const {
+    if (winners_ != nullptr) return winners_->memory_bytes();
     std::size_t bytes = settled_.memory_bytes();
     for (const Committed& committed : committed_) bytes += committed.records.memory_bytes();
     for (const auto& [producer, records] : open_) bytes += records.memory_bytes();

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <span>
 #include <unordered_map>
@@ -12,11 +13,13 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/time.h"
 #include "record/reader.h"
 #include "storage/error.h"
 #include "storage/key_table.h"
 #include "storage/offset_map.h"
 #include "storage/producers.h"
+#include "storage/winners.h"
 
 namespace dlog::storage {
 
@@ -34,6 +37,8 @@ struct BatchKeys {
     };
     ProducerId transaction = kNoProducer;  ///< The producer of a transactional batch.
     std::vector<Written> written;
+    /// One for each of `written`, if `read_keys` had a ranked strategy.
+    std::vector<Rank> ranks;
     std::vector<Expected> expected;
     /// Whether the end marker commits `transaction`; nothing for other batches.
     std::optional<bool> ends;
@@ -45,7 +50,8 @@ struct BatchKeys {
 /// Reads the keys of a batch that is in the log or on its way there; kBadBatch when it cannot be
 /// read. The expectations of its records have been judged and are left out.
 [[nodiscard]] Result<BatchKeys> read_keys(ByteView batch, HashKey secret,
-                                          record::ReaderScratch& scratch);
+                                          record::ReaderScratch& scratch,
+                                          const CompactionStrategy& strategy = {});
 
 /// An expectation that does not hold.
 struct Unmet {
@@ -62,8 +68,12 @@ struct Unmet {
 /// batch that it is given: the records of a large transaction move over bit by bit.
 class LatestRecords {
   public:
-    /// The batch lies at `base`, behind all that came before.
-    void add(const BatchKeys& batch, Offset base);
+    /// With a ranked strategy, a key's winner takes the place of its latest record.
+    explicit LatestRecords(const CompactionStrategy& strategy = {});
+
+    /// The batch lies at `base`, behind all that came before. If the log has given its records a
+    /// timestamp since their keys were read, that is `append_time`.
+    void add(const BatchKeys& batch, Offset base, Timestamp append_time = kNoTimestamp);
 
     /// The expectations of a batch that do not hold in a log that begins at `log_start`. Each costs
     /// a look at every open transaction.
@@ -76,7 +86,9 @@ class LatestRecords {
     /// is only known of records that are gone may be forgotten. After `finish`.
     void forget_before(Offset log_start, Offset cleaned_to);
 
-    [[nodiscard]] std::uint64_t key_count() const { return settled_.size(); }
+    [[nodiscard]] std::uint64_t key_count() const {
+        return winners_ == nullptr ? settled_.size() : winners_->key_count();
+    }
     [[nodiscard]] std::size_t memory_bytes() const;
 
   private:
@@ -86,12 +98,16 @@ class LatestRecords {
         std::size_t next_bucket = 0;
     };
 
+    void add_ranked(const BatchKeys& batch, Offset base, Timestamp append_time);
     void end(ProducerId transaction, bool is_commit);
     void settle_some();
     [[nodiscard]] std::optional<LatestRecord> latest(const KeyHash& key,
                                                      ProducerId transaction) const;
     [[nodiscard]] bool is_undecided(const KeyHash& key, ProducerId transaction) const;
 
+    CompactionStrategy::Kind kind_;
+    /// Null unless the strategy is ranked. The three tables below stay empty then.
+    std::unique_ptr<Winners> winners_;
     KeyTable settled_;
     std::deque<Committed> committed_;
     std::unordered_map<ProducerId, KeyTable, IdHash> open_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/siphash.h"
@@ -30,17 +31,19 @@ void OffsetMap::Free::operator()(void* memory) const {
     std::free(memory);
 }
 
-OffsetMap::OffsetMap(std::size_t bytes_max, std::uint64_t keys_max, HashKey secret, Offset from)
-    : secret_(secret), bits_from_(from) {
+OffsetMap::OffsetMap(std::size_t bytes_max, std::uint64_t keys_max, HashKey secret, Offset from,
+                     CompactionStrategy strategy)
+    : secret_(secret), strategy_(std::move(strategy)), bits_from_(from) {
     const std::uint64_t words = words_for(keys_max);
-    if (words <= bytes_max / kBitsShare / sizeof(std::uint64_t)) {
+    if (!strategy_.is_ranked() && words <= bytes_max / kBitsShare / sizeof(std::uint64_t)) {
         bits_.reset(static_cast<std::uint64_t*>(std::calloc(words, sizeof(std::uint64_t))));
         DLOG_ASSERT(bits_ != nullptr, words);
         bit_count_ = keys_max;
         bytes_max -= words * sizeof(std::uint64_t);
     }
     // A tenth stays free: a fuller table searches long, and a full one for ever.
-    const std::uint64_t fitting_slots = std::max<std::uint64_t>(bytes_max / sizeof(Slot), 2);
+    const std::uint64_t fitting_slots =
+        std::max<std::uint64_t>(bytes_max / slot_bytes(strategy_.is_ranked()), 2);
     const std::uint64_t fitting = fitting_slots - std::max<std::uint64_t>(fitting_slots / 10, 1);
     keys_max_ = std::clamp<std::uint64_t>(keys_max, 1, fitting);
     slots_max_ = static_cast<std::size_t>(std::min(fitting_slots, keys_max_ + keys_max_ / 9 + 1));
@@ -49,16 +52,24 @@ OffsetMap::OffsetMap(std::size_t bytes_max, std::uint64_t keys_max, HashKey secr
     allocate(can_grow ? std::min(slots_max_, kFirstSlots) : slots_max_);
 }
 
-std::size_t OffsetMap::bytes_for(std::uint64_t keys) {
+std::size_t OffsetMap::slot_bytes(bool is_ranked) {
+    return sizeof(Slot) + (is_ranked ? sizeof(Contest) : 0);
+}
+
+std::size_t OffsetMap::bytes_for(std::uint64_t keys, bool is_ranked) {
     constexpr std::uint64_t kSlotsMax = SIZE_MAX / sizeof(Slot) / 4;
     const std::uint64_t counted = std::min(keys, kSlotsMax / 2);
-    return 2 * sizeof(Slot) * static_cast<std::size_t>(counted / 9 * 10 + 12) +
+    return 2 * slot_bytes(is_ranked) * static_cast<std::size_t>(counted / 9 * 10 + 12) +
            words_for(counted) * sizeof(std::uint64_t);
 }
 
 void OffsetMap::allocate(std::size_t slot_count) {
     // calloc takes large tables as pages that the system zeroes when they are touched: no pause.
     slots_.reset(static_cast<Slot*>(std::calloc(slot_count, sizeof(Slot))));
+    if (strategy_.is_ranked()) {
+        contests_.reset(static_cast<Contest*>(std::calloc(slot_count, sizeof(Contest))));
+        DLOG_ASSERT(contests_ != nullptr, slot_count);
+    }
     slot_count_ = slot_count;
     room_ = slot_count == slots_max_ ? keys_max_ : slot_count / 4 * 3;
     DLOG_ASSERT(slots_ != nullptr && room_ < slot_count, slot_count, room_);
@@ -66,16 +77,20 @@ void OffsetMap::allocate(std::size_t slot_count) {
 
 void OffsetMap::grow() {
     const auto old = std::move(slots_);
+    const auto old_contests = std::move(contests_);
     const std::size_t old_count = slot_count_;
     allocate(slot_count_ > slots_max_ / 2 ? slots_max_ : slot_count_ * 2);
     for (std::size_t i = 0; i < old_count; ++i) {
-        if (old[i].offset_plus_one != 0) slots_[slot_of(old[i].hash)] = old[i];
+        if (old[i].offset_plus_one == 0) continue;
+        const std::size_t at = slot_of(old[i].hash);
+        slots_[at] = old[i];
+        if (old_contests != nullptr) contests_[at] = old_contests[i];
     }
 }
 
 std::size_t OffsetMap::memory_bytes() const {
     const std::uint64_t words = bits_ == nullptr ? 0 : words_for(bit_count_);
-    return slot_count_ * sizeof(Slot) + words * sizeof(std::uint64_t);
+    return slot_count_ * slot_bytes(strategy_.is_ranked()) + words * sizeof(std::uint64_t);
 }
 
 std::size_t OffsetMap::home_of(const KeyHash& hash) const {
@@ -100,11 +115,10 @@ KeyHash OffsetMap::hash(ByteView key) const {
     return hash;
 }
 
-bool OffsetMap::put(const KeyHash& key, Offset offset) {
-    DLOG_ASSERT(offset.value >= 0, offset);
+inline OffsetMap::Slot* OffsetMap::claim(const KeyHash& key) {
     Slot* slot = &slots_[slot_of(key)];
     if (slot->offset_plus_one == 0) {
-        if (size_ == keys_max_) return false;
+        if (size_ == keys_max_) return nullptr;
         if (size_ == room_) {
             grow();
             slot = &slots_[slot_of(key)];
@@ -112,10 +126,46 @@ bool OffsetMap::put(const KeyHash& key, Offset offset) {
         ++size_;
         slot->hash = key;
     }
+    return slot;
+}
+
+bool OffsetMap::put(const KeyHash& key, Offset offset) {
+    DLOG_ASSERT(offset.value >= 0 && contests_ == nullptr, offset);
+    Slot* const slot = claim(key);
+    if (slot == nullptr) return false;
     if (slot->offset_plus_one > offset.value) return true;
     if (slot->offset_plus_one > 0) set_latest(Offset{slot->offset_plus_one - 1}, false);
     set_latest(offset, true);
     slot->offset_plus_one = offset.value + 1;
+    return true;
+}
+
+bool OffsetMap::put_ranked(const KeyHash& key, Offset offset, std::optional<Rank> rank) {
+    const Slot* const slot = claim(key);
+    if (slot != nullptr) compete(static_cast<std::size_t>(slot - slots_.get()), offset, rank);
+    return slot != nullptr;
+}
+
+bool OffsetMap::keeps_ranked(const KeyHash& key, Offset offset, std::optional<Rank> rank) {
+    const std::size_t at = slot_of(key);
+    return slots_[at].offset_plus_one == 0 || compete(at, offset, rank);
+}
+
+/// Returns whether the record is the winner or the last deletion now.
+bool OffsetMap::compete(std::size_t at, Offset offset, std::optional<Rank> rank) {
+    DLOG_ASSERT(offset.value >= 0 && contests_ != nullptr, offset);
+    Contest& contest = contests_[at];
+    std::int64_t& winner_plus_one = slots_[at].offset_plus_one;
+    if (offset.value < contest.deletion) return false;
+    const bool is_earlier = offset.value + 1 < winner_plus_one;
+    if (!rank) {
+        contest.deletion = offset.value;
+        if (is_earlier) return true;
+    } else if (is_earlier ? *rank <= contest.rank : *rank < contest.rank) {
+        return false;
+    }
+    contest.rank = rank.value_or(kLowestRank);
+    winner_plus_one = offset.value + 1;
     return true;
 }
 

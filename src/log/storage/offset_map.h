@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/rank.h"
 
 namespace dlog::storage {
 
@@ -32,14 +33,18 @@ struct KeyHash {
 /// record: among 2^40 keys that has a chance of 2^-49. Owned by one round of cleaning; it may be
 /// touched on another thread while its owner waits. Unless that takes much of the memory, it also
 /// has a bit for each offset: who knows those needs no keys.
+///
+/// With a ranked strategy it has each key's winner and last deletion, in 40 bytes, and no bits.
 class OffsetMap {
   public:
     /// Takes the keys of `keys_max` offsets from `from` on, as many as fit in `bytes_max`; there is
     /// room for one at least.
-    OffsetMap(std::size_t bytes_max, std::uint64_t keys_max, HashKey secret, Offset from = {});
+    OffsetMap(std::size_t bytes_max, std::uint64_t keys_max, HashKey secret, Offset from = {},
+              CompactionStrategy strategy = {});
 
     /// The memory of a map for so many keys, while it grows too.
-    [[nodiscard]] static std::size_t bytes_for(std::uint64_t keys);
+    [[nodiscard]] static std::size_t bytes_for(std::uint64_t keys, bool is_ranked = false);
+    [[nodiscard]] const CompactionStrategy& strategy() const { return strategy_; }
 
     /// How this map knows the key. Its slot is on the way from memory then: hash some keys before
     /// the first of them is put or looked for, so that their misses overlap.
@@ -48,6 +53,12 @@ class OffsetMap {
     [[nodiscard]] bool put(const KeyHash& key, Offset offset);
     /// The latest offset put for `key`.
     [[nodiscard]] std::optional<Offset> find(const KeyHash& key) const;
+
+    /// Like `put`, for a ranked strategy. A deletion has no rank.
+    [[nodiscard]] bool put_ranked(const KeyHash& key, Offset offset, std::optional<Rank> rank);
+    /// Whether a record is its key's winner or last deletion. Ask in the order of the log, from its
+    /// start: a record of the clean part takes the winner's place here if it has the better rank.
+    [[nodiscard]] bool keeps_ranked(const KeyHash& key, Offset offset, std::optional<Rank> rank);
 
     /// True when `is_latest` can be asked of all offsets in [first, next).
     [[nodiscard]] bool has_bits(Offset first, Offset next) const;
@@ -64,21 +75,32 @@ class OffsetMap {
         KeyHash hash;
         std::int64_t offset_plus_one;  ///< 0 while the slot is free
     };
+    /// Belongs to the slot at the same place, whose offset is the winner's.
+    struct Contest {
+        Rank rank;
+        std::int64_t deletion;  ///< Records before this offset are out.
+    };
     struct Free {
         void operator()(void* memory) const;
     };
     void allocate(std::size_t slot_count);
     void grow();
+    /// Returns null if the key is new and there is no room.
+    [[nodiscard]] Slot* claim(const KeyHash& key);
+    bool compete(std::size_t at, Offset offset, std::optional<Rank> rank);
+    [[nodiscard]] static std::size_t slot_bytes(bool is_ranked);
     [[nodiscard]] std::size_t home_of(const KeyHash& hash) const;
     [[nodiscard]] std::size_t slot_of(const KeyHash& hash) const;
     void set_latest(Offset offset, bool is_latest);
 
     HashKey secret_;
+    CompactionStrategy strategy_;
     std::uint64_t keys_max_;
     std::size_t slots_max_;  ///< of the table when it has grown
     std::size_t slot_count_ = 0;
     std::uint64_t room_ = 0;  ///< how many keys the table takes before it grows
     std::unique_ptr<Slot[], Free> slots_;
+    std::unique_ptr<Contest[], Free> contests_;  ///< Null unless the strategy is ranked.
     std::uint64_t size_ = 0;
     Offset bits_from_;
     std::uint64_t bit_count_ = 0;

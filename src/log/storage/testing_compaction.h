@@ -95,7 +95,7 @@ inline CompactOutcome compact(TestPartition& partition, const CompactOptions& op
     };
     const auto keys_max =
         static_cast<std::uint64_t>(cleanable.dirty_to.since(cleanable.dirty_from));
-    OffsetMap map(options.map_bytes, keys_max, {1, 2}, cleanable.dirty_from);
+    OffsetMap map(options.map_bytes, keys_max, {1, 2}, cleanable.dirty_from, log.config().strategy);
     const auto aborted = std::make_shared<const AbortedRecords>(log.transactions().aborted());
     DirtyScan scan({dirty, segments.end()}, cleanable.dirty_from, aborted, map);
     while (const auto need = scan.need()) {
