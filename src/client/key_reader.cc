@@ -5,6 +5,7 @@
 
 #include "base/quotes.h"
 #include "base/result.h"
+#include "client/strategy.h"
 #include "protocol/error_code.h"
 
 namespace dlog::client {
@@ -123,6 +124,14 @@ port::Task<Result<void>> KeyReader::prepare(Instant deadline) {
         if (!answer.failure) break;
         if (has_rows || answer.failure->sqlstate != kNoColumn) {
             co_return unexpected(error_of(*answer.failure));
+        }
+    }
+    if (!has_rows_) {
+        DLOG_CO_TRY_ASSIGN(const auto strategy,
+                           co_await describe_strategy(cluster_, topic_, deadline));
+        if (strategy.is_ranked()) {
+            co_return unexpected(ranked_topic_error(
+                topic_, "read it with a table file, or give it a schema with a PRIMARY KEY"));
         }
     }
     session_ = std::move(session);

@@ -17,9 +17,11 @@ struct KeyedValues {
     bool are_objects = false;
     /// The topic is not compacted, and its retention deletes the newest value of a key too.
     bool may_expire = false;
+    /// The topic has a compaction strategy under which a new record can lose.
+    bool is_ranked = false;
 };
 
-/// Asks for the topic's settings, which not every writer may read.
+/// Asks for the topic's settings. If the writer may not read them, only `is_ranked` is known.
 [[nodiscard]] port::Task<Result<KeyedValues>> describe_values(Cluster& cluster, std::string topic,
                                                               Instant deadline);
 

@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "client/key_reader.h"
 #include "client/object_values.h"
+#include "client/strategy.h"
 #include "record/expectation.h"
 #include "sdk/consumer_core.h"
 #include "sdk/convert.h"
@@ -66,17 +67,21 @@ struct TableCore {
         });
     }
 
-    Result<void> check(std::string_view value) {
+    Result<void> check(std::string_view value, bool expects_absence) {
         const std::lock_guard lock(asking);
-        if (!has_objects) {
+        if (!stored) {
             const auto values =
                 core->call<client::KeyedValues>([&](client::Cluster& cluster, Instant deadline) {
                     return client::describe_values(cluster, topic, deadline);
                 });
-            if (!values && values.error().kind != ErrorKind::kBroker) return {};
-            has_objects = values && values->are_objects;
+            // The write gets the broker's refusal too, with a better message.
+            if (!values && values.error().kind == ErrorKind::kBroker) return {};
+            DLOG_TRY_ASSIGN(stored, values);
         }
-        if (!*has_objects) return {};
+        if (stored->is_ranked && !expects_absence) {
+            return std::unexpected(public_error(client::ranked_put_error(topic)));
+        }
+        if (!stored->are_objects) return {};
         const auto fits = client::check_object(topic, value);
         if (!fits) return std::unexpected(public_error(fits.error()));
         return {};
@@ -107,8 +112,8 @@ struct TableCore {
     const std::string topic;
     Producer producer;
     std::mutex asking;
-    /// Whether the values are JSON objects, once that is known.
-    std::optional<bool> has_objects;
+    /// How the topic stores values, once that is known.
+    std::optional<client::KeyedValues> stored;
     std::mutex reading;
     /// The client's thread's.
     std::unique_ptr<client::KeyReader> reader;
@@ -188,6 +193,9 @@ Result<TableWatch> Table::watch(std::string_view key) {
     Consumer consumer(opened.leave());
     // First the place from which changes are read, so that none is missed.
     DLOG_TRY(consumer.assign_topic(core_->topic, From::end()));
+    DLOG_TRY(core_->core->call<void>([this](client::Cluster& cluster, Instant deadline) {
+        return client::check_watch(cluster, core_->topic, deadline);
+    }));
     DLOG_TRY_ASSIGN(Entry now, get(key));
     return TableWatch(std::move(consumer), std::move(now));
 }
@@ -198,13 +206,13 @@ Result<TableFile> Table::map(std::string_view path) {
 }
 
 Result<std::int64_t> Table::put(std::string_view key, std::string_view value) {
-    DLOG_TRY(core_->check(value));
+    DLOG_TRY(core_->check(value, false));
     return core_->write(key, value, std::nullopt);
 }
 
 Result<std::int64_t> Table::put_if(std::string_view key, std::string_view value,
                                    std::int64_t version) {
-    DLOG_TRY(core_->check(value));
+    DLOG_TRY(core_->check(value, version == kAbsent));
     return core_->write(key, value, version);
 }
 

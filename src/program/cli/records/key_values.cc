@@ -20,6 +20,7 @@
 #include "client/object_values.h"
 #include "client/single_record.h"
 #include "client/sql_session.h"
+#include "client/strategy.h"
 #include "port/clock.h"
 #include "record/expectation.h"
 #include "record/reader.h"
@@ -110,9 +111,13 @@ struct Change {
 port::Task<client::Result<void>> check_value(Session* session, const Change* change) {
     const auto values =
         co_await client::describe_values(session->cluster, change->topic, session->deadline());
-    // The broker's own refusal is no obstacle: not every writer may read the settings.
+    // The broker's own refusal is no obstacle: the write gets it too, with a better message.
     if (!values && values.error().kind == client::ErrorKind::kBroker) co_return {};
     if (!values) co_return unexpected(values.error());
+    // A record for an absent key has no rival.
+    if (values->is_ranked && change->expected != std::to_string(kNoOffset.value)) {
+        co_return unexpected(client::ranked_put_error(change->topic));
+    }
     if (values->may_expire) {
         static_cast<void>(
             tell(kOk, change->topic +
@@ -183,6 +188,7 @@ class KeyWatch {
         const Instant deadline = session_.deadline();
         DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
                            co_await session_.cluster.shape_of(plan_.topic, deadline));
+        DLOG_CO_TRY(co_await client::check_watch(session_.cluster, plan_.topic, deadline));
         std::vector<std::int32_t> partitions;
         for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
             partitions.push_back(static_cast<std::int32_t>(i));

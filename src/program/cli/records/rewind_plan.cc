@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/rank.h"
 #include "base/sorted.h"
 #include "proof/blake3.h"
 #include "record/expectation.h"
@@ -132,6 +133,11 @@ std::optional<std::string> find_obstacle(const std::string& topic, const TopicSe
         return topic +
                " only makes transactions conflict, and has no state to restore\n  rewind "
                "its table";
+    }
+    if (parse_strategy(setting_of(settings, kStrategySetting), "", "") != CompactionStrategy()) {
+        return topic +
+               " has a compaction.strategy, so an old record that is written again may lose\n  for "
+               "a topic that ends at that time, restore a backup";
     }
     if (!setting_of(settings, "cleanup.policy").contains("compact")) {
         return topic +

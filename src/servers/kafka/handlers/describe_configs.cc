@@ -10,6 +10,7 @@
 #include "access/caller_settings.h"
 #include "access/rule.h"
 #include "base/joined.h"
+#include "base/rank.h"
 #include "kafka/handlers/distinct.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -47,6 +48,18 @@ constexpr std::int8_t kUnknownType = 0;
 bool is_asked(const DescribeConfigsRequest::DescribeConfigsResource& asked, std::string_view name) {
     return !asked.configuration_keys || asked.configuration_keys->empty() ||
            std::ranges::find(*asked.configuration_keys, name) != asked.configuration_keys->end();
+}
+
+/// A reader needs a topic's compaction strategy to understand its records. So a request for these
+/// settings alone needs only the right to describe the topic.
+bool may_know_strategy(const Request& request,
+                       const DescribeConfigsRequest::DescribeConfigsResource& asked) {
+    const auto& keys = asked.configuration_keys;
+    return asked.resource_type == kTopicResource && keys && !keys->empty() &&
+           std::ranges::all_of(
+               *keys, [](std::string_view key) { return key.starts_with(kStrategySetting); }) &&
+           may(request, access::Operation::kDescribe, access::ResourceType::kTopic,
+               asked.resource_name);
 }
 
 void refuse(Answer& answer, ErrorCode code, std::string message) {
@@ -303,7 +316,9 @@ port::Task<Response> handle_describe_configs(Request request) {
         answer.resource_type = asked.resource_type;
         answer.resource_name = asked.resource_name;
         const auto type = static_cast<metadata::ConfigResource>(asked.resource_type);
-        const ErrorCode denied = check_config_access(request, type, asked.resource_name);
+        const ErrorCode denied = may_know_strategy(request, asked)
+                                     ? ErrorCode::kNone
+                                     : check_config_access(request, type, asked.resource_name);
         if (denied != ErrorCode::kNone) {
             refuse(answer, denied, "Authorization failed.");
             continue;
