@@ -137,6 +137,12 @@ Task<Result<void>> Keeper::resume() {
                        converted(table.tail().progress(), config_.path));
     reader_ = std::make_unique<TopicReader>(cluster_, config_.topic);
     DLOG_CO_TRY(co_await reader_->resume(table.header().topic_id, std::move(progress)));
+    // An older program takes the last record of each key, whatever the strategy is.
+    if (table.header().has_ranks != reader_->has_ranks()) {
+        co_return unexpected(
+            Error{ErrorKind::kOutdated,
+                  config_.path + " was built without the topic's compaction.strategy"});
+    }
     DLOG_CO_TRY_ASSIGN(const bool is_foreign, converted(table.tail().is_foreign(), config_.path));
     if (is_foreign || table.header().builder != config_.builder) co_return merge(**opened, {});
     DLOG_CO_TRY(converted(table.verify(), config_.path));
@@ -203,7 +209,8 @@ Result<std::uint64_t> Keeper::write(const tablefile::Rows& rows) {
              .topic_id = reader_->topic_id(),
              .progress = reader_->progress(),
              .builder = config_.builder.value_or(hashing::Builder::kPtHash),
-             .secret = secret_for(attempt)},
+             .secret = secret_for(attempt),
+             .has_ranks = reader_->has_ranks()},
             rows, for_each());
         if (!writer) continue;
         // The readers of a file that has lost its name have to move over too.

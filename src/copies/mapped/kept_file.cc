@@ -71,9 +71,9 @@ Result<KeptFile> KeptFile::take(std::unique_ptr<MappedFile> file) {
 Result<bool> KeptFile::append(const tablefile::Row& row) {
     const tablefile::Header& header = file_->table.header();
     const std::string& path = file_->file.path();
-    if (header.partition_count > 1) {
-        DLOG_TRY_ASSIGN(const auto held, converted(file_->table.origin_of(row.key), path));
-        if (held && !row.origin.replaces(*held)) return true;
+    if (header.partition_count > 1 || header.has_ranks) {
+        DLOG_TRY_ASSIGN(const auto held, converted(file_->table.row_of(row.key), path));
+        if (held && !row.replaces(*held)) return true;
     }
     const std::optional<std::uint64_t> needed = tail_.file_bytes_for(row);
     if (!needed) return false;

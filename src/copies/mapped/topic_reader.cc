@@ -10,9 +10,11 @@
 #include "client/admin.h"
 #include "client/partition_text.h"
 #include "client/ranges.h"
+#include "client/strategy.h"
 #include "port/clock.h"
 #include "record/batch.h"
 #include "record/error.h"
+#include "record/rank.h"
 #include "tablefile/words.h"
 
 namespace dlog::mapped {
@@ -62,6 +64,8 @@ Task<Result<std::size_t>> TopicReader::describe() {
 }
 
 Task<Result<void>> TopicReader::check_settings() {
+    DLOG_CO_TRY_ASSIGN(strategy_, converted(co_await client::describe_strategy(
+                                      cluster_, topic_, cluster_.default_deadline())));
     const auto settings =
         co_await client::describe_settings(cluster_, {.name = topic_}, cluster_.default_deadline());
     if (!settings) {
@@ -227,7 +231,8 @@ Result<void> TopicReader::read_batch(const client::Fetched& fetched, ByteView ba
         position.epoch = std::max(reader->header().leader_epoch, kNoEpoch);
         tablefile::Row row{.key = as_text(*record.key),
                            .origin = tablefile::Origin::of(
-                               static_cast<std::uint32_t>(fetched.partition), record.timestamp)};
+                               static_cast<std::uint32_t>(fetched.partition), record.timestamp),
+                           .rank = record::rank_of(strategy_, record)};
         if (record.value) row.value = as_text(*record.value);
         DLOG_TRY(take(row));
     }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/compaction_strategy.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
@@ -42,6 +43,8 @@ class TopicReader {
     [[nodiscard]] bool has_caught_up() const { return progress_.as_of != kNoTimestamp; }
     /// False if the broker has not shown the topic's settings, which were not checked then.
     [[nodiscard]] bool knows_settings() const { return knows_settings_; }
+    /// The topic has a compaction strategy under which a later record can lose.
+    [[nodiscard]] bool has_ranks() const { return strategy_.is_ranked(); }
     /// How long compaction keeps a deletion.
     [[nodiscard]] std::int64_t delete_retention_ms() const { return delete_retention_ms_; }
 
@@ -76,6 +79,7 @@ class TopicReader {
     TopicId id_;
     tablefile::Progress progress_;
     std::vector<Freshness> freshness_;
+    CompactionStrategy strategy_;
     bool knows_settings_ = false;
     std::int64_t delete_retention_ms_ = 86'400'000;
     /// When the topic was last seen with this id and these partitions.

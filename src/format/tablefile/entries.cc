@@ -88,6 +88,14 @@ Result<Origin> Entries::origin_at(std::uint32_t index) {
     return Origin{load_little_endian<std::uint64_t>(word->data())};
 }
 
+Result<Rank> Entries::rank_at(std::uint32_t index) {
+    DLOG_ASSERT(index < header_.key_count, index, header_.key_count);
+    if (!header_.has_ranks) return kLowestRank;
+    const auto word = checked(layout_.ranks + index * kWordBytes, kWordBytes);
+    if (!word) return unexpected(Error::kDamaged);
+    return load_little_endian<Rank>(word->data());
+}
+
 Result<Rows> Entries::checked_rows() {
     // A block may have been read from the disk again since it was checked.
     is_checked_.assign(is_checked_.size(), false);
@@ -101,6 +109,7 @@ Result<Rows> Entries::checked_rows() {
                     const auto index = static_cast<std::uint32_t>(number);
                     Row row = row_at(index).value_or(Row{});
                     row.origin = origin_at(index).value_or(Origin{});
+                    row.rank = rank_at(index).value_or(kLowestRank);
                     return row;
                 }};
 }

@@ -28,9 +28,10 @@ class Entries {
     [[nodiscard]] std::uint32_t index_of(std::uint64_t hash) const {
         return function_->index_of(hash);
     }
-    /// The row has no origin: that is in another section, which most readers never touch.
+    /// The row has no origin and no rank: those are in sections that most readers never touch.
     [[nodiscard]] Result<Row> row_at(std::uint32_t index);
     [[nodiscard]] Result<Origin> origin_at(std::uint32_t index);
+    [[nodiscard]] Result<Rank> rank_at(std::uint32_t index);
 
     /// Checks every byte, and returns all rows. They view the file and this object.
     [[nodiscard]] Result<Rows> checked_rows();

@@ -64,7 +64,7 @@ LatestRow winner_of(std::span<const LatestRow> same, const Rows& rows, Group& gr
         const Row row = rows.at(later.number);
         group.has_collision |= row.key != held.key;
         is_spread |= row.origin.partition() != held.origin.partition();
-        if (!row.origin.replaces(held.origin)) continue;
+        if (!row.replaces(held)) continue;
         winner = later;
         held = row;
     }

@@ -15,6 +15,8 @@ namespace {
 
 constexpr std::string_view kMagic = "DLTB";
 constexpr std::uint16_t kVersion = 1;
+/// Only files with ranks have it, so that older programs go on reading the others.
+constexpr std::uint16_t kRanksVersion = 2;
 constexpr std::size_t kVersionAt = 4;
 constexpr std::size_t kFieldsAt = 6;
 constexpr std::size_t kCrcAt = kHeaderBytes - sizeof(std::uint32_t);
@@ -59,7 +61,7 @@ std::array<std::uint8_t, kHeaderBytes> write_header(const Header& header) {
     DLOG_ASSERT(is_sound(header), header.partition_count, header.name_bytes, header.entry_bytes);
     std::array<std::uint8_t, kHeaderBytes> bytes{};
     std::ranges::copy(as_bytes(kMagic), bytes.begin());
-    store_little_endian(&bytes[kVersionAt], kVersion);
+    store_little_endian(&bytes[kVersionAt], header.has_ranks ? kRanksVersion : kVersion);
     visit_fields(header,
                  [&](auto field, std::size_t at) { store_little_endian(&bytes[at], field); });
     store_little_endian(&bytes[kCrcAt], codec::crc32c(ByteView(bytes).first(kCrcAt)));
@@ -70,18 +72,18 @@ Result<Header> read_header(ByteView bytes) {
     if (!as_text(bytes).starts_with(kMagic)) return unexpected(Error::kNoTable);
     if (bytes.size() < kHeaderBytes) return unexpected(Error::kCut);
     const auto version = load_little_endian<std::uint16_t>(&bytes[kVersionAt]);
-    if (version > kVersion) return unexpected(Error::kNewer);
+    if (version > kRanksVersion) return unexpected(Error::kNewer);
     if (load_little_endian<std::uint32_t>(&bytes[kCrcAt]) != codec::crc32c(bytes.first(kCrcAt))) {
         return unexpected(Error::kDamaged);
     }
-    Header header;
+    Header header{.has_ranks = version == kRanksVersion};
     visit_fields(header, [&]<class T>(T& field, std::size_t at) {
         field = load_little_endian<T>(&bytes[at]);
     });
     if (std::to_underlying(header.builder) >= hashing::kBuilders.size()) {
         return unexpected(Error::kNewer);
     }
-    if (version != kVersion || !is_sound(header)) return unexpected(Error::kDamaged);
+    if (version < kVersion || !is_sound(header)) return unexpected(Error::kDamaged);
     return header;
 }
 
@@ -102,7 +104,8 @@ Layout::Layout(const Header& header) {
     offsets = round_up(function + header.function_bytes, kWordBytes);
     entries = round_up(offsets + (header.stride == 0 ? (keys + 1) * kWordBytes : 0), 64);
     origins = round_up(entries + header.entry_bytes, kWordBytes);
-    sums = round_up(origins + (header.partition_count > 1 ? keys * kWordBytes : 0), kBlockBytes);
+    ranks = origins + (header.partition_count > 1 ? keys * kWordBytes : 0);
+    sums = round_up(ranks + (header.has_ranks ? keys * kWordBytes : 0), kBlockBytes);
     status = round_up(sums + sums / kBlockBytes * sizeof(std::uint32_t), kBlockBytes);
     slots = status + kStatusWords * kWordBytes + position_bytes;
     changes = slots + std::bit_ceil(std::max(kSlotsLeast, keys / 2)) * kWordBytes;

@@ -29,6 +29,8 @@ struct Header {
     std::uint32_t stride = 0;
     std::uint32_t function_bytes = 0;
     std::uint64_t entry_bytes = 0;
+    /// The topic has a ranked compaction strategy.
+    bool has_ranks = false;
 };
 
 [[nodiscard]] std::array<std::uint8_t, kHeaderBytes> write_header(const Header& header);
@@ -66,6 +68,7 @@ struct Layout {
     std::uint64_t offsets;
     std::uint64_t entries;
     std::uint64_t origins;
+    std::uint64_t ranks;
     std::uint64_t sums;
     std::uint64_t status;
     std::uint64_t slots;  ///< The tail begins here, and a file without one ends here.

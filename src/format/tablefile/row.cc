@@ -15,9 +15,11 @@ constexpr std::size_t kValueSizeAt = 8;
 constexpr std::size_t kOriginAt = 12;
 constexpr std::size_t kKeyAt = 20;
 constexpr std::uint32_t kDeletion = UINT32_MAX;
+/// This bit of the key's size says that a rank follows the padding.
+constexpr std::uint32_t kHasRank = 1U << 31;
 
-std::size_t padded(std::size_t key_size, std::size_t value_size) {
-    return (kKeyAt + key_size + value_size + 7) / 8 * 8;
+std::size_t padded(std::size_t key_size, std::size_t value_size, bool has_rank) {
+    return (kKeyAt + key_size + value_size + 7) / 8 * 8 + (has_rank ? sizeof(Rank) : 0);
 }
 
 }  // namespace
@@ -38,30 +40,40 @@ Rows operator+(Rows first, Rows second) {
 }
 
 std::size_t change_bytes(const Row& row) {
-    return padded(row.key.size(), row.value.value_or("").size());
+    return padded(row.key.size(), row.value.value_or("").size(), row.rank != kLowestRank);
 }
 
 void write_change(const Row& row, MutableBytes into) {
     const std::string_view value = row.value.value_or("");
     DLOG_ASSERT(into.size() == change_bytes(row) && into.size() < kDeletion, into.size());
-    store_little_endian(&into[kKeySizeAt], static_cast<std::uint32_t>(row.key.size()));
+    DLOG_ASSERT(row.key.size() < kHasRank, row.key.size());
+    const bool has_rank = row.rank != kLowestRank;
+    store_little_endian(&into[kKeySizeAt],
+                        static_cast<std::uint32_t>(row.key.size()) | (has_rank ? kHasRank : 0));
     store_little_endian(&into[kValueSizeAt],
                         row.value ? static_cast<std::uint32_t>(value.size()) : kDeletion);
     store_little_endian(&into[kOriginAt], row.origin.bits);
     const auto value_at = std::ranges::copy(as_bytes(row.key), into.begin() + kKeyAt).out;
     std::fill(std::ranges::copy(as_bytes(value), value_at).out, into.end(), 0);
+    if (has_rank) store_little_endian(into.last(sizeof(Rank)).data(), row.rank);
     store_little_endian(into.data(), codec::crc32c(into.subspan(kKeySizeAt)));
 }
 
 std::optional<Row> read_change(ByteView bytes) {
     if (bytes.size() < kKeyAt) return std::nullopt;
-    const auto key_size = load_little_endian<std::uint32_t>(&bytes[kKeySizeAt]);
+    const auto key_word = load_little_endian<std::uint32_t>(&bytes[kKeySizeAt]);
+    const std::uint32_t key_size = key_word & ~kHasRank;
+    const bool has_rank = key_word != key_size;
     const auto value_size = load_little_endian<std::uint32_t>(&bytes[kValueSizeAt]);
     const bool is_deletion = value_size == kDeletion;
-    if (padded(key_size, is_deletion ? 0 : value_size) > bytes.size()) return std::nullopt;
+    const std::size_t size = padded(key_size, is_deletion ? 0 : value_size, has_rank);
+    if (size > bytes.size()) return std::nullopt;
     Row row{.key = as_text(bytes.subspan(kKeyAt, key_size)),
             .origin = {load_little_endian<std::uint64_t>(&bytes[kOriginAt])}};
     if (!is_deletion) row.value = as_text(bytes.subspan(kKeyAt + key_size, value_size));
+    if (has_rank) row.rank = load_little_endian<Rank>(&bytes[size - sizeof(Rank)]);
+    // The lowest rank is never written, and `change_bytes` counts on that.
+    if (has_rank && row.rank == kLowestRank) return std::nullopt;
     return row;
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/rank.h"
 #include "base/time.h"
 
 namespace dlog::tablefile {
@@ -21,16 +22,21 @@ struct Origin {
 
     [[nodiscard]] static Origin of(std::uint32_t partition, Timestamp time);
     [[nodiscard]] std::uint32_t partition() const { return bits % kPartitionsMax; }
-    /// Whether this record takes the place of one of the same key that was read before it.
-    [[nodiscard]] bool replaces(Origin earlier) const {
-        return partition() == earlier.partition() || bits > earlier.bits;
-    }
 };
 
 struct Row {
     std::string_view key;
     std::optional<std::string_view> value;  ///< Nothing for a deletion.
     Origin origin;
+    /// It decides between the records of a key in one partition.
+    Rank rank = kLowestRank;
+
+    /// Whether this record takes the place of one of the same key that was read before it.
+    [[nodiscard]] bool replaces(const Row& earlier) const {
+        if (origin.partition() != earlier.origin.partition())
+            return origin.bits > earlier.origin.bits;
+        return replaces_winner(!value, rank, earlier.rank);
+    }
 };
 
 /// Rows in the order in which they were read. Several threads may call `at` together.

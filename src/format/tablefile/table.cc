@@ -30,15 +30,17 @@ Result<std::optional<std::string_view>> Table::get(std::string_view key) {
     return row.key == key ? row.value : std::nullopt;
 }
 
-Result<std::optional<Origin>> Table::origin_of(std::string_view key) {
+Result<std::optional<Row>> Table::row_of(std::string_view key) {
     const std::uint64_t hash = hashing::hash_key(key, header_.secret);
     DLOG_TRY_ASSIGN(const std::optional<Row> change, tail_.find(key, hash));
-    if (change) return change->origin;
+    if (change) return change;
     if (header_.key_count == 0) return std::nullopt;
     const std::uint32_t index = entries_.index_of(hash);
-    DLOG_TRY_ASSIGN(const Row row, entries_.row_at(index));
+    DLOG_TRY_ASSIGN(Row row, entries_.row_at(index));
     if (row.key != key) return std::nullopt;
-    return entries_.origin_at(index);
+    DLOG_TRY_ASSIGN(row.origin, entries_.origin_at(index));
+    DLOG_TRY_ASSIGN(row.rank, entries_.rank_at(index));
+    return row;
 }
 
 Result<Rows> Table::checked_rows() {

@@ -30,8 +30,8 @@ class Table {
 
     /// Returns nothing if the key is not there.
     [[nodiscard]] Result<std::optional<std::string_view>> get(std::string_view key);
-    /// The origin of the key's record, which may be a deletion in the tail; nothing without one.
-    [[nodiscard]] Result<std::optional<Origin>> origin_of(std::string_view key);
+    /// The key's row with its origin and rank. It may be a deletion in the tail.
+    [[nodiscard]] Result<std::optional<Row>> row_of(std::string_view key);
     /// Checks every byte, and returns the entries and then the changes. The table must stay where
     /// it is while they are used.
     [[nodiscard]] Result<Rows> checked_rows();

@@ -52,7 +52,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     for (int number = 0; number < 32; ++number) {
         const auto value = table->get(std::to_string(number));
         DLOG_ASSERT(value || !rows, number);
-        static_cast<void>(table->origin_of(std::to_string(number)));
+        static_cast<void>(table->row_of(std::to_string(number)));
     }
     for (std::size_t i = 0; rows && i < rows->count; ++i) DLOG_ASSERT(rows->at(i).value, i);
     return 0;

@@ -28,8 +28,11 @@ struct Record {
     std::optional<std::string> value;
     std::uint32_t partition = 0;
     std::int64_t ms = 0;
+    Rank rank = kLowestRank;
 
-    [[nodiscard]] Row row() const { return {key, value, Origin::of(partition, Timestamp{ms})}; }
+    [[nodiscard]] Row row() const {
+        return {key, value, Origin::of(partition, Timestamp{ms}), rank};
+    }
 };
 
 Rows rows_of(const std::vector<Record>& records) {
@@ -158,12 +161,36 @@ TEST_CASE("between partitions the later timestamp wins, and within one the later
         CHECK((table.get("a").value() == "new"));
         CHECK_FALSE(table.get("b").value());
         CHECK((table.get("c").value() == "won"));
-        CHECK(table.origin_of("c").value()->bits == Origin::of(1, Timestamp{5}).bits);
+        CHECK(table.row_of("c").value()->origin.bits == Origin::of(1, Timestamp{5}).bits);
     }
     CHECK(find_latest(rows_of(records), {}, hashing::one_by_one)->spread_keys == 3);
     const Bytes bytes =
         written(rows_of({{"a", "first", 1, 9}, {"a", "last", 1, 8}}), description(2));
     CHECK((opened(bytes).get("a").value() == "last"));
+}
+
+TEST_CASE("the best rank behind the last deletion wins, and entries and changes keep their ranks") {
+    Description ranked = description();
+    ranked.has_ranks = true;
+    Bytes bytes = written(rows_of({{"a", "best", 0, 0, 9},
+                                   {"a", "late", 0, 0, 8},
+                                   {"b", "old", 0, 0, 9},
+                                   {"b", {}},
+                                   {"b", "new", 0, 0, 1}}),
+                          ranked);
+    TailWriter tail = tail_of(bytes);
+    append(tail, {"c", "change", 0, 0, 5});
+    append(tail, {"d", "without a rank"});
+    Table table = opened(bytes);
+    CHECK(table.verify().value() == 2);
+    const Bytes merged = written(table.checked_rows().value(), ranked);
+    for (Table one : {opened(bytes), opened(merged)}) {
+        CHECK((one.get("a").value() == "best"));
+        CHECK((one.get("b").value() == "new"));
+        CHECK(one.row_of("a").value()->rank == 9);
+        CHECK(one.row_of("c").value()->rank == 5);
+        CHECK(one.row_of("d").value()->rank == kLowestRank);
+    }
 }
 
 TEST_CASE("the tail of another owner counts as empty, and so does its progress") {
@@ -205,7 +232,7 @@ TEST_CASE("a file that is cut, newer, or no table says so") {
         CHECK(Table::open(ByteView(whole).first(size), kOwnerHere).error() == Error::kCut);
     }
     Bytes other = whole;
-    other[4] = 2;
+    other[4] = 3;
     CHECK(Table::open(other, kOwnerHere).error() == Error::kNewer);
     other[0] = 'x';
     CHECK(Table::open(other, kOwnerHere).error() == Error::kNoTable);

@@ -131,7 +131,8 @@ std::optional<TableWriter> TableWriter::plan(Description description, Rows rows,
         .key_count = static_cast<std::uint32_t>(latest->rows.size()),
         .partition_count = static_cast<std::uint32_t>(description.progress.partitions.size()),
         .name_bytes = static_cast<std::uint32_t>(description.topic.size()),
-        .function_bytes = static_cast<std::uint32_t>(writer.function_.size())};
+        .function_bytes = static_cast<std::uint32_t>(writer.function_.size()),
+        .has_ranks = description.has_ranks};
     const auto view =
         hashing::PerfectHash::view(writer.function_, description.builder, writer.header_.key_count);
     DLOG_ASSERT(view.has_value(), description.builder, writer.header_.key_count);
@@ -179,6 +180,9 @@ void TableWriter::write(const Append& append) const {
     if (out.has_failed()) return;
     out.pad_to(layout.origins);
     out.add_all(origins);
+    if (header_.has_ranks) {
+        for (const LatestRow& row : by_index_) out.add_all(std::array{rows_.at(row.number).rank});
+    }
     out.pad_to(layout.sums);
     out.flush();
 

@@ -23,6 +23,7 @@ struct Description {
     Progress progress;  ///< of 1 to kPartitionsMax partitions
     hashing::Builder builder = hashing::Builder::kPtHash;
     hashing::Secret secret;
+    bool has_ranks = false;
 };
 
 /// Knows each row's place before the first byte is written.
