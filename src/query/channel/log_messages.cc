@@ -83,6 +83,8 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->is_readable = message.is_readable;
     topic->history_ms = message.history_ms;
     topic->deletions_ms = message.deletions_ms;
+    topic->strategy = {.kind = static_cast<CompactionStrategy::Kind>(message.strategy),
+                       .source = text_in(message.strategy_source)};
     topic->secrecy = message.secrecy;
     topic->view = text_in(message.view);
     topic->indexes = text_in(message.indexes);

@@ -140,6 +140,10 @@ Done create_table(Database& database, SqlReader& reader) {
         settings.emplace("retention.ms", "-1");
         return save_table(database, table, std::move(settings));
     }
+    // With the time of the append, the last record would always win.
+    if (const auto strategy = settings.find("compaction.strategy");
+        strategy != settings.end() && strategy->second == "timestamp")
+        settings.emplace("message.timestamp.type", "CreateTime");
     settings.merge(keyed_settings());
     if (settings.at("partitions") != "1")
         return refuse("a table with a PRIMARY KEY has one partition",

@@ -106,6 +106,9 @@ Done fill_column(Database& database, Table& table, const std::string& column) {
 Done rename_column(Database& database, Table& table, const std::string& from,
                    const std::string& to) {
     DLOG_TRY(check_no_view_names(database, table.name, from));
+    if (table.topic->strategy == CompactionStrategy{CompactionStrategy::Kind::kValue, from})
+        return refuse("column " + quoted(from) + " is the table's compaction.strategy.field",
+                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
     // Records may still have a member of the new name, from a column that was dropped.
     const std::string rest = table.topic->is_keyed() ? " OR _rest IS NOT NULL" : "";
     DLOG_TRY_ASSIGN(const bool has_values,
@@ -180,6 +183,8 @@ Done add_primary_key(Database& database, Table& table, Constraint key, const std
             database.ask("CREATE TEMP TABLE " + spare + " AS SELECT * FROM " + sql_name(table)));
     Settings settings = keyed_settings();
     settings.erase("partitions");
+    if (table.topic->strategy.kind == CompactionStrategy::Kind::kTimestamp)
+        settings.erase("message.timestamp.type");
     DLOG_TRY(save_table(database, table, std::move(settings)));
     if (!is_copied) return {};
     std::string columns;
@@ -219,7 +224,8 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
 Done rename_table(Database& database, Table& table, const std::string& name) {
     const engine::TopicPtr old = table.topic;
     const bool is_plain = old->model == "table" || old->model == "log" || old->model.empty();
-    if (!is_plain || !old->secrecy.empty() || !old->view.empty() || old->fields.empty())
+    if (!is_plain || !old->secrecy.empty() || !old->view.empty() || old->fields.empty() ||
+        old->strategy.is_ranked())
         return refuse("only a plain table can be renamed: a new topic gets its rows",
                       "Create the new one, and fill it with INSERT INTO ... SELECT.");
     DLOG_TRY(check_free(database, name));

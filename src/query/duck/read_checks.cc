@@ -29,6 +29,9 @@ engine::NewRecord copy_of(const TopicPtr& topic, const engine::Record& record) {
                            .key = std::string(record.key),
                            .value = std::string(record.value),
                            .expected = record.offset};
+    // A lock must not change the row's rank.
+    if (topic->strategy.kind == CompactionStrategy::Kind::kTimestamp)
+        copy.timestamp_ms = record.timestamp_ms;
     for (const auto& [name, value] : record.headers)
         if (name != kExpectHeader) copy.headers.emplace_back(name, value);
     return copy;

@@ -13,6 +13,7 @@
 #include "duck/tail_rows.h"
 #include "duck/view_indexes.h"
 #include "duck/view_merge.h"
+#include "duck/view_ranks.h"
 
 namespace dlog::duck {
 namespace {
@@ -68,6 +69,10 @@ std::int64_t history_start(engine::Log& log, const engine::TopicPtr& topic) {
     return value_or_raise(log.first_at(topic, now_ms() - topic->history_ms - kSpareMs)).at(0);
 }
 
+bool ranks_by_header(const TableView::Reader& reader) {
+    return reader.topic->strategy.kind == CompactionStrategy::Kind::kHeader;
+}
+
 void stop_if_unwanted(const TableView::Reader& reader) {
     if (reader.is_unwanted) throw duckdb::InterruptException();
 }
@@ -93,7 +98,10 @@ TableView::TableView(duckdb::DatabaseInstance& database, const KeyedTable& table
       has_file_(!options_.file.empty()),
       state_{.database = database_name_,
              .column_count = table.sources().size(),
-             .shape = std::make_shared<RowShape>(table)} {}
+             .shape = std::make_shared<RowShape>(table)} {
+    const CompactionStrategy& strategy = table.topic()->strategy;
+    if (strategy.is_ranked()) ranks_ = std::make_shared<ViewRanks>(strategy);
+}
 
 TableView::~TableView() {
     count_tail_bytes(0);
@@ -235,6 +243,7 @@ void TableView::read_file(duckdb::Connection& connection) {
     state_.first = found->GetValue<std::int64_t>(1, 0);
     state_.base_count = found->GetValue<std::int64_t>(2, 0);
     state_.epoch = found->GetValue<std::int32_t>(4, 0);
+    if (ranks_) ranks_->load(connection, state_);
 }
 
 void TableView::take_copy(duckdb::Connection& connection, const Reader& reader,
@@ -262,8 +271,9 @@ void TableView::extend_tail(const Reader& reader, const engine::OffsetRange& ran
     if (until <= state_.end || is_tail_full()) return;
     state_.epoch = range.epoch;
     const std::int64_t first = std::clamp(range.first, state_.end, until);
-    const auto cursor =
-        reader.log.read({.topic = reader.topic, .range = {.first = first, .end = until}});
+    const auto cursor = reader.log.read({.topic = reader.topic,
+                                         .range = {.first = first, .end = until},
+                                         .needs_headers = ranks_by_header(reader)});
     while (const engine::RecordsPtr records = value_or_raise(cursor->next())) {
         stop_if_unwanted(reader);
         add_to_tail(records->all());
@@ -277,8 +287,9 @@ void TableView::extend_tail(const Reader& reader, const engine::OffsetRange& ran
 bool TableView::extend_unlocked(const Reader& reader, const engine::OffsetRange& range,
                                 engine::ReadMark mark) {
     const std::int64_t first = std::clamp(range.first, mark.end, range.end);
-    const auto cursor =
-        reader.log.read({.topic = reader.topic, .range = {.first = first, .end = range.end}});
+    const auto cursor = reader.log.read({.topic = reader.topic,
+                                         .range = {.first = first, .end = range.end},
+                                         .needs_headers = ranks_by_header(reader)});
     for (;;) {
         const engine::RecordsPtr records = value_or_raise(cursor->next());
         stop_if_unwanted(reader);
@@ -303,8 +314,18 @@ void TableView::add_to_tail(std::span<const engine::Record> records) {
         std::size_t count = 0;
         for (std::size_t bytes = 0; count < records.size() && bytes < kAddedBytes; ++count)
             bytes += records[count].key.size() + records[count].value.size() + sizeof(records[0]);
-        // If this throws, the next call leaves out the records that `tail` has got.
-        tail_->add(records.first(count));
+        if (!ranks_) {
+            // If this throws, the next call leaves out the records that `tail` has got.
+            tail_->add(records.first(count));
+        } else {
+            try {
+                tail_->add(ranks_->take(records.first(count)));
+            } catch (...) {
+                // The ranks may be ahead of `tail` now.
+                is_broken_ = true;
+                throw;
+            }
+        }
         state_.tail_count = tail_->size();
         state_.end = std::max(state_.end, records[count - 1].offset + 1);
         count_tail_bytes(tail_->bytes());
@@ -405,6 +426,7 @@ void TableView::merge_up_to(const Reader& reader, const ViewState& view) {
         base_count =
             write_merge(*connection.context, view, first, [&] { stop_if_unwanted(reader); });
     });
+    if (ranks_) ranks_->write(connection, view, base_count);
 
     const Lock lock(mutex_);
     std::vector<engine::Record> since;
@@ -416,6 +438,7 @@ void TableView::merge_up_to(const Reader& reader, const ViewState& view) {
     next.base_count = base_count;
     auto tail = begin_tail(next, since);
     run(connection, "COMMIT");
+    if (ranks_) ranks_->note_merged(view.end);
     set_state(std::move(next), std::move(tail));
 }
 
@@ -460,6 +483,7 @@ void TableView::discard() {
     is_open_ = false;
     state_ = {};
     tail_ = nullptr;
+    ranks_ = nullptr;
     count_tail_bytes(0);
 }
 

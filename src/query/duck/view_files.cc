@@ -143,8 +143,11 @@ std::unique_ptr<engine::TableCopy> copy_view(duckdb::DatabaseInstance& instance,
     run(connection,
         "ATTACH " + KeywordHelper::WriteQuoted(spare.path(), '\'') + " AS " + to + kAttached);
     try {
+        std::vector<const char*> tables(kTables.begin(), kTables.end());
+        // Only a table with a ranked compaction strategy has this one.
+        if (connection.TableInfo(database, "main", "ranks")) tables.push_back("ranks");
         run(connection, "BEGIN");
-        for (const char* const table : kTables)
+        for (const char* const table : tables)
             run_while_wanted(connection,
                              "CREATE TABLE " + to + ".main." + table + " AS SELECT * FROM " + from +
                                  ".main." + table,

@@ -24,6 +24,27 @@ Error changed_meanwhile(const Topic& topic) {
             .hint = "Run the transaction again."};
 }
 
+/// Under a ranked strategy a row's new record could lose against its old one. A deletion before it
+/// ends the key's contest, and takes over the expectation.
+std::vector<NewRecord> with_deletions(std::vector<NewRecord> records) {
+    const auto could_lose = [](const NewRecord& record) {
+        return record.topic->strategy.is_ranked() && record.value &&
+               record.expected.value_or(kNoRecord) != kNoRecord;
+    };
+    if (std::ranges::none_of(records, could_lose)) return records;
+    std::vector<NewRecord> all;
+    for (NewRecord& record : records) {
+        if (could_lose(record)) {
+            all.push_back({.topic = record.topic,
+                           .partition = record.partition,
+                           .key = record.key,
+                           .expected = std::exchange(record.expected, std::nullopt)});
+        }
+        all.push_back(std::move(record));
+    }
+    return all;
+}
+
 /// The settings whose values a `Topic` tells.
 std::map<std::string, std::string> known_settings(const Topic& topic) {
     return {{"model", topic.model},       {"view", topic.view},
@@ -241,6 +262,7 @@ class StagedLog::Commit {
                     DLOG_TRY(write(std::move(batch.records)));
         }
         for (auto records = request_.more(); !records.empty(); records = request_.more()) {
+            records = with_deletions(std::move(records));
             DLOG_TRY(check_constraints(*records.front().topic));
             DLOG_TRY(write(std::move(records)));
         }

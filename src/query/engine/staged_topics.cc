@@ -8,6 +8,7 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/rank.h"
 #include "engine/topic_name.h"
 
 namespace dlog::engine {
@@ -40,6 +41,12 @@ StagedTopic StagedTopic::of(NewTopic topic) {
     const std::string_view partitions = setting_of(topic, "partitions");
     std::from_chars(partitions.begin(), partitions.end(), now.partition_count);
     now.partition_count = std::max(now.partition_count, 1);
+    const auto setting = [&](std::string_view name) {
+        return setting_of(topic, std::string(name));
+    };
+    now.strategy = parse_strategy(setting(kStrategySetting), setting(kStrategyHeaderSetting),
+                                  setting(kStrategyFieldSetting))
+                       .value_or(CompactionStrategy());
     const bool is_compacted = setting_of(topic, "cleanup.policy").contains("compact");
     if (setting_of(topic, "columns") == "never" || (is_compacted && !now.is_keyed()))
         now.columns = ColumnPolicy::kNever;

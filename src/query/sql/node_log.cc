@@ -114,6 +114,8 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.model = metadata::model_of(view.topic->configs);
     topic.history_ms = view.config.min_compaction_lag_ms;
     topic.deletions_ms = view.config.delete_retention_ms;
+    topic.strategy = static_cast<std::int8_t>(view.config.compaction_strategy.kind);
+    topic.strategy_source = as_bytes(view.config.compaction_strategy.source);
     topic.view = as_bytes(setting_of(view, kViewSetting));
     topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
     topic.columns = static_cast<std::int8_t>(column_policy_of(view));
