@@ -1,5 +1,6 @@
 #include "metadata/internal_topics.h"
 
+#include "metadata/compaction_settings.h"
 #include "metadata/topic_config.h"
 
 namespace dlog::metadata {
@@ -10,6 +11,11 @@ bool must_be_compacted(std::string_view name) {
 
 std::expected<void, std::string> check_internal_topic(std::string_view name, const ConfigMap& topic,
                                                       const ConfigMap& broker) {
+    if (name.starts_with("__") && strategy_of(topic).is_ranked()) {
+        return std::unexpected(
+            "The topic " + std::string(name) +
+            " needs compaction.strategy=offset: names that begin with __ are for internal topics.");
+    }
     if (!must_be_compacted(name) || effective_topic_config(topic, broker).cleanup_compact) {
         return {};
     }

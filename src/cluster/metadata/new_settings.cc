@@ -17,9 +17,16 @@ struct NewSetting {
 
 /// The other settings of a live view come only with live.query.
 constexpr NewSetting kNewSettings[] = {
-    {"clustering.columns", kCopiesLevel}, {"columns", kCopiesLevel}, {"comments", kCopiesLevel},
-    {"constraints", kCopiesLevel},        {"indexes", kCopiesLevel}, {"live.query", kCopiesLevel},
+    {"clustering.columns", kCopiesLevel},
+    {"columns", kCopiesLevel},
+    {"comments", kCopiesLevel},
+    {"constraints", kCopiesLevel},
+    {"indexes", kCopiesLevel},
+    {"live.query", kCopiesLevel},
     {"sequence", kCopiesLevel},
+    {"compaction.strategy", kStrategiesLevel},
+    {"compaction.strategy.field", kStrategiesLevel},
+    {"compaction.strategy.header", kStrategiesLevel},
 };
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/nearest.h"
 #include "base/trim.h"
+#include "metadata/compaction_settings.h"
 #include "metadata/copies.h"
 #include "metadata/copy_origin.h"
 #include "metadata/value_rules.h"
@@ -241,6 +242,7 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
                                std::to_string(config.max_compaction_lag_ms) + ")");
     }
     if (auto check = check_model(topic, config); !check) return check;
+    if (auto check = check_strategy(topic); !check) return check;
     if (auto check = check_unclean_election(topic); !check) return check;
     if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
     if (config.spreads_records && config.cleanup_compact) {
@@ -277,6 +279,11 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
 }
 
 std::expected<void, std::string> check_mode_stays(const ConfigMap& present, const ConfigMap& next) {
+    if (strategy_of(present) != strategy_of(next)) {
+        return std::unexpected(
+            "Configuration compaction.strategy is chosen when a topic is made and stays. Create a "
+            "new topic, and copy the records into it.");
+    }
     std::string_view changed;
     if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;
     if (is_verified(present) != is_verified(next)) changed = "verification";
@@ -383,6 +390,7 @@ TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& brok
         values.read(kUncleanElection, config.unclean_leader_election);
     }
     config.write_quorum = write_quorum_of(values.text(kWriteQuorum));
+    config.compaction_strategy = strategy_of(topic);
     return config;
 }
 

@@ -24,7 +24,7 @@ constexpr std::string_view kNoEffect = "Without effect: there is no remote stora
 // Names, types, defaults and limits are those of Apache Kafka 4 (its "Topic Configs" reference), in
 // order of name. `clustering.columns`, `columns`, `encryption`, `flush.bytes`, `indexes`, `live.*`,
 // `mirror.*`, `model`, `schema`, `schema.validation`, `verification`, `view`, `write.caching`
-// and `write.quorum` are DLog's.
+// and `write.quorum` are DLog's. `compaction.strategy` extends KIP-280.
 constexpr TopicConfigDefinition kTable[] = {
     {.definition =
          {"cleanup.policy", kList, "delete",
@@ -45,6 +45,19 @@ constexpr TopicConfigDefinition kTable[] = {
     {.definition = {"comments", kString, "",
                     "The comments on a table and its parts, one a line, such as column price "
                     "'in cents'. COMMENT ON changes it."},
+     .synonyms = {}},
+    {.definition = {"compaction.strategy", kString, "offset",
+                    "Which record of a key compaction keeps. offset: the last. first: the first. "
+                    "timestamp: the one with the latest timestamp. header and value: the one with "
+                    "the greatest number there. Chosen when the topic is made.",
+                    kNoMinimum, kNoMaximum, "offset|first|timestamp|header|value"},
+     .synonyms = {}},
+    {.definition = {"compaction.strategy.field", kString, "",
+                    "With compaction.strategy=value: the member of the JSON value that has the "
+                    "number. If it is empty, the whole value is the number."},
+     .synonyms = {}},
+    {.definition = {"compaction.strategy.header", kString, "",
+                    "With compaction.strategy=header: the name of the header that has the number."},
      .synonyms = {}},
     {.definition = {"compression.gzip.level", kInt, "-1",
                     "The level at which the broker compresses with gzip, 1 to 9; -1 is gzip's own "

@@ -199,5 +199,22 @@ TEST_CASE("indexes need columns, but may name a column that is gone") {
           "Configuration indexes needs columns in schema.");
 }
 
+TEST_CASE("a compaction strategy needs compaction alone and its own settings, and stays") {
+    const auto fits = [](ConfigMap topic) {
+        topic.emplace("cleanup.policy", "compact");
+        return check_topic_configs(topic, {}).has_value();
+    };
+    const std::string name = "compaction.strategy";
+    CHECK(fits({{name, "header"}, {name + ".header", "version"}}));
+    CHECK(fits({{name, "offset"}, {name + ".header", ""}, {"cleanup.policy", "delete"}}));
+    CHECK_FALSE(fits({{name, "header"}}));
+    CHECK_FALSE(fits({{name, "header"}, {name + ".header", "dlog-expect"}}));
+    CHECK_FALSE(fits({{name, "first"}, {name + ".field", "n"}}));
+    CHECK_FALSE(fits({{name, "first"}, {"cleanup.policy", "compact,delete"}}));
+    CHECK_FALSE(fits({{name, "value"}, {"encryption", "per-key"}}));
+    CHECK(check_mode_stays({}, {{name, "offset"}}));
+    CHECK_FALSE(check_mode_stays({}, {{name, "first"}}));
+}
+
 }  // namespace
 }  // namespace dlog::metadata

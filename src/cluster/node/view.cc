@@ -121,6 +121,7 @@ storage::LogConfig log_config_of(const metadata::TopicConfig& config) {
     log.retention_bytes = config.retention_bytes;
     log.deletes_old = config.cleanup_delete;
     log.compacts = config.cleanup_compact;
+    log.strategy = config.compaction_strategy;
     log.delete_retention_ms = config.delete_retention_ms;
     log.min_compaction_lag_ms = config.min_compaction_lag_ms;
     log.max_compaction_lag_ms = config.max_compaction_lag_ms;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/rank.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "client/access.h"
@@ -29,14 +30,31 @@ namespace {
 using Changes = std::vector<SettingChange>;
 
 /// Without one of these the records of a copy would mean something else, or be deleted early.
-constexpr std::string_view kEssential[] = {
-    "cleanup.policy", "constraints", "encryption",      "indexes",
-    "live.inputs",    "live.owner",  "live.query",      "mirror.origin",
-    "mirror.source",  "model",       "retention.bytes", "retention.ms",
-    "schema",         "sequence",    "verification",    "view"};
+constexpr std::string_view kEssential[] = {"compaction.strategy",
+                                           "compaction.strategy.field",
+                                           "compaction.strategy.header",
+                                           "cleanup.policy",
+                                           "constraints",
+                                           "encryption",
+                                           "indexes",
+                                           "live.inputs",
+                                           "live.owner",
+                                           "live.query",
+                                           "mirror.origin",
+                                           "mirror.source",
+                                           "model",
+                                           "retention.bytes",
+                                           "retention.ms",
+                                           "schema",
+                                           "sequence",
+                                           "verification",
+                                           "view"};
 
 /// An update leaves these alone: they are chosen when a topic is made, or are the target's own.
-constexpr std::string_view kNotUpdated[] = {"encryption",
+constexpr std::string_view kNotUpdated[] = {"compaction.strategy",
+                                            "compaction.strategy.field",
+                                            "compaction.strategy.header",
+                                            "encryption",
                                             "follower.replication.throttled.replicas",
                                             "leader.replication.throttled.replicas",
                                             "live.error",
@@ -52,6 +70,12 @@ constexpr std::string_view kMinInsync = "min.insync.replicas";
 
 bool is_among(std::span<const std::string_view> names, std::string_view name) {
     return std::ranges::find(names, name) != names.end();
+}
+
+std::optional<CompactionStrategy> strategy_in(const Settings& settings) {
+    return parse_strategy(value_in(settings, kStrategySetting),
+                          value_in(settings, kStrategyHeaderSetting),
+                          value_in(settings, kStrategyFieldSetting));
 }
 
 /// One call of `create_copy`. Its functions run one after the other.
@@ -104,6 +128,7 @@ class CopyMaker {
         if (is_verified(present) != wanted_.is_verified()) other = "verification";
         const std::string_view query = schema::kLiveQuerySetting;
         if (value_in(present, query) != value_in(wanted_.settings, query)) other = query;
+        if (strategy_in(present) != strategy_in(wanted_.settings)) other = kStrategySetting;
         if (other.empty()) return {};
         return refused(subject() + " differs from its source in the setting " + std::string(other) +
                        ", which cannot be changed: delete the topic here, and copy it anew");

@@ -1,0 +1,72 @@
+#include "metadata/compaction_settings.h"
+
+#include <string_view>
+
+#include "base/rank.h"
+#include "base/trim.h"
+#include "metadata/topic_config.h"
+#include "schema/live.h"
+#include "schema/sequence.h"
+
+namespace dlog::metadata {
+
+namespace {
+
+using Kind = CompactionStrategy::Kind;
+
+constexpr std::size_t kSourceBytesMax = 255;
+
+std::string_view setting_of(const ConfigMap& topic, std::string_view name) {
+    const auto found = topic.find(name);
+    return found == topic.end() ? std::string_view() : trim(found->second);
+}
+
+std::string_view fault_of(const ConfigMap& topic, const CompactionStrategy& strategy) {
+    if (setting_of(topic, kStrategyHeaderSetting).empty() == (strategy.kind == Kind::kHeader)) {
+        return "compaction.strategy=header and compaction.strategy.header need each other.";
+    }
+    if (!setting_of(topic, kStrategyFieldSetting).empty() && strategy.kind != Kind::kValue) {
+        return "compaction.strategy.field needs compaction.strategy=value.";
+    }
+    if (!strategy.is_ranked()) return {};
+    if (strategy.source.size() > kSourceBytesMax) {
+        return "compaction.strategy takes a header or field whose name has at most 255 bytes.";
+    }
+    if (strategy.kind == Kind::kHeader && strategy.source.starts_with("dlog-")) {
+        return "compaction.strategy.header cannot begin with dlog-: such headers are DLog's own.";
+    }
+    // The nodes' default does not count, since it can change.
+    const TopicConfig config = effective_topic_config(topic, {});
+    if (!config.cleanup_compact || config.cleanup_delete) {
+        return "compaction.strategy needs cleanup.policy=compact: if retention deleted a key's "
+               "winner, readers would disagree about the next one.";
+    }
+    if (strategy.kind == Kind::kValue && config.encrypts_values) {
+        return "compaction.strategy=value needs encryption=none: compaction cannot read encrypted "
+               "values. Put the number into a header.";
+    }
+    const std::string_view model = model_of(topic);
+    if (model == "facts" || model == "graph" ||
+        !setting_of(topic, schema::kLiveQuerySetting).empty() ||
+        !setting_of(topic, schema::kSequenceSetting).empty()) {
+        return "compaction.strategy must be offset for facts, graphs, live views and sequences.";
+    }
+    return {};
+}
+
+}  // namespace
+
+CompactionStrategy strategy_of(const ConfigMap& topic) {
+    return parse_strategy(setting_of(topic, kStrategySetting),
+                          setting_of(topic, kStrategyHeaderSetting),
+                          setting_of(topic, kStrategyFieldSetting))
+        .value_or(CompactionStrategy());
+}
+
+std::expected<void, std::string> check_strategy(const ConfigMap& topic) {
+    const std::string_view fault = fault_of(topic, strategy_of(topic));
+    if (fault.empty()) return {};
+    return std::unexpected("Configuration " + std::string(fault));
+}
+
+}  // namespace dlog::metadata
