@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/assert.h"
+#include "base/key_partition.h"
 
 namespace dlog::client {
 
@@ -22,26 +23,6 @@ constexpr std::array<std::uint32_t, 256> kCrcTable = make_crc_table();
 
 }  // namespace
 
-std::uint32_t murmur2(ByteView bytes) {
-    constexpr std::uint32_t kSeed = 0x9747b28c;
-    constexpr std::uint32_t kMultiplier = 0x5bd1e995;
-    std::uint32_t hash = kSeed ^ static_cast<std::uint32_t>(bytes.size());
-    while (bytes.size() >= 4) {
-        auto word = load_little_endian<std::uint32_t>(bytes.data());
-        word *= kMultiplier;
-        word ^= word >> 24;
-        word *= kMultiplier;
-        hash = (hash * kMultiplier) ^ word;
-        bytes = bytes.subspan(4);
-    }
-    if (bytes.size() == 3) hash ^= static_cast<std::uint32_t>(bytes[2]) << 16;
-    if (bytes.size() >= 2) hash ^= static_cast<std::uint32_t>(bytes[1]) << 8;
-    if (!bytes.empty()) hash = (hash ^ bytes[0]) * kMultiplier;
-    hash ^= hash >> 13;
-    hash *= kMultiplier;
-    return hash ^ (hash >> 15);
-}
-
 std::uint32_t crc32(ByteView bytes) {
     std::uint32_t crc = 0xffffffffU;
     for (const std::uint8_t byte : bytes) crc = kCrcTable[(crc ^ byte) & 0xffU] ^ (crc >> 8);
@@ -52,12 +33,6 @@ std::uint32_t positive_fnv1a(ByteView bytes) {
     std::uint32_t hash = 2166136261U;
     for (const std::uint8_t byte : bytes) hash = (hash ^ byte) * 16777619U;
     return (hash & 0x80000000U) != 0 ? 0U - hash : hash;
-}
-
-std::int32_t partition_for_key(ByteView key, std::int32_t partition_count) {
-    DLOG_ASSERT(partition_count > 0, partition_count);
-    const auto positive = static_cast<std::int32_t>(murmur2(key) & 0x7fffffffU);
-    return positive % partition_count;
 }
 
 std::int32_t StickyPartitioner::next(std::size_t record_bytes, std::int32_t partition_count) {

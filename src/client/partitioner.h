@@ -9,20 +9,12 @@
 
 namespace dlog::client {
 
-/// MurmurHash2 with the seed that Kafka's Java client uses
-/// (org.apache.kafka.common.utils.Utils.murmur2).
-[[nodiscard]] std::uint32_t murmur2(ByteView bytes);
-
 /// CRC-32 as in zlib: crc32("123456789") is 0xCBF43926.
 [[nodiscard]] std::uint32_t crc32(ByteView bytes);
 
 /// 32-bit FNV-1a. If its value is negative as a signed number, the sign is removed, as in Sarama's
 /// and librdkafka's partitioners.
 [[nodiscard]] std::uint32_t positive_fnv1a(ByteView bytes);
-
-/// The partition of a key, as Kafka's Java client chooses it: all records with one key reach one
-/// partition, whichever client wrote them. `partition_count` > 0.
-[[nodiscard]] std::int32_t partition_for_key(ByteView key, std::int32_t partition_count);
 
 /// Chooses partitions for records without a key: one partition until `batch_bytes` have gone there,
 /// then another (KIP-480, KIP-794). Use one object per topic.

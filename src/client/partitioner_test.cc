@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/key_partition.h"
+
 using namespace dlog;
 using namespace dlog::client;
 

@@ -28,6 +28,7 @@ struct Question {
     const TopicRanges* ends = nullptr;
     std::vector<std::int64_t> producers = {};
     bool wants_columns = false;
+    std::optional<std::size_t> only_partition = {};
 };
 
 Result<void> add_topic(Requests& requests, const Question& question, const TopicInfo& topic) {
@@ -37,6 +38,7 @@ Result<void> add_topic(Requests& requests, const Question& question, const Topic
                                        partition_text(topic.name, topic.partitions.size())));
     }
     for (std::size_t i = 0; i < count; ++i) {
+        if (question.only_partition.value_or(i) != i) continue;
         const NodeId leader = topic.partitions[i].leader;
         if (leader.value < 0) {
             return unexpected(
@@ -260,6 +262,13 @@ port::Task<Result<std::vector<RangeAnswer>>> list_column_files(Cluster& cluster,
 
 port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics, Instant deadline) {
     return list_untorn(cluster, std::move(topics), Isolation::kReadCommitted, deadline);
+}
+
+port::Task<Result<TopicRanges>> list_ranges_of(Cluster& cluster, TopicSizes topics,
+                                               std::int32_t partition, Instant deadline) {
+    co_return co_await ask(
+        cluster, {.topics = topics, .only_partition = static_cast<std::size_t>(partition)},
+        deadline);
 }
 
 port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster, TopicSizes topics,

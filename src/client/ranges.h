@@ -29,6 +29,12 @@ using TopicRanges = std::map<std::string, std::vector<RangeAnswer>>;
 [[nodiscard]] port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics,
                                                           Instant deadline);
 
+/// Like `list_ranges`, but asks only the leaders of the partitions with this number. The answers
+/// for the others are empty. It does not wait for transactions.
+[[nodiscard]] port::Task<Result<TopicRanges>> list_ranges_of(Cluster& cluster, TopicSizes topics,
+                                                             std::int32_t partition,
+                                                             Instant deadline);
+
 /// Like `list_ranges`, but each `end` is the high watermark. So an open transaction keeps out no
 /// records of others, and a transaction's markers are within all ranges or none.
 [[nodiscard]] port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster,

@@ -35,7 +35,7 @@ inline constexpr std::int16_t kRetiredKeysLevel = 7;
 /// Adds mirror.source: topics that are copies. Adds rescues of partitions and clusters.
 inline constexpr std::int16_t kCopiesLevel = 8;
 
-/// Adds compaction.strategy.
+/// Adds compaction.strategy, and several partitions for a topic with a PRIMARY KEY.
 inline constexpr std::int16_t kStrategiesLevel = 9;
 
 /// The highest feature level that this program understands.

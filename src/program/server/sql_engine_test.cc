@@ -274,7 +274,7 @@ TEST_CASE("the page has a partition's end before its writer is answered") {
     REQUIRE(node.answer == "written");
     const node::View& view = *node.cluster.program().node->cores()[0]->view;
     const TopicId topic = view.find(std::string_view("t"))->topic->id;
-    const auto range = node.engine->page().read(topic, node.ports().clock.now());
+    const auto range = node.engine->page().read(topic, 0, node.ports().clock.now());
     REQUIRE(range.has_value());
     CHECK(range->record_count == 3);
     node.run(session->close());

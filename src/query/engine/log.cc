@@ -40,6 +40,17 @@ Result<void> Writer::commit_if_unchanged(std::span<const TopicEnds> /*read*/) {
         Error{.sqlstate = "0A000", .message = "this log cannot tell what others have written"});
 }
 
+std::int64_t sum_of_ends(std::span<const OffsetRange> ranges) {
+    std::int64_t sum = 0;
+    for (const OffsetRange& range : ranges) sum += std::min(range.end, INT64_MAX - sum);
+    return sum;
+}
+
+Result<OffsetRange> Log::range_of(const TopicPtr& topic, std::int32_t partition) {
+    DLOG_TRY_ASSIGN(const auto all, ranges({&topic, 1}));
+    return all.at(0).at(static_cast<std::size_t>(partition));
+}
+
 Result<void> Log::truncate(const TopicPtr& topic) {
     DLOG_TRY_ASSIGN(const auto seen, ranges({&topic, 1}));
     TopicEnds all{.topic = topic, .ends = {}};

@@ -128,6 +128,9 @@ struct OffsetRange {
     [[nodiscard]] OffsetRange part(std::int64_t from, std::int64_t to) const;
 };
 
+/// The sum of the ends, which grows with each record of any partition. It stops short of overflow.
+[[nodiscard]] std::int64_t sum_of_ends(std::span<const OffsetRange> ranges);
+
 struct Header {
     std::string_view name;
     std::optional<std::string_view> value;
@@ -251,6 +254,9 @@ class Log {
     /// in it.
     [[nodiscard]] virtual Result<std::vector<std::vector<OffsetRange>>> ranges(
         std::span<const TopicPtr> topics) = 0;
+    /// Like `ranges`, for one partition. It needs no leader of the others.
+    [[nodiscard]] virtual Result<OffsetRange> range_of(const TopicPtr& topic,
+                                                       std::int32_t partition);
     /// The first offset of each partition whose record has this timestamp or a later one; the end
     /// where there is none. Every record before it is older.
     [[nodiscard]] virtual Result<std::vector<std::int64_t>> first_at(const TopicPtr& topic,

@@ -12,7 +12,7 @@
 
 namespace dlog::page {
 
-/// The committed records of a topic that has one partition.
+/// The committed records of one partition.
 struct Range {
     TopicId topic;
     std::int64_t first = 0;
@@ -20,6 +20,7 @@ struct Range {
     std::int64_t record_count = -1;  ///< -1 if only reading them can tell
     std::int32_t epoch = 0;          ///< of the last record
     bool has_transactions = false;
+    std::int16_t partition = 0;
     /// From then on another node may lead the partition. By CLOCK_MONOTONIC.
     Instant until;
 
@@ -30,16 +31,17 @@ struct Range {
 class Page {
   public:
     static constexpr std::size_t kPlaces = 1024;
-    /// A topic has one place, which others may take from it.
-    [[nodiscard]] static std::size_t place_of(TopicId topic);
+    /// A partition has one place, which others may take from it.
+    [[nodiscard]] static std::size_t place_of(TopicId topic, std::int32_t partition);
 
     /// As `node::View::version`.
     void set_topics_version(std::int64_t version) { topics_version_ = version; }
     [[nodiscard]] std::int64_t topics_version() const { return topics_version_; }
 
     void write(const Range& range);
-    /// Returns nothing if the topic's range is not there, is being written, or counts no more.
-    [[nodiscard]] std::optional<Range> read(TopicId topic, Instant now) const;
+    /// Returns nothing if the range is not there, is being written, or counts no more.
+    [[nodiscard]] std::optional<Range> read(TopicId topic, std::int32_t partition,
+                                            Instant now) const;
 
   private:
     /// A sequence lock (Lameter, "Effective Synchronization on Linux/NUMA Systems", 2005).

@@ -15,17 +15,26 @@ constexpr TopicId kOrders{7, 42};
 
 TEST_CASE("a range counts for its topic until its time") {
     const auto page = std::make_unique<Page>();
-    CHECK_FALSE(page->read(kOrders, Instant{1}).has_value());
+    CHECK_FALSE(page->read(kOrders, 0, Instant{1}).has_value());
     const Range range{.topic = kOrders, .first = 3, .end = 9, .epoch = 2, .until = Instant{100}};
     page->write(range);
-    CHECK(page->read(kOrders, Instant{99}) == range);
-    CHECK_FALSE(page->read(kOrders, Instant{100}).has_value());
+    CHECK(page->read(kOrders, 0, Instant{99}) == range);
+    CHECK_FALSE(page->read(kOrders, 0, Instant{100}).has_value());
 
     TopicId other{8, 0};
-    while (Page::place_of(other) != Page::place_of(kOrders)) ++other.low;
-    CHECK_FALSE(page->read(other, Instant{1}).has_value());
+    while (Page::place_of(other, 0) != Page::place_of(kOrders, 0)) ++other.low;
+    CHECK_FALSE(page->read(other, 0, Instant{1}).has_value());
     page->write({.topic = other, .until = kNever});
-    CHECK_FALSE(page->read(kOrders, Instant{1}).has_value());
+    CHECK_FALSE(page->read(kOrders, 0, Instant{1}).has_value());
+}
+
+TEST_CASE("each partition of a topic has its own range") {
+    const auto page = std::make_unique<Page>();
+    page->write({.topic = kOrders, .end = 5, .partition = 0, .until = kNever});
+    page->write({.topic = kOrders, .end = 8, .partition = 1, .until = kNever});
+    CHECK(page->read(kOrders, 0, Instant{1})->end == 5);
+    CHECK(page->read(kOrders, 1, Instant{1})->end == 8);
+    CHECK_FALSE(page->read(kOrders, Page::kPlaces, Instant{1}).has_value());
 }
 
 TEST_CASE("a reader never finds a range that is half written") {
@@ -40,11 +49,11 @@ TEST_CASE("a reader never finds a range that is half written") {
     });
     int torn = 0;
     while (!has_ended) {
-        const auto range = page->read(kOrders, Instant{1});
+        const auto range = page->read(kOrders, 0, Instant{1});
         if (range && (range->first != range->end || range->end != range->record_count)) ++torn;
     }
     CHECK(torn == 0);
-    CHECK(page->read(kOrders, Instant{1})->end == 299'999);
+    CHECK(page->read(kOrders, 0, Instant{1})->end == 299'999);
 }
 
 TEST_CASE("a note counts whole answers, and says when a write is under way") {

@@ -29,13 +29,19 @@ TopicId id_of(const engine::Topic& topic) {
     return id;
 }
 
+engine::OffsetRange offsets_of(const page::Range& range) {
+    engine::OffsetRange found{.first = range.first, .end = range.end, .epoch = range.epoch};
+    if (range.record_count >= 0) found.record_count = range.record_count;
+    return found;
+}
+
 }  // namespace
 
-std::optional<page::Range> NodePages::find(const engine::Topic& topic, Instant now) const {
-    if (topic.partition_count != 1) return std::nullopt;
+std::optional<page::Range> NodePages::find(const engine::Topic& topic, std::int32_t partition,
+                                           Instant now) const {
     const TopicId id = id_of(topic);
     for (std::size_t core = 0; core < memory_.size() / page::kCoreBytes; ++core) {
-        if (auto range = page::page_in(memory_, core).read(id, now)) return range;
+        if (auto range = page::page_in(memory_, core).read(id, partition, now)) return range;
     }
     return std::nullopt;
 }
@@ -46,14 +52,18 @@ std::optional<std::vector<std::vector<engine::OffsetRange>>> NodePages::ranges(
     const Instant now = monotonic_now();
     std::vector<std::vector<engine::OffsetRange>> ranges;
     for (const engine::TopicPtr& topic : topics) {
-        const std::optional<page::Range> range = find(*topic, now);
+        if (topic->partition_count != 1) return std::nullopt;
+        const std::optional<page::Range> range = find(*topic, 0, now);
         // A transaction may have ended in one topic and not yet in the other.
         if (!range || (range->has_transactions && topics.size() > 1)) return std::nullopt;
-        engine::OffsetRange found{.first = range->first, .end = range->end, .epoch = range->epoch};
-        if (range->record_count >= 0) found.record_count = range->record_count;
-        ranges.push_back({found});
+        ranges.push_back({offsets_of(*range)});
     }
     return ranges;
+}
+
+std::optional<engine::OffsetRange> NodePages::range_of(const engine::Topic& topic,
+                                                       std::int32_t partition) const {
+    return find(topic, partition, monotonic_now()).transform(offsets_of);
 }
 
 }  // namespace dlog::remote

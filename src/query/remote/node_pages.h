@@ -27,8 +27,13 @@ class NodePages {
     [[nodiscard]] std::optional<std::vector<std::vector<engine::OffsetRange>>> ranges(
         std::span<const engine::TopicPtr> topics) const;
 
+    /// Like `ranges`, for one partition.
+    [[nodiscard]] std::optional<engine::OffsetRange> range_of(const engine::Topic& topic,
+                                                              std::int32_t partition) const;
+
   private:
-    [[nodiscard]] std::optional<page::Range> find(const engine::Topic& topic, Instant now) const;
+    [[nodiscard]] std::optional<page::Range> find(const engine::Topic& topic,
+                                                  std::int32_t partition, Instant now) const;
 
     ByteView memory_;
 };

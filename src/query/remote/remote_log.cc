@@ -146,7 +146,22 @@ engine::Result<std::vector<std::vector<engine::OffsetRange>>> RemoteLog::ranges(
     if (has_read(topics)) {
         if (auto shown = pages_.ranges(topics)) return *std::move(shown);
     }
+    return ask_ranges(topics, -1);
+}
+
+engine::Result<engine::OffsetRange> RemoteLog::range_of(const engine::TopicPtr& topic,
+                                                        std::int32_t partition) {
+    if (has_read({&topic, 1})) {
+        if (const auto shown = pages_.range_of(*topic, partition)) return *shown;
+    }
+    DLOG_TRY_ASSIGN(const auto ranges, ask_ranges({&topic, 1}, partition));
+    return ranges.at(0).at(static_cast<std::size_t>(partition));
+}
+
+engine::Result<std::vector<std::vector<engine::OffsetRange>>> RemoteLog::ask_ranges(
+    std::span<const engine::TopicPtr> topics, std::int32_t partition) {
     channel::FindRanges question;
+    question.partition = partition;
     for (const engine::TopicPtr& topic : topics) {
         question.topics.push_back(topic->name);
         question.ids.push_back(topic->id);

@@ -36,6 +36,8 @@ class RemoteLog final : public engine::Log {
     engine::Result<bool> may_know(std::string_view name) override;
     engine::Result<std::vector<std::vector<engine::OffsetRange>>> ranges(
         std::span<const engine::TopicPtr> topics) override;
+    engine::Result<engine::OffsetRange> range_of(const engine::TopicPtr& topic,
+                                                 std::int32_t partition) override;
     engine::Result<std::vector<std::int64_t>> first_at(const engine::TopicPtr& topic,
                                                        std::int64_t timestamp_ms) override;
     std::unique_ptr<engine::Cursor> read(engine::Scan scan) override;
@@ -58,6 +60,9 @@ class RemoteLog final : public engine::Log {
     engine::Node* node() override { return node_.get(); }
 
   private:
+    /// Asks the node. A negative `partition` stands for all.
+    engine::Result<std::vector<std::vector<engine::OffsetRange>>> ask_ranges(
+        std::span<const engine::TopicPtr> topics, std::int32_t partition);
     NodeLink& link_;
     const std::int64_t session_;
     const NodePages pages_;

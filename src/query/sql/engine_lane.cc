@@ -190,18 +190,26 @@ void EngineLane::view_changed() {
     }
 }
 
-void EngineLane::show_range(const std::string& topic) {
+void EngineLane::show_range(const std::string& topic, std::int32_t partition) {
     const node::TopicView* const known = core_.view->find(std::string_view(topic));
-    if (known == nullptr || known->partition_count() != 1 || !known->is_held(0)) return;
-    core_.ports.spawn.spawn(show_range_at(this, &core_.other(known->owner(0)), known->topic->id));
+    // The page cannot tell whether several partitions are as of one moment.
+    if (known == nullptr || (partition < 0 && known->partition_count() != 1)) return;
+    partition = std::max(partition, 0);
+    if (partition >= std::min<std::int32_t>(known->partition_count(), INT16_MAX) ||
+        !known->is_held(partition))
+        return;
+    core_.ports.spawn.spawn(show_range_at(this, &core_.other(known->owner(partition)),
+                                          known->topic->id, static_cast<std::int16_t>(partition)));
 }
 
-port::Task<void> EngineLane::show_range_at(EngineLane* self, node::Core* owner, TopicId topic) {
+port::Task<void> EngineLane::show_range_at(EngineLane* self, node::Core* owner, TopicId topic,
+                                           std::int16_t partition) {
     const port::Gate::Hold hold = self->work_.enter();
-    co_await node::on(&self->core_, owner, [self, topic](node::Core& there) {
+    co_await node::on(&self->core_, owner, [self, topic, partition](node::Core& there) {
         const std::shared_ptr<EngineLane>& lane = self->home_.lanes[there.id().value];
         // The next process may be for other rights.
-        if (lane != nullptr && lane->memory_ == self->memory_) lane->page_.show_range(topic);
+        if (lane != nullptr && lane->memory_ == self->memory_)
+            lane->page_.show_range(topic, partition);
     });
 }
 

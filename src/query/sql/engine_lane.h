@@ -122,7 +122,7 @@ class EngineLane {
     [[nodiscard]] KeeperCalls& keeper() { return keeper_; }
     [[nodiscard]] Loans& loans() { return loans_; }
     /// Lets the engine find the topic's range on the page from now on, if this node leads it.
-    void show_range(const std::string& topic);
+    void show_range(const std::string& topic, std::int32_t partition);
     [[nodiscard]] const InnerAccess& access() const { return home_.access; }
     [[nodiscard]] TransactionNames& names() const { return home_.names; }
     [[nodiscard]] SharedServices& services() const { return home_.services; }
@@ -147,7 +147,8 @@ class EngineLane {
     [[nodiscard]] bool receive_question(FromEngine frame);
     [[nodiscard]] bool receive_start(const channel::Started& started);
     static port::Task<void> run_questions(EngineLane* self);
-    static port::Task<void> show_range_at(EngineLane* self, node::Core* owner, TopicId topic);
+    static port::Task<void> show_range_at(EngineLane* self, node::Core* owner, TopicId topic,
+                                          std::int16_t partition);
 
     node::Core& core_;
     const EngineHome& home_;

@@ -73,7 +73,9 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
             .start_ms = lane_->core().ports.clock.wall_now().ms},
       node_(*lane_, log_.log(), info_,
             is_postgres_ ? [this] { notifications_changed(); } : std::function<void()>()) {
-    log_.on_ranges([this](const std::string& topic) { lane_->show_range(topic); });
+    log_.on_ranges([this](const std::string& topic, std::int32_t partition) {
+        lane_->show_range(topic, partition);
+    });
 }
 
 wire::Answer EngineSession::last_answer() const {

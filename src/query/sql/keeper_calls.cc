@@ -35,7 +35,9 @@ void KeeperCalls::read_as(const Rights& rights) {
     calls_ =
         std::make_unique<LogCalls>(core, lane_.access(), rights, lane_.names(), lane_.questions(),
                                    lane_.records(), channel::kKeeperSession);
-    calls_->on_ranges([this](const std::string& topic) { lane_.show_range(topic); });
+    calls_->on_ranges([this](const std::string& topic, std::int32_t partition) {
+        lane_.show_range(topic, partition);
+    });
 }
 
 bool KeeperCalls::ask(FromEngine question) {

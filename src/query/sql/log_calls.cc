@@ -115,7 +115,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindRanges& 
     const auto ranges = co_await log_.find_ranges(question);
     if (!ranges) co_return fail(call, ranges.error());
     tell(call, channel::to_message(*ranges));
-    for (const std::string& topic : question.topics) on_ranges_(topic);
+    for (const std::string& topic : question.topics) on_ranges_(topic, question.partition);
 }
 
 port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindOffsets& question) {

@@ -30,6 +30,9 @@ namespace dlog::sql {
 /// and `records` outlive it. `co_await close()` before it is destroyed.
 class LogCalls {
   public:
+    /// The partition is negative if all were asked for.
+    using RangeListener = std::function<void(const std::string& topic, std::int32_t partition)>;
+
     LogCalls(node::Core& core, const InnerAccess& access, Rights rights, TransactionNames& names,
              EngineLink& link, RecordMemory& records, std::int64_t session);
     LogCalls(const LogCalls&) = delete;
@@ -39,9 +42,7 @@ class LogCalls {
     [[nodiscard]] bool ask(FromEngine question);
 
     /// `listener` hears of each topic whose ranges the session has got.
-    void on_ranges(std::function<void(const std::string& topic)> listener) {
-        on_ranges_ = std::move(listener);
-    }
+    void on_ranges(RangeListener listener) { on_ranges_ = std::move(listener); }
 
     [[nodiscard]] NodeLog& log() { return log_; }
     [[nodiscard]] std::int64_t topics_version() const { return log_.version(); }
@@ -107,7 +108,7 @@ class LogCalls {
     RecordMemory& records_;
     const std::int64_t session_;
     NodeLog log_;
-    std::function<void(const std::string& topic)> on_ranges_ = [](const std::string&) {};
+    RangeListener on_ranges_ = [](const std::string&, std::int32_t) {};
     std::map<std::int64_t, std::shared_ptr<RangeReader>> readers_;
     ByNumber<TopicWriter> writers_;
     ByNumber<TableCopy> copies_;

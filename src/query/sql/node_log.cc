@@ -248,13 +248,18 @@ port::Task<engine::Result<channel::TopicRanges>> NodeLog::find_ranges(
         DLOG_CO_TRY(check_read(topic));
         const node::TopicView* const known = core_.view->find(std::string_view(topic));
         if (known == nullptr) co_return std::unexpected(no_such_topic(topic));
+        if (question.partition >= known->partition_count())
+            co_return std::unexpected(was_dropped(topic));
         sizes[topic] = known->partition_count();
     }
     InnerClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
-    const auto found = co_await client::list_ranges(client.cluster(), std::move(sizes),
-                                                    client.cluster().default_deadline());
+    const Instant deadline = client.cluster().default_deadline();
+    const auto found = co_await (
+        question.partition < 0 ? client::list_ranges(client.cluster(), std::move(sizes), deadline)
+                               : client::list_ranges_of(client.cluster(), std::move(sizes),
+                                                        question.partition, deadline));
     if (!found) co_return std::unexpected(client.error_of(found.error()));
     channel::TopicRanges ranges;
     for (std::size_t i = 0; i < topics.size(); ++i) {

@@ -11,20 +11,24 @@ void PageWriter::show_version() {
     page_.set_topics_version(static_cast<std::int64_t>(core_.view->version()));
 }
 
-void PageWriter::show_range(TopicId topic) {
-    const partition::PartitionPtr partition = core_.shard.find(topic, PartitionId(0));
+void PageWriter::show_range(TopicId topic, std::int16_t number) {
+    const partition::PartitionPtr partition = core_.shard.find(topic, PartitionId(number));
     if (partition == nullptr) return;
-    const std::size_t place = page::Page::place_of(topic);
+    const std::size_t place = page::Page::place_of(topic, number);
     const auto known = followers_.find(place);
     if (known != followers_.end() && !known->second.follows(partition)) followers_.erase(known);
     followers_.try_emplace(place, page_, partition).first->second.write();
 }
 
 PageWriter::Follower::Follower(page::Page& page, const partition::PartitionPtr& partition)
-    : page_(page), topic_(partition->key().topic_id), partition_(partition) {}
+    : page_(page),
+      unknown_{.topic = partition->key().topic_id,
+               .partition = static_cast<std::int16_t>(partition->key().partition.value),
+               .until = {}},
+      partition_(partition) {}
 
 PageWriter::Follower::~Follower() {
-    page_.write({.topic = topic_, .until = {}});
+    page_.write(unknown_);
 }
 
 void PageWriter::Follower::write() {
@@ -33,15 +37,16 @@ void PageWriter::Follower::write() {
     if (until == Instant{}) {
         // The engine asks now. If this node leads again, that brings the range back.
         stop_listening();
-        return page_.write({.topic = topic_, .until = until});
+        return page_.write(unknown_);
     }
     const partition::CommittedRange range = partition::committed_range(*partition);
-    page_.write({.topic = topic_,
+    page_.write({.topic = unknown_.topic,
                  .first = range.first.value,
                  .end = range.end.value,
                  .record_count = range.record_count.value_or(-1),
                  .epoch = range.epoch.value,
                  .has_transactions = partition->has_transactions(),
+                 .partition = unknown_.partition,
                  .until = until});
     if (!is_listening()) partition->bounds().add(*this);
 }

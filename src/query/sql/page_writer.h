@@ -22,9 +22,9 @@ class PageWriter {
 
     /// To be called when the core has a new view.
     void show_version();
-    /// Shows the range of the topic's first partition from now on, if this core has it. It writes
+    /// Shows the range of the partition from now on, if this core has it. It writes
     /// the leader's lease anew, which grows without a notice.
-    void show_range(TopicId topic);
+    void show_range(TopicId topic, std::int16_t number);
 
   private:
     /// Writes a partition's range whenever it changes.
@@ -42,7 +42,8 @@ class PageWriter {
         void notified() override { write(); }
 
         page::Page& page_;
-        const TopicId topic_;
+        /// Names the partition, and counts for no time.
+        const page::Range unknown_;
         const std::weak_ptr<partition::Partition> partition_;
     };
 
