@@ -68,8 +68,7 @@ class Topics(System):
         return f"{self.name(table)} {alias} AT (VERSION => {offset})"
 
     def definition(self, table: Table) -> str:
-        partitions = "" if table.is_keyed else f" WITH (partitions = {table.partitions})"
-        return f"CREATE TABLE table:{table.name} ({table.definition()}){partitions}"
+        return f"CREATE TABLE table:{table.name} ({table.definition()}) WITH (partitions = {table.partitions})"
 
     def execute(self, text: str) -> list[tuple]:
         return ask(self.connection, text)

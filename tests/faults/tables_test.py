@@ -31,8 +31,9 @@ def connect(node: Node, **options):
 
 def make_tables(node: Node) -> None:
     with connect(node) as connection:
-        for table in TABLES:
-            connection.execute(f"CREATE TABLE {table} (id BIGINT PRIMARY KEY, numbers VARCHAR)")
+        for table, count in zip(TABLES, (1, 3), strict=True):
+            columns = "id BIGINT PRIMARY KEY, numbers VARCHAR"
+            connection.execute(f"CREATE TABLE {table} ({columns}) WITH (partitions = {count})")
             for number in range(LISTS):
                 connection.execute(f"INSERT INTO {table} VALUES (%s, '')", (number,))
 

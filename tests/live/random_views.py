@@ -5,7 +5,7 @@ import random
 TABLES = """
 CREATE TABLE clicks (who INT, page TEXT, n INT, price DECIMAL(8,2), at_ms BIGINT) WITH (partitions = 3);
 CREATE TABLE buys (buyer INT, cost INT, bought_ms BIGINT) WITH (partitions = 2);
-CREATE TABLE people (id INT PRIMARY KEY, town INT, age INT);
+CREATE TABLE people (id INT PRIMARY KEY, town INT, age INT) WITH (partitions = 3);
 CREATE TABLE towns (code INT PRIMARY KEY, land TEXT)
 """
 

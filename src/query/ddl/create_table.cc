@@ -145,9 +145,7 @@ Done create_table(Database& database, SqlReader& reader) {
         strategy != settings.end() && strategy->second == "timestamp")
         settings.emplace("message.timestamp.type", "CreateTime");
     settings.merge(keyed_settings());
-    if (settings.at("partitions") != "1")
-        return refuse("a table with a PRIMARY KEY has one partition",
-                      "Leave out partitions, or the PRIMARY KEY: then the table is a log.");
+
     return save_table(database, table, std::move(settings));
 }
 

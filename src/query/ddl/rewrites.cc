@@ -172,9 +172,7 @@ Done change_type(Database& database, Table& table, const std::string& column,
 
 Done add_primary_key(Database& database, Table& table, Constraint key, const std::string& serial) {
     DLOG_TRY(add_constraint(database, table, std::move(key)));
-    if (table.topic->partition_count != 1)
-        return refuse("a table with a PRIMARY KEY has one partition",
-                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+
     DLOG_TRY(check_copy(database, table, "get a PRIMARY KEY"));
     DLOG_TRY_ASSIGN(const bool is_copied, has_rows(database, table));
     const std::string spare = kSpare;
@@ -212,12 +210,13 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
     // The topic's old records would be rows of a log.
     database.notice("the topic " + quoted(table.name) +
                     " is made anew, without its history and Kafka's settings");
+    const std::string partitions = std::to_string(table.topic->partition_count);
     DLOG_TRY(database.drop(std::exchange(table.topic, nullptr)));
     std::erase_if(table.constraints,
                   [](const Constraint& line) { return line.kind == ConstraintKind::kPrimaryKey; });
     for (engine::Field& field : table.fields)
         field.is_required = std::exchange(field.is_key, false) || field.is_required;
-    return save_table(database, table, {{"partitions", "1"}, {"retention.ms", "-1"}});
+    return save_table(database, table, {{"partitions", partitions}, {"retention.ms", "-1"}});
 }
 
 /// A topic keeps its name, so a new one gets the rows.
@@ -248,9 +247,9 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
             {table.key_name(), ConstraintKind::kPrimaryKey, table.key_columns()});
     table.name = name;
     table.topic = nullptr;
-    Settings settings = {{"partitions", std::to_string(old->partition_count)},
-                         {"retention.ms", "-1"}};
-    DLOG_TRY(save_table(database, table, old->is_keyed() ? keyed_settings() : settings));
+    Settings settings = old->is_keyed() ? keyed_settings() : Settings{{"retention.ms", "-1"}};
+    settings["partitions"] = std::to_string(old->partition_count);
+    DLOG_TRY(save_table(database, table, std::move(settings)));
     DLOG_TRY(database.rewrite("INSERT INTO " + sql_name(table) + " SELECT * FROM public." +
                               quoted(old->name)));
     DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, old->name));

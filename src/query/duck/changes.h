@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "engine/log.h"
@@ -20,6 +22,9 @@ struct RowChange {
     std::int64_t expected = engine::kNoRecord;
     /// Empty if the row is gone.
     std::optional<std::string> value = {};
+    /// Set for a stray, which is a record that a client has put into another partition than its
+    /// key's. It is the partition that the record lies in. A stray can only be deleted.
+    std::optional<std::int32_t> stray = {};
 };
 
 /// One for each key, however often it changed, in the order in which they changed first.
@@ -31,7 +36,7 @@ class Changes {
     void set_step(std::uint64_t step);
     /// Undoes the changes of this step and of later ones.
     void roll_back_to(std::uint64_t step);
-    const RowChange* find(const std::string& key) const;
+    const RowChange* find(const std::string& key, std::optional<std::int32_t> stray = {}) const;
     const std::vector<RowChange>& all() const { return changes_; }
 
     /// Returns the next records that COMMIT is to write; none when all are taken.
@@ -52,6 +57,8 @@ class Changes {
     std::vector<Undo> undos_;
     std::vector<RowChange> changes_;
     std::unordered_map<std::string, std::size_t> places_;
+    /// By partition and key.
+    std::map<std::pair<std::int32_t, std::string>, std::size_t> stray_places_;
     std::size_t taken_ = 0;
 };
 

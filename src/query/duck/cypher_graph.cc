@@ -80,7 +80,7 @@ StoredGraph::StoredGraph(duckdb::ClientContext& context, const std::string& name
         [&] {
             auto& transaction = log_transaction(context_);
             if (transaction.changes(graph_.topic).all().empty())
-                end_ = transaction.ranges(graph_.topic).at(0).end;
+                end_ = engine::sum_of_ends(transaction.ranges(graph_.topic));
         },
         false);
 }
@@ -326,7 +326,7 @@ bool has_large_graph(duckdb::ClientContext& context, const std::string& name) {
     auto& transaction = log_transaction(context);
     const auto topic = transaction.find(name);
     return topic && topic->is_readable && topic->model == "graph" &&
-           transaction.ranges(topic).at(0).end > kFewMost;
+           engine::sum_of_ends(transaction.ranges(topic)) > kFewMost;
 }
 
 }  // namespace dlog::duck

@@ -34,6 +34,13 @@ bool is_published(const engine::Topic& topic) {
            topic.secrecy.empty() && topic.view.empty();
 }
 
+std::vector<std::int64_t> each_of(std::span<const OffsetRange> ranges,
+                                  std::int64_t OffsetRange::* side) {
+    std::vector<std::int64_t> offsets(ranges.size());
+    std::ranges::transform(ranges, offsets.begin(), side);
+    return offsets;
+}
+
 }  // namespace
 
 struct IcebergTables::Visit {
@@ -128,14 +135,19 @@ SnapshotContents IcebergTables::find_records(const Visit& visit) {
 /// The one file of a keyed table. Without it, the table is empty as of the log's start.
 SnapshotContents IcebergTables::find_rows(const Visit& visit) {
     const engine::Topic& topic = *visit.table.topic;
-    SnapshotContents contents{.columns = hash_of_table(topic), .ends = {visit.ranges.at(0).first}};
+    SnapshotContents contents{.columns = hash_of_table(topic),
+                              .ends = each_of(visit.ranges, &OffsetRange::first)};
     for (const ColumnFilePtr& file : store_->files(topic.id, kRowsPartition)) {
-        if (file->name().columns != contents.columns || !has_records(visit, file)) {
+        const bool is_older = topic.partition_count > 1 &&
+                              file->name().offsets.end != engine::sum_of_ends(visit.table.written);
+        if (is_older || file->name().columns != contents.columns || !has_records(visit, file)) {
             store_->remove(file);
         } else if (store_->check_bytes(file)) {
             file->touch();
             contents.files = {file};
-            contents.ends = {file->name().offsets.end};
+            contents.ends = topic.partition_count == 1
+                                ? std::vector{file->name().offsets.end}
+                                : each_of(visit.table.written, &OffsetRange::end);
         }
     }
     return contents;
@@ -144,12 +156,12 @@ SnapshotContents IcebergTables::find_rows(const Visit& visit) {
 void IcebergTables::write_rows_if_due(Visit& visit) {
     Table& table = visit.table;
     if (visit.turn.now_ms < table.rows_due_ms || is_too_wide(*table.topic)) return;
-    if (find_rows(visit).ends.at(0) == visit.ranges.at(0).end) return;
+    if (find_rows(visit).ends == each_of(visit.ranges, &OffsetRange::end)) return;
     table.rows_due_ms = visit.turn.now_ms + kRowsFailedPauseMs;
     const TableFile written = write_table_file(*connect_(visit.turn.log), *store_, *table.topic,
                                                group_rows_, visit.turn.pause);
     table.rows_due_ms = visit.turn.now_ms + kRowsPauseLeastMs + written.row_count / kRowsPerPauseMs;
-    visit.ranges = {written.range};
+    visit.ranges = table.written = written.ranges;
 }
 
 void IcebergTables::show(const Visit& visit, SnapshotContents contents) {
@@ -185,6 +197,9 @@ bool IcebergTables::has_records(const Visit& visit, const ColumnFilePtr& file) {
     const columnar::FileName& name = file->name();
     const TopicPtr& topic = visit.table.topic;
     const bool has_rows = name.partition == kRowsPartition;
+    if (has_rows && topic->partition_count > 1)
+        return name.offsets.end <= engine::sum_of_ends(visit.table.written) &&
+               has_written_records(visit);
     const OffsetRange& range =
         visit.ranges.at(has_rows ? 0 : static_cast<std::size_t>(name.partition));
     if (name.offsets.end > range.end) return false;
@@ -193,6 +208,20 @@ bool IcebergTables::has_records(const Visit& visit, const ColumnFilePtr& file) {
     return name.epoch == range.epoch ||
            value_or_raise(
                visit.turn.log.still_has(topic, 0, {.end = name.offsets.end, .epoch = name.epoch}));
+}
+
+bool IcebergTables::has_written_records(const Visit& visit) {
+    for (std::size_t i = 0; i < visit.table.written.size(); ++i) {
+        const OffsetRange& then = visit.table.written[i];
+        const OffsetRange& now = visit.ranges.at(i);
+        if (then.end > now.end) return false;
+        if (then.first < then.end && then.epoch != now.epoch &&
+            !value_or_raise(visit.turn.log.still_has(visit.table.topic,
+                                                     static_cast<std::int32_t>(i),
+                                                     {.end = then.end, .epoch = then.epoch})))
+            return false;
+    }
+    return true;
 }
 
 void IcebergTables::remove_files(const std::string& topic_id, std::int32_t partition) {

@@ -37,6 +37,10 @@ class IcebergTables {
         std::int64_t due_ms = 0;
         /// The earliest time at which a keyed table's rows are written again.
         std::int64_t rows_due_ms = 0;
+        /// The records that this process last wrote a keyed table's rows from. A file's name has
+        /// room for the end of one partition only, so a table with several is written anew after a
+        /// start.
+        std::vector<engine::OffsetRange> written = {};
     };
     struct Visit;
 
@@ -46,6 +50,7 @@ class IcebergTables {
     void write_rows_if_due(Visit& visit);
     void show(const Visit& visit, SnapshotContents contents);
     [[nodiscard]] bool has_records(const Visit& visit, const ColumnFilePtr& file);
+    [[nodiscard]] static bool has_written_records(const Visit& visit);
     void remove_files(const std::string& topic_id, std::int32_t partition);
     void remove_leftovers(std::int64_t now_ms);
 

@@ -308,6 +308,33 @@ TEST_CASE("the Iceberg table of a keyed table has its rows as of one offset, and
     CHECK(lake.load().row_count == 0);
 }
 
+TEST_CASE("the Iceberg table of a keyed table with several partitions names the end of each") {
+    Publisher lake(true, 3);
+    const auto ends = [&] {
+        const TopicPtr topic = *lake.log->find("t");
+        json all;
+        const auto ranges = lake.log->ranges({&topic, 1});
+        for (const OffsetRange& range : ranges->at(0))
+            all.emplace(std::to_string(all.size()), range.end);
+        return all.dump();
+    };
+    lake.run("INSERT INTO t VALUES (0, 'a')");
+    lake.pass(9 * kSecond);
+    CHECK(lake.load().ends == ends());
+    lake.run("INSERT INTO t SELECT range, 'a' FROM range(1, 30)");
+    lake.restart();
+    lake.pass(9 * kSecond);
+    const Loaded first = lake.load();
+    CHECK(first.ends == ends());
+    CHECK(first.row_count == 30);
+
+    lake.log->lose_end("t", 2, 1);
+    lake.pass(20 * kSecond);
+    CHECK(lake.load().ends == ends());
+    CHECK(lake.load().row_count == std::ssize(lake.log->records("t")));
+    CHECK(!first.is_readable());
+}
+
 TEST_CASE("a keyed table that outgrows the bound of column files keeps its last Iceberg snapshot") {
     Publisher lake(true);
     lake.restart({.columns_bytes = 4'000});

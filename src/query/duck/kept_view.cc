@@ -92,7 +92,7 @@ class TopicStore final : public LiveStore {
         : session_(session), plan_(plan), view_(std::move(view)), range_(range) {}
 
     std::vector<RowImage> find(const std::vector<std::string>& keys) override {
-        return is_empty() ? std::vector<RowImage>() : session_.look_up(view_, keys);
+        return is_empty() ? std::vector<RowImage>() : session_.look_up(view_, {&keys, 1});
     }
 
     void keep_only(const std::vector<std::int64_t>& offsets) override {

@@ -6,6 +6,7 @@
 #include <map>
 #include <random>
 
+#include "base/joined.h"
 #include "duck/testing_session.h"
 
 namespace dlog::engine {
@@ -19,18 +20,36 @@ std::string text_of(const Rows& rows) {
     return text;
 }
 
-/// Reads the records before `end` one by one.
-Rows rows_before(TestingLog& log, std::size_t end) {
+/// An offset for each partition.
+using Ends = std::vector<std::int64_t>;
+
+Ends ends_of(TestingLog& log) {
+    const TopicPtr topic = *log.find("t");
+    Ends ends;
+    const auto ranges = log.ranges({&topic, 1});
+    for (const OffsetRange& range : ranges->at(0)) ends.push_back(range.end);
+    return ends;
+}
+
+/// Reads the records before the `ends` one by one.
+Rows rows_before(TestingLog& log, Ends ends) {
     Rows rows;
-    const auto records = log.records("t");
-    for (std::size_t i = 0; i < std::min(end, records.size()); ++i) {
-        const int id = std::stoi(*records[i].key);
-        if (records[i].value)
-            rows[id] = std::stoi(records[i].value->substr(records[i].value->rfind(':') + 1));
+    for (const NewRecord& record : log.records("t")) {
+        if (ends.at(static_cast<std::size_t>(*record.partition))-- <= 0) continue;
+        const int id = std::stoi(*record.key);
+        if (record.value)
+            rows[id] = std::stoi(record.value->substr(record.value->rfind(':') + 1));
         else
             rows.erase(id);
     }
     return rows;
+}
+
+std::string select_before(const Ends& ends) {
+    const std::string list =
+        joined(ends, ", ", [](std::int64_t end) { return std::to_string(end); });
+    return "SELECT * FROM t AT (VERSION => " + (ends.size() == 1 ? list : '[' + list + ']') +
+           ") ORDER BY id";
 }
 
 /// Rows whose key is not below `first`, and whose other column is even.
@@ -47,12 +66,17 @@ class Statements {
 
     int number(int end) { return static_cast<int>(random_() % static_cast<unsigned>(end)); }
 
+    Ends earlier(Ends ends) {
+        for (std::int64_t& end : ends) end = number(static_cast<int>(end) + 1);
+        return ends;
+    }
+
     /// One statement, and what it does to the rows.
     std::string next(Rows& rows) {
         const int id = number(12);
         const int n = number(100);
         const auto values = "(" + std::to_string(id) + ", " + std::to_string(n) + ")";
-        switch (number(5)) {
+        switch (number(7)) {
             case 0:
                 rows[id] = n;
                 return "INSERT INTO t VALUES " + values +
@@ -67,6 +91,21 @@ class Statements {
             case 3:
                 rows.erase(id);
                 return "DELETE FROM t WHERE id = " + std::to_string(id);
+            case 4:
+                if (rows.contains(id)) rows[id] += n;
+                return "UPDATE t SET n = n + " + std::to_string(n) +
+                       " WHERE id = " + std::to_string(id);
+            case 5: {
+                // The row may move to another partition.
+                const int other = number(12);
+                if (!rows.emplace(other, rows.contains(id) ? rows[id] : n).second)
+                    return "DELETE FROM t WHERE false";
+                if (id == other || rows.erase(id) == 0)
+                    return "INSERT INTO t VALUES (" + std::to_string(other) + ", " +
+                           std::to_string(n) + ")";
+                return "UPDATE t SET id = " + std::to_string(other) +
+                       " WHERE id = " + std::to_string(id);
+            }
             default:
                 std::erase_if(rows, [&](const auto& row) { return row.second % 7 == n % 7; });
                 return "DELETE FROM t WHERE n % 7 = " + std::to_string(n % 7);
@@ -79,28 +118,32 @@ class Statements {
 
 /// Between two statements: the log may lose its end, and the engine may fold by itself.
 void disturb(Engine& engine, TestingLog& log, Statements& statements) {
-    const auto count = std::ssize(log.records("t"));
+    const Ends ends = ends_of(log);
+    const int partition = statements.number(static_cast<int>(ends.size()));
+    const std::int64_t end = ends[static_cast<std::size_t>(partition)];
     if (statements.number(10) == 0)
-        log.lose_end("t", 0, std::max<std::int64_t>(count - statements.number(12), 0));
+        log.lose_end("t", partition, std::max<std::int64_t>(end - statements.number(12), 0));
     if (statements.number(2) == 0) return;
     const std::atomic<bool> is_unwanted = false;
     for (const TopicPtr& topic : engine.open_tables())
         REQUIRE(engine.fold_table(log, topic, is_unwanted).has_value());
 }
 
-void compare(unsigned seed) {
+void compare(unsigned seed, int partition_count) {
     CAPTURE(seed);
+    CAPTURE(partition_count);
     const auto log = std::make_shared<TestingLog>();
     // There are so few that rows go from memory to the file and to the history all the time.
     const auto engine = *open_engine({.table_tail_records = 7, .threads = 1});
     TestingSession sql(log, *engine);
     REQUIRE(sql("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER) "
-                "WITH (\"min.compaction.lag.ms\" = 3153600000000)") == "");
+                "WITH (\"min.compaction.lag.ms\" = 3153600000000, partitions = " +
+                std::to_string(partition_count) + ")") == "");
     Statements statements(seed);
     Rows rows;
     for (int step = 0; step < 40; ++step) {
         disturb(*engine, *log, statements);
-        rows = rows_before(*log, SIZE_MAX);
+        rows = rows_before(*log, ends_of(*log));
         const bool is_transaction = statements.number(3) == 0;
         const bool is_kept = statements.number(4) > 0;
         Rows changed = rows;
@@ -120,25 +163,22 @@ void compare(unsigned seed) {
         if (is_transaction) REQUIRE(sql(is_kept ? "COMMIT" : "ROLLBACK") == "");
         if (!is_transaction || is_kept) rows = changed;
         REQUIRE(sql("SELECT * FROM t ORDER BY id") == text_of(rows));
-        REQUIRE(text_of(rows_before(*log, SIZE_MAX)) == text_of(rows));
-        const auto end = static_cast<std::size_t>(
-            statements.number(static_cast<int>(log->records("t").size()) + 1));
-        CAPTURE(end);
-        REQUIRE(sql("SELECT * FROM t AT (VERSION => " + std::to_string(end) + ") ORDER BY id") ==
-                text_of(rows_before(*log, end)));
+        REQUIRE(text_of(rows_before(*log, ends_of(*log))) == text_of(rows));
+        const Ends ends = statements.earlier(ends_of(*log));
+        REQUIRE(sql(select_before(ends)) == text_of(rows_before(*log, ends)));
     }
     // Another engine reads all of it at once, with what each key was before.
-    const auto other = *open_engine({.table_tail_records = 7, .threads = 1});
+    const auto other = *open_engine({.table_tail_records = 7, .threads = 2});
     TestingSession late(log, *other);
-    for (std::size_t end = 0; end <= log->records("t").size(); end += 5) {
-        CAPTURE(end);
-        REQUIRE(late("SELECT * FROM t AT (VERSION => " + std::to_string(end) + ") ORDER BY id") ==
-                text_of(rows_before(*log, end)));
+    for (int i = 0; i < 12; ++i) {
+        const Ends ends = statements.earlier(ends_of(*log));
+        REQUIRE(late(select_before(ends)) == text_of(rows_before(*log, ends)));
     }
 }
 
 TEST_CASE("random statements leave the rows that their records say, now and at any offset") {
-    for (unsigned seed = 1; seed <= 4; ++seed) compare(seed);
+    unsigned seed = 0;
+    for (const int partition_count : {1, 1, 1, 2, 5, 16}) compare(++seed, partition_count);
 }
 
 }  // namespace

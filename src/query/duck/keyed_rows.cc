@@ -6,6 +6,7 @@
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/common/types/hash.hpp>
 
+#include "base/key_partition.h"
 #include "base/row_key.h"
 #include "duck/errors.h"
 #include "duck/jsonb_type.h"
@@ -88,6 +89,16 @@ std::string cell_text(const Vector& vector, std::size_t row) {
 
 }  // namespace
 
+std::int32_t home_of(std::string_view key, std::int32_t partition_count) {
+    return partition_count == 1 ? 0 : partition_for_key(as_bytes(key), partition_count);
+}
+
+std::optional<std::int32_t> stray_in(const engine::Topic& topic, std::int32_t partition,
+                                     std::string_view key) {
+    if (home_of(key, topic.partition_count) == partition) return std::nullopt;
+    return partition;
+}
+
 std::optional<std::string> stand_in_for(std::string_view key) {
     if (key.size() <= kKeyBytesMost) return escaped(key);
     const std::string_view start = key.substr(0, 100);
@@ -95,8 +106,10 @@ std::optional<std::string> stand_in_for(std::string_view key) {
            std::to_string(duckdb::Hash(key.data(), key.size()));
 }
 
-RowShape::RowShape(const KeyedTable& table)
+RowShape::RowShape(const KeyedTable& table, std::optional<std::int32_t> of_partition)
     : types(KeyedRows::types(table)),
+      partition_count(table.topic()->partition_count),
+      partition(of_partition),
       is_document(table.topic()->is_document()),
       is_facts(table.topic()->model == "facts"),
       is_graph(table.topic()->model == "graph") {
@@ -113,20 +126,24 @@ duckdb::vector<std::string> KeyedRows::names(const KeyedTable& table) {
     duckdb::vector<std::string> names;
     for (std::size_t i = 0; i < table.sources().size(); ++i)
         names.push_back("c" + std::to_string(i));
-    names.insert(names.end(), {"key", "rest", "error", "moment", "pos", "gone"});
+    names.insert(names.end(), {"key", "rest", "error", "moment", "pos", "part", "gone"});
     return names;
 }
 
 duckdb::vector<LogicalType> KeyedRows::types(const KeyedTable& table) {
     duckdb::vector<LogicalType> types = table.GetTypes();
-    types.insert(types.end(),
-                 {LogicalType::VARCHAR, LogicalType::JSON(), LogicalType::VARCHAR,
-                  LogicalType::TIMESTAMP_TZ, LogicalType::BIGINT, LogicalType::BOOLEAN});
+    types.insert(types.end(), {LogicalType::VARCHAR, LogicalType::JSON(), LogicalType::VARCHAR,
+                               LogicalType::TIMESTAMP_TZ, LogicalType::BIGINT, LogicalType::INTEGER,
+                               LogicalType::BOOLEAN});
     return types;
 }
 
 KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std::size_t capacity)
-    : own_count_(shape.fields.size()), is_document_(shape.is_document), json_(context) {
+    : own_count_(shape.fields.size()),
+      is_document_(shape.is_document),
+      partition_count_(shape.partition_count),
+      partition_(shape.partition),
+      json_(context) {
     chunk_.Initialize(duckdb::Allocator::DefaultAllocator(), shape.types, capacity);
     for (std::size_t i = 0; i < own_count_; ++i) {
         const engine::Field& field = shape.fields[i];
@@ -135,7 +152,7 @@ KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std:
     }
 }
 
-void KeyedRows::add(const engine::Record& record) {
+void KeyedRows::add(const engine::Record& record, std::optional<std::int32_t> stray) {
     const idx_t row = chunk_.size();
     const auto part = [&](RowPart which) -> Vector& {
         return chunk_.data[own_count_ + static_cast<std::size_t>(which)];
@@ -152,7 +169,8 @@ void KeyedRows::add(const engine::Record& record) {
     if (is_too_long)
         error_ = "the value has " + std::to_string(record.value.size()) +
                  " bytes, which is too long for sql.memory.bytes";
-    read_key(record.key, row);
+    FlatVector::GetData<std::int32_t>(part(RowPart::kPartition))[row] =
+        read_key(record.key, stray ? stray : partition_, row);
     const auto key = stand_in_for(record.key);
     set_text(part(RowPart::kKey), row, key ? *key : record.key);
     set_text_or_null(part(RowPart::kRest), row, rest_);
@@ -183,13 +201,20 @@ void KeyedRows::read_document(std::string_view value, std::size_t row) {
     set_text(*column.vector, row, text ? *text : value);
 }
 
-void KeyedRows::read_key(std::string_view key, std::size_t row) {
-    if (key_.empty()) return;  // a materialized view
+std::int32_t KeyedRows::read_key(std::string_view key, std::optional<std::int32_t> found_in,
+                                 std::size_t row) {
+    const std::int32_t home = home_of(key, partition_count_);
+    const std::int32_t partition = found_in.value_or(home);
+    if (key_.empty()) return partition;  // a materialized view
     for (const auto& part : key_) FlatVector::SetNull(*part.vector, row, false);
-    const std::string misfit = fill_key(key, row);
-    if (misfit.empty()) return;
+    std::string misfit = fill_key(key, row);
+    if (misfit.empty() && partition != home)
+        misfit = "the key belongs in partition " + std::to_string(home) +
+                 ": write with Java's partitioner, which librdkafka calls murmur2_random";
+    if (misfit.empty()) return partition;
     for (const auto& part : key_) FlatVector::SetNull(*part.vector, row, true);
     if (error_.empty()) error_ = misfit;
+    return partition;
 }
 
 std::string KeyedRows::fill_key(std::string_view key, std::size_t row) {

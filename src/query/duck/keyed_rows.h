@@ -17,17 +17,20 @@
 namespace dlog::duck {
 
 /// The columns behind the table's own: key, rest, error, moment (when the record was written), pos
-/// (its offset) and gone.
-enum class RowPart : std::uint8_t { kKey, kRest, kError, kTimestamp, kOffset, kGone };
+/// (its offset), part (its partition) and gone.
+enum class RowPart : std::uint8_t { kKey, kRest, kError, kTimestamp, kOffset, kPartition, kGone };
 
 /// All that decides which row a record makes. Unlike a table, it outlives transactions.
 struct RowShape {
-    explicit RowShape(const KeyedTable& table);
+    explicit RowShape(const KeyedTable& table, std::optional<std::int32_t> of_partition = {});
 
     /// Of the table's own columns.
     std::vector<engine::Field> fields;
     /// As `KeyedRows::types`.
     duckdb::vector<duckdb::LogicalType> types;
+    std::int32_t partition_count = 1;
+    /// The partition that the records lie in. Without one, each lies in that of its key.
+    std::optional<std::int32_t> partition;
     bool is_document = false;
     bool is_facts = false;
     bool is_graph = false;
@@ -35,12 +38,19 @@ struct RowShape {
     bool depends_on_zone = false;
 };
 
+/// Returns the partition that a record with this key belongs in.
+[[nodiscard]] std::int32_t home_of(std::string_view key, std::int32_t partition_count);
+/// Returns `partition` if the key belongs in another one, as `RowChange::stray` has it.
+[[nodiscard]] std::optional<std::int32_t> stray_in(const engine::Topic& topic,
+                                                   std::int32_t partition, std::string_view key);
+
 /// Returns the text that the column `key` has for a key that is no UTF-8, or far too long.
 [[nodiscard]] std::optional<std::string> stand_in_for(std::string_view key);
 
 /// Collects a chunk of rows: the table's own columns, then those of `RowPart`. The key's columns
 /// come from the record's key, the others from its value. A key that is not the text which
-/// `RowKeys` writes for these columns leaves them NULL: no two rows share a key. For one thread.
+/// `RowKeys` writes for these columns leaves them NULL, and so does a key that belongs in another
+/// partition: no two rows share a key. For one thread.
 class KeyedRows {
   public:
     /// It has room for so many rows.
@@ -54,7 +64,8 @@ class KeyedRows {
     /// The table's own columns are c0, c1 and so on.
     static duckdb::vector<std::string> names(const KeyedTable& table);
 
-    void add(const engine::Record& record);
+    /// `stray` is as in `RowChange`, for a shape without a partition.
+    void add(const engine::Record& record, std::optional<std::int32_t> stray = {});
     bool is_full() const { return chunk_.size() == chunk_.GetCapacity(); }
     /// Why columns of the row that was added last are NULL though its record has something for
     /// them; empty if none is.
@@ -65,7 +76,9 @@ class KeyedRows {
   private:
     /// The column beside the key is the whole value.
     void read_document(std::string_view value, std::size_t row);
-    void read_key(std::string_view key, std::size_t row);
+    /// Returns the record's partition.
+    std::int32_t read_key(std::string_view key, std::optional<std::int32_t> found_in,
+                          std::size_t row);
     /// Why the key does not fit its columns, which it fills; empty if it does.
     std::string fill_key(std::string_view key, std::size_t row);
     std::string fill_list(std::string_view key, std::size_t row);
@@ -74,6 +87,8 @@ class KeyedRows {
 
     std::size_t own_count_;
     bool is_document_;
+    std::int32_t partition_count_;
+    std::optional<std::int32_t> partition_;
     std::vector<JsonFields::Target> fields_;
     std::vector<JsonFields::Target> key_;
     JsonFields json_;

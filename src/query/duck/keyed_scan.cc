@@ -16,6 +16,7 @@
 #include <duckdb/planner/planner_extension.hpp>
 
 #include "base/assert.h"
+#include "base/sorted.h"
 #include "duck/decimals.h"
 #include "duck/errors.h"
 #include "duck/fixed_values.h"
@@ -31,6 +32,7 @@
 #include "duck/row_comparisons.h"
 #include "duck/row_locks.h"
 #include "duck/scan_plan.h"
+#include "duck/seen_views.h"
 #include "duck/table_views.h"
 #include "duck/temporary_savepoints.h"
 #include "duck/transaction.h"
@@ -96,78 +98,27 @@ void scan_changes(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
         const RowChange& change = state.changes[state.next];
         engine::Record record{.offset = change.expected, .key = change.key};
         if (change.value) record.value = *change.value;
-        state.rows.add(record);
+        state.rows.add(record, change.stray);
     }
     out.Reference(state.rows.chunk());
 }
 
 // ---- What a statement sees
 
-/// The session keeps it until the statement has ended: an error may tell that it is damaged.
-std::shared_ptr<TableView> view_of(ClientContext& context, const KeyedTable& table) {
-    auto view = LogTransaction::of(context, table.catalog).rows_of(context, table);
-    return SessionState::of(context)->read_views.emplace_back(std::move(view));
-}
-
-/// Calls `look` with the state that the transaction sees the table in.
-void see(ClientContext& context, KeyedTable& table,
-         const std::function<void(const ViewState&)>& look) {
-    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
-    if (const ViewState* const state = transaction.seen(*table.topic())) {
-        view_of(context, table);
-        return look(*state);
-    }
-    const engine::OffsetRange range = transaction.snapshot(table.topic()).at(0);
-    const TableView::Reader reader{.context = context,
-                                   .log = transaction.log(),
-                                   .topic = table.topic(),
-                                   .is_unwanted = context.interrupted};
-    const auto remember = [&](const ViewState& state) {
-        duckdb::Transaction::Get(context, duckdb::Catalog::GetCatalog(context, state.database));
-        transaction.remember(table.topic(), state);
-    };
-    // A view that has other records than the log is broken, and so another one comes next.
-    while (!view_of(context, table)->read(reader, range, remember)) {
-    }
-    look(*transaction.seen(*table.topic()));
-}
-
-void check_history(const KeyedTable& table, const ViewState& state, std::int64_t end) {
-    if (end >= state.first) return;
-    raise({.sqlstate = "40001",
-           .message = "could not serialize access: the rows of \"" + table.name +
-                      "\" have changed since, and their history is gone"});
-}
-
-/// The offset that the statement reads the table as of.
-std::int64_t end_of(ClientContext& context, const KeyedScanData& scan) {
-    auto& transaction = LogTransaction::of(context, scan.table.ParentCatalog());
-    const auto& topic = scan.table.topic();
-    const std::int64_t newest = transaction.snapshot(topic).at(0).end;
-    if (!scan.at) return newest;
-    std::int64_t end = scan.at->value;
-    if (!scan.at->is_offset) end = transaction.first_at(topic, milliseconds_before(end) + 1).at(0);
-    // Compaction may have taken records that were older than this when newer ones came.
-    const std::int64_t earliest = now_ms() - topic->history_ms;
-    // A later time has no earlier offset, so the log need not be asked again.
-    const bool is_kept = !scan.at->is_offset && milliseconds_before(scan.at->value) >= earliest;
-    if (!is_kept &&
-        end < std::min(newest, value_or_raise(transaction.log().first_at(topic, earliest)).at(0)))
-        refuse_too_early(scan.table.name, earliest,
-                         "The topic's setting min.compaction.lag.ms says how long they are kept.");
-    return std::min(end, newest);
-}
-
-std::string rows_for(ClientContext& context, const KeyedScanData& scan, const ViewState& state,
-                     bool is_one_key) {
-    const std::int64_t end = end_of(context, scan);
-    check_history(scan.table, state, end);
-    const std::string rows = is_one_key ? row_before(state, end) : rows_before(state, end);
+std::string rows_for(ClientContext& context, const KeyedScanData& scan, bool is_one_key) {
+    std::vector<ViewAt> views = see_views(context, scan.table, scan.at);
+    // Empty partitions cost time to plan. One view has to give the columns.
+    const auto empty = std::ranges::remove(views.begin() + 1, views.end(), 0, &ViewAt::end);
+    views.erase(empty.begin(), empty.end());
+    const std::string rows = rows_before(views, is_one_key);
     auto& transaction = LogTransaction::of(context, scan.table.ParentCatalog());
     if (scan.at || transaction.changes(scan.table.topic()).all().empty()) return rows;
     const std::string changes = std::string(kChangesFunction) + "()";
-    return "SELECT * FROM (" + rows + ") ANTI JOIN " + changes + " USING (key) UNION ALL SELECT " +
-           column_list(state.column_count) + " FROM " + changes + " WHERE NOT gone";
+    // A stray may have the key of a row in another partition.
+    const char* const same = scan.table.topic()->partition_count == 1 ? "key" : "key, part";
+    return "SELECT * FROM (" + rows + ") ANTI JOIN " + changes + " USING (" + same +
+           ") UNION ALL SELECT " + column_list(scan.table.sources().size()) + " FROM " + changes +
+           " WHERE NOT gone";
 }
 
 /// The place in `KeyedRows::types` of a column that a scan gives; nothing if all rows have the
@@ -187,6 +138,8 @@ std::optional<duckdb::idx_t> place_of(const KeyedTable& table, duckdb::column_t 
             return part(RowPart::kTimestamp);
         case Source::kOffset:
             return part(RowPart::kOffset);
+        case Source::kPartition:
+            return part(RowPart::kPartition);
         default:
             return std::nullopt;
     }
@@ -216,8 +169,6 @@ duckdb::unique_ptr<LogicalOperator> project(const duckdb::LogicalGet& get, const
             DLOG_ASSERT(i < from.size(), i, from.size());
             wanted.push_back(
                 duckdb::make_uniq<duckdb::BoundColumnRefExpression>(rows->types[i], from[i]));
-        } else if (table.source(id.GetPrimaryIndex()) == Source::kPartition) {
-            add_constant(duckdb::Value::INTEGER(0));
         } else {
             add_constant(duckdb::Value::BOOLEAN(true));
         }
@@ -226,11 +177,6 @@ duckdb::unique_ptr<LogicalOperator> project(const duckdb::LogicalGet& get, const
     auto result = duckdb::make_uniq<duckdb::LogicalProjection>(get.table_index, std::move(wanted));
     result->children.push_back(std::move(rows));
     return result;
-}
-
-const ViewState& seen_view(ClientContext& context, KeyedTable& table) {
-    see(context, table, [](const ViewState&) {});
-    return *LogTransaction::of(context, table.ParentCatalog()).seen(*table.topic());
 }
 
 /// The few rows that the filter may let pass, found by an index. Null if there are many, or none of
@@ -243,9 +189,7 @@ duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput&
     auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
     if (fixed.empty() || (!scan.at && !transaction.changes(scan.table.topic()).all().empty()))
         return nullptr;
-    const ViewState& view = seen_view(input.context, scan.table);
-    const std::int64_t end = end_of(input.context, scan);
-    check_history(scan.table, view, end);
+    const std::vector<ViewAt> views = see_views(input.context, scan.table, scan.at);
     const auto all_types = KeyedRows::types(scan.table);
     const std::vector<duckdb::idx_t> places = places_of(scan.table, get);
     duckdb::vector<duckdb::LogicalType> types;
@@ -261,9 +205,8 @@ duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput&
         found->Append(chunk);
         chunk.Reset();
     };
-    const auto most =
-        static_cast<std::size_t>(kFewRows + (view.base_count + view.tail_count) / kScanFactor);
-    RowLookup lookup(input.context, scan.table, view, end, places);
+    const auto most = static_cast<std::size_t>(kFewRows + size_of(views) / kScanFactor);
+    RowLookup lookup(input.context, scan.table, views, places);
     const auto finds = [&](const FixedValue& value) {
         return lookup.find_values(value.column, {value.bytes}, most, add);
     };
@@ -287,10 +230,9 @@ duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput&
     if (plans.empty()) return nullptr;
     auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
     const SeenRows seen{.table = scan.table,
-                        .view = seen_view(input.context, scan.table),
-                        .end = end_of(input.context, scan),
+                        .views = see_views(input.context, scan.table, scan.at),
                         .changes = scan.at ? nullptr : &transaction.changes(scan.table.topic())};
-    check_history(scan.table, seen.view, seen.end);
+
     for (const IndexPlan& plan : plans) {
         auto rows = find_ordered_rows(input.context, seen, places, conditions, plan);
         if (!rows) continue;
@@ -331,20 +273,17 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
     auto result = filter == nullptr ? nullptr : find_few_rows(input, get, *filter);
     if (!result) result = find_by_order(input, get, above);
     if (result) return result;
-    see(input.context, scan.table, [&](const ViewState& state) {
-        const auto session = SessionState::of(input.context);
-        const BoundTable bound(*session, scan.table);
-        duckdb::Parser parser;
-        parser.ParseQuery(rows_for(input.context, scan, state, conditions.is_one_key()));
-        auto& select = parser.statements.at(0)->Cast<duckdb::SelectStatement>();
-        const auto binder = duckdb::Binder::CreateBinder(input.context, &input.binder);
-        auto rows = binder->Bind(*select.node);
-        conditions.add_to(rows.plan);
-        std::vector<duckdb::idx_t> places(rows.types.size());
-        std::iota(places.begin(), places.end(), 0);
-        result = project(get, scan.table, std::move(rows.plan), places);
-    });
-    return result;
+    duckdb::Parser parser;
+    parser.ParseQuery(rows_for(input.context, scan, conditions.is_one_key()));
+    auto& select = parser.statements.at(0)->Cast<duckdb::SelectStatement>();
+    const auto session = SessionState::of(input.context);
+    const BoundTable bound(*session, scan.table);
+    const auto binder = duckdb::Binder::CreateBinder(input.context, &input.binder);
+    auto rows = binder->Bind(*select.node);
+    conditions.add_to(rows.plan);
+    std::vector<duckdb::idx_t> places(rows.types.size());
+    std::iota(places.begin(), places.end(), 0);
+    return project(get, scan.table, std::move(rows.plan), places);
 }
 
 duckdb::LogicalGet* find_scan(LogicalOperator& plan, duckdb::idx_t table_index) {
@@ -450,13 +389,10 @@ std::string key_text(const KeyedTable& table, const std::vector<duckdb::Value>& 
 
 /// Like `open_lookup`, but the table does not count as read.
 RowLookup lookup_in(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
-                    std::optional<PointInTime> at = {}) {
-    const ViewState& view = seen_view(context, table);
-    KeyedScanData scan(table);
-    scan.at = at ? at : as_of(context);
-    const std::int64_t end = end_of(context, scan);
-    check_history(table, view, end);
-    return {context, table, view, end, std::move(columns)};
+                    std::span<const std::int32_t> partitions,
+                    const std::optional<PointInTime>& at = {}) {
+    return {context, table, see_views(context, table, at ? at : as_of(context), partitions),
+            std::move(columns)};
 }
 
 }  // namespace
@@ -484,19 +420,26 @@ KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
 }
 
 RowLookup open_lookup(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
-                      std::optional<PointInTime> at) {
+                      const std::optional<PointInTime>& at,
+                      std::span<const std::int32_t> partitions) {
     LogTransaction::of(context, table.catalog).checks().note_read(table.topic());
-    return lookup_in(context, table, std::move(columns), at);
+    return lookup_in(context, table, std::move(columns), partitions, at);
 }
 
 FoundRow look_up_row(ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::Value>& key,
                      const std::vector<duckdb::idx_t>& columns) {
+    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
+    const engine::Topic& topic = *table.topic();
+    const std::string text = key_text(table, key);
+    const std::int32_t home = home_of(text, topic.partition_count);
+    // The checks of constraints read other rows, which must be as of the same moment.
+    if (topic.partition_count > 1 && context.transaction.IsAutoCommit() &&
+        topic.constraints.empty())
+        transaction.ask_alone(table.topic(), home);
     // Needed even for a row that the transaction has written itself: its first look at a table
     // decides as of when it sees all of them.
-    RowLookup lookup = lookup_in(context, table, columns);
-    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
-    const std::string text = key_text(table, key);
+    RowLookup lookup = lookup_in(context, table, columns, {&home, 1});
     // A statement by itself reads only the row that it writes, or writes nothing.
     if (!context.transaction.IsAutoCommit())
         transaction.checks().note_key_read(table.topic(), text);
@@ -524,7 +467,11 @@ std::optional<std::string> find_row(ClientContext& context, KeyedTable& table,
     const auto take = [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
         if (!found) found.emplace(bytes_at(rows.data[0], row));
     };
-    lookup_in(context, table, {key}).search_keys({keys.begin(), keys.end()}, take);
+    std::vector<std::int32_t> homes;
+    for (const std::string& text : keys)
+        homes.push_back(home_of(text, table.topic()->partition_count));
+    sort_without_repeats(homes);
+    lookup_in(context, table, {key}, homes).search_keys({keys.begin(), keys.end()}, take);
     // COMMIT checks the keys that are written. One that is refused is only read.
     if (found)
         LogTransaction::of(context, table.catalog).checks().note_key_read(table.topic(), *found);

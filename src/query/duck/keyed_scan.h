@@ -1,8 +1,10 @@
 /// How statements see keyed tables.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -36,8 +38,10 @@ FoundRow look_up_row(duckdb::ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::idx_t>& columns);
 
 /// Finds rows as the transaction sees the table, but for its own changes; or as they were `at`.
+/// It looks only in the `partitions`, unless these are empty.
 RowLookup open_lookup(duckdb::ClientContext& context, KeyedTable& table,
-                      std::vector<duckdb::idx_t> columns, std::optional<PointInTime> at = {});
+                      std::vector<duckdb::idx_t> columns, const std::optional<PointInTime>& at = {},
+                      std::span<const std::int32_t> partitions = {});
 
 /// Returns one of the keys that has a row, as the transaction sees the table without its own
 /// changes. Returns nothing if none has.

@@ -29,7 +29,7 @@ duckdb::virtual_column_map_t KeyedTable::GetVirtualColumns() const {
 
 duckdb::vector<duckdb::column_t> KeyedTable::GetRowIdColumns() const {
     return {hidden_column(Source::kOffset), hidden_column(Source::kKey),
-            hidden_column(Source::kRest)};
+            hidden_column(Source::kRest), hidden_column(Source::kPartition)};
 }
 
 duckdb::TableFunction KeyedTable::GetScanFunction(

@@ -17,8 +17,9 @@ class KeyedTable : public LogTable {
     using LogTable::LogTable;
 
     /// The columns by which UPDATE and DELETE name the rows that they saw, in this order: the
-    /// record's offset, its key, and the members of its value that no column declares.
-    static constexpr std::size_t kRowIds = 3;
+    /// record's offset, its key, the members of its value that no column declares, and its
+    /// partition.
+    static constexpr std::size_t kRowIds = 4;
 
     duckdb::virtual_column_map_t GetVirtualColumns() const override;
     duckdb::vector<duckdb::column_t> GetRowIdColumns() const override;

@@ -23,8 +23,6 @@ TEST_CASE("CREATE TABLE with a PRIMARY KEY makes a compacted topic") {
     CHECK(settings.at("cleanup.policy") == "compact");
     CHECK(settings.at("message.timestamp.type") == "LogAppendTime");
     CHECK(settings.at("min.compaction.lag.ms") == "604800000");
-    CHECK(sql("CREATE TABLE spread (id INT PRIMARY KEY) WITH (partitions = 3)").substr(0, 5) ==
-          "0A000");
     CHECK(sql("ALTER TABLE users ADD COLUMN age INTEGER") == "");
     CHECK(sql("INSERT INTO users VALUES (1, 'ann', 30)") == "");
     CHECK(sql("ALTER TABLE users DROP COLUMN id").substr(0, 5) == "0A000");

@@ -3,6 +3,7 @@
 #include "duck/keyed_write.h"
 
 #include <array>
+#include <map>
 #include <memory>
 #include <optional>
 #include <unordered_set>
@@ -47,8 +48,9 @@ class MergedRows {
     /// Whether the statement says ON CONFLICT, so that new rows with one key conflict as well.
     bool is_upsert() const { return is_upsert_; }
     void clear() { keys_.clear(); }
-    void add(const std::string& key) {
-        if (keys_.insert(key).second) return;
+    /// `stray` is as in `RowChange`.
+    void add(const std::string& key, std::optional<std::int32_t> stray = {}) {
+        if (keys_[stray].insert(key).second) return;
         const char* const hint =
             is_upsert_ ? "Ensure that no rows proposed for insertion within the same command have "
                          "duplicate constrained values."
@@ -61,7 +63,7 @@ class MergedRows {
 
   private:
     const bool is_upsert_;
-    std::unordered_set<std::string> keys_;
+    std::map<std::optional<std::int32_t>, std::unordered_set<std::string>> keys_;
 };
 
 /// Where a `RowWriter` finds what it needs in the chunks that it gets.
@@ -164,8 +166,8 @@ class RowWriter {
         if (state.collector.is_wanted()) collect(context, chunk, state);
         if (layout_.action == Action::kDelete) {
             for (idx_t row = 0; row < chunk.size(); ++row) {
-                state.removed.push_back({old_key(context, chunk, row), old_offset(chunk, row)});
-                if (layout_.merged) layout_.merged->add(state.removed.back().key);
+                const RowChange& old = state.removed.emplace_back(deletion_of(context, chunk, row));
+                if (layout_.merged) layout_.merged->add(old.key, old.stray);
             }
             return;
         }
@@ -203,8 +205,10 @@ class RowWriter {
     void collect(ClientContext& context, DataChunk& chunk, WriteState& state) const {
         if (layout_.action != Action::kDelete) state.collector.add_after(state.rows);
         if (layout_.action == Action::kInsert) return;
-        std::vector<std::string> keys;
-        for (idx_t row = 0; row < chunk.size(); ++row) keys.push_back(old_key(context, chunk, row));
+        std::vector<std::optional<std::string>> keys(chunk.size());
+        for (idx_t row = 0; row < chunk.size(); ++row)
+            if (RowChange old = deletion_of(context, chunk, row); !old.stray)
+                keys[row] = std::move(old.key);
         state.collector.add_before(keys);
     }
 
@@ -221,41 +225,43 @@ class RowWriter {
         rows.SetCardinality(chunk.size());
     }
 
-    std::int64_t old_offset(DataChunk& chunk, idx_t row) const {
-        return chunk.GetValue(layout_.row_ids, row).GetValue<std::int64_t>();
-    }
-    /// The record's key as it is. Where its text has escapes, only the log knows which bytes it
-    /// was.
-    std::string old_key(ClientContext& context, DataChunk& chunk, idx_t row) const {
-        std::string key = chunk.GetValue(layout_.row_ids + 1, row).GetValue<std::string>();
-        const std::int64_t offset = old_offset(chunk, row);
-        if (offset < 0 || !key.contains("\\x")) return key;
-        const auto cursor =
-            LogTransaction::of(context, table_.ParentCatalog())
-                .log()
-                .read({.topic = table_.topic(), .range = {.first = offset, .end = offset + 1}});
-        const engine::RecordsPtr records = value_or_raise(cursor->next());
-        if (records) key = records->all().front().key;
-        return key;
+    /// Returns the change that deletes the row as it was read.
+    RowChange deletion_of(ClientContext& context, DataChunk& chunk, idx_t row) const {
+        const auto id = [&](idx_t which) { return chunk.GetValue(layout_.row_ids + which, row); };
+        RowChange old{id(1).GetValue<std::string>(), id(0).GetValue<std::int64_t>()};
+        const auto partition = id(3).GetValue<std::int32_t>();
+        // Where the key's text has escapes, only the log knows which bytes it was.
+        if (old.expected >= 0 && old.key.contains("\\x")) {
+            const auto cursor =
+                LogTransaction::of(context, table_.ParentCatalog())
+                    .log()
+                    .read({.topic = table_.topic(),
+                           .partition = partition,
+                           .range = {.first = old.expected, .end = old.expected + 1}});
+            const engine::RecordsPtr records = value_or_raise(cursor->next());
+            if (records) old.key = records->all().front().key;
+        }
+        old.stray = stray_in(*table_.topic(), partition, old.key);
+        return old;
     }
 
     /// Other clients may have written a key that fits no columns. Such a row keeps it, unless the
-    /// statement gives it another.
+    /// statement gives it another. A stray has to get one, and so moves to its key's partition.
     void update(ClientContext& context, WriteState& state, DataChunk& chunk, idx_t row,
                 std::optional<std::string> key, std::string value) const {
         const duckdb::Value rest = chunk.GetValue(layout_.row_ids + 2, row);
         if (!table_.topic()->is_document())
             value = join_objects(std::move(value), rest.IsNull() ? "" : rest.ToString());
-        const std::int64_t offset = old_offset(chunk, row);
-        std::string old = old_key(context, chunk, row);
-        if (layout_.merged) layout_.merged->add(old);
-        if (!key && error_in(context, state, {.key = old}).empty())
+        RowChange old = deletion_of(context, chunk, row);
+        if (layout_.merged) layout_.merged->add(old.key, old.stray);
+        if (!key && (old.stray || error_in(context, state, {.key = old.key}).empty()))
             state.keys.refuse_null(state.rows, row);
-        if (!key || *key == old) {
-            state.updated.push_back({std::move(old), offset, std::move(value)});
+        if (!old.stray && (!key || *key == old.key)) {
+            old.value = std::move(value);
+            state.updated.push_back(std::move(old));
             return;
         }
-        state.removed.push_back({std::move(old), offset});
+        state.removed.push_back(std::move(old));
         state.inserted.push_back({*std::move(key), engine::kNoRecord, std::move(value)});
     }
 

@@ -160,16 +160,23 @@ std::optional<std::int64_t> LiveInputs::oldest_new(std::size_t source) const {
 
 // ---- Changed rows
 
-std::optional<std::vector<std::string>> LiveInputs::changed_keys(const Input& input) {
-    const engine::OffsetRange& range = input.ranges.at(0);
-    if (range.end - input.from[0] > kChangesMost) return std::nullopt;
-    std::vector<std::string> keys;
-    const auto cursor =
-        session_.log().read({.topic = input.topic, .range = range.part(input.from[0], range.end)});
-    while (const auto records = value_or_raise(cursor->next()))
-        for (const engine::Record& record : records->all())
-            keys.push_back(stand_in_for(record.key).value_or(std::string(record.key)));
-    sort_without_repeats(keys);
+std::optional<std::vector<std::vector<std::string>>> LiveInputs::changed_keys(const Input& input) {
+    std::int64_t count = 0;
+    for (std::size_t i = 0; i < input.ranges.size(); ++i)
+        count += input.ranges[i].end - input.from[i];
+    if (count > kChangesMost) return std::nullopt;
+    std::vector<std::vector<std::string>> keys(input.ranges.size());
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+        const engine::OffsetRange& range = input.ranges[i];
+        if (input.from[i] == range.end) continue;
+        const auto cursor = session_.log().read({.topic = input.topic,
+                                                 .partition = static_cast<std::int32_t>(i),
+                                                 .range = range.part(input.from[i], range.end)});
+        while (const auto records = value_or_raise(cursor->next()))
+            for (const engine::Record& record : records->all())
+                keys[i].push_back(stand_in_for(record.key).value_or(std::string(record.key)));
+        sort_without_repeats(keys[i]);
+    }
     return keys;
 }
 
@@ -182,8 +189,8 @@ bool LiveInputs::read_changed_rows() {
         const std::string slot = std::to_string(source);
         PinnedLog& log = session_.pinned();
         try {
-            images_[source].before = log.show(slot + 'b', input.topic,
-                                              session_.look_up(input.topic, *keys, input.from[0]));
+            images_[source].before =
+                log.show(slot + 'b', input.topic, session_.look_up(input.topic, *keys, input.from));
         } catch (const std::exception& thrown) {
             const std::string sqlstate = sqlstate_of(thrown);
             if (sqlstate == "72000" || sqlstate == "40001") return false;
@@ -278,7 +285,10 @@ void LiveInputs::turn_back(duckdb::SelectNode& select, std::size_t source) {
         redirect(select, source, show(source, 'w', Offsets(input_of(source).from.size(), 0), true));
         return;
     }
-    const auto version = duckdb::Value::BIGINT(input_of(source).from.at(0));
+    duckdb::vector<duckdb::Value> offsets;
+    for (const std::int64_t offset : input_of(source).from)
+        offsets.push_back(duckdb::Value::BIGINT(offset));
+    const auto version = duckdb::Value::LIST(duckdb::LogicalType::BIGINT, std::move(offsets));
     change_source(*select.from_table, plan_.sources[source], [&](duckdb::BaseTableRef& table) {
         table.at_clause = duckdb::make_uniq<duckdb::AtClause>(
             "VERSION", duckdb::make_uniq<duckdb::ConstantExpression>(version));

@@ -80,8 +80,9 @@ class LiveInputs {
 
     [[nodiscard]] const Input& input_of(std::size_t source) const;
     [[nodiscard]] static bool has_new(const Input& input);
-    /// Returns nothing if they are too many.
-    [[nodiscard]] std::optional<std::vector<std::string>> changed_keys(const Input& input);
+    /// Returns them by partition, or nothing if they are too many.
+    [[nodiscard]] std::optional<std::vector<std::vector<std::string>>> changed_keys(
+        const Input& input);
     std::string show(std::size_t source, char slot, const Offsets& firsts, bool is_old);
     void redirect(duckdb::SelectNode& select, std::size_t source, const std::string& name) const;
     /// Narrows the other log of an interval join to what the new records of `source` can match.

@@ -213,7 +213,9 @@ class Planning {
                 break;
             }
             if (plan_.is_continuous()) continue;
-            if (source.is_log()) keys.push_back(column_named(source.alias, "_partition"));
+            // A stray may have the key of a row in another partition.
+            if (source.is_log() || source.topic->partition_count > 1)
+                keys.push_back(column_named(source.alias, "_partition"));
             keys.push_back(column_named(source.alias, source.is_log() ? "_offset" : "_key"));
         }
         return keys;

@@ -22,7 +22,7 @@ class ImageWriter {
   public:
     /// Rows have the table's own columns, then those of `kParts`.
     static constexpr std::array kParts = {RowPart::kKey, RowPart::kRest, RowPart::kOffset,
-                                          RowPart::kTimestamp};
+                                          RowPart::kTimestamp, RowPart::kPartition};
 
     ImageWriter(duckdb::ClientContext& context, const KeyedTable& table)
         : context_(context), places_(table.sources().size()) {
@@ -61,11 +61,14 @@ class ImageWriter {
         const Texts rests(chunk_.data[own + 1], chunk_.size());
         const auto* const offsets = duckdb::FlatVector::GetData<std::int64_t>(chunk_.data[own + 2]);
         const auto* const times = duckdb::FlatVector::GetData<std::int64_t>(chunk_.data[own + 3]);
+        const auto* const partitions =
+            duckdb::FlatVector::GetData<std::int32_t>(chunk_.data[own + 4]);
         for (duckdb::idx_t row = 0; row < chunk_.size(); ++row) {
             std::string object;
             write_object(columns_, row, object);
             images_.push_back({.key = std::string(keys.at(row).value_or("")),
                                .value = join_objects(std::move(object), rests.at(row).value_or("")),
+                               .partition = partitions[row],
                                .offset = offsets[row],
                                .timestamp_ms = milliseconds_before(times[row])});
         }
@@ -151,23 +154,27 @@ Collected LiveSession::run(QueryTree query) {
 }
 
 std::vector<RowImage> LiveSession::look_up(const engine::TopicPtr& topic,
-                                           const std::vector<std::string>& keys,
-                                           std::optional<std::int64_t> version) {
+                                           std::span<const std::vector<std::string>> keys,
+                                           const std::vector<std::int64_t>& version) {
     check_interrupt();
     std::vector<RowImage> images;
-    if (keys.empty()) return images;
+    if (std::ranges::all_of(keys, &std::vector<std::string>::empty)) return images;
     session_->state().is_describing = false;
     read_in_transaction(*session_, [&] {
         KeyedTable* const table = find_keyed_table(context(), "", topic->name);
         if (table == nullptr) refuse('"' + topic->name + "\" cannot be read as a table");
         ImageWriter writer(context(), *table);
         std::optional<PointInTime> at;
-        if (version) at = {.is_offset = true, .value = *version};
-        RowLookup lookup = open_lookup(context(), *table, writer.places(), at);
-        lookup.include_misfits();
-        lookup.search_keys(
-            {keys.begin(), keys.end()},
-            [&](duckdb::DataChunk& rows, duckdb::idx_t row) { writer.add(rows, row); });
+        if (!version.empty()) at = {.is_offset = true, .offsets = version};
+        for (std::size_t i = 0; i < keys.size(); ++i) {
+            if (keys[i].empty()) continue;
+            const auto partition = static_cast<std::int32_t>(i);
+            RowLookup lookup = open_lookup(context(), *table, writer.places(), at, {&partition, 1});
+            lookup.include_misfits();
+            lookup.search_keys(
+                {keys[i].begin(), keys[i].end()},
+                [&](duckdb::DataChunk& rows, duckdb::idx_t row) { writer.add(rows, row); });
+        }
         images = writer.finish();
     });
     return images;

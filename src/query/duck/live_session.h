@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -40,11 +41,11 @@ class LiveSession {
     /// The types of the query's columns. Returns nothing if it cannot be bound.
     std::optional<duckdb::vector<duckdb::LogicalType>> types_of(const duckdb::QueryNode& query);
     Collected run(QueryTree query);
-    /// Finds the rows of a keyed topic that have these keys: as it is pinned, or as it was before
-    /// the offset `version`.
+    /// Finds the rows of a keyed topic that have these keys, which are by partition: as it is
+    /// pinned, or as it was before the offsets of `version`.
     std::vector<RowImage> look_up(const engine::TopicPtr& topic,
-                                  const std::vector<std::string>& keys,
-                                  std::optional<std::int64_t> version = {});
+                                  std::span<const std::vector<std::string>> keys,
+                                  const std::vector<std::int64_t>& version = {});
 
   private:
     const std::shared_ptr<engine::Log> log_;

@@ -1,6 +1,7 @@
 #include "duck/ordered_lookup.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <span>
 #include <utility>
@@ -18,7 +19,7 @@ using Places = std::span<const std::uint32_t>;
 
 /// A scan reads so many rows in the time in which one is read by its place.
 constexpr std::int64_t kScanFactor = 100;
-/// So many rows are read by their places in the time that it takes to plan a scan.
+/// So many rows are read by their places in the time that it takes to plan the scan of a partition.
 constexpr std::int64_t kFewRows = 500;
 /// The search for both ends of a range takes as long as it takes to read so many rows.
 constexpr std::size_t kRowsOfSearch = 4;
@@ -34,8 +35,8 @@ class OrderedLookup {
           plan_(plan),
           columns_(columns),
           has_changes_(seen.changes != nullptr && !seen.changes->all().empty()),
-          room_(static_cast<std::size_t>(kFewRows + (seen.view.base_count + seen.view.tail_count) /
-                                                        kScanFactor)) {
+          room_(static_cast<std::size_t>(kFewRows * std::ssize(seen.views) +
+                                         size_of(seen.views) / kScanFactor)) {
         DLOG_ASSERT(!columns.empty());
         const auto all_types = KeyedRows::types(seen.table);
         duckdb::vector<duckdb::LogicalType> types;
@@ -47,11 +48,18 @@ class OrderedLookup {
     }
 
     duckdb::unique_ptr<duckdb::ColumnDataCollection> find() {
-        if (!take_room(plan_.groups.size() * kRowsOfSearch) ||
+        if (!take_room(plan_.groups.size() * kRowsOfSearch * seen_.views.size()) ||
             !take_room(has_changes_ ? seen_.changes->all().size() : 0))
             return nullptr;
-        auto parts = SortedPart::open(context_, seen_.view, seen_.end, plan_);
-        if (!parts || !(plan_.limit ? read_first(*parts) : read_all(*parts))) return nullptr;
+        std::vector<SortedPart> parts;
+        bool has_all = true;
+        // Each partition has to learn that its index is wanted, so the loop does not end early.
+        for (const auto& [view, end] : seen_.views) {
+            auto more = SortedPart::open(context_, *view, end, plan_);
+            has_all = has_all && more;
+            if (has_all) std::ranges::move(*more, std::back_inserter(parts));
+        }
+        if (!has_all || !(plan_.limit ? read_first(parts) : read_all(parts))) return nullptr;
         if (has_changes_) add_changes();
         return std::move(found_);
     }
@@ -144,10 +152,19 @@ class OrderedLookup {
     /// Keeps those of the rows that the statement sees and its transaction has not changed.
     bool read(SortedPart& part, Places places) {
         std::vector<idx_t> columns = columns_;
-        const std::size_t key =
-            has_changes_ ? add_column(columns, seen_.view.place_of(RowPart::kKey)) : 0;
+        const auto add_if_needed = [&](RowPart which) {
+            return has_changes_ ? add_column(columns, seen_.views.front().view->place_of(which))
+                                : 0;
+        };
+        const std::size_t key = add_if_needed(RowPart::kKey);
+        const std::size_t partition = add_if_needed(RowPart::kPartition);
         const auto is_changed = [&](DataChunk& rows, idx_t row) {
-            return has_changes_ && seen_.changes->find(std::string(bytes_at(rows.data[key], row)));
+            if (!has_changes_) return false;
+            const std::string text(bytes_at(rows.data[key], row));
+            const auto number =
+                duckdb::FlatVector::GetData<std::int32_t>(rows.data[partition])[row];
+            return seen_.changes->find(text, stray_in(*seen_.table.topic(), number, text)) !=
+                   nullptr;
         };
         bool is_good = true;
         const auto keep = [&](DataChunk& rows, std::span<const idx_t> seen) {

@@ -1,4 +1,4 @@
-/// Finds rows of a keyed table by the ordered indexes of its view, without a scan.
+/// Finds rows of a keyed table by the ordered indexes of its views, without a scan.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +13,10 @@
 
 namespace dlog::duck {
 
-/// The rows that a statement sees: those that the records before `end` make, with its `changes`.
+/// The rows that a statement sees: those of the `views`, with its `changes`.
 struct SeenRows {
     const KeyedTable& table;
-    /// It still has the history of `end`.
-    const ViewState& view;
-    std::int64_t end = 0;
+    std::vector<ViewAt> views;
     /// Null for a statement that reads the past.
     const Changes* changes = nullptr;
 };

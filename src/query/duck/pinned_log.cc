@@ -31,6 +31,13 @@ class OnePiece final : public engine::Cursor {
     engine::RecordsPtr records_;
 };
 
+/// A partition and an offset in it.
+using Place = std::pair<std::int32_t, std::int64_t>;
+
+Place place_of(const RowImage& row) {
+    return {row.partition, row.offset};
+}
+
 /// Whether a plan that was made for one holds for the other.
 bool plans_alike(const engine::Topic& one, const engine::Topic& other) {
     const auto parts = [](const engine::Topic& topic) {
@@ -45,10 +52,11 @@ bool plans_alike(const engine::Topic& one, const engine::Topic& other) {
 /// The rows within a range of offsets, in their order.
 class PinnedLog::Rows final : public engine::Records {
   public:
-    Rows(std::shared_ptr<const std::vector<RowImage>> rows, const engine::OffsetRange& range)
+    Rows(std::shared_ptr<const std::vector<RowImage>> rows, const engine::Scan& scan)
         : rows_(std::move(rows)) {
-        auto row = std::ranges::lower_bound(*rows_, range.first, {}, &RowImage::offset);
-        for (; row != rows_->end() && row->offset < range.end; ++row)
+        auto row =
+            std::ranges::lower_bound(*rows_, Place(scan.partition, scan.range.first), {}, place_of);
+        for (; row != rows_->end() && place_of(*row) < Place(scan.partition, scan.range.end); ++row)
             list_.push_back({.offset = row->offset,
                              .timestamp_ms = row->timestamp_ms,
                              .key = row->key,
@@ -98,7 +106,7 @@ PinnedLog::Part& PinnedLog::part_of(const std::string& slot, const TopicPtr& top
     const auto [known, is_new] = parts_.try_emplace('$' + slot);
     if (!is_new) return known->second;
     engine::Topic shown{.name = known->first,
-                        .partition_count = topic->is_keyed() ? 1 : topic->partition_count,
+                        .partition_count = topic->partition_count,
                         .fields = topic->fields,
                         .id = topic->id + '-' + slot,
                         .model = "log",
@@ -117,11 +125,15 @@ std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic, Rang
 
 std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic,
                             std::vector<RowImage> rows) {
-    std::ranges::sort(rows, {}, &RowImage::offset);
-    engine::OffsetRange range;
-    if (!rows.empty()) range = {.first = rows.front().offset, .end = rows.back().offset + 1};
+    std::ranges::sort(rows, {}, place_of);
+    Ranges ranges(static_cast<std::size_t>(topic->partition_count));
+    for (const RowImage& row : rows) {
+        engine::OffsetRange& range = ranges.at(static_cast<std::size_t>(row.partition));
+        if (range.end == 0) range.first = row.offset;
+        range.end = row.offset + 1;
+    }
     part_of(slot, topic).rows = std::make_shared<const std::vector<RowImage>>(std::move(rows));
-    return show(slot, topic, Ranges{range});
+    return show(slot, topic, std::move(ranges));
 }
 
 void PinnedLog::hide_parts() {
@@ -166,7 +178,7 @@ Result<std::vector<std::int64_t>> PinnedLog::first_at(const TopicPtr& topic,
 std::unique_ptr<engine::Cursor> PinnedLog::read(engine::Scan scan) {
     if (const auto part = parts_.find(scan.topic->name); part != parts_.end()) {
         if (part->second.rows) {
-            const auto rows = std::make_shared<const Rows>(part->second.rows, scan.range);
+            const auto rows = std::make_shared<const Rows>(part->second.rows, scan);
             return std::make_unique<OnePiece>(rows->all().empty() ? nullptr : rows);
         }
         scan.topic = part->second.source;

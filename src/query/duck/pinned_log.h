@@ -17,6 +17,7 @@ namespace dlog::duck {
 struct RowImage {
     std::string key;
     std::string value;
+    std::int32_t partition = 0;
     std::int64_t offset = 0;
     std::int64_t timestamp_ms = 0;
 };
@@ -80,7 +81,7 @@ class PinnedLog final : public engine::Log {
     struct Part {
         engine::TopicPtr shown;
         engine::TopicPtr source;
-        /// In order of offset. Null for a range of the source.
+        /// In order of partition and offset. Null for a range of the source.
         std::shared_ptr<const std::vector<RowImage>> rows = nullptr;
     };
     Part& part_of(const std::string& slot, const engine::TopicPtr& topic);

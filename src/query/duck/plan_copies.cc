@@ -51,7 +51,10 @@ void write_scan(duckdb::Serializer& to, duckdb::optional_ptr<duckdb::FunctionDat
                      Numbers{scan.partitions.from, scan.partitions.to, scan.offsets.from,
                              scan.offsets.to, scan.timestamps.from, scan.timestamps.to});
     Numbers at;
-    if (scan.at) at = {scan.at->is_offset ? 1 : 0, scan.at->value};
+    if (scan.at) {
+        at = {scan.at->is_offset ? 1 : 0, scan.at->value};
+        at.insert(at.end(), scan.at->offsets.begin(), scan.at->offsets.end());
+    }
     to.WriteProperty(kPointInTime, "at", at);
     Numbers ends;
     if (scan.ends)
@@ -68,7 +71,9 @@ duckdb::unique_ptr<duckdb::FunctionData> read_scan(duckdb::Deserializer& from,
     scan->offsets = {.from = bounds.at(2), .to = bounds.at(3)};
     scan->timestamps = {.from = bounds.at(4), .to = bounds.at(5)};
     const auto at = from.ReadProperty<Numbers>(kPointInTime, "at");
-    if (!at.empty()) scan->at = PointInTime{.is_offset = at.at(0) != 0, .value = at.at(1)};
+    if (!at.empty())
+        scan->at = PointInTime{
+            .is_offset = at.at(0) != 0, .value = at.at(1), .offsets = {at.begin() + 2, at.end()}};
     const auto ends = from.ReadProperty<Numbers>(kEnds, "ends");
     if (!ends.empty())
         scan->ends = Ends{.first = ends.at(0) != 0,

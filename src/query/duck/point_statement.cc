@@ -137,7 +137,8 @@ class Reader {
         if (!action) return true;
         // In the order that `change_row` wants.
         for (idx_t i = 0; i < types_.size(); ++i) to_.columns.push_back(i);
-        for (const RowPart part : {RowPart::kOffset, RowPart::kKey, RowPart::kRest})
+        for (const RowPart part :
+             {RowPart::kOffset, RowPart::kKey, RowPart::kRest, RowPart::kPartition})
             to_.columns.push_back(types_.size() + static_cast<idx_t>(part));
         return true;
     }

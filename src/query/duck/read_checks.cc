@@ -5,6 +5,7 @@
 
 #include "duck/errors.h"
 #include "duck/found_records.h"
+#include "duck/keyed_rows.h"
 
 namespace dlog::duck {
 namespace {
@@ -64,11 +65,11 @@ void ReadChecks::lock_table(const TopicPtr& topic, engine::Step step) {
     if (!use.table_lock) use.table_lock = step;
 }
 
-void ReadChecks::lock_rows(const TopicPtr& topic, std::span<const std::int64_t> offsets,
+void ReadChecks::lock_rows(const TopicPtr& topic, std::span<const std::int64_t> places,
                            engine::Step step) {
     const std::lock_guard lock(mutex_);
     Use& use = use_of(topic);
-    for (const std::int64_t offset : offsets) use.row_locks.try_emplace(offset, step);
+    for (const std::int64_t place : places) use.row_locks.try_emplace(place, step);
 }
 
 void ReadChecks::roll_back_to(engine::Step step) {
@@ -95,22 +96,28 @@ std::vector<TopicPtr> ReadChecks::unchanged_topics(bool is_serializable,
     return topics;
 }
 
-void ReadChecks::read_locked_rows(engine::Log& log, const Use& use,
+void ReadChecks::read_locked_rows(engine::Log& log, const Use& use, std::int32_t partition,
                                   const std::function<void(const engine::Record&)>& each) {
+    const std::int64_t start = std::int64_t{partition} << kOffsetBits;
     std::vector<std::int64_t> offsets;
-    for (const auto& [offset, step] : use.row_locks) offsets.push_back(offset);
-    const auto cursor = read_found(log, {.topic = use.topic, .range = {}, .needs_headers = true},
-                                   std::move(offsets));
+    for (auto lock = use.row_locks.lower_bound(start);
+         lock != use.row_locks.end() && lock->first >> kOffsetBits == partition; ++lock)
+        offsets.push_back(lock->first - start);
+    if (offsets.empty()) return;
+    const std::size_t locked_count = offsets.size();
+    const auto cursor = read_found(
+        log, {.topic = use.topic, .partition = partition, .range = {}, .needs_headers = true},
+        std::move(offsets));
     std::size_t count = 0;
     while (const engine::RecordsPtr records = value_or_raise(cursor->next())) {
         for (const engine::Record& record : records->all()) {
             if (record.key.data() == nullptr || record.value.data() == nullptr) continue;
-            each(record);
+            if (!stray_in(*use.topic, partition, record.key)) each(record);
             ++count;
         }
     }
     // Compaction removes a record only if its key has a newer one.
-    if (count != use.row_locks.size()) raise_changed_row(*use.topic);
+    if (count != locked_count) raise_changed_row(*use.topic);
 }
 
 std::vector<std::vector<engine::NewRecord>> ReadChecks::rewrite_locked_rows(
@@ -119,30 +126,40 @@ std::vector<std::vector<engine::NewRecord>> ReadChecks::rewrite_locked_rows(
     for (const auto& [id, use] : topics_) {
         if (use.row_locks.empty()) continue;
         std::vector<engine::NewRecord> records;
-        read_locked_rows(log, use, [&](const engine::Record& record) {
+        const auto add = [&](const engine::Record& record) {
             if (!is_written(*use.topic, std::string(record.key)))
                 records.push_back(copy_of(use.topic, record));
-        });
+        };
+        for (std::int32_t i = 0; i < use.topic->partition_count; ++i)
+            read_locked_rows(log, use, i, add);
         if (!records.empty()) lists.push_back(std::move(records));
     }
     return lists;
 }
 
-void ReadChecks::check_reader(engine::StagedLog& log, engine::Log& present,
-                              bool is_serializable) const {
-    for (const auto& [id, use] : topics_) {
-        if (use.row_locks.empty()) continue;
-        const std::int64_t seen = log.committed_ends(*use.topic).at(0);
-        const std::int64_t end = value_or_raise(present.ranges({&use.topic, 1})).at(0).at(0).end;
-        if (end <= seen) continue;
+void ReadChecks::check_locked_rows(engine::StagedLog& log, engine::Log& present, const Use& use) {
+    const std::vector<std::int64_t> seen = log.committed_ends(*use.topic);
+    const auto ranges = value_or_raise(present.ranges({&use.topic, 1})).at(0);
+    for (std::size_t i = 0; i < seen.size(); ++i) {
+        const engine::OffsetRange since{.first = seen[i], .end = ranges.at(i).end};
+        if (since.end <= since.first) continue;
+        const auto partition = static_cast<std::int32_t>(i);
         std::set<std::string, std::less<>> keys;
-        read_locked_rows(log, use, [&](const engine::Record& record) { keys.emplace(record.key); });
+        read_locked_rows(log, use, partition,
+                         [&](const engine::Record& record) { keys.emplace(record.key); });
+        if (keys.empty()) continue;
         const auto cursor =
-            present.read({.topic = use.topic, .range = {.first = seen, .end = end}});
+            present.read({.topic = use.topic, .partition = partition, .range = since});
         while (const engine::RecordsPtr records = value_or_raise(cursor->next()))
             for (const engine::Record& record : records->all())
                 if (keys.contains(record.key)) raise_changed_row(*use.topic);
     }
+}
+
+void ReadChecks::check_reader(engine::StagedLog& log, engine::Log& present,
+                              bool is_serializable) const {
+    for (const auto& [id, use] : topics_)
+        if (!use.row_locks.empty()) check_locked_rows(log, present, use);
     // One partition shows transactions in the order in which they count. Of several, one may show a
     // later transaction while another does not show an earlier one yet.
     std::int64_t partition_count = 0;

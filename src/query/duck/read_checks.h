@@ -16,6 +16,9 @@
 
 namespace dlog::duck {
 
+/// A row's place is the offset of its record, with the partition above so many bits.
+inline constexpr int kOffsetBits = 56;
+
 /// Any thread of a running statement may note and lock. The other functions run between statements,
 /// and throw.
 class ReadChecks {
@@ -26,8 +29,8 @@ class ReadChecks {
     void note_read(const engine::TopicPtr& topic);
     void note_key_read(const engine::TopicPtr& topic, const std::string& key);
     void lock_table(const engine::TopicPtr& topic, engine::Step step);
-    /// The offsets are those of the rows' records.
-    void lock_rows(const engine::TopicPtr& topic, std::span<const std::int64_t> offsets,
+    /// See `kOffsetBits` for the places.
+    void lock_rows(const engine::TopicPtr& topic, std::span<const std::int64_t> places,
                    engine::Step step);
     /// Releases locks. What was read stays read, since the client knows it.
     void roll_back_to(engine::Step step);
@@ -52,13 +55,16 @@ class ReadChecks {
         bool is_read = false;
         std::set<std::string> keys = {};
         std::optional<engine::Step> table_lock = {};
-        std::map<std::int64_t, engine::Step> row_locks = {};  ///< by offset
+        std::map<std::int64_t, engine::Step> row_locks = {};  ///< by place
     };
 
     /// Needs the mutex.
     Use& use_of(const engine::TopicPtr& topic);
-    static void read_locked_rows(engine::Log& log, const Use& use,
+    /// It leaves out strays (`RowChange::stray`), which no statement can change but to delete them.
+    static void read_locked_rows(engine::Log& log, const Use& use, std::int32_t partition,
                                  const std::function<void(const engine::Record&)>& each);
+    /// Throws 40001 if others have written a locked row since the snapshot.
+    static void check_locked_rows(engine::StagedLog& log, engine::Log& present, const Use& use);
 
     std::mutex mutex_;
     std::map<std::string, Use> topics_;  ///< by id

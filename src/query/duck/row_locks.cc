@@ -21,6 +21,7 @@
 #include "duck/errors.h"
 #include "duck/keyed_table.h"
 #include "duck/read_checks.h"
+#include "duck/row_places.h"
 #include "duck/transaction.h"
 #include "duck/transaction_block.h"
 
@@ -303,10 +304,15 @@ class ClauseReader {
         // Rows of logs never change, and only this session has its temporary tables.
         const auto* const keyed = dynamic_cast<const KeyedTable*>(entry.get());
         if (keyed == nullptr) return;
-        if (keyed->topic()->find_field("_offset") != nullptr)
-            refuse(clause.strength + " is not possible for a table that declares a column _offset");
+        const bool has_partitions = keyed->topic()->partition_count > 1;
+        if (keyed->topic()->find_field("_offset") != nullptr ||
+            (has_partitions && keyed->topic()->find_field("_partition") != nullptr))
+            refuse(clause.strength +
+                   " is not possible for a table that declares a column _offset or _partition");
+        auto offset = duckdb::make_uniq<duckdb::ColumnRefExpression>("_offset", name);
         duckdb::vector<ExpressionPtr> arguments;
-        arguments.push_back(duckdb::make_uniq<duckdb::ColumnRefExpression>("_offset", name));
+        arguments.push_back(has_partitions ? with_partition(*offset, kOffsetBits)
+                                           : ExpressionPtr(std::move(offset)));
         for (const std::string& text : {keyed->topic()->name, clause.strength})
             arguments.push_back(duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value(text)));
         add_sort_key(select, duckdb::make_uniq<duckdb::FunctionExpression>(kLockFunction,
@@ -347,18 +353,20 @@ void lock_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb:
     const engine::TopicPtr topic = transaction.find(input.GetValue(1, 0).ToString());
     if (!topic || !topic->is_keyed()) return;
     value_or_raise(transaction.staged().check_write(topic));
-    const std::int64_t end = transaction.snapshot(topic).at(0).end;
+    const std::vector<engine::OffsetRange>& ranges = transaction.snapshot(topic);
     duckdb::UnifiedVectorFormat cells;
     input.data[0].ToUnifiedFormat(input.size(), cells);
-    std::vector<std::int64_t> offsets;
+    std::vector<std::int64_t> places;
     for (duckdb::idx_t row = 0; row < input.size(); ++row) {
         const duckdb::idx_t cell = cells.sel->get_index(row);
         if (!cells.validity.RowIsValid(cell)) continue;  // An outer join has found no row.
         // Rows that the transaction has inserted have no record yet.
-        const auto offset = duckdb::UnifiedVectorFormat::GetData<std::int64_t>(cells)[cell];
-        if (0 <= offset && offset < end) offsets.push_back(offset);
+        const auto place = duckdb::UnifiedVectorFormat::GetData<std::int64_t>(cells)[cell];
+        const auto partition = static_cast<std::size_t>(place >> kOffsetBits);
+        const std::int64_t offset = place & ((std::int64_t{1} << kOffsetBits) - 1);
+        if (partition < ranges.size() && offset < ranges[partition].end) places.push_back(place);
     }
-    transaction.checks().lock_rows(topic, offsets, transaction.staged().step());
+    transaction.checks().lock_rows(topic, places, transaction.staged().step());
 }
 
 duckdb::unique_ptr<duckdb::FunctionData> refuse_clause(

@@ -36,101 +36,122 @@ bool is_among(std::span<const std::string_view> values, std::string_view bytes) 
 
 }  // namespace
 
-RowLookup::RowLookup(duckdb::ClientContext& context, const KeyedTable& table, const ViewState& view,
-                     std::int64_t end, std::vector<idx_t> columns)
+RowLookup::RowLookup(duckdb::ClientContext& context, const KeyedTable& table,
+                     std::span<const ViewAt> views, std::vector<idx_t> columns)
     : context_(context),
-      view_(view),
-      end_(end),
-      columns_(std::move(columns)),
-      parts_(ViewPart::all(context, view, end)) {
-    DLOG_ASSERT(view.indexes != nullptr);
-    if (const auto key = table.key_columns(); !key.empty()) key_column_ = key.front();
-}
-
-std::vector<RowLookup::Candidates> RowLookup::no_candidates() {
-    std::vector<Candidates> all;
-    all.reserve(parts_.size());
-    for (ViewPart& part : parts_) all.push_back({part});
-    return all;
-}
-
-std::vector<std::string_view> RowLookup::find_in_tail(
-    std::vector<Candidates>& all, std::span<const std::string_view> keys) const {
-    const bool has_tail = view_.has_tail_before(end_);
-    std::vector<std::string_view> merged;
-    for (const std::string_view key : keys) {
-        const auto version = has_tail ? view_.tail->newest(key, end_) : std::nullopt;
-        if (!version) merged.push_back(key);
-        if (version && !version->is_gone()) all.back().places.push_back(version->place);
+      partition_count_(table.topic()->partition_count),
+      key_text_column_(table.sources().size() + static_cast<idx_t>(RowPart::kKey)),
+      columns_(std::move(columns)) {
+    for (const auto& [view, end] : views) {
+        DLOG_ASSERT(view->indexes != nullptr);
+        partitions_.push_back({*view, end, ViewPart::all(context, *view, end)});
     }
-    return merged;
+    if (const auto key = table.key_columns(); !key.empty()) key_column_ = key.front();
 }
 
 bool RowLookup::find_merged(Candidates& found, idx_t column, std::span<const std::uint64_t> hashes,
                             std::size_t most, Making making) {
     if (hashes.empty()) return true;
-    const auto index = view_.indexes->of(context_, found.part.table(), column, making);
+    const auto index = found.view.indexes->of(context_, found.part.table(), column, making);
     return find_places(index.get(), hashes, most, found.places);
 }
 
-bool RowLookup::find_keys(std::vector<std::string_view> keys, Making making, const Use& use) {
+bool RowLookup::find_by_keys(std::vector<std::string_view> keys, const FindMerged& find,
+                             const Use& use) {
     sort_without_repeats(keys);
-    const idx_t column = view_.place_of(RowPart::kKey);
-    std::vector<Candidates> all = no_candidates();
-    const std::vector<std::uint64_t> hashes = hashes_of(find_in_tail(all, keys));
-    for (Candidates& found : all)
-        if (!found.part.is_tail() && !find_merged(found, column, hashes, SIZE_MAX, making))
-            return false;
-    read(std::move(all), column, keys, use);
+    const bool is_routed = partitions_.size() > 1 && key_column_;
+    std::vector<std::vector<std::string_view>> by_home;
+    if (is_routed) {
+        by_home.resize(static_cast<std::size_t>(partition_count_));
+        for (const std::string_view key : keys)
+            by_home[static_cast<std::size_t>(home_of(key, partition_count_))].push_back(key);
+    }
+    std::vector<Candidates> all;
+    for (auto& [view, end, parts] : partitions_) {
+        std::vector<std::string_view> merged;
+        std::vector<std::int64_t> in_tail;
+        for (const std::string_view key :
+             is_routed ? by_home[static_cast<std::size_t>(view.partition)] : keys) {
+            const auto version =
+                view.has_tail_before(end) ? view.tail->newest(key, end) : std::nullopt;
+            if (!version) merged.push_back(key);
+            if (version && !version->is_gone()) in_tail.push_back(version->place);
+        }
+        for (ViewPart& part : parts) {
+            Candidates& found = all.emplace_back(view, part);
+            if (part.is_tail())
+                found.places.swap(in_tail);
+            else if (!merged.empty() && !find(found, merged))
+                return false;
+        }
+    }
+    read(std::move(all), key_text_column_, keys, use);
     return true;
 }
 
+bool RowLookup::find_keys(std::vector<std::string_view> keys, Making making, const Use& use) {
+    const auto find = [&](Candidates& found, std::span<const std::string_view> merged) {
+        return find_merged(found, key_text_column_, hashes_of(merged), SIZE_MAX, making);
+    };
+    return find_by_keys(std::move(keys), find, use);
+}
+
 void RowLookup::search_keys(std::vector<std::string_view> keys, const Use& use) {
-    if (find_keys(keys, Making::kAtOnce, use)) return;
-    sort_without_repeats(keys);
-    const idx_t column = view_.place_of(RowPart::kKey);
-    std::vector<Candidates> all = no_candidates();
-    const std::vector<std::string_view> merged = find_in_tail(all, keys);
-    for (Candidates& found : all) {
-        const auto add = [&](duckdb::DataChunk& rows) {
+    const auto search = [&](Candidates& found, std::span<const std::string_view> merged) {
+        if (find_merged(found, key_text_column_, hashes_of(merged), SIZE_MAX, Making::kAtOnce))
+            return true;
+        found.part.table().scan(key_text_column_, [&](duckdb::DataChunk& rows) {
             for (idx_t row = 0; row < rows.size(); ++row)
                 if (std::ranges::binary_search(merged, bytes_at(rows.data[0], row)))
                     found.places.push_back(FlatVector::GetData<std::int64_t>(rows.data[1])[row]);
-        };
-        if (!found.part.is_tail()) found.part.table().scan(column, add);
+        });
+        return true;
+    };
+    const bool is_done = find_by_keys(std::move(keys), search, use);
+    DLOG_ASSERT(is_done);
+}
+
+std::optional<std::vector<RowLookup::Candidates>> RowLookup::find_in_parts(std::size_t most,
+                                                                           const Find& find) {
+    std::vector<Candidates> all;
+    for (Partition& partition : partitions_) {
+        std::size_t count = 0;
+        for (ViewPart& part : partition.parts) {
+            if (!find(all.emplace_back(partition.view, part), most)) return std::nullopt;
+            count += all.back().places.size();
+        }
+        most -= std::min(most, count);
     }
-    read(std::move(all), column, keys, use);
+    return all;
 }
 
 bool RowLookup::find_values(idx_t column, std::vector<std::string_view> values, std::size_t most,
                             const Use& use) {
     sort_without_repeats(values);
     const std::vector<std::uint64_t> hashes = hashes_of(values);
-    std::vector<Candidates> all = no_candidates();
-    for (Candidates& found : all) {
-        const bool is_few = found.part.is_tail()
-                                ? view_.tail_rows->find(context_, view_.tail_count, column, hashes,
-                                                        most, found.places)
-                                : find_merged(found, column, hashes, most, Making::kAtOnce);
-        if (!is_few) return false;
-    }
-    read(std::move(all), column, values, use);
+    auto all = find_in_parts(most, [&](Candidates& found, std::size_t room) {
+        if (!found.part.is_tail()) return find_merged(found, column, hashes, room, Making::kAtOnce);
+        return found.view.tail_rows->find(context_, found.view.tail_count, column, hashes, room,
+                                          found.places);
+    });
+    if (!all) return false;
+    read(*std::move(all), column, values, use);
     return true;
 }
 
 bool RowLookup::find_computed(const ComputedValue& value, std::span<const std::string> values,
                               std::size_t most, const Use& use) {
     const std::vector<std::uint64_t> hashes = hashes_of(values);
-    const auto find = [&](Candidates& found) {
+    auto all = find_in_parts(most, [&](Candidates& found, std::size_t room) {
+        const ViewState& view = found.view;
         if (found.part.is_tail())
-            return view_.tail_rows->find(context_, view_.tail_count, value, hashes, most,
-                                         found.places);
-        const auto index = view_.indexes->of_computed(context_, found.part.table(), value);
-        return find_places(index.get(), hashes, most, found.places);
-    };
-    std::vector<Candidates> all = no_candidates();
-    if (!std::ranges::all_of(all, find)) return false;
-    read(std::move(all), std::nullopt, {}, use);
+            return view.tail_rows->find(context_, view.tail_count, value, hashes, room,
+                                        found.places);
+        const auto index = view.indexes->of_computed(context_, found.part.table(), value);
+        return find_places(index.get(), hashes, room, found.places);
+    });
+    if (!all) return false;
+    read(*std::move(all), std::nullopt, {}, use);
     return true;
 }
 
@@ -139,7 +160,7 @@ void RowLookup::read(std::vector<Candidates> all, std::optional<idx_t> column,
     std::vector<idx_t> columns = columns_;
     const std::size_t value = column ? add_column(columns, *column) : 0;
     // A key that is no UTF-8 is stored as a text that a row's key could be. Its columns are NULL.
-    const bool is_by_key = key_column_ && column == view_.place_of(RowPart::kKey);
+    const bool is_by_key = key_column_ && column == key_text_column_;
     const std::size_t own_key = is_by_key ? add_column(columns, *key_column_) : 0;
     const auto use_wanted = [&](duckdb::DataChunk& rows, std::span<const idx_t> seen) {
         for (const idx_t row : seen) {

@@ -7,12 +7,15 @@
 
 #include "base/ascii.h"
 #include "duck/keyed_scan.h"
+#include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
 
 namespace dlog::duck {
 namespace {
 
 constexpr const char* kName = "ctid";
+/// `dlog_row_place` takes 47 bits, of which the partition takes the highest.
+constexpr int kTidOffsetBits = 40;
 
 bool has_places(duckdb::ClientContext& context, const duckdb::TableRef& ref) {
     if (ref.type != duckdb::TableReferenceType::BASE_TABLE)
@@ -46,12 +49,21 @@ void write_row_places(duckdb::ClientContext& context, duckdb::SQLStatement& stat
         expression->ClearAlias();
         expression->Cast<duckdb::ColumnRefExpression>().column_names.back() = "_offset";
         duckdb::vector<StatementWalk::ExpressionPtr> offset;
-        offset.push_back(std::move(expression));
+        offset.push_back(
+            with_partition(expression->Cast<duckdb::ColumnRefExpression>(), kTidOffsetBits));
         expression =
             duckdb::make_uniq<duckdb::FunctionExpression>("dlog_row_place", std::move(offset));
         expression->SetAlias(alias);
     };
     columns.visit(statement);
+}
+
+duckdb::unique_ptr<duckdb::ParsedExpression> with_partition(
+    const duckdb::ColumnRefExpression& offset, int bits) {
+    duckdb::ColumnRefExpression partition(offset.column_names);
+    partition.column_names.back() = "_partition";
+    return expression_of("$1 | ($2::BIGINT * " + std::to_string(std::int64_t{1} << bits) + ")",
+                         {&offset, &partition});
 }
 
 bool is_row_place(const duckdb::ParsedExpression& expression) {

@@ -250,11 +250,33 @@ std::int64_t milliseconds_before(std::int64_t microseconds) {
     return whole * 1000 > microseconds ? whole - 1 : whole;
 }
 
+std::int64_t PointInTime::offset_in(const engine::Topic& topic, std::int32_t partition) const {
+    if (offsets.empty()) return value;
+    if (std::ssize(offsets) != topic.partition_count)
+        raise({.sqlstate = "22023",
+               .message = "VERSION needs an offset for each of the " +
+                          std::to_string(topic.partition_count) + " partitions of \"" + topic.name +
+                          '"'});
+    return offsets.at(static_cast<std::size_t>(partition));
+}
+
 PointInTime point_of(const duckdb::BoundAtClause& at) {
     const bool is_offset = duckdb::StringUtil::CIEquals(at.Unit(), "version");
     if (!is_offset && !duckdb::StringUtil::CIEquals(at.Unit(), "timestamp"))
         raise({.sqlstate = "42601", .message = "AT takes TIMESTAMP or VERSION, not " + at.Unit()});
     if (at.GetValue().IsNull()) raise({.sqlstate = "22004", .message = "AT takes no NULL"});
+    if (is_offset && at.GetValue().type().id() == duckdb::LogicalTypeId::LIST) {
+        PointInTime point{.is_offset = true};
+        const auto list =
+            at.GetValue().DefaultCastAs(duckdb::LogicalType::LIST(duckdb::LogicalType::BIGINT));
+        for (const duckdb::Value& offset : duckdb::ListValue::GetChildren(list)) {
+            if (offset.IsNull()) raise({.sqlstate = "22004", .message = "AT takes no NULL"});
+            point.offsets.push_back(offset.GetValue<std::int64_t>());
+        }
+        if (point.offsets.empty())
+            raise({.sqlstate = "22023", .message = "AT takes no empty list"});
+        return point;
+    }
     if (is_offset)
         return {true,
                 at.GetValue().DefaultCastAs(duckdb::LogicalType::BIGINT).GetValue<std::int64_t>()};
@@ -310,7 +332,9 @@ std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const Scan
         if (data.offsets.to < range.end) range.end = data.offsets.to + 1;
         if (i < firsts.size()) range.first = std::max(range.first, firsts[i]);
         if (i < ends.size()) range.end = std::min(range.end, ends[i]);
-        if (data.at && data.at->is_offset) range.end = std::min(range.end, data.at->value);
+        if (data.at && data.at->is_offset)
+            range.end =
+                std::min(range.end, data.at->offset_in(*topic, static_cast<std::int32_t>(i)));
         if (range.first < range.end)
             partitions.push_back(
                 {static_cast<std::int32_t>(i), ranges[i].part(range.first, range.end)});

@@ -27,6 +27,11 @@ struct Bounds {
 struct PointInTime {
     bool is_offset = false;  ///< else microseconds since 1970
     std::int64_t value = 0;
+    /// In place of `value`, if VERSION is a list: an offset for each partition.
+    std::vector<std::int64_t> offsets = {};
+
+    /// Needs `is_offset`. Throws 22023 if the list does not fit the topic.
+    [[nodiscard]] std::int64_t offset_in(const engine::Topic& topic, std::int32_t partition) const;
     bool operator==(const PointInTime&) const = default;
 };
 

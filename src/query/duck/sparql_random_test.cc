@@ -239,7 +239,8 @@ TEST_CASE("random patterns give what the algebra of SPARQL defines") {
     Patterns patterns(7);
     for (int store = 0; store < 6; ++store) {
         const std::string table = "random" + std::to_string(store);
-        REQUIRE(sql("CREATE FACTS " + table) == "");
+        REQUIRE(sql("CREATE FACTS " + table +
+                    " WITH (partitions = " + std::to_string(1 + store % 3) + ")") == "");
         std::set<sparql::Fact> facts;
         while (facts.size() < 7)
             facts.insert({patterns.term(), "<p" + std::to_string(patterns.pick(2)) + ">",

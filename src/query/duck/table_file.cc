@@ -1,5 +1,7 @@
 #include "duck/table_file.h"
 
+#include <algorithm>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -16,18 +18,26 @@
 namespace dlog::duck {
 namespace {
 
+std::int32_t newest_epoch(std::span<const engine::OffsetRange> ranges) {
+    return std::ranges::max(ranges, {}, &engine::OffsetRange::epoch).epoch;
+}
+
 /// Fixes the topic and the records that the session's transaction sees, and returns these.
-engine::OffsetRange pin_table(duckdb::ClientContext& context, const engine::Topic& topic) {
+std::vector<engine::OffsetRange> pin_table(duckdb::ClientContext& context,
+                                           const engine::Topic& topic) {
     KeyedTable* const table = find_keyed_table(context, "", topic.name);
     const engine::Topic* const now = table == nullptr ? nullptr : table->topic().get();
     if (now == nullptr || now->id != topic.id || now->fields != topic.fields ||
         now->columns != topic.columns)
         raise({.sqlstate = "40001", .message = "the table changed before its rows were written"});
-    const engine::OffsetRange range =
-        LogTransaction::of(context, table->ParentCatalog()).ranges(table->topic()).at(0);
-    if (range.epoch == engine::kNoEpoch || range.end == 0)
+    const auto& ranges = LogTransaction::of(context, table->ParentCatalog()).ranges(table->topic());
+    const auto lacks_epoch = [](const engine::OffsetRange& range) {
+        return range.first < range.end && range.epoch == engine::kNoEpoch;
+    };
+    if (std::ranges::any_of(ranges, lacks_epoch) || newest_epoch(ranges) == engine::kNoEpoch ||
+        engine::sum_of_ends(ranges) == 0)
         raise({.sqlstate = "55000", .message = "the table's leader tells no epoch"});
-    return range;
+    return ranges;
 }
 
 std::unique_ptr<RunningQuery> select_rows(DuckSession& session, const engine::Topic& topic,
@@ -73,10 +83,10 @@ TableFile write_table_file(DuckSession& session, ColumnStore& store, const engin
     DLOG_ASSERT(topic.is_keyed() && topic.secrecy.empty(), topic.name);
     duckdb::ClientContext& context = session.context();
     begin_transaction(session);
-    engine::OffsetRange range;
+    std::vector<engine::OffsetRange> ranges;
     std::vector<FileColumn> columns;
     context.RunFunctionInTransaction([&] {
-        range = pin_table(context, topic);
+        ranges = pin_table(context, topic);
         columns = table_columns(context, topic);
     });
     std::int64_t replaced_bytes = 0;
@@ -85,8 +95,8 @@ TableFile write_table_file(DuckSession& session, ColumnStore& store, const engin
     NewColumnFile file(store,
                        {.topic_id = topic.id,
                         .partition = kRowsPartition,
-                        .offsets = {0, range.end},
-                        .epoch = range.epoch,
+                        .offsets = {0, engine::sum_of_ends(ranges)},
+                        .epoch = newest_epoch(ranges),
                         .columns = hash_of_table(topic)},
                        replaced_bytes);
     const auto append = [&](std::string_view bytes) { value_or_raise(file.append(bytes)); };
@@ -100,7 +110,7 @@ TableFile write_table_file(DuckSession& session, ColumnStore& store, const engin
     }
     writer.finish();
     value_or_raise(file.finish());
-    return {.range = range, .row_count = writer.row_count()};
+    return {.ranges = std::move(ranges), .row_count = writer.row_count()};
 }
 
 }  // namespace dlog::duck

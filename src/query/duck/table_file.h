@@ -15,7 +15,8 @@
 namespace dlog::duck {
 
 /// The partition in the name of such a file. No topic has it, so no scan takes its rows for
-/// records. Its offsets begin with 0, so each file replaces the one before.
+/// records. Its offsets begin with 0 and end with the sum of the partitions' ends, so each file
+/// replaces the one before.
 inline constexpr std::int32_t kRowsPartition = INT32_MAX;
 
 /// Opens a session, which must not outlive the log.
@@ -31,8 +32,8 @@ void begin_transaction(DuckSession& session);
 [[nodiscard]] std::uint32_t hash_of_table(const engine::Topic& topic);
 
 struct TableFile {
-    /// The records that the rows were made of.
-    engine::OffsetRange range;
+    /// The records that the rows were made of, by partition.
+    std::vector<engine::OffsetRange> ranges;
     std::int64_t row_count = 0;
 };
 

@@ -61,12 +61,20 @@ std::string column_definitions(const RowShape& shape) {
     // No two keys are equal. Finding that out would cost an eighth of a merge.
     const std::string packing = has_key ? "" : " USING COMPRESSION uncompressed";
     return definitions + "key VARCHAR USING COMPRESSION uncompressed, rest JSON" + packing +
-           ", error VARCHAR, moment TIMESTAMPTZ" + packing + ", pos BIGINT" + packing;
+           ", error VARCHAR, moment TIMESTAMPTZ" + packing + ", pos BIGINT" + packing +
+           ", part INTEGER";
+}
+
+std::int64_t first_at(engine::Log& log, const engine::TopicPtr& topic, std::int32_t partition,
+                      std::int64_t timestamp_ms) {
+    return value_or_raise(log.first_at(topic, timestamp_ms))
+        .at(static_cast<std::size_t>(partition));
 }
 
 /// The first offset that AT may still ask for, and somewhat before it.
-std::int64_t history_start(engine::Log& log, const engine::TopicPtr& topic) {
-    return value_or_raise(log.first_at(topic, now_ms() - topic->history_ms - kSpareMs)).at(0);
+std::int64_t history_start(engine::Log& log, const engine::TopicPtr& topic,
+                           std::int32_t partition) {
+    return first_at(log, topic, partition, now_ms() - topic->history_ms - kSpareMs);
 }
 
 bool ranks_by_header(const TableView::Reader& reader) {
@@ -84,7 +92,7 @@ void wait_for(std::unique_lock<std::timed_mutex>& lock, const TableView::Reader&
 
 bool still_has(const TableView::Reader& reader, const ViewState& view) {
     return value_or_raise(
-        reader.log.still_has(reader.topic, 0, {.end = view.end, .epoch = view.epoch}));
+        reader.log.still_has(reader.topic, view.partition, {.end = view.end, .epoch = view.epoch}));
 }
 
 }  // namespace
@@ -97,8 +105,9 @@ TableView::TableView(duckdb::DatabaseInstance& database, const KeyedTable& table
       database_name_(kViewPrefix + topic_id_ + "-" + options_.version + options_.number),
       has_file_(!options_.file.empty()),
       state_{.database = database_name_,
+             .partition = options_.partition,
              .column_count = table.sources().size(),
-             .shape = std::make_shared<RowShape>(table)} {
+             .shape = std::make_shared<RowShape>(table, options_.partition)} {
     const CompactionStrategy& strategy = table.topic()->strategy;
     if (strategy.is_ranked()) ranks_ = std::make_shared<ViewRanks>(strategy);
 }
@@ -110,6 +119,10 @@ TableView::~TableView() {
 
 bool TableView::read(const Reader& reader, const engine::OffsetRange& range, const Look& look) {
     return advance(reader, range, range.end, followed_end_ < 0 ? 1 : kStatementPatience, look);
+}
+
+bool TableView::is_far_behind(const engine::OffsetRange& range) const {
+    return range.end - std::max(range.first, looked_end_.load()) > options_.tail_most;
 }
 
 bool TableView::follow(const Reader& reader, const engine::OffsetRange& range) {
@@ -146,6 +159,7 @@ bool TableView::advance(const Reader& reader, const engine::OffsetRange& range, 
         if (state_.end >= until && !(wants_merge && (merging || merging.try_lock()))) {
             if (state_.end == range.end) read_at_ = began_at;
             is_ready_ = true;
+            looked_end_ = state_.end;
             look(state_);
             return true;
         }
@@ -183,7 +197,7 @@ bool TableView::may_miss_deletions(const Reader& reader, const engine::OffsetRan
         std::min(topic.history_ms, now) + std::min(*topic.deletions_ms, now);
     if (kept_ms >= now) return false;
     const std::int64_t young =
-        value_or_raise(reader.log.first_at(reader.topic, now - kept_ms)).at(0);
+        first_at(reader.log, reader.topic, options_.partition, now - kept_ms);
     return std::min(young, range.end) > state_.end;
 }
 
@@ -272,6 +286,7 @@ void TableView::extend_tail(const Reader& reader, const engine::OffsetRange& ran
     state_.epoch = range.epoch;
     const std::int64_t first = std::clamp(range.first, state_.end, until);
     const auto cursor = reader.log.read({.topic = reader.topic,
+                                         .partition = options_.partition,
                                          .range = {.first = first, .end = until},
                                          .needs_headers = ranks_by_header(reader)});
     while (const engine::RecordsPtr records = value_or_raise(cursor->next())) {
@@ -288,6 +303,7 @@ bool TableView::extend_unlocked(const Reader& reader, const engine::OffsetRange&
                                 engine::ReadMark mark) {
     const std::int64_t first = std::clamp(range.first, mark.end, range.end);
     const auto cursor = reader.log.read({.topic = reader.topic,
+                                         .partition = options_.partition,
                                          .range = {.first = first, .end = range.end},
                                          .needs_headers = ranks_by_header(reader)});
     for (;;) {
@@ -411,8 +427,8 @@ void TableView::merge(const Reader& reader) {
 }
 
 void TableView::merge_up_to(const Reader& reader, const ViewState& view) {
-    const std::int64_t first =
-        std::max(view.first, std::min(history_start(reader.log, reader.topic), view.end));
+    const std::int64_t first = std::max(
+        view.first, std::min(history_start(reader.log, reader.topic, view.partition), view.end));
     duckdb::Connection connection(database_);
     run(connection, "BEGIN");
     // First of all, since it tells DuckDB that the transaction writes to this file.

@@ -42,7 +42,8 @@ struct WrittenRun {
 
 /// Where a view keeps its rows, and how.
 struct ViewOptions {
-    /// The version of the table's columns and of its file's format.
+    std::int32_t partition = 0;
+    /// Stands for the table's columns, the partition and the file's format.
     std::string version;
     /// Between the views that this process makes of the table.
     std::string number;
@@ -55,9 +56,9 @@ struct ViewOptions {
     bool takes_copies = true;
 };
 
-/// One keyed table: a file with `base`, the state at the last merge, and `hist`, the versions that
-/// ended; and `tail`, the records since then, in memory, so that reading a new record never waits
-/// for the disk. Statements go on during a merge. Any thread may call it.
+/// One partition of a keyed table: a file with `base`, the state at the last merge, and `hist`, the
+/// versions that ended; and `tail`, the records since then, in memory, so that reading a new record
+/// never waits for the disk. Statements go on during a merge. Any thread may call it.
 class TableView {
   public:
     /// A statement, or the thread that keeps views up to date.
@@ -87,6 +88,8 @@ class TableView {
 
     /// A statement has read it to its end, and it is not broken.
     bool is_ready() const { return is_ready_ && !is_broken_; }
+    /// Whether reading up to the range's end is worth a thread of its own.
+    bool is_far_behind(const engine::OffsetRange& range) const;
     /// The file has the records before this offset; 0 if it has none.
     std::int64_t saved() const { return saved_; }
     /// A copy of the file as it is now, or somewhat later. Throws.
@@ -178,6 +181,8 @@ class TableView {
     std::map<std::int64_t, WrittenRun> written_;  ///< by their first offsets
 
     std::atomic<std::int64_t> saved_ = 0;
+    /// The state's end when somebody last looked at it.
+    std::atomic<std::int64_t> looked_end_ = 0;
     /// The log's end at the last `follow`; negative before the first.
     std::atomic<std::int64_t> followed_end_ = -1;
     std::atomic<bool> is_ready_ = false;

@@ -1,4 +1,4 @@
-/// The views of all keyed tables that statements have asked for.
+/// The views of all keyed tables that statements have asked for: one for each partition.
 #pragma once
 
 #include <atomic>
@@ -27,14 +27,16 @@ class TableViews {
   public:
     explicit TableViews(const engine::Options& options);
 
-    std::shared_ptr<TableView> of(duckdb::ClientContext& context, const KeyedTable& table);
+    std::shared_ptr<TableView> of(duckdb::ClientContext& context, const KeyedTable& table,
+                                  std::int32_t partition);
     /// A view in memory that nobody else gets. The caller discards it.
     std::shared_ptr<TableView> make_unshared(duckdb::ClientContext& context,
-                                             const KeyedTable& table);
+                                             const KeyedTable& table, std::int32_t partition);
     void forget(const engine::Topic& topic);
-    /// Null if nobody has asked for the table since the process began, or it has other columns.
+    /// Null if nobody has asked for the partition since the process began, or it has other columns.
+    /// `version` is as in `ViewOptions`.
     std::shared_ptr<TableView> find(std::string_view topic_id, std::string_view version);
-    std::shared_ptr<TableView> find(const engine::Topic& topic);
+    std::shared_ptr<TableView> find(const engine::Topic& topic, std::int32_t partition);
 
     /// As `Engine::open_tables`.
     [[nodiscard]] std::vector<engine::TopicPtr> open_tables();
@@ -44,14 +46,21 @@ class TableViews {
     [[nodiscard]] std::size_t tail_bytes() const { return tails_->bytes; }
 
   private:
+    using Views = std::vector<std::shared_ptr<TableView>>;
     struct Entry {
         /// The version of the columns: a view serves no others.
         std::string version;
-        std::shared_ptr<TableView> view;
+        /// By partition. Null until a statement reads it.
+        Views views;
         /// As the last statement knew it. Null while the log refuses to have it read for no
         /// statement.
         engine::TopicPtr topic;
     };
+
+    /// Needs the mutex. The options name no file.
+    [[nodiscard]] ViewOptions options_for(const engine::Topic& topic, std::int32_t partition);
+    /// Returns the views that a statement has read to their end, by partition.
+    [[nodiscard]] Views find_ready(const engine::Topic& topic);
 
     const std::string folder_;
     const std::int64_t tail_most_;

@@ -20,10 +20,13 @@ using duckdb::idx_t;
 
 /// In the bytes of a plan, behind the fields that name the table.
 constexpr duckdb::field_id_t kEndField = 110;
+constexpr duckdb::field_id_t kPartitionField = 111;
 
 struct TailData : duckdb::TableFunctionData {
-    TailData(ClientContext& context, KeyedTable& of, std::int64_t before) : table(of), end(before) {
-        const auto* const seen = LogTransaction::of(context, of.ParentCatalog()).seen(*of.topic());
+    TailData(ClientContext& context, KeyedTable& of, std::int32_t partition, std::int64_t before)
+        : table(of), end(before) {
+        const auto* const seen =
+            LogTransaction::of(context, of.ParentCatalog()).seen(*of.topic(), partition);
         DLOG_ASSERT(seen != nullptr);
         view = *seen;
     }
@@ -52,7 +55,8 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_tail(ClientContext& context,
     KeyedTable& table = bound_table(context, kTailFunction);
     types = KeyedRows::types(table);
     names = KeyedRows::names(table);
-    return duckdb::make_uniq<TailData>(context, table, input.inputs.at(0).GetValue<std::int64_t>());
+    return duckdb::make_uniq<TailData>(context, table, input.inputs.at(0).GetValue<std::int32_t>(),
+                                       input.inputs.at(1).GetValue<std::int64_t>());
 }
 
 duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_tail(
@@ -87,8 +91,9 @@ void scan_tail(ClientContext& context, duckdb::TableFunctionInput& input, duckdb
 }  // namespace
 
 void add_tail_function(duckdb::DatabaseInstance& database) {
-    duckdb::TableFunction function(kTailFunction, {duckdb::LogicalType::BIGINT}, scan_tail,
-                                   bind_tail, start_tail);
+    duckdb::TableFunction function(kTailFunction,
+                                   {duckdb::LogicalType::INTEGER, duckdb::LogicalType::BIGINT},
+                                   scan_tail, bind_tail, start_tail);
     function.projection_pushdown = true;
     function.cardinality = [](ClientContext&, const duckdb::FunctionData* data) {
         const auto count = static_cast<idx_t>(data->Cast<TailData>().view.tail_count);
@@ -99,12 +104,14 @@ void add_tail_function(duckdb::DatabaseInstance& database) {
                             const duckdb::TableFunction&) {
         write_table(to, data->Cast<TailData>().table);
         to.WriteProperty(kEndField, "end", data->Cast<TailData>().end);
+        to.WriteProperty(kPartitionField, "partition", data->Cast<TailData>().view.partition);
     };
     function.deserialize = [](duckdb::Deserializer& from,
                               duckdb::TableFunction&) -> duckdb::unique_ptr<duckdb::FunctionData> {
         auto& table = read_table(from).Cast<KeyedTable>();
         const auto end = from.ReadProperty<std::int64_t>(kEndField, "end");
-        return duckdb::make_uniq<TailData>(from.Get<ClientContext&>(), table, end);
+        const auto partition = from.ReadProperty<std::int32_t>(kPartitionField, "partition");
+        return duckdb::make_uniq<TailData>(from.Get<ClientContext&>(), table, partition, end);
     };
     add_table_function(database, std::move(function));
 }

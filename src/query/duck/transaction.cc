@@ -42,10 +42,13 @@ engine::Log& log_of(duckdb::ClientContext& context) {
 }
 
 struct LogTransaction::State {
+    /// A topic's id and the number of a partition.
+    using Partition = std::pair<std::string, std::int32_t>;
+
     explicit State(const std::shared_ptr<engine::Log>& from) : shared_log(*from), log(from) {}
 
     void discard_views() {
-        for (const auto& [topic, view] : std::exchange(own_views, {})) view->discard();
+        for (const auto& [partition, own] : std::exchange(own_views, {})) own.second->discard();
     }
 
     engine::Log& shared_log;
@@ -61,9 +64,11 @@ struct LogTransaction::State {
     /// By the topic's id and its SELECT.
     std::map<std::pair<std::string, std::string>, std::unique_ptr<duckdb::CatalogEntry>> views;
     // Used while statements are bound and where their writes end: by one thread at a time.
-    std::vector<std::pair<TopicPtr, std::shared_ptr<TableView>>> own_views;
-    /// Both by the topic's id. A table that is altered has a view for each set of columns.
-    std::multimap<std::string, std::pair<TopicPtr, ViewState>> seen;
+    // A table that is altered has a view for each set of columns.
+    std::multimap<Partition, std::pair<TopicPtr, std::shared_ptr<TableView>>> own_views;
+    std::multimap<Partition, std::pair<TopicPtr, ViewState>> seen;
+    std::map<Partition, engine::OffsetRange> lone_ranges;
+    /// By the topic's id.
     std::map<std::string, std::pair<TopicPtr, Changes>> changes;
     std::mutex changes_mutex;
     bool has_committed = false;
@@ -159,6 +164,20 @@ const std::vector<engine::OffsetRange>& LogTransaction::ranges(const TopicPtr& t
     return found;
 }
 
+void LogTransaction::ask_alone(const TopicPtr& topic, std::int32_t partition) {
+    State::Partition place(topic->id, partition);
+    if (staged().has_snapshot(*topic) || is_staged(*topic) || state_->lone_ranges.contains(place))
+        return;
+    const auto range = value_or_raise(state_->shared_log.range_of(topic, partition));
+    state_->lone_ranges.emplace(std::move(place), range);
+}
+
+engine::OffsetRange LogTransaction::range_of(const TopicPtr& topic, std::int32_t partition) {
+    const auto lone = state_->lone_ranges.find({topic->id, partition});
+    if (lone != state_->lone_ranges.end()) return lone->second;
+    return snapshot(topic).at(static_cast<std::size_t>(partition));
+}
+
 std::vector<std::int64_t> LogTransaction::first_at(const TopicPtr& topic,
                                                    std::int64_t timestamp_ms) {
     const std::lock_guard lock(state_->mutex);
@@ -182,25 +201,31 @@ duckdb::CatalogEntry* LogTransaction::view(
 }
 
 std::shared_ptr<TableView> LogTransaction::rows_of(duckdb::ClientContext& client,
-                                                   const KeyedTable& table) {
+                                                   const KeyedTable& table,
+                                                   std::int32_t partition) {
     const TopicPtr& topic = table.topic();
     TableViews& views = *SessionState::of(client)->views;
     const TopicPtr committed = staged().committed(topic);
-    if (committed && have_same_rows(*committed, *topic)) return views.of(client, table);
-    for (const auto& [known, view] : state_->own_views)
+    if (committed && have_same_rows(*committed, *topic)) return views.of(client, table, partition);
+    const State::Partition place(topic->id, partition);
+    for (auto [at, end] = state_->own_views.equal_range(place); at != end; ++at) {
+        const auto& [known, view] = at->second;
         if (have_same_rows(*known, *topic) && !view->is_broken()) return view;
-    return state_->own_views.emplace_back(topic, views.make_unshared(client, table)).second;
+    }
+    auto view = views.make_unshared(client, table, partition);
+    state_->own_views.emplace(place, std::pair(topic, view));
+    return view;
 }
 
-const ViewState* LogTransaction::seen(const engine::Topic& topic) const {
-    for (auto [at, end] = state_->seen.equal_range(topic.id); at != end; ++at)
+const ViewState* LogTransaction::seen(const engine::Topic& topic, std::int32_t partition) const {
+    for (auto [at, end] = state_->seen.equal_range({topic.id, partition}); at != end; ++at)
         if (have_same_rows(*at->second.first, topic)) return &at->second.second;
     return nullptr;
 }
 
 void LogTransaction::remember(const TopicPtr& topic, const ViewState& state) {
-    DLOG_ASSERT(seen(*topic) == nullptr, topic->name);
-    state_->seen.emplace(topic->id, std::pair(topic, state));
+    DLOG_ASSERT(seen(*topic, state.partition) == nullptr, topic->name);
+    state_->seen.emplace(State::Partition(topic->id, state.partition), std::pair(topic, state));
 }
 
 Changes& LogTransaction::changes(const TopicPtr& topic) {
@@ -289,9 +314,9 @@ void LogTransaction::update_views(TableViews& views) {
     for (const TopicPtr& topic : state_->log.dropped()) views.forget(*topic);
     for (const engine::Appended& place : state_->log.appended()) {
         const auto changed = state_->changes.find(place.topic_id);
-        if (changed == state_->changes.end() || place.partition != 0) continue;
+        if (changed == state_->changes.end()) continue;
         auto& [topic, changes] = changed->second;
-        if (const auto view = views.find(*topic))
+        if (const auto view = views.find(*topic, place.partition))
             view->add_written({.place = place, .records = changes.take_written()});
     }
 }

@@ -108,6 +108,11 @@ class LogTransaction : public duckdb::Transaction {
     const std::vector<engine::OffsetRange>& ranges(const engine::TopicPtr& topic);
     /// Like `ranges`, for a caller that tells `checks` itself which rows it reads.
     const std::vector<engine::OffsetRange>& snapshot(const engine::TopicPtr& topic);
+    /// For a statement that is a transaction by itself and wants one key: if it has no `snapshot`
+    /// yet, only this partition is asked for its range.
+    void ask_alone(const engine::TopicPtr& topic, std::int32_t partition);
+    /// The partition's range in `snapshot`, or that which `ask_alone` has got.
+    engine::OffsetRange range_of(const engine::TopicPtr& topic, std::int32_t partition);
     /// As `Log::first_at`, which is asked once for each time.
     std::vector<std::int64_t> first_at(const engine::TopicPtr& topic, std::int64_t timestamp_ms);
 
@@ -118,12 +123,13 @@ class LogTransaction : public duckdb::Transaction {
     duckdb::CatalogEntry* view(const engine::Topic& topic,
                                const std::function<std::unique_ptr<duckdb::CatalogEntry>()>& make);
 
-    /// The rows of a keyed table. If only this transaction has the table with these columns, the
-    /// view is its own, and has no file.
-    std::shared_ptr<TableView> rows_of(duckdb::ClientContext& context, const KeyedTable& table);
-    /// As the transaction sees the table from its first look on: DuckDB's transaction on the
+    /// The rows in one partition of a keyed table. If only this transaction has the table with
+    /// these columns, the view is its own, and has no file.
+    std::shared_ptr<TableView> rows_of(duckdb::ClientContext& context, const KeyedTable& table,
+                                       std::int32_t partition);
+    /// As the transaction sees the partition from its first look on: DuckDB's transaction on the
     /// view's database began then. Null before.
-    const ViewState* seen(const engine::Topic& topic) const;
+    const ViewState* seen(const engine::Topic& topic, std::int32_t partition) const;
     void remember(const engine::TopicPtr& topic, const ViewState& state);
     /// The transaction's own changes of a keyed table.
     Changes& changes(const engine::TopicPtr& topic);

@@ -1,9 +1,10 @@
-/// A keyed table's view as one transaction sees it, and the SQL of its rows.
+/// The view of one partition of a keyed table as one transaction sees it, and the SQL of its rows.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "engine/read_mark.h"
@@ -20,6 +21,7 @@ class ViewIndexes;
 /// tables as they were then.
 struct ViewState {
     std::string database;
+    std::int32_t partition = 0;
     std::size_t column_count = 0;
     std::shared_ptr<const RowShape> shape = nullptr;
     /// The offsets before it have been read.
@@ -51,11 +53,20 @@ struct ViewState {
     [[nodiscard]] std::string path_of(const char* table) const;
 };
 
+/// The rows that a statement sees in one partition: those that the records before `end` make.
+struct ViewAt {
+    /// It lives as long as the transaction, and still has the history of `end`.
+    const ViewState* view = nullptr;
+    std::int64_t end = 0;
+};
+
+/// Returns the number of rows that the views hold, or somewhat more.
+[[nodiscard]] std::int64_t size_of(std::span<const ViewAt> views);
+
 /// The names of the columns of `rows_before`: those of the table are c0, c1 and so on.
 std::string column_list(std::size_t own_count);
-/// SQL for the rows that the records before `end` make: the columns of `KeyedRows` without `gone`.
-std::string rows_before(const ViewState& view, std::int64_t end);
-/// Like `rows_before`, for a statement that wants one key's row and filters the other records out.
-std::string row_before(const ViewState& view, std::int64_t end);
+/// SQL for the rows of all these views: the columns of `KeyedRows` without `gone`. With
+/// `is_one_key`, the statement wants one key's row and filters the other records out.
+std::string rows_before(std::span<const ViewAt> views, bool is_one_key);
 
 }  // namespace dlog::duck

@@ -124,7 +124,7 @@ RowCollector::RowCollector(ClientContext& context, LogTable& table)
                 .names = {names.begin(), names.end()}};
 }
 
-void RowCollector::add_before(const std::vector<std::string>& keys) {
+void RowCollector::add_before(const std::vector<std::optional<std::string>>& keys) {
     if (!is_wanted() || std::ranges::none_of(*written_.constraints, has_key)) return;
     DLOG_ASSERT(keys.size() <= STANDARD_VECTOR_SIZE, keys.size());
     auto& table = table_.Cast<KeyedTable>();
@@ -144,10 +144,12 @@ void RowCollector::add_before(const std::vector<std::string>& keys) {
     std::vector<std::string_view> wanted;
     std::optional<KeyedRows> own;
     for (idx_t place = 0; place < keys.size(); ++place) {
-        const RowChange* const change = changes.find(keys[place]);
+        if (!keys[place]) continue;
+        const std::string& key = *keys[place];
+        const RowChange* const change = changes.find(key);
         if (change == nullptr) {
-            if (!places.contains(keys[place])) wanted.push_back(keys[place]);
-            places.emplace(keys[place], place);
+            if (!places.contains(key)) wanted.push_back(key);
+            places.emplace(key, place);
         } else if (change->value) {
             if (!own) own.emplace(context_, table, 1);
             own->clear();

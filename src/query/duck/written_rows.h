@@ -40,8 +40,9 @@ class RowCollector {
 
     /// False if the table has no constraints: then it takes no rows.
     [[nodiscard]] bool is_wanted() const { return written_.constraints != nullptr; }
-    /// Looks up the rows that are about to change, by the keys of their records.
-    void add_before(const std::vector<std::string>& keys);
+    /// Looks up the rows that are about to change, by the keys of their records. A row
+    /// without one counts as all NULL.
+    void add_before(const std::vector<std::optional<std::string>>& keys);
     void add_after(duckdb::DataChunk& rows);
     void finish();
 

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/key_partition.h"
 #include "engine/topic_name.h"
 
 namespace dlog::engine {
@@ -182,11 +183,10 @@ std::vector<TestingLog::StoredPtr> TestingLog::append_locked(std::vector<NewReco
         const auto found = topics_.find(record.topic->name);
         if (found == topics_.end()) continue;
         auto& partitions = found->second.partitions;
-        if (!record.partition) {
-            const auto hash = record.key ? std::hash<std::string>{}(*record.key)
-                                         : static_cast<std::size_t>(next_partition_++);
-            record.partition = static_cast<std::int32_t>(hash % partitions.size());
-        }
+        const auto count = static_cast<std::int32_t>(partitions.size());
+        if (!record.partition)
+            record.partition = record.key ? partition_for_key(as_bytes(*record.key), count)
+                                          : static_cast<std::int32_t>(next_partition_++ % count);
         Partition& partition = partitions[static_cast<std::size_t>(*record.partition)];
         if (!record.timestamp_ms) record.timestamp_ms = kStartMs + partition.end * 1000;
 
@@ -207,22 +207,24 @@ std::vector<TestingLog::StoredPtr> TestingLog::append_locked(std::vector<NewReco
 }
 
 Result<void> TestingLog::check_locked(const std::vector<NewRecord>& records) {
-    std::map<std::string, std::map<std::string, std::int64_t>> newest;  // by topic and key
+    // By topic, partition and key.
+    std::map<std::pair<std::string, std::int32_t>, std::map<std::string, std::int64_t>> newest;
     for (const NewRecord& record : records) {
-        if (!record.expected || newest.contains(record.topic->name)) continue;
-        auto& keys = newest[record.topic->name];
-        const auto found = topics_.find(record.topic->name);
-        if (found == topics_.end()) continue;
-        for (const Partition& partition : found->second.partitions)
-            for (const auto& stored : partition.records)
+        const auto topic = topics_.find(record.topic->name);
+        if (!record.expected || topic == topics_.end()) continue;
+        const auto& partitions = topic->second.partitions;
+        const std::string key = record.key.value_or("");
+        const std::int32_t number = record.partition.value_or(
+            partition_for_key(as_bytes(key), static_cast<std::int32_t>(partitions.size())));
+        const auto [known, is_new] = newest.try_emplace({topic->first, number});
+        auto& keys = known->second;
+        if (is_new) {
+            for (const auto& stored : partitions.at(static_cast<std::size_t>(number)).records)
                 if (stored->source.key)
                     keys[*stored->source.key] =
                         stored->source.value ? stored->view.offset : kNoRecord;
-    }
-    for (const NewRecord& record : records) {
-        if (!record.expected) continue;
-        const auto& keys = newest[record.topic->name];
-        const auto found = keys.find(record.key.value_or(""));
+        }
+        const auto found = keys.find(key);
         if ((found == keys.end() ? kNoRecord : found->second) != *record.expected)
             return std::unexpected(
                 Error{.sqlstate = "40001", .message = "the newest record of the key is another"});
