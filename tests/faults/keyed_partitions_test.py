@@ -1,6 +1,7 @@
-"""Tables, graphs, facts and documents with several partitions, on real nodes."""
+"""Tables, graphs, facts and documents with several partitions, on real nodes. DLOG_KILLS for a long run."""
 
 import json
+import os
 import random
 import threading
 import time
@@ -12,6 +13,7 @@ from node import Node, NodeCluster, wait_until
 from sql_clients import connect
 
 KEYS = 60
+KILLS = int(os.environ.get("DLOG_KILLS", "3"))
 
 
 def random_change(chance: random.Random, table: str, rows: dict[int, int]) -> tuple[str, dict[int, int]]:
@@ -84,14 +86,11 @@ class Changer(threading.Thread):
                 return
 
 
-@pytest.mark.parametrize(
-    ("counts", "kills"), [((2, 16), 3), pytest.param((1, 3, 4, 7, 16), 25, marks=pytest.mark.nightly)]
-)
-def test_random_changes_equal_a_model_while_nodes_die(tmp_path, counts, kills):
-    chance = random.Random(kills)
+def test_random_changes_equal_a_model_while_nodes_die(tmp_path):
+    chance = random.Random(KILLS)
     ends = threading.Event()
     with NodeCluster(tmp_path) as cluster:
-        changers = [Changer(cluster, count, ends) for count in counts]
+        changers = [Changer(cluster, count, ends) for count in (1, 2, 5, 16)]
 
         def await_commits() -> None:
             goals = {changer: changer.committed + 8 for changer in changers}
@@ -100,7 +99,7 @@ def test_random_changes_equal_a_model_while_nodes_die(tmp_path, counts, kills):
         for changer in changers:
             changer.start()
         try:
-            for _ in range(kills):
+            for _ in range(KILLS):
                 await_commits()
                 node = cluster.nodes[chance.choice(list(cluster.nodes))]
                 node.kill()
@@ -147,23 +146,26 @@ def answers(sql: psycopg.Connection, name: str, count: int) -> list:
         "MATCH (a:N), (b:N) WHERE b.i = (a.i * 7 + 1) % 600 CREATE (a)-[:TO]->(b)",
         "UNWIND range(595, 604) AS i MERGE (n:N {i: i}) SET n.seen = true",
         "MATCH (n:N) WHERE n.i % 50 = 3 DETACH DELETE n",
+        "UNWIND range(1, 20000) AS i CREATE (:Other)",  # Only a large graph is read by its indexes.
     ):
         psycopg.ClientCursor(sql).execute(f"CALL {graph}", (change,))
     triples = " ".join(f"<n{i}> <to> <n{(i * 7 + 1) % 90}> ." for i in range(90))
     for change in (f"INSERT DATA {{ {triples} }}", "DELETE WHERE { ?s <to> <n8> }"):
         psycopg.ClientCursor(sql).execute(f"CALL {facts}", (change,))
     sql.execute(f"INSERT INTO d_{name} SELECT range, json_object('n', range % 7) FROM range(50)")
+    reach = "MATCH (a:N {i: 5})-[:TO*1..4]->(b) RETURN b.i AS i"
     questions = [
-        (graph, "MATCH (n:N) RETURN count(n) AS c, count(n.seen) AS seen"),
-        (graph, "MATCH (a:N {i: 5})-[:TO*1..4]->(b) RETURN b.i AS i"),
-        (graph, "MATCH (a)-[:TO]->(b:N {i: 36}) RETURN a.i AS i"),
-        (graph, "MATCH p = shortestPath((a:N {i: 1})-[*]->(b:N {i: 400})) RETURN length(p) AS l"),
-        (facts, "SELECT ?o { <n2> <to>+ ?o }"),
-        (facts, "SELECT ?s { ?s <to> <n15> }"),
-        (f"d_{name} WHERE doc->>'n' = %s", "3"),
+        (f"FROM {graph}", "MATCH (n:N) RETURN count(n) AS c, count(n.seen) AS seen"),
+        (f"FROM {graph}", reach),
+        (f"CALL {graph}", reach),
+        (f"CALL {graph}", "MATCH (a)-[:TO]->(b:N {i: 36}) RETURN a.i AS i"),
+        (f"CALL {graph}", "MATCH p = shortestPath((a:N {i: 1})-[*]->(b:N {i: 400})) RETURN length(p) AS l"),
+        (f"FROM {facts}", "SELECT ?o { <n2> <to>+ ?o }"),
+        (f"FROM {facts}", "SELECT ?s { ?s <to> <n15> }"),
+        (f"FROM d_{name} WHERE doc->>'n' = %s", "3"),
     ]
     cursor = psycopg.ClientCursor(sql)
-    return [sorted(map(str, cursor.execute(f"SELECT * FROM {source}", (text,)))) for source, text in questions]
+    return [sorted(map(str, cursor.execute(question, (text,)))) for question, text in questions]
 
 
 def test_graphs_facts_and_documents_answer_as_with_one_partition(node):
