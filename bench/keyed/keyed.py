@@ -20,6 +20,7 @@ from node import BINARY, Node, cpu_s, exact_cpu_s  # noqa: E402
 from sql_clients import connect  # noqa: E402
 
 COUNTS = (1, 4, 16)
+PRODUCERS = 4
 STATEMENTS = {
     "get": ("SELECT name FROM {} WHERE id = %s", 2000),
     "update": ("UPDATE {} SET visits = visits + 1 WHERE id = %s", 500),
@@ -37,8 +38,10 @@ def thread_cpu_s(node: Node) -> dict[str, float]:
 def produce(node: Node, table: str, rows: int) -> float:
     """Returns the CPU-seconds of the node's busiest thread."""
     before = thread_cpu_s(node)
-    options = ["-n", rows, "-s", 100, "--key-count", rows, "-q", "-b", node.bootstrap]
-    subprocess.run([BINARY, "bench", "produce", table, *map(str, options)], check=True, capture_output=True)
+    options = ["-n", rows // PRODUCERS, "-s", 100, "--key-count", rows, "-q", "-b", node.bootstrap]
+    command = [BINARY, "bench", "produce", table, *map(str, options), "--seed"]
+    producers = [subprocess.Popen([*command, str(seed)], stdout=subprocess.DEVNULL) for seed in range(PRODUCERS)]
+    assert [producer.wait() for producer in producers] == [0] * PRODUCERS
     return max(used - before.get(thread, 0) for thread, used in thread_cpu_s(node).items())
 
 

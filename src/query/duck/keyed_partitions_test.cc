@@ -1,6 +1,8 @@
 /// Keyed tables with several partitions. keyed_random_test.cc compares them with a model.
 #include <doctest/doctest.h>
 
+#include <atomic>
+
 #include "base/key_partition.h"
 #include "duck/testing_session.h"
 
@@ -39,6 +41,31 @@ TEST_CASE_FIXTURE(Spread, "each row lies in the partition of its key") {
     CHECK(sql("SELECT count(DISTINCT _partition), count(*) FROM t") == "4|40\n");
     CHECK(sql("INSERT INTO t VALUES (41, 0), (7, 0)").substr(0, 5) == "23505");
     CHECK(sql("SELECT count(*) FROM t") == "40\n");
+}
+
+TEST_CASE("a statement that names a whole key reads only that key's partition") {
+    /// Notes the partitions that are read.
+    struct WatchedLog : TestingLog {
+        std::unique_ptr<Cursor> read(Scan scan) override {
+            partitions |= 1U << scan.partition;
+            return TestingLog::read(std::move(scan));
+        }
+        std::atomic<unsigned> partitions = 0;
+    };
+    const auto log = std::make_shared<WatchedLog>();
+    TestingSession writer(log);
+    REQUIRE(
+        writer("CREATE TABLE t (a TEXT, b INT, n INT, PRIMARY KEY (a, b)) WITH (partitions = 4)") ==
+        "");
+    REQUIRE(writer("INSERT INTO t SELECT 'x', range, range FROM range(40)") == "");
+    for (const char* const output : {"n", "max(n)"}) {
+        const auto engine = *open_engine({.threads = 1});
+        log->partitions = 0;
+        CHECK(TestingSession(log, *engine)(
+                  "SELECT " + std::string(output) + " FROM t WHERE b = $1 AND a = 'x'", {"7"}) ==
+              "7\n");
+        CHECK(log->partitions == 1U << partition_for_key(as_bytes(R"(["x",7])"), kCount));
+    }
 }
 
 TEST_CASE_FIXTURE(Spread, "indexes find rows in all partitions") {

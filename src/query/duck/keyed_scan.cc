@@ -105,8 +105,35 @@ void scan_changes(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
 
 // ---- What a statement sees
 
-std::string rows_for(ClientContext& context, const KeyedScanData& scan, bool is_one_key) {
-    std::vector<ViewAt> views = see_views(context, scan.table, scan.at);
+/// The key of the record that the row with these values of its key's columns has.
+std::string key_text(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
+    const auto columns = table.key_columns();
+    DLOG_ASSERT(key.size() == columns.size(), key.size(), columns.size());
+    if (key.size() == 1 && key[0].type().id() == duckdb::LogicalTypeId::VARCHAR)
+        return duckdb::StringValue::Get(key[0]);
+    if (key.size() == 1 && key[0].type().IsIntegral())
+        return std::to_string(key[0].GetValue<std::int64_t>());
+    duckdb::DataChunk row;
+    row.InitializeEmpty(table.GetTypes());
+    for (std::size_t i = 0; i < columns.size(); ++i) row.data[columns[i]].Reference(key[i]);
+    row.SetCardinality(1);
+    return RowKeys(table).read(row).at(0).value();
+}
+
+/// The partitions that may have rows which pass the filter; empty stands for all.
+std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::LogicalGet& get,
+                                         const duckdb::LogicalFilter* filter) {
+    const KeyedTable& table = get.bind_data->Cast<KeyedScanData>().table;
+    const std::int32_t count = table.topic()->partition_count;
+    if (count == 1 || filter == nullptr) return {};
+    const auto key = find_whole_key(context, *filter, get, table);
+    if (!key || key->empty()) return {};
+    return {home_of(key_text(table, *key), count)};
+}
+
+std::string rows_for(ClientContext& context, const KeyedScanData& scan,
+                     std::span<const std::int32_t> partitions, bool is_one_key) {
+    std::vector<ViewAt> views = see_views(context, scan.table, scan.at, partitions);
     // Empty partitions cost time to plan. One view has to give the columns.
     const auto empty = std::ranges::remove(views.begin() + 1, views.end(), 0, &ViewAt::end);
     views.erase(empty.begin(), empty.end());
@@ -183,13 +210,14 @@ duckdb::unique_ptr<LogicalOperator> project(const duckdb::LogicalGet& get, const
 /// its conditions has an index.
 duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput& input,
                                                   duckdb::LogicalGet& get,
-                                                  const duckdb::LogicalFilter& filter) {
+                                                  const duckdb::LogicalFilter& filter,
+                                                  std::span<const std::int32_t> partitions) {
     auto& scan = get.bind_data->Cast<KeyedScanData>();
     const auto fixed = find_fixed_values(input.context, filter, get, scan.table);
     auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
     if (fixed.empty() || (!scan.at && !transaction.changes(scan.table.topic()).all().empty()))
         return nullptr;
-    const std::vector<ViewAt> views = see_views(input.context, scan.table, scan.at);
+    const std::vector<ViewAt> views = see_views(input.context, scan.table, scan.at, partitions);
     const auto all_types = KeyedRows::types(scan.table);
     const std::vector<duckdb::idx_t> places = places_of(scan.table, get);
     duckdb::vector<duckdb::LogicalType> types;
@@ -222,7 +250,8 @@ duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput&
 /// a user has made. Null if none of these pays.
 duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput& input,
                                                   duckdb::LogicalGet& get,
-                                                  std::span<LogicalOperator* const> above) {
+                                                  std::span<LogicalOperator* const> above,
+                                                  std::span<const std::int32_t> partitions) {
     auto& scan = get.bind_data->Cast<KeyedScanData>();
     const std::vector<duckdb::idx_t> places = places_of(scan.table, get);
     const ScanConditions conditions = find_conditions(input.context, get, above, places);
@@ -230,7 +259,7 @@ duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput&
     if (plans.empty()) return nullptr;
     auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
     const SeenRows seen{.table = scan.table,
-                        .views = see_views(input.context, scan.table, scan.at),
+                        .views = see_views(input.context, scan.table, scan.at, partitions),
                         .changes = scan.at ? nullptr : &transaction.changes(scan.table.topic())};
 
     for (const IndexPlan& plan : plans) {
@@ -270,11 +299,12 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
         !above.empty() && above.back()->type == duckdb::LogicalOperatorType::LOGICAL_FILTER;
     auto* const filter = has_filter ? &above.back()->Cast<duckdb::LogicalFilter>() : nullptr;
     const KeyConditions conditions(filter, get, scan.table);
-    auto result = filter == nullptr ? nullptr : find_few_rows(input, get, *filter);
-    if (!result) result = find_by_order(input, get, above);
+    const std::vector<std::int32_t> partitions = partitions_for(input.context, get, filter);
+    auto result = filter == nullptr ? nullptr : find_few_rows(input, get, *filter, partitions);
+    if (!result) result = find_by_order(input, get, above, partitions);
     if (result) return result;
     duckdb::Parser parser;
-    parser.ParseQuery(rows_for(input.context, scan, conditions.is_one_key()));
+    parser.ParseQuery(rows_for(input.context, scan, partitions, conditions.is_one_key()));
     auto& select = parser.statements.at(0)->Cast<duckdb::SelectStatement>();
     const auto session = SessionState::of(input.context);
     const BoundTable bound(*session, scan.table);
@@ -370,21 +400,6 @@ duckdb::unique_ptr<duckdb::DataChunk> copy_row(duckdb::DataChunk& rows, duckdb::
         duckdb::VectorOperations::Copy(rows.data[columns[i]], copy->data[i], row + 1, row, 0);
     copy->SetCardinality(1);
     return copy;
-}
-
-/// The key of the record that the row with these values of its key's columns has.
-std::string key_text(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
-    const auto columns = table.key_columns();
-    DLOG_ASSERT(key.size() == columns.size(), key.size(), columns.size());
-    if (key.size() == 1 && key[0].type().id() == duckdb::LogicalTypeId::VARCHAR)
-        return duckdb::StringValue::Get(key[0]);
-    if (key.size() == 1 && key[0].type().IsIntegral())
-        return std::to_string(key[0].GetValue<std::int64_t>());
-    duckdb::DataChunk row;
-    row.InitializeEmpty(table.GetTypes());
-    for (std::size_t i = 0; i < columns.size(); ++i) row.data[columns[i]].Reference(key[i]);
-    row.SetCardinality(1);
-    return RowKeys(table).read(row).at(0).value();
 }
 
 /// Like `open_lookup`, but the table does not count as read.

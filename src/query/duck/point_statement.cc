@@ -11,6 +11,7 @@
 #include <duckdb/parser/tableref/expressionlistref.hpp>
 
 #include "duck/decimals.h"
+#include "duck/fixed_values.h"
 #include "duck/keyed_rows.h"
 #include "duck/keyed_scan.h"
 #include "duck/literals.h"
@@ -43,13 +44,6 @@ constexpr std::array kCastTypes = {
 template <class Types>
 bool is_one_of(const Types& types, const LogicalType& type) {
     return std::ranges::find(types, type.id()) != types.end();
-}
-
-/// Whether equal values of the type make equal keys, and no collation says what is equal.
-bool is_exact(const LogicalType& type) {
-    const bool is_known = is_one_of(kIntegers, type) || type.id() == LogicalTypeId::VARCHAR ||
-                          type.id() == LogicalTypeId::UUID;
-    return is_known && !type.HasAlias() && duckdb::StringType::GetCollation(type).empty();
 }
 
 /// Reads DuckDB's tree of a statement. Its functions return false if that is something else.

@@ -7,14 +7,6 @@
 
 namespace dlog::engine {
 
-OffsetRange OffsetRange::part(std::int64_t from, std::int64_t to) const {
-    OffsetRange range{.first = from, .end = to};
-    if (is_dense()) range.record_count = to - from;
-    if (from == first && to == end) range.record_count = record_count;
-    if (to == end) range.epoch = epoch;
-    return range;
-}
-
 Topic changed_topic(Topic topic, const TopicChange& change) {
     if (change.fields) topic.fields = *change.fields;
     for (const auto& [name, value] : change.settings) {
@@ -38,12 +30,6 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
 Result<void> Writer::commit_if_unchanged(std::span<const TopicEnds> /*read*/) {
     return std::unexpected(
         Error{.sqlstate = "0A000", .message = "this log cannot tell what others have written"});
-}
-
-std::int64_t sum_of_ends(std::span<const OffsetRange> ranges) {
-    std::int64_t sum = 0;
-    for (const OffsetRange& range : ranges) sum += std::min(range.end, INT64_MAX - sum);
-    return sum;
 }
 
 Result<OffsetRange> Log::range_of(const TopicPtr& topic, std::int32_t partition) {
