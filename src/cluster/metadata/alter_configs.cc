@@ -16,6 +16,7 @@
 #include "metadata/features.h"
 #include "metadata/group_config.h"
 #include "metadata/internal_topics.h"
+#include "metadata/keyed_partitions.h"
 #include "metadata/new_settings.h"
 #include "metadata/nodes.h"
 #include "metadata/roles.h"
@@ -239,9 +240,12 @@ class Alteration {
             std::string fault = fault_of_level(state_, kCopiesLevel, "Configuration mirror.source");
             if (!fault.empty()) return refuse(ErrorCode::kInvalidConfig, std::move(fault));
         }
-        if (auto fault = fault_of_new_settings(state_, topic->configs, *next); !fault.empty()) {
-            return refuse(ErrorCode::kInvalidConfig, std::move(fault));
+        std::string reason = fault_of_new_settings(state_, topic->configs, *next);
+        if (reason.empty()) {
+            reason =
+                fault_of_keyed_partitions(state_, topic->configs, *next, topic->partitions.size());
         }
+        if (!reason.empty()) return refuse(ErrorCode::kInvalidConfig, std::move(reason));
         if (is_view(*next) && !is_view(topic->configs)) {
             if (auto check = ViewNames(state_).check(topic->name, *next); !check) {
                 return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));

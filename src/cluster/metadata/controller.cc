@@ -11,6 +11,7 @@
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
 #include "metadata/internal_topics.h"
+#include "metadata/keyed_partitions.h"
 #include "metadata/new_settings.h"
 #include "metadata/nodes.h"
 #include "metadata/placement.h"
@@ -249,6 +250,10 @@ std::expected<std::pair<CreatedTopic, Assignments>, Refusal> check_topic(const S
     if (std::string fault = fault_of_configs(state, *configs, defaults); !fault.empty()) {
         return refuse(ErrorCode::kInvalidConfig, std::move(fault));
     }
+    if (auto fault = fault_of_keyed_partitions(state, {}, *configs, layout->count);
+        !fault.empty()) {
+        return refuse(ErrorCode::kInvalidConfig, std::move(fault));
+    }
     CreatedTopic created{.name = topic.name,
                          .partition_count = static_cast<std::int32_t>(layout->count),
                          .replication_factor = static_cast<std::int16_t>(layout->factor),
@@ -286,6 +291,10 @@ std::expected<Assignments, Refusal> place_more(const State& state, const TopicSt
         return refuse(ErrorCode::kPolicyViolation, "One request makes at most " +
                                                        std::to_string(kPartitionsPerRequestMax) +
                                                        " partitions.");
+    }
+    if (auto fault = fault_of_more_partitions(topic, static_cast<std::size_t>(more.count));
+        !fault.empty()) {
+        return refuse(ErrorCode::kInvalidPartitions, std::move(fault));
     }
     const auto added = static_cast<std::size_t>(more.count - current);
     const PartitionState& first = topic.partitions.front();
