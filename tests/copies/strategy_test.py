@@ -2,12 +2,14 @@
 
 import json
 import random
+import struct
 
 import confluent_kafka
 import pytest
 from node import Node, wait_until
 from sql_clients import connect
 from table_file_test import Follower, create, dlog, producer_of, values, wait_until_current
+from wire import Connection
 
 KEYS = [str(number) for number in range(20)]
 SETTINGS = {
@@ -17,6 +19,8 @@ SETTINGS = {
     "value": ("compaction.strategy.field=n",),
 }
 COMPACTED_SOON = ("min.cleanable.dirty.ratio=0", "max.compaction.lag.ms=100")
+STRATEGY_KEYS = ["compaction.strategy", "compaction.strategy.field", "compaction.strategy.header"]
+TOPIC_AUTHORIZATION_FAILED = 29
 
 
 @pytest.fixture
@@ -94,3 +98,59 @@ def test_consumers_sql_conditional_records_and_table_files_agree_across_a_kill(n
             sql.execute(f"UPDATE {topic} SET n = -1")
             assert sql.execute(f"SELECT DISTINCT n FROM {topic}").fetchall() == [(-1,)]
     assert "stays" in dlog("topic", "alter", "by_first", "--config", "compaction.strategy=offset", at=node, code=1)
+
+
+def test_a_late_record_loses_against_ranks_that_a_view_has_merged_before_a_restart(node):
+    count = 100_000  # more than a view's tail holds
+
+    def write_all(keys: range, version: int) -> None:
+        producer = producer_of(node)
+        for key in keys:
+            producer.produce("late", f'{{"n":{version}}}', str(key), headers={"version": str(version)})
+        assert producer.flush(60) == 0
+
+    def versions() -> dict:
+        with connect(node) as sql:
+            return dict(sql.execute("SELECT n, count(*) FROM late GROUP BY n").fetchall())
+
+    create(node, "late", "compaction.strategy=header", "schema=id BIGINT PRIMARY KEY, n BIGINT", *SETTINGS["header"])
+    write_all(range(count), 5)
+    assert versions() == {5: count}
+    wait_until(lambda: node.metric("dlog_sql_tail_bytes") < 1 << 20, "the tail is merged")
+    for end, version in ((node.stop, 6), (node.kill, 7)):
+        end()
+        node.start()
+        write_all(range(0, count, 100), 4)
+        write_all(range(1, count, 100), version)
+        write_all(range(1, count, 100), 5)
+        assert versions() == {5: count - count // 100, version: count // 100}
+
+
+def describe(node, topic: str, keys: list | None) -> set | None:
+    """The names that DescribeConfigs answers with; None if it refuses."""
+
+    def text(word: str) -> bytes:
+        return struct.pack(">h", len(word)) + word.encode()
+
+    listed = struct.pack(">i", -1 if keys is None else len(keys)) + b"".join(map(text, keys or ()))
+    connection = Connection(node.port)
+    answer = connection.call(32, 1, struct.pack(">ib", 1, 2) + text(topic) + listed + b"\x01")
+    connection.close()
+    _throttle, _count, error = struct.unpack(">iih", answer.take(10))
+    names = {name for name in (*STRATEGY_KEYS, "schema", "retention.ms") if text(name) in answer.data}
+    assert (error, names) == (TOPIC_AUTHORIZATION_FAILED, set()) or error == 0
+    return None if error else names
+
+
+def test_the_right_to_describe_a_topic_shows_its_strategy_and_no_other_setting(node):
+    for topic in ("open", "closed"):
+        create(node, topic, "compaction.strategy=first", "schema=id BIGINT PRIMARY KEY, secret BIGINT")
+    assert "schema" in describe(node, "open", None)
+    dlog("acl", "add", "--allow", "ANONYMOUS", "-o", "describe", "-t", "open", at=node)
+    wait_until(lambda: describe(node, "open", None) is None, "the rule counts")
+    assert describe(node, "open", STRATEGY_KEYS) == set(STRATEGY_KEYS)
+    assert describe(node, "open", ["compaction.strategy*", "compaction.strategy,schema"]) == set()
+    for keys in ([], [""], ["schema"], [*STRATEGY_KEYS, "schema"], ["schema", *STRATEGY_KEYS], [*STRATEGY_KEYS, ""]):
+        assert describe(node, "open", keys) is None, keys
+    assert describe(node, "closed", STRATEGY_KEYS) is None
+    assert describe(node, "missing", STRATEGY_KEYS) is None

@@ -305,7 +305,7 @@ def test_a_damaged_file_answers_nothing_wrong_and_a_follower_replaces_it(node, f
             follower.says("following")
         assert dlog("table", "get", file, "key") == "a value to find\n"
 
-    for other, message in ((whole[:4] + b"\x02" + whole[5:], "newer version"), (b"my notes", "is not a table file")):
+    for other, message in ((whole[:4] + b"\x03" + whole[5:], "newer version"), (b"my notes", "is not a table file")):
         file.write_bytes(other)
         assert message in dlog("table", "get", file, "key", code=1)
         assert message in dlog("table", "build", "hurt", file, at=node, code=1)
