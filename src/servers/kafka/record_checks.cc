@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/key_partition.h"
 #include "kafka/internal_topics.h"
 #include "node/errors.h"
 #include "record/expectation.h"
@@ -12,9 +13,22 @@ namespace dlog::kafka {
 
 using protocol::ErrorCode;
 
+namespace {
+
+bool places_keys(const node::TopicView& topic) {
+    return topic.value_rules && topic.partition_count() > 1 &&
+           metadata::model_of(topic.topic->configs) != "log";
+}
+
+}  // namespace
+
 RecordChecks::RecordChecks(const node::TopicView& topic, std::int32_t partition,
                            std::size_t batch_bytes, std::optional<storage::HashKey> secret)
-    : topic_(topic), partition_(partition), secret_(secret), errors_(batch_bytes) {
+    : topic_(topic),
+      partition_(partition),
+      is_key_placed_(places_keys(topic)),
+      secret_(secret),
+      errors_(batch_bytes) {
     if (secret_) keys_ = std::make_unique<storage::BatchKeys>();
 }
 
@@ -28,15 +42,24 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
             errors_.add(index, *std::move(reason));
         }
     }
-    // A deletion has no value.
+    // A deletion has no value. It may go to any partition, to remove a record that is misplaced.
     if (const auto& rules = topic_.value_rules; rules && record.value) {
         auto misfit = rules->find_misfit(as_text(*record.value));
         if (!misfit) misfit = rules->find_key_misfit(as_text(record.key.value_or(ByteView())));
+        if (!misfit && is_key_placed_ && record.key) misfit = find_misplaced(*record.key);
         if (misfit) errors_.add(index, *std::move(misfit));
     }
     if (!secret_) return;
     keys_->add(index, record, *secret_);
     if (record.headers.count() > 0) check_expectation(index, record);
+}
+
+std::optional<std::string> RecordChecks::find_misplaced(ByteView key) const {
+    const std::int32_t right = partition_for_key(key, topic_.partition_count());
+    if (right == partition_) return std::nullopt;
+    return "the key belongs in partition " + std::to_string(right) + ", not " +
+           std::to_string(partition_) +
+           ": hash keys as Kafka's Java client does, in librdkafka with partitioner=murmur2_random";
 }
 
 void RecordChecks::check_expectation(std::int32_t index, const record::Record& record) {

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "kafka/record_errors.h"
@@ -34,10 +35,13 @@ class RecordChecks final : public record::RecordObserver {
     [[nodiscard]] std::unique_ptr<storage::BatchKeys> take_keys(const record::BatchHeader& batch);
 
   private:
+    [[nodiscard]] std::optional<std::string> find_misplaced(ByteView key) const;
     void check_expectation(std::int32_t index, const record::Record& record);
 
     const node::TopicView& topic_;
     std::int32_t partition_;
+    /// Each key has to be in the partition where SQL looks for its row.
+    bool is_key_placed_;
     std::optional<storage::HashKey> secret_;
     std::unique_ptr<storage::BatchKeys> keys_;
     RecordErrors errors_;
