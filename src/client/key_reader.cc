@@ -3,6 +3,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/key_partition.h"
 #include "base/quotes.h"
 #include "base/result.h"
 #include "client/strategy.h"
@@ -108,6 +109,14 @@ port::Task<Result<std::string>> KeyReader::scan_text(std::optional<Timestamp> as
                                                      Instant deadline) {
     DLOG_CO_TRY(co_await prepare(deadline));
     co_return select("starts_with(_key, $1)", as_of);
+}
+
+port::Task<Result<std::optional<std::int32_t>>> KeyReader::partition_of(std::string key,
+                                                                        Instant deadline) {
+    DLOG_CO_TRY(co_await prepare(deadline));
+    if (!has_rows_) co_return std::nullopt;
+    DLOG_CO_TRY_ASSIGN(const TopicInfoPtr topic, co_await cluster_.shape_of(topic_, deadline));
+    co_return partition_for_key(as_bytes(key), static_cast<std::int32_t>(topic->partitions.size()));
 }
 
 /// Opens a session, and finds out which columns the topic has: only one whose records are rows each

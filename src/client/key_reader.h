@@ -41,6 +41,10 @@ class KeyReader {
     /// are those that `entry_of` reads.
     [[nodiscard]] port::Task<Result<std::string>> scan_text(std::optional<Timestamp> as_of,
                                                             Instant deadline);
+    /// The partition where a table with a PRIMARY KEY has the key's row. Returns nothing for other
+    /// topics, whose producers may choose any.
+    [[nodiscard]] port::Task<Result<std::optional<std::int32_t>>> partition_of(std::string key,
+                                                                               Instant deadline);
     void close() { session_.reset(); }
 
   private:

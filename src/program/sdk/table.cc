@@ -60,6 +60,14 @@ struct TableCore {
         });
     }
 
+    Result<std::optional<std::int32_t>> partition_of(std::string_view key) {
+        const std::lock_guard lock(reading);
+        return core->call<std::optional<std::int32_t>>(
+            [&](client::Cluster& cluster, Instant deadline) {
+                return reader_on(cluster).partition_of(std::string(key), deadline);
+            });
+    }
+
     Result<std::string> scan_text(TimePoint as_of) {
         const std::lock_guard lock(reading);
         return core->call<std::string>([&](client::Cluster& cluster, Instant deadline) {
@@ -191,11 +199,13 @@ Result<TableWatch> Table::watch(std::string_view key) {
     DLOG_TRY_ASSIGN(auto opened,
                     sdk::ConsumerCore::open(core_->core, {.isolation = Isolation::kReadCommitted}));
     Consumer consumer(opened.leave());
-    // First the place from which changes are read, so that none is missed.
-    DLOG_TRY(consumer.assign_topic(core_->topic, From::end()));
     DLOG_TRY(core_->core->call<void>([this](client::Cluster& cluster, Instant deadline) {
         return client::check_watch(cluster, core_->topic, deadline);
     }));
+    DLOG_TRY_ASSIGN(const auto only, core_->partition_of(key));
+    // First the place from which changes are read, so that none is missed.
+    DLOG_TRY(only ? consumer.assign({core_->topic, *only}, From::end())
+                  : consumer.assign_topic(core_->topic, From::end()));
     DLOG_TRY_ASSIGN(Entry now, get(key));
     return TableWatch(std::move(consumer), std::move(now));
 }

@@ -189,9 +189,12 @@ class KeyWatch {
         DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
                            co_await session_.cluster.shape_of(plan_.topic, deadline));
         DLOG_CO_TRY(co_await client::check_watch(session_.cluster, plan_.topic, deadline));
+        client::KeyReader reader(session_.cluster, plan_.topic);
+        DLOG_CO_TRY_ASSIGN(const auto only,
+                           co_await reader.partition_of(plan_.keys.front(), deadline));
         std::vector<std::int32_t> partitions;
-        for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
-            partitions.push_back(static_cast<std::int32_t>(i));
+        for (std::int32_t i = 0; i < std::ssize(topic->partitions); ++i) {
+            if (!only || i == *only) partitions.push_back(i);
         }
         // First the place from which changes are read, so that none is missed.
         DLOG_CO_TRY_ASSIGN(const auto ends,
@@ -201,7 +204,6 @@ class KeyWatch {
         for (const client::ListedOffset& end : ends) {
             fetcher_.assign(plan_.topic, end.partition, end.offset);
         }
-        client::KeyReader reader(session_.cluster, plan_.topic);
         DLOG_CO_TRY_ASSIGN(const auto now, co_await reader.get(plan_.keys, {}, deadline));
         if (!now.empty()) tell_of(now.front());
         co_return {};
