@@ -241,7 +241,11 @@ Result<KnownFacts> Facts::history(const Term& entity, const Term& attribute) con
         "FROM (SELECT *, TRY_CAST(_value AS JSON) AS row FROM dlog_records." +
         in_quotes(table_, '"') + " WHERE starts_with(_key, $1)";
     if (as_of_.is_set()) sql += " AND _timestamp <= " + time_sql(as_of_);
-    return read_facts(sdk::ask(core_, sql + ") ORDER BY _offset", {start, attribute.text()}));
+    // Times order the partitions against each other. Each keeps its own order if a clock goes back.
+    sql +=
+        ") ORDER BY max(_timestamp) OVER (PARTITION BY _partition ORDER BY _offset), _partition, "
+        "_offset";
+    return read_facts(sdk::ask(core_, sql, {start, attribute.text()}));
 }
 
 Result<QueryRows> Facts::query(std::string_view sparql) const {
