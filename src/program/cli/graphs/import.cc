@@ -63,10 +63,8 @@ struct Import {
 
 port::Task<client::Result<void>> send(Import* import, ElementRecord element) {
     const std::string key = std::to_string(element.id);
-    co_return co_await import->producer.send({.topic = import->plan.graph,
-                                              .partition = 0,
-                                              .key = as_bytes(key),
-                                              .value = as_bytes(element.value)});
+    co_return co_await import->producer.send(
+        {.topic = import->plan.graph, .key = as_bytes(key), .value = as_bytes(element.value)});
 }
 
 /// Reads one of the plan's files and sends a record for each row. Gives the exit code.

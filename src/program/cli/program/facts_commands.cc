@@ -51,6 +51,11 @@ Command facts_import_command() {
             .options = {{.name = "graph",
                          .value_name = "IRI",
                          .documentation = "The graph for facts that name none."},
+                        {.name = "partitions",
+                         .letter = 'p',
+                         .value_name = "N",
+                         .documentation = "How many partitions the table gets, if it is made.",
+                         .default_value = "1"},
                         bootstrap_option(),
                         timeout_option()},
             .examples = {{"dlog facts import kb people.ttl", "All facts of a file"}}};

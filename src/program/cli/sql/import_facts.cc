@@ -106,14 +106,17 @@ class FactFile {
 };
 
 /// Makes the table if it is not there, and returns the name that the server has for the caller.
-port::Task<client::Result<std::string>> prepare_table(Session* session, std::string table) {
+port::Task<client::Result<std::string>> prepare_table(Session* session, std::string table,
+                                                      std::int64_t partitions) {
     DLOG_CO_TRY_ASSIGN(const auto sql,
                        co_await client::SqlSession::open(&session->cluster, session->deadline(),
                                                          session->statement_timeout));
     const std::string name = in_quotes(table, '"');
+    const std::string with =
+        partitions == 1 ? "" : " WITH (partitions = " + std::to_string(partitions) + ")";
     std::string user;
     for (const std::string& text :
-         {"CREATE FACTS IF NOT EXISTS " + name,
+         {"CREATE FACTS IF NOT EXISTS " + name + with,
           "SELECT current_user, (SELECT count(author || source || subject || graph) FROM " + name +
               " WHERE false)"}) {
         DLOG_CO_TRY(co_await sql->ask(text));
@@ -130,6 +133,7 @@ struct Plan {
     std::string table;
     std::vector<std::string> files;
     std::string graph;
+    std::int64_t partitions = 1;
     bool shows_progress = false;
 };
 
@@ -155,7 +159,7 @@ port::Task<std::expected<void, std::string>> send_file(Session* session, const P
 }
 
 port::Task<int> run_import(Session& session, Plan plan) {
-    const auto author = co_await prepare_table(&session, plan.table);
+    const auto author = co_await prepare_table(&session, plan.table, plan.partitions);
     if (!author) co_return tell(author.error());
     std::uint64_t total = 0;
     for (const std::string& name : plan.files) {
@@ -198,6 +202,10 @@ int facts_import(const Invocation& invocation) {
         if (!sparql::is_iri_text(graph)) return tell(kUsage, "--graph is no IRI: " + graph);
         plan.graph = sparql::iri_term(graph);
     }
+    const auto partitions =
+        whole_number("partitions", invocation.option("partitions"), 1, INT32_MAX);
+    if (!partitions) return tell(kUsage, partitions.error());
+    plan.partitions = *partitions;
     plan.shows_progress = ::isatty(STDERR_FILENO) == 1;
     return run_session(invocation,
                        [&](Session& session) { return run_import(session, std::move(plan)); });
