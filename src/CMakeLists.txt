@@ -66,6 +66,7 @@ dlog_room(keyrings TEST_LIBRARIES dlog_sim)
 dlog_room(transfer TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_room(backup TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_room(mirror TEST_LIBRARIES dlog_broker dlog_sim)
+dlog_room(repartition)
 dlog_room(mapped TEST_LIBRARIES dlog_sim)
 
 # query

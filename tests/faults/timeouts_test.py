@@ -83,6 +83,7 @@ topic erase lost --partition 0 --before 1
 topic export lost --to exported
 topic infer lost
 topic list
+topic repartition lost new --partitions 2
 topic rewind lost --to -1s --yes
 txn abort billing
 txn describe billing

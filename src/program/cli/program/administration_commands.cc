@@ -207,6 +207,32 @@ Command topic_rewind() {
     };
 }
 
+Command topic_repartition() {
+    return {
+        .name = "topic repartition",
+        .summary = "Copy a topic to one with another number of partitions",
+        .description =
+            "Creates NEW with the settings of OLD, and copies each committed record to the "
+            "partition of its key.\nWhen it has caught up, it stops all writes to OLD and copies "
+            "the rest. Write to NEW only after that.\nIf it is interrupted, run it again: it goes "
+            "on where it was, and copies nothing twice.",
+        .arguments = {{.name = "OLD", .documentation = "the topic to copy"},
+                      {.name = "NEW", .documentation = "the new topic's name"}},
+        .options = {{.name = "partitions",
+                     .letter = 'p',
+                     .value_name = "N",
+                     .documentation = "How many partitions NEW has; required."},
+                    {.name = "takeover",
+                     .documentation = "Stop the writes to OLD, and copy the rest.",
+                     .is_on_by_default = true},
+                    bootstrap_option(),
+                    timeout_option()},
+        .examples = {{"dlog topic repartition users users2 --partitions 8", "Copy, and take over"},
+                     {"dlog topic repartition users users2 --partitions 8 --no-takeover",
+                      "Copy now, and take over in a later run"}},
+    };
+}
+
 Command topic_alter() {
     return {
         .name = "topic alter",
@@ -456,10 +482,10 @@ Command quota_delete() {
 }  // namespace
 
 std::vector<Command> administration_commands() {
-    return {topic_create(), topic_list(),   topic_describe(), topic_alter(),  topic_infer(),
-            topic_export(), topic_delete(), topic_erase(),    topic_rewind(), config_get(),
-            config_set(),   group_list(),   group_describe(), group_reset(),  group_delete(),
-            quota_list(),   quota_set(),    quota_delete()};
+    return {topic_create(), topic_list(),   topic_describe(), topic_alter(),    topic_infer(),
+            topic_export(), topic_delete(), topic_erase(),    topic_rewind(),   topic_repartition(),
+            config_get(),   config_set(),   group_list(),     group_describe(), group_reset(),
+            group_delete(), quota_list(),   quota_set(),      quota_delete()};
 }
 
 }  // namespace dlog::cli

@@ -32,6 +32,7 @@
 #include "cli/graphs/cypher.h"
 #include "cli/graphs/import.h"
 #include "cli/mirror/commands.h"
+#include "cli/mirror/repartition.h"
 #include "cli/parse.h"
 #include "cli/profile.h"
 #include "cli/program/help.h"
@@ -155,6 +156,7 @@ constexpr Handler kHandlers[] = {
     {"topic export", topic_export},
     {"topic delete", topic_delete},
     {"topic erase", topic_erase},
+    {"topic repartition", topic_repartition},
     {"topic rewind", topic_rewind},
     {"config get", config_get},
     {"config set", config_set},

@@ -1,0 +1,368 @@
+#include "repartition/repartition.h"
+
+#include <algorithm>
+#include <deque>
+#include <numeric>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "client/admin.h"
+#include "client/copies.h"
+#include "client/groups.h"
+#include "client/producer.h"
+#include "client/transactions.h"
+#include "metadata/config_definition.h"
+#include "metadata/copy_origin.h"
+#include "mirror/fence.h"
+#include "port/clock.h"
+#include "record/expectation.h"
+#include "repartition/source.h"
+#include "repartition/target.h"
+#include "schema/constraints.h"
+#include "transfer/described.h"
+#include "transfer/requests.h"
+#include "transfer/topics.h"
+
+namespace dlog::repartition {
+
+using client::Result;
+using port::Task;
+using transfer::refused;
+using transfer::value_in;
+
+namespace {
+
+constexpr std::size_t kTransactionBytes = 8 << 20;
+/// The old topic is fenced when so few offsets are left to copy.
+constexpr std::int64_t kCaughtUpOffsets = 1000;
+
+using Offsets = std::vector<Offset>;
+
+/// The old topic and the new one, which exists.
+struct Topics {
+    transfer::TopicDefinition source;
+    TopicId target_id;
+    /// The old topic's `mirror.source` after the takeover.
+    mirror::Origin fence;
+};
+
+Task<Result<Offsets>> list_all(client::Cluster* cluster, std::string topic, std::int32_t count,
+                               Timestamp which, client::Isolation isolation) {
+    std::vector<std::int32_t> partitions(static_cast<std::size_t>(count));
+    std::iota(partitions.begin(), partitions.end(), 0);
+    DLOG_CO_TRY_ASSIGN(const auto listed,
+                       co_await client::list_offsets(*cluster, std::move(topic), partitions, which,
+                                                     cluster->default_deadline(), isolation));
+    Offsets offsets(partitions.size());
+    for (const auto& one : listed) offsets.at(static_cast<std::size_t>(one.partition)) = one.offset;
+    co_return offsets;
+}
+
+/// Creates the new topic, or finds the one that an earlier run has created. Returns its id.
+Task<Result<TopicId>> make_target(client::Cluster* cluster, const Plan* plan,
+                                  const transfer::TopicDefinition* source, std::string origin) {
+    const Instant deadline = cluster->default_deadline();
+    const std::vector topics(1, target_of(*source, plan->to, plan->partition_count, origin));
+    DLOG_CO_TRY_ASSIGN(const auto outcomes,
+                       co_await client::create_topics(*cluster, topics, deadline));
+    const Result<void>& created = outcomes.at(0).result;
+    if (!created && created.error().code != protocol::ErrorCode::kTopicAlreadyExists) {
+        co_return unexpected(created.error());
+    }
+    DLOG_CO_TRY_ASSIGN(const auto described,
+                       co_await transfer::describe_topic(*cluster, plan->to, deadline));
+    if (value_in(described.own, metadata::kMirrorOriginSetting) != origin) {
+        co_return refused(plan->to + " exists already, and is no copy of " + plan->from);
+    }
+    cluster->forget_topic(plan->to);
+    DLOG_CO_TRY_ASSIGN(const auto target, co_await cluster->shape_of(plan->to, deadline));
+    if (std::ssize(target->partitions) != plan->partition_count) {
+        co_return refused("the copy " + plan->to + " was begun with --partitions " +
+                          std::to_string(target->partitions.size()));
+    }
+    co_return target->id;
+}
+
+Task<Result<Topics>> prepare(client::Cluster* cluster, const Plan* plan) {
+    const Instant deadline = cluster->default_deadline();
+    DLOG_CO_TRY(co_await cluster->shape_of(plan->from, deadline));
+    DLOG_CO_TRY_ASSIGN(auto found, co_await transfer::read_definitions(
+                                       *cluster, std::vector(1, plan->from), deadline));
+    if (found.empty()) co_return refused(plan->from + " has been deleted");
+    transfer::TopicDefinition& source = found.front();
+    if (const std::string fault = fault_of_source(source); !fault.empty()) {
+        co_return refused(plan->from + " cannot be repartitioned: " + fault);
+    }
+    DLOG_CO_TRY_ASSIGN(const std::string cluster_id,
+                       co_await transfer::read_cluster_id(*cluster, deadline));
+    const auto fence_for = [&](TopicId target) {
+        return mirror::Origin::of(cluster_id, target, mirror::Origin::Stage::kTakeover);
+    };
+    DLOG_CO_TRY_ASSIGN(const std::string fenced,
+                       co_await transfer::source_of(*cluster, plan->from, deadline));
+    if (!fenced.empty()) {
+        const auto target = co_await cluster->shape_of(plan->to, deadline);
+        if (!target && target.error().code != protocol::ErrorCode::kUnknownTopicOrPartition) {
+            co_return unexpected(target.error());
+        }
+        if (!target || fenced != fence_for((*target)->id).text()) {
+            co_return refused(plan->from + " is a copy, or another topic has taken over from it" +
+                              "\n  its mirror.source is " + fenced);
+        }
+    }
+    const metadata::CopyOrigin origin{cluster_id, source.name, source.id};
+    DLOG_CO_TRY_ASSIGN(const TopicId id,
+                       co_await make_target(cluster, plan, &source, origin.text()));
+    co_return Topics{std::move(source), id, fence_for(id)};
+}
+
+/// The name of the group that holds the progress, and of the transactional id.
+std::string name_of(const Plan& plan) {
+    return "dlog-repartition-" + plan.to;
+}
+
+client::ProducerConfig producer_config(const Plan& plan, const transfer::TopicDefinition& source) {
+    client::ProducerConfig config{.compression = codec::Compression::kLz4,
+                                  .may_create_topics = false,
+                                  .transactional_id = name_of(plan)};
+    for (const transfer::Settings* settings : {&source.settings, &source.inherited}) {
+        // Half of it leaves room for a batch that compression makes larger.
+        if (const auto most = metadata::parse_integer(value_in(*settings, "max.message.bytes"))) {
+            config.batch_bytes_max =
+                std::min(config.batch_bytes_max, static_cast<std::size_t>(*most / 2));
+        }
+    }
+    return config;
+}
+
+/// One run. Its functions run one after the other.
+class Copier final : client::DeliveryListener {
+  public:
+    Copier(client::Cluster& cluster, Plan plan, Topics topics, Observer observer)
+        : cluster_(cluster),
+          plan_(std::move(plan)),
+          topics_(std::move(topics)),
+          observer_(std::move(observer)),
+          router_(topics_.source, plan_.partition_count),
+          producer_(cluster, producer_config(plan_, topics_.source), *this) {}
+
+    Task<Result<Copied>> run() {
+        producer_.start();
+        const Result<void> done = co_await copy_all();
+        // An open transaction would hold up the readers of the new topic.
+        if (!done && producer_.transactions().give_up()) {
+            (void)co_await producer_.transactions().abort(cluster_.default_deadline());
+        }
+        co_await producer_.close();
+        if (!done) co_return unexpected(done.error());
+        copied_.sequences = transfer::needed_topics(topics_.source);
+        std::erase(copied_.sequences, plan_.from + std::string(schema::kCompanionEnding));
+        co_return std::move(copied_);
+    }
+
+  private:
+    /// The commit tells of failures.
+    void delivered(const client::Delivery&) override {}
+
+    Task<Result<void>> copy_all() {
+        DLOG_CO_TRY(co_await producer_.transactions().initialize(cluster_.default_deadline()));
+        DLOG_CO_TRY(co_await resume());
+        // If the writers are faster than the copy, waiting only leaves more for the end.
+        for (std::int64_t before = INT64_MAX;;) {
+            DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadCommitted));
+            const std::int64_t left = behind();
+            DLOG_CO_TRY(co_await copy_to_ends());
+            if (left <= kCaughtUpOffsets || left >= std::exchange(before, left)) break;
+        }
+        if (plan_.takes_over) DLOG_CO_TRY(co_await take_over());
+        co_return co_await wait_until_visible();
+    }
+
+    Task<Result<void>> take_over() {
+        const std::vector fences(1, mirror::Fence{plan_.from, topics_.fence});
+        DLOG_CO_TRY(co_await mirror::fence_topics(cluster_, fences));
+        DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadCommitted));
+        DLOG_CO_TRY_ASSIGN(const Offsets written,
+                           co_await list_ends(client::Isolation::kReadUncommitted));
+        if (ends_ != written) {
+            co_return refused("a transaction hangs in " + plan_.from +
+                              "\n  `dlog txn find-hanging` shows it; abort it, and run this again");
+        }
+        DLOG_CO_TRY(co_await copy_to_ends());
+        const client::ConfigTarget target{.name = plan_.to};
+        co_return co_await client::alter_settings(cluster_, target, last_changes(topics_.source),
+                                                  false, cluster_.default_deadline());
+    }
+
+    /// A commit is answered before the partitions know of it. The next reader must see it.
+    Task<Result<void>> wait_until_visible() {
+        using enum client::Isolation;
+        DLOG_CO_TRY_ASSIGN(const Offsets written, co_await list_target_ends(kReadUncommitted));
+        const Instant deadline = cluster_.default_deadline();
+        while (true) {
+            DLOG_CO_TRY_ASSIGN(const Offsets stable, co_await list_target_ends(kReadCommitted));
+            if (std::ranges::equal(stable, written, std::greater_equal())) co_return {};
+            if (!co_await cluster_.wait(milliseconds(10), deadline)) co_return {};
+        }
+    }
+
+    Task<Result<Offsets>> list_ends(client::Isolation isolation) {
+        return list_all(&cluster_, plan_.from, topics_.source.partition_count,
+                        client::kLatestOffset, isolation);
+    }
+    Task<Result<Offsets>> list_target_ends(client::Isolation isolation) {
+        return list_all(&cluster_, plan_.to, plan_.partition_count, client::kLatestOffset,
+                        isolation);
+    }
+
+    /// Finds where to go on. The offsets name the new topic's id, since a topic that is deleted
+    /// and made again begins anew.
+    Task<Result<void>> resume() {
+        const Instant deadline = cluster_.default_deadline();
+        DLOG_CO_TRY_ASSIGN(
+            const Offsets starts,
+            co_await list_all(&cluster_, plan_.from, topics_.source.partition_count,
+                              client::kEarliestOffset, client::Isolation::kReadUncommitted));
+        DLOG_CO_TRY_ASSIGN(auto saved, co_await client::committed_offsets(cluster_, name_of(plan_),
+                                                                          deadline, true));
+        std::erase_if(saved, [&](const client::CommittedOffset& one) {
+            return one.topic != plan_.from || one.metadata != target_id_text();
+        });
+        const std::string hint = "\n  if no client has written to it, delete it and begin again";
+        if (saved.size() == starts.size()) {
+            std::ranges::sort(saved, {}, &client::CommittedOffset::partition);
+            for (const client::CommittedOffset& one : saved) {
+                if (one.offset < starts.at(sources_.size())) {
+                    co_return refused(plan_.from + " has deleted records that " + plan_.to +
+                                      " lacks" + hint);
+                }
+                sources_.emplace_back(cluster_, plan_.from, one.partition, one.offset);
+            }
+            co_return {};
+        }
+        DLOG_CO_TRY_ASSIGN(const Offsets written,
+                           co_await list_target_ends(client::Isolation::kReadUncommitted));
+        if (std::ranges::any_of(written, [](Offset end) { return end.value > 0; })) {
+            co_return refused("no offsets say how far " + plan_.to + " is copied" + hint);
+        }
+        for (const Offset start : starts) {
+            sources_.emplace_back(cluster_, plan_.from, static_cast<std::int32_t>(sources_.size()),
+                                  start);
+        }
+        // So there are offsets even if the first transaction with records is aborted.
+        DLOG_CO_TRY(producer_.transactions().begin());
+        co_return co_await commit();
+    }
+
+    [[nodiscard]] std::string target_id_text() const {
+        return metadata::topic_id_hex(topics_.target_id);
+    }
+    [[nodiscard]] Offset end_of(const Source& source) const {
+        return ends_.at(static_cast<std::size_t>(source.partition()));
+    }
+    [[nodiscard]] std::int64_t behind() const {
+        std::int64_t sum = 0;
+        for (const Source& source : sources_) {
+            sum += std::max<std::int64_t>(end_of(source).value - source.position().value, 0);
+        }
+        return sum;
+    }
+
+    Task<Result<void>> copy_to_ends() {
+        while (behind() > 0) {
+            DLOG_CO_TRY(producer_.transactions().begin());
+            DLOG_CO_TRY(co_await send_some());
+            DLOG_CO_TRY(co_await commit());
+            observer_(copied_, behind());
+        }
+        co_return {};
+    }
+
+    /// Sends the oldest records first: `AT (TIMESTAMP)` counts on times that rise in a partition.
+    Task<Result<void>> send_some() {
+        std::set<std::pair<std::int64_t, std::int32_t>> next;
+        const auto add = [&](Source& source) {
+            if (source.position() < end_of(source)) {
+                next.emplace(source.record()->timestamp.ms, source.partition());
+            }
+        };
+        for (Source& source : sources_) {
+            DLOG_CO_TRY(co_await source.fill(end_of(source)));
+            add(source);
+        }
+        const std::uint64_t limit = copied_.bytes + kTransactionBytes;
+        while (!next.empty() && copied_.bytes < limit) {
+            const std::int32_t partition = next.extract(next.begin()).value().second;
+            Source& source = sources_[static_cast<std::size_t>(partition)];
+            if (const auto record = copy_of(source)) {
+                DLOG_CO_TRY_ASSIGN(const bool is_taken, producer_.try_send(*record));
+                if (!is_taken) DLOG_CO_TRY(co_await producer_.send(*record));
+                ++copied_.records;
+                copied_.bytes += record->estimated_bytes();
+            } else {
+                ++copied_.left_out;
+            }
+            DLOG_CO_TRY(source.drop());
+            if (source.record() == nullptr) DLOG_CO_TRY(co_await source.fill(end_of(source)));
+            add(source);
+        }
+        co_return {};
+    }
+
+    /// The result views the source's record and `headers_`.
+    [[nodiscard]] std::optional<client::ProducerRecord> copy_of(const Source& source) {
+        const record::Record& record = *source.record();
+        const auto partition = router_.route(record.key, source.partition());
+        if (!partition) return std::nullopt;
+        headers_.clear();
+        for (record::RecordHeaders rest = record.headers; rest.count() > 0;) {
+            const record::RecordHeader header = rest.next();
+            // A condition names an offset of the old topic.
+            if (as_text(header.key) != record::kExpectHeader) headers_.push_back(header);
+        }
+        return client::ProducerRecord{.topic = plan_.to,
+                                      .partition = *partition,
+                                      .timestamp = record.timestamp,
+                                      .key = record.key,
+                                      .value = record.value,
+                                      .headers = headers_};
+    }
+
+    Task<Result<void>> commit() {
+        std::vector<client::CommittedOffset> offsets;
+        for (const Source& source : sources_) {
+            offsets.push_back(
+                {plan_.from, source.partition(), source.position(), target_id_text()});
+        }
+        client::Transactions& transactions = producer_.transactions();
+        DLOG_CO_TRY(co_await transactions.send_offsets(name_of(plan_), {}, std::move(offsets),
+                                                       cluster_.default_deadline()));
+        co_return co_await transactions.commit(cluster_.default_deadline());
+    }
+
+    client::Cluster& cluster_;
+    const Plan plan_;
+    const Topics topics_;
+    const Observer observer_;
+    const Router router_;
+    client::Producer producer_;
+    /// By partition, as are `ends_`.
+    std::deque<Source> sources_;
+    Offsets ends_;
+    std::vector<record::RecordHeader> headers_;
+    Copied copied_;
+};
+
+}  // namespace
+
+Task<Result<Copied>> repartition(client::Cluster& cluster, Plan plan, Observer observer) {
+    DLOG_ASSERT(plan.from != plan.to && plan.partition_count > 0, plan.partition_count);
+    DLOG_CO_TRY_ASSIGN(Topics topics, co_await prepare(&cluster, &plan));
+    Copier copier(cluster, std::move(plan), std::move(topics), std::move(observer));
+    co_return co_await copier.run();
+}
+
+}  // namespace dlog::repartition

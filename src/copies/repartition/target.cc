@@ -1,0 +1,95 @@
+#include "repartition/target.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/key_partition.h"
+#include "metadata/copy_origin.h"
+#include "schema/columns.h"
+#include "schema/constraints.h"
+#include "transfer/described.h"
+
+namespace dlog::repartition {
+
+using transfer::value_in;
+
+namespace {
+
+/// Settings that would change or refuse old records, with their values during the copy.
+constexpr std::pair<const char*, const char*> kHeldBack[] = {
+    {"message.timestamp.after.max.ms", "9223372036854775807"},
+    {"message.timestamp.before.max.ms", "9223372036854775807"},
+    {"message.timestamp.type", "CreateTime"},
+    {"schema.validation", "false"}};
+
+/// These constraints keep their state in other topics, under the table's name.
+bool needs_other_topics(const schema::Constraint& constraint) {
+    using enum schema::ConstraintKind;
+    return constraint.kind != kPrimaryKey && constraint.kind != kCheck &&
+           constraint.kind != kIdentity;
+}
+
+bool has_primary_key(const transfer::TopicDefinition& topic) {
+    const auto columns = schema::parse_columns(value_in(topic.settings, schema::kSetting));
+    return columns && schema::has_key(*columns);
+}
+
+}  // namespace
+
+std::string fault_of_source(const transfer::TopicDefinition& source) {
+    const transfer::Settings& settings = source.settings;
+    if (!transfer::is_copied(source.name)) return "it is the brokers' own";
+    if (source.is_live() || !value_in(settings, "view").empty()) return "it is a view";
+    if (!value_in(settings, "sequence").empty()) return "it is a sequence";
+    if (source.is_encrypted()) return "the keys of its encrypted values belong to it alone";
+    if (source.is_verified()) return "its proofs are about its offsets, which would change";
+    const auto constraints =
+        schema::parse_constraints(value_in(settings, schema::kConstraintsSetting));
+    if (constraints && std::ranges::any_of(*constraints, needs_other_topics)) {
+        return "other topics know its unique indexes and foreign keys\n  drop these, and add "
+               "them to the new table afterwards";
+    }
+    return {};
+}
+
+client::NewTopic target_of(const transfer::TopicDefinition& source, std::string name,
+                           std::int32_t partition_count, const std::string& origin) {
+    transfer::Settings settings = source.settings;
+    for (const auto& [setting, value] : kHeldBack) settings[setting] = value;
+    settings[std::string(metadata::kMirrorOriginSetting)] = origin;
+    return {.name = std::move(name),
+            .partition_count = partition_count,
+            .replication_factor = source.replication_factor,
+            .configs = {settings.begin(), settings.end()}};
+}
+
+std::vector<client::SettingChange> last_changes(const transfer::TopicDefinition& source) {
+    std::vector<client::SettingChange> changes;
+    for (const auto& held : kHeldBack) {
+        const auto own = source.settings.find(held.first);
+        changes.push_back({held.first, std::nullopt});
+        if (own != source.settings.end()) changes.back().value = own->second;
+    }
+    return changes;
+}
+
+Router::Router(const transfer::TopicDefinition& source, std::int32_t partition_count)
+    : is_keyed_(has_primary_key(source)),
+      old_count_(source.partition_count),
+      new_count_(partition_count) {
+    DLOG_ASSERT(old_count_ > 0 && new_count_ > 0, old_count_, new_count_);
+}
+
+std::optional<std::int32_t> Router::route(std::optional<ByteView> key,
+                                          std::int32_t old_partition) const {
+    DLOG_ASSERT(old_partition >= 0 && old_partition < old_count_, old_partition, old_count_);
+    if (!key) return old_partition % new_count_;
+    const std::int32_t partition = partition_for_key(*key, new_count_);
+    if (!is_keyed_ || partition_for_key(*key, old_count_) == old_partition) return partition;
+    if (new_count_ == 1) return std::nullopt;
+    return (partition + 1) % new_count_;
+}
+
+}  // namespace dlog::repartition

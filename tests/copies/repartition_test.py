@@ -1,0 +1,160 @@
+"""Topics with a PRIMARY KEY and several partitions, and dlog topic repartition, as Kafka's clients see them."""
+
+import collections
+import json
+import random
+import subprocess
+import threading
+import time
+
+import confluent_kafka
+import pytest
+from kafka.partitioner import murmur2
+from node import BINARY, Node, wait_until
+from table_file_test import create, dlog, producer_of
+
+SCHEMA = "schema=id BIGINT PRIMARY KEY, n BIGINT"
+TABLE = (SCHEMA, "message.timestamp.type=LogAppendTime", "min.compaction.lag.ms=604800000", "schema.validation=true")
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    with Node(tmp_path_factory.mktemp("node"), {"cores": "1"}) as running:
+        yield running
+
+
+def partition_of(key: bytes, count: int) -> int:
+    return (murmur2(key) & 0x7FFFFFFF) % count
+
+
+def consumer_of(node, group: str = "none") -> confluent_kafka.Consumer:
+    settings = {"group.id": group, "enable.partition.eof": True, "fetch.wait.max.ms": 10}
+    return confluent_kafka.Consumer({"bootstrap.servers": node.bootstrap, **settings})
+
+
+def read(node, topic: str, count: int) -> dict:
+    """The committed records of each key in their order: partition, value, time and headers."""
+    consumer, records = consumer_of(node), collections.defaultdict(list)
+    consumer.assign([confluent_kafka.TopicPartition(topic, partition, 0) for partition in range(count)])
+    while count > 0:
+        message = consumer.poll(60)
+        if message.error():
+            count -= 1
+        else:
+            record = (message.partition(), message.value(), message.timestamp()[1], message.headers())
+            records[message.key()].append(record)
+    consumer.close()
+    return records
+
+
+def send(node, topic: str, key: bytes, value, **options):
+    """Returns the error."""
+    producer, errors = producer_of(node), []
+    producer.produce(topic, value, key, on_delivery=lambda error, _: errors.append(error), **options)
+    assert producer.flush(60) == 0
+    return errors[0]
+
+
+def settings(node, topic: str) -> list:
+    return [line.split() for line in dlog("config", "get", "--topic", topic, at=node).splitlines()]
+
+
+def test_a_validated_table_refuses_a_key_in_another_partition(node):
+    create(node, "placed", *TABLE, partitions=4)
+    right = partition_of(b"7", 4)
+    wrong = (right + 1) % 4
+    assert send(node, "placed", b"7", "{}", partition=right) is None
+    assert send(node, "placed", b"7", "{}", partition=wrong) is not None
+    assert send(node, "placed", b"7", None, partition=wrong) is None
+    produce = ("produce", "placed", "--key-separator", "=")
+    refusal = dlog(*produce, "--partition", wrong, at=node, code=1, input="7={}\n")
+    assert f"belongs in partition {right}" in refusal and "partitioner=murmur2_random" in refusal
+    dlog(*produce, at=node, input="".join(f"{key}={{}}\n" for key in range(50)))
+    dlog("kv", "put", "placed", "50", "{}", at=node)
+    assert "dlog topic repartition" in dlog("topic", "alter", "placed", "--partitions", 8, at=node, code=1)
+
+
+def test_a_copy_that_is_killed_catches_up_with_a_writer_and_takes_over(node):
+    create(node, "old", *TABLE, partitions=3)
+    draw, acknowledged, refused = random.Random(41), [], threading.Event()
+    producer = producer_of(node, partitioner="murmur2_random")
+
+    def write(count: int) -> None:
+        for _ in range(count):
+            value = None if draw.random() < 0.1 else json.dumps({"n": draw.randrange(1 << 40), "pad": "x" * 1000})
+            producer.produce(
+                "old",
+                value,
+                str(draw.randrange(2000)),
+                headers={"by": "writer", "none": None},
+                on_delivery=lambda error, _: refused.set() if error else acknowledged.append(1),
+            )
+        producer.flush(60)
+
+    def write_until_refused() -> None:
+        while not refused.is_set():
+            write(20)
+
+    write(40_000)
+    dlog("kv", "put", "old", "5000", "{}", "--if-absent", at=node)
+    dlog("kv", "erase", "old", "5000", at=node)
+    aborted = producer_of(node, transactional_id="open", partitioner="murmur2_random")
+    aborted.init_transactions()
+    aborted.begin_transaction()
+    aborted.produce("old", "{}", "6000")
+    aborted.flush(60)
+    writer = threading.Thread(target=write_until_refused, daemon=True)
+    writer.start()
+
+    words = ("topic", "repartition", "old", "new", "--partitions", "5")
+    progress = consumer_of(node, "dlog-repartition-new")
+    with subprocess.Popen([BINARY, *words, "--bootstrap", node.bootstrap]) as first:
+        while progress.committed([confluent_kafka.TopicPartition("old", 0)], 60)[0].offset <= 0:
+            assert first.poll() is None
+        time.sleep(0.02)
+        first.kill()
+    progress.close()
+    assert not refused.is_set()
+    assert "still takes writes" in dlog(*words, "--no-takeover", at=node)
+    assert not refused.is_set()
+    assert "new has taken over" in dlog(*words, at=node)
+    wait_until(refused.is_set, "the writer is refused")
+    writer.join()
+    assert "copied 0 records" in dlog(*words, at=node)
+
+    old, new = read(node, "old", 3), read(node, "new", 5)
+    assert sum(map(len, old.values())) == len(acknowledged) + 2
+    old[b"5000"] = [(*record[:3], None) for record in old[b"5000"]]  # A condition is not copied.
+    assert new == {key: [(partition_of(key, 5), *record[1:]) for record in old[key]] for key in old}
+    assert [line for line in settings(node, "new") if line[0] != "mirror.origin"] == [
+        line for line in settings(node, "old") if line[0] != "mirror.source"
+    ]
+    dlog("kv", "put", "new", "1", "{}", at=node)
+    assert "taken over from it" in dlog("topic", "repartition", "old", "third", "-p", 2, at=node, code=1)
+    dlog("topic", "delete", "old", at=node)
+    assert "old has taken over" in dlog("topic", "repartition", "new", "old", "-p", 5, at=node)
+
+
+def test_a_deletion_in_the_wrong_partition_deletes_no_row_of_the_copy(node):
+    create(node, "stray", SCHEMA, partitions=2)
+    right = partition_of(b"7", 2)
+    assert send(node, "stray", b"7", "{}", partition=right) is None
+    assert send(node, "stray", b"7", None, partition=1 - right) is None
+    assert "left out 1 record" in dlog("topic", "repartition", "stray", "one", "-p", 1, "--no-takeover", at=node)
+    dlog("topic", "repartition", "stray", "four", "-p", 4, at=node)
+    records = read(node, "four", 4)[b"7"]
+    assert {value: partition == partition_of(b"7", 4) for partition, value, *_ in records} == {b"{}": True, None: False}
+
+
+def test_a_topic_that_is_no_copy_is_left_alone(node):
+    for topic in ("mine", "yours"):
+        create(node, topic)
+    assert send(node, "mine", b"7", "{}") is None
+    copy = ("topic", "repartition", "mine")
+    assert "is no copy of mine" in dlog(*copy, "yours", "-p", 1, at=node, code=1)
+    dlog(*copy, "begun", "-p", 2, "--no-takeover", at=node)
+    assert "--partitions 2" in dlog(*copy, "begun", "-p", 3, at=node, code=1)
+    dlog("group", "delete", "dlog-repartition-begun", at=node)
+    assert "no offsets" in dlog(*copy, "begun", "-p", 2, at=node, code=1)
+    dlog("topic", "delete", "begun", at=node)
+    assert "copied 1 record " in dlog(*copy, "begun", "-p", 3, at=node)
