@@ -115,7 +115,7 @@ std::string_view error_name(Error error) {
             return "no replica answers that has the records";
         case Error::kReadOnly:
             return "the topic is a copy of another log (mirror.source), and takes no writes: write "
-                   "to the site that leads, or finish the restore";
+                   "to the site that leads or the topic that took over, or finish the restore";
         case Error::kReplaced:
             return "the segment was rewritten";
     }
