@@ -144,6 +144,8 @@ TEST_CASE("a table may have 128 partitions") {
     REQUIRE(sql("BEGIN") == "");
     CHECK(sql("SELECT id FROM t WHERE _partition = 127 LIMIT 1 FOR UPDATE").contains('\n'));
     CHECK(sql("COMMIT") == "");
+    REQUIRE(sql("CREATE TABLE u (id INT PRIMARY KEY) WITH (partitions = 129)") == "");
+    CHECK(sql("SELECT * FROM u").substr(0, 5) == "54000");
 }
 
 }  // namespace

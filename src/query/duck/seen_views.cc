@@ -13,6 +13,7 @@
 
 #include "duck/errors.h"
 #include "duck/past.h"
+#include "duck/read_checks.h"
 #include "duck/scan_plan.h"
 #include "duck/table_view.h"
 #include "duck/transaction.h"
@@ -99,6 +100,16 @@ const ViewState& see(ClientContext& context, const KeyedTable& table, std::int32
     return *transaction.seen(*table.topic(), partition);
 }
 
+/// The node refuses more, but a topic may be older than that rule, or a mirror's copy.
+void check_partition_count(const KeyedTable& table) {
+    constexpr std::int32_t kMost = 1 << (63 - kOffsetBits);
+    if (table.topic()->partition_count <= kMost) return;
+    raise({.sqlstate = "54000",
+           .message = '"' + table.name + "\" has a PRIMARY KEY and more than " +
+                      std::to_string(kMost) + " partitions",
+           .hint = "Copy it to fewer with dlog topic repartition."});
+}
+
 void check_version(const KeyedTable& table, const PointInTime& at) {
     const std::int32_t count = table.topic()->partition_count;
     if (!at.is_offset || count == 1 || !at.offsets.empty()) return;
@@ -139,6 +150,7 @@ void turn_back(ClientContext& context, const KeyedTable& table, const PointInTim
 std::vector<ViewAt> see_views(ClientContext& context, KeyedTable& table,
                               const std::optional<PointInTime>& at,
                               std::span<const std::int32_t> partitions) {
+    check_partition_count(table);
     if (at) check_version(table, *at);
     std::vector<std::int32_t> all;
     if (partitions.empty()) {
