@@ -216,9 +216,10 @@ class TopicWriter::Sender final : public client::DeliveryListener {
     }
 
     port::Task<engine::Result<void>> finish(const channel::WriteRecords* message) {
+        // First of all, so that a wait for a leader does not use up the commit's time.
+        co_await producer_.flush();
         if (!message->unchanged.empty()) {
             DLOG_ASSERT(is_transactional_);
-            co_await producer_.flush();
             if (failure_) co_return std::unexpected(*failure_);
             DLOG_CO_TRY(co_await check_unchanged(&client_, message, &written_));
         }
@@ -230,10 +231,14 @@ class TopicWriter::Sender final : public client::DeliveryListener {
             if (state.is_version_2()) ++writer.epoch.value;
             const auto done =
                 co_await producer_.transactions().commit(client_.cluster().default_deadline());
-            if (!done) co_return std::unexpected(engine_error(done.error()));
+            if (!done) {
+                engine::Error error = engine_error(done.error());
+                // The coordinator may have decided to commit, and will then see to it.
+                if (state.phase() == client::TransactionState::Phase::kCommitting)
+                    error.sqlstate = "08007";
+                co_return std::unexpected(std::move(error));
+            }
             is_open_ = false;
-        } else {
-            co_await producer_.flush();
         }
         if (failure_) co_return std::unexpected(*failure_);
         const bool is_keyed =
