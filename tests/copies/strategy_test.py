@@ -5,6 +5,7 @@ import random
 import struct
 
 import confluent_kafka
+import psycopg
 import pytest
 from node import Node, wait_until
 from sql_clients import connect
@@ -154,3 +155,12 @@ def test_the_right_to_describe_a_topic_shows_its_strategy_and_no_other_setting(n
         assert describe(node, "open", keys) is None, keys
     assert describe(node, "closed", STRATEGY_KEYS) is None
     assert describe(node, "missing", STRATEGY_KEYS) is None
+
+
+def test_a_migration_does_not_take_the_ranks_from_rows(node):
+    with connect(node) as sql:
+        sql.execute("CREATE TABLE seen (id INT PRIMARY KEY, n INT) WITH (\"compaction.strategy\" = 'timestamp')")
+        sql.execute("INSERT INTO seen VALUES (1, 1)")
+        sql.execute("ALTER TABLE seen ADD COLUMN more INT")
+        with pytest.raises(psycopg.errors.FeatureNotSupported, match="ranks"):
+            sql.execute("ALTER TABLE seen RENAME COLUMN n TO m")

@@ -34,6 +34,12 @@ Failure refuse_log(const Table& table, const std::string& change) {
 /// Runs an UPDATE of all rows while the table has these columns, of which none is NOT NULL.
 Done update_as(Database& database, Table& table, std::vector<engine::Field> fields,
                const std::string& assignments) {
+    using enum CompactionStrategy::Kind;
+    if (table.topic->strategy.kind == kTimestamp || table.topic->strategy.kind == kHeader)
+        return refuse("the rows of " + quoted(table.name) +
+                          " cannot be rewritten: they would lose the ranks that its "
+                          "compaction.strategy gives them",
+                      "Add columns without a default, or copy the records to a new table.");
     for (engine::Field& field : fields) field.is_required = false;
     Table meanwhile = table_of(table.topic);
     meanwhile.fields = std::move(fields);
