@@ -78,6 +78,19 @@ TEST_CASE_FIXTURE(Spread, "indexes find rows in all partitions") {
     CHECK(sql("SELECT id FROM t WHERE n BETWEEN 95 AND 125 ORDER BY id") == "10\n12\n");
 }
 
+TEST_CASE_FIXTURE(Spread, "a change may choose its rows by the columns that identify them") {
+    CHECK(sql("DELETE FROM t WHERE _key = '1' RETURNING id, n") == "1|10\n");
+    CHECK(sql("DELETE FROM t WHERE ctid = (SELECT ctid FROM t WHERE id = 2) RETURNING id") ==
+          "2\n");
+    CHECK(sql("UPDATE t SET n = 0 WHERE _rest IS NULL AND _partition >= 0 AND _key = '3' RETURNING "
+              "id") == "3\n");
+    CHECK(sql("MERGE INTO t USING (SELECT '4' AS k) s ON t._partition >= 0 AND t._key = s.k WHEN "
+              "MATCHED THEN DELETE") == "");
+    CHECK(sql("SELECT id, n FROM t WHERE id <= 5 ORDER BY id") == "3|0\n5|50\n");
+    CHECK(sql("DELETE FROM t WHERE _rest IS NULL AND _partition > 0") == "");
+    CHECK(sql("SELECT DISTINCT _partition FROM t") == "0\n");
+}
+
 TEST_CASE_FIXTURE(Spread, "one version does not name a moment of several partitions") {
     const Answer refused = sql.run("SELECT * FROM t AT (VERSION => 3)");
     REQUIRE(refused.error.has_value());
@@ -137,10 +150,12 @@ TEST_CASE_FIXTURE(Spread, "a table keeps its partitions when its definition chan
 }
 
 TEST_CASE("a table may have 128 partitions") {
-    TestingSession sql(std::make_shared<TestingLog>());
+    const auto engine = *open_engine({.memory_bytes = std::size_t{128} << 20, .threads = 2});
+    TestingSession sql(std::make_shared<TestingLog>(), *engine);
     REQUIRE(sql("CREATE TABLE t (id INT PRIMARY KEY) WITH (partitions = 128)") == "");
     REQUIRE(sql("INSERT INTO t SELECT * FROM generate_series(1, 2000)") == "");
     CHECK(sql("SELECT count(DISTINCT _partition), count(*) FROM t") == "128|2000\n");
+    CHECK(sql("SELECT count(*) FROM t x JOIN t y USING (id)") == "2000\n");
     REQUIRE(sql("BEGIN") == "");
     CHECK(sql("SELECT id FROM t WHERE _partition = 127 LIMIT 1 FOR UPDATE").contains('\n'));
     CHECK(sql("COMMIT") == "");

@@ -133,11 +133,8 @@ std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::L
 
 std::string rows_for(ClientContext& context, const KeyedScanData& scan,
                      std::span<const std::int32_t> partitions, bool is_one_key) {
-    std::vector<ViewAt> views = see_views(context, scan.table, scan.at, partitions);
-    // Empty partitions cost time to plan. One view has to give the columns.
-    const auto empty = std::ranges::remove(views.begin() + 1, views.end(), 0, &ViewAt::end);
-    views.erase(empty.begin(), empty.end());
-    const std::string rows = rows_before(views, is_one_key);
+    const std::string rows =
+        rows_before(see_views(context, scan.table, scan.at, partitions), is_one_key);
     auto& transaction = LogTransaction::of(context, scan.table.ParentCatalog());
     if (scan.at || transaction.changes(scan.table.topic()).all().empty()) return rows;
     const std::string changes = std::string(kChangesFunction) + "()";

@@ -5,6 +5,7 @@
 #include <array>
 #include <map>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <unordered_set>
 #include <utility>
@@ -66,13 +67,21 @@ class MergedRows {
     std::map<std::optional<std::int32_t>, std::unordered_set<std::string>> keys_;
 };
 
+using RowIds = std::array<idx_t, KeyedTable::kRowIds>;
+
+RowIds row_ids_from(idx_t first) {
+    RowIds places;
+    std::iota(places.begin(), places.end(), first);
+    return places;
+}
+
 /// Where a `RowWriter` finds what it needs in the chunks that it gets.
 struct Layout {
     Action action = Action::kInsert;
     /// For each column of the table; kNoColumn is NULL.
     std::vector<idx_t> columns;
-    /// The first of `KeyedTable::kRowIds`.
-    idx_t row_ids = 0;
+    /// For each of `KeyedTable::kRowIds`.
+    RowIds row_ids = {};
     bool is_returning = false;
     /// All actions of a MERGE share it. Null for other statements.
     std::shared_ptr<MergedRows> merged = nullptr;
@@ -227,7 +236,7 @@ class RowWriter {
 
     /// Returns the change that deletes the row as it was read.
     RowChange deletion_of(ClientContext& context, DataChunk& chunk, idx_t row) const {
-        const auto id = [&](idx_t which) { return chunk.GetValue(layout_.row_ids + which, row); };
+        const auto id = [&](idx_t which) { return chunk.GetValue(layout_.row_ids[which], row); };
         RowChange old{id(1).GetValue<std::string>(), id(0).GetValue<std::int64_t>()};
         const auto partition = id(3).GetValue<std::int32_t>();
         // Where the key's text has escapes, only the log knows which bytes it was.
@@ -249,7 +258,7 @@ class RowWriter {
     /// statement gives it another. A stray has to get one, and so moves to its key's partition.
     void update(ClientContext& context, WriteState& state, DataChunk& chunk, idx_t row,
                 std::optional<std::string> key, std::string value) const {
-        const duckdb::Value rest = chunk.GetValue(layout_.row_ids + 2, row);
+        const duckdb::Value rest = chunk.GetValue(layout_.row_ids[2], row);
         if (!table_.topic()->is_document())
             value = join_objects(std::move(value), rest.IsNull() ? "" : rest.ToString());
         RowChange old = deletion_of(context, chunk, row);
@@ -378,8 +387,9 @@ duckdb::unique_ptr<duckdb::MergeIntoOperator> plan_action(ClientContext& context
     auto result = duckdb::make_uniq<duckdb::MergeIntoOperator>();
     result->action_type = action.action_type;
     result->condition = std::move(action.condition);
-    Layout layout{
-        .row_ids = op.row_id_start, .is_returning = op.return_chunk, .merged = std::move(merged)};
+    Layout layout{.row_ids = row_ids_from(op.row_id_start),
+                  .is_returning = op.return_chunk,
+                  .merged = std::move(merged)};
     switch (action.action_type) {
         case duckdb::MergeActionType::MERGE_UPDATE:
             layout.action = Action::kUpdate;
@@ -418,9 +428,9 @@ duckdb::unique_ptr<duckdb::MergeIntoOperator> plan_action(ClientContext& context
 }  // namespace
 
 void change_row(ClientContext& context, KeyedTable& table, Action action, DataChunk& row) {
-    const RowWriter writer(
-        table,
-        {.action = action, .columns = columns_in_order(table), .row_ids = table.sources().size()});
+    const RowWriter writer(table, {.action = action,
+                                   .columns = columns_in_order(table),
+                                   .row_ids = row_ids_from(table.sources().size())});
     WriteState state(context, table);
     writer.take(context, row, state);
     writer.finish(context, state);
@@ -445,7 +455,7 @@ duckdb::PhysicalOperator& plan_keyed_update(duckdb::PhysicalPlanGenerator& plann
         op.types, op.estimated_cardinality, table,
         Layout{.action = Action::kUpdate,
                .columns = updated_columns(table, op.columns, op.expressions),
-               .row_ids = rows.types.size() - KeyedTable::kRowIds,
+               .row_ids = row_ids_from(rows.types.size() - KeyedTable::kRowIds),
                .is_returning = op.return_chunk});
     write.children.push_back(rows);
     return write;
@@ -459,8 +469,9 @@ duckdb::PhysicalOperator& plan_keyed_delete(duckdb::PhysicalPlanGenerator& plann
     const auto position = [&](idx_t i) {
         return op.expressions.at(i)->Cast<duckdb::BoundReferenceExpression>().index;
     };
-    Layout layout{
-        .action = Action::kDelete, .row_ids = position(0), .is_returning = op.return_chunk};
+    Layout layout{.action = Action::kDelete, .is_returning = op.return_chunk};
+    // An id that the condition names too has its place already, so they need not be neighbours.
+    for (idx_t i = 0; i < KeyedTable::kRowIds; ++i) layout.row_ids[i] = position(i);
     for (idx_t i = KeyedTable::kRowIds; i < op.expressions.size(); ++i)
         layout.columns.push_back(position(i));
     auto& write =

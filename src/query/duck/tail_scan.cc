@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include <duckdb/common/serializer/deserializer.hpp>
 #include <duckdb/common/serializer/serializer.hpp>
@@ -19,33 +20,41 @@ using duckdb::ClientContext;
 using duckdb::idx_t;
 
 /// In the bytes of a plan, behind the fields that name the table.
-constexpr duckdb::field_id_t kEndField = 110;
-constexpr duckdb::field_id_t kPartitionField = 111;
+constexpr duckdb::field_id_t kArgumentsField = 110;
+
+/// The partition and the end of each tail, one after the other.
+using Arguments = duckdb::vector<std::int64_t>;
 
 struct TailData : duckdb::TableFunctionData {
-    TailData(ClientContext& context, KeyedTable& of, std::int32_t partition, std::int64_t before)
-        : table(of), end(before) {
-        const auto* const seen =
-            LogTransaction::of(context, of.ParentCatalog()).seen(*of.topic(), partition);
-        DLOG_ASSERT(seen != nullptr);
-        view = *seen;
+    TailData(ClientContext& context, KeyedTable& of, Arguments given)
+        : table(of), arguments(std::move(given)) {
+        const auto& transaction = LogTransaction::of(context, of.ParentCatalog());
+        for (std::size_t i = 0; i + 1 < arguments.size(); i += 2) {
+            const ViewState* const seen =
+                transaction.seen(*of.topic(), static_cast<std::int32_t>(arguments[i]));
+            DLOG_ASSERT(seen != nullptr);
+            tails.emplace_back(*seen, arguments[i + 1]);
+        }
     }
 
     KeyedTable& table;
-    std::int64_t end;
-    ViewState view;
+    Arguments arguments;
+    /// Each with its end.
+    std::vector<std::pair<ViewState, std::int64_t>> tails;
 
     duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
         return duckdb::make_uniq<TailData>(*this);
     }
     bool Equals(const duckdb::FunctionData& other) const override {
-        return view.tail == other.Cast<TailData>().view.tail && end == other.Cast<TailData>().end;
+        const auto& data = other.Cast<TailData>();
+        return arguments == data.arguments && tails.at(0).first.tail == data.tails.at(0).first.tail;
     }
 };
 
 struct TailState : duckdb::GlobalTableFunctionState {
     duckdb::vector<duckdb::column_t> columns;
-    std::int64_t next = 0;  ///< a place
+    std::size_t tail = 0;
+    std::int64_t next = 0;  ///< a place in that tail
 };
 
 duckdb::unique_ptr<duckdb::FunctionData> bind_tail(ClientContext& context,
@@ -55,8 +64,10 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_tail(ClientContext& context,
     KeyedTable& table = bound_table(context, kTailFunction);
     types = KeyedRows::types(table);
     names = KeyedRows::names(table);
-    return duckdb::make_uniq<TailData>(context, table, input.inputs.at(0).GetValue<std::int32_t>(),
-                                       input.inputs.at(1).GetValue<std::int64_t>());
+    Arguments arguments;
+    for (const duckdb::Value& value : input.inputs)
+        arguments.push_back(value.GetValue<std::int64_t>());
+    return duckdb::make_uniq<TailData>(context, table, std::move(arguments));
 }
 
 duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_tail(
@@ -69,18 +80,25 @@ duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_tail(
 void scan_tail(ClientContext& context, duckdb::TableFunctionInput& input, duckdb::DataChunk& out) {
     const auto& data = input.bind_data->Cast<TailData>();
     auto& state = input.global_state->Cast<TailState>();
-    const std::int64_t count = data.view.tail_count;
+
     duckdb::SelectionVector newest(STANDARD_VECTOR_SIZE);
     // An empty chunk would end the scan.
-    while (out.size() == 0 && state.next < count) {
+    while (out.size() == 0 && state.tail < data.tails.size()) {
+        const auto& [view, end] = data.tails[state.tail];
+        const std::int64_t count = view.tail_count;
+        if (state.next == count) {
+            ++state.tail;
+            state.next = 0;
+            continue;
+        }
         const std::int64_t first = state.next;
         state.next = std::min(count, first + TailRows::kPieceRecords);
         idx_t size = 0;
-        for (const Tail::Version& version : data.view.tail->between(first, state.next))
-            if (version.is_newest_before(data.end))
+        for (const Tail::Version& version : view.tail->between(first, state.next))
+            if (version.is_newest_before(end))
                 newest.set_index(size++, static_cast<idx_t>(version.place - first));
         if (size == 0) continue;
-        const auto rows = data.view.tail_rows->piece(context, first, count);
+        const auto rows = view.tail_rows->piece(context, first, count);
         for (idx_t i = 0; i < out.ColumnCount(); ++i)
             duckdb::VectorOperations::Copy(rows->data.at(state.columns[i]), out.data[i], newest,
                                            size, 0, 0);
@@ -91,27 +109,26 @@ void scan_tail(ClientContext& context, duckdb::TableFunctionInput& input, duckdb
 }  // namespace
 
 void add_tail_function(duckdb::DatabaseInstance& database) {
-    duckdb::TableFunction function(kTailFunction,
-                                   {duckdb::LogicalType::INTEGER, duckdb::LogicalType::BIGINT},
-                                   scan_tail, bind_tail, start_tail);
+    duckdb::TableFunction function(kTailFunction, {}, scan_tail, bind_tail, start_tail);
+    function.varargs = duckdb::LogicalType::BIGINT;
     function.projection_pushdown = true;
     function.cardinality = [](ClientContext&, const duckdb::FunctionData* data) {
-        const auto count = static_cast<idx_t>(data->Cast<TailData>().view.tail_count);
+        idx_t count = 0;
+        for (const auto& [view, end] : data->Cast<TailData>().tails)
+            count += static_cast<idx_t>(view.tail_count);
         return duckdb::make_uniq<duckdb::NodeStatistics>(count, count);
     };
     function.serialize = [](duckdb::Serializer& to,
                             const duckdb::optional_ptr<duckdb::FunctionData> data,
                             const duckdb::TableFunction&) {
         write_table(to, data->Cast<TailData>().table);
-        to.WriteProperty(kEndField, "end", data->Cast<TailData>().end);
-        to.WriteProperty(kPartitionField, "partition", data->Cast<TailData>().view.partition);
+        to.WriteProperty(kArgumentsField, "arguments", data->Cast<TailData>().arguments);
     };
     function.deserialize = [](duckdb::Deserializer& from,
                               duckdb::TableFunction&) -> duckdb::unique_ptr<duckdb::FunctionData> {
         auto& table = read_table(from).Cast<KeyedTable>();
-        const auto end = from.ReadProperty<std::int64_t>(kEndField, "end");
-        const auto partition = from.ReadProperty<std::int32_t>(kPartitionField, "partition");
-        return duckdb::make_uniq<TailData>(from.Get<ClientContext&>(), table, partition, end);
+        auto arguments = from.ReadProperty<Arguments>(kArgumentsField, "arguments");
+        return duckdb::make_uniq<TailData>(from.Get<ClientContext&>(), table, std::move(arguments));
     };
     add_table_function(database, std::move(function));
 }

@@ -1,43 +1,30 @@
 #include "duck/view_state.h"
 
+#include <vector>
+
 #include "base/assert.h"
+#include "base/joined.h"
 #include "duck/duckdb.h"
 #include "duck/tail_scan.h"
 
 namespace dlog::duck {
 namespace {
 
-std::string tail_before(const ViewState& view, std::int64_t end) {
-    return std::string(kTailFunction) + "(" + std::to_string(view.partition) + ", " +
-           std::to_string(end) + ")";
+/// One scan reads all these tails: each branch of a UNION costs DuckDB memory of its own.
+std::string tails_of(std::span<const ViewAt> views) {
+    const auto pair = [](const ViewAt& one) {
+        return std::to_string(one.view->partition) + ", " + std::to_string(one.end);
+    };
+    return std::string(kTailFunction) + '(' + joined(views, ", ", pair) + ')';
 }
 
-/// Like `all_rows_before`, but only the rows whose records are in `tail`.
-std::string tail_rows_before(const ViewState& view, std::int64_t end) {
-    return "SELECT " + column_list(view.column_count) + " FROM " + tail_before(view, end) +
-           " WHERE NOT gone";
-}
-
-std::string all_rows_before(const ViewState& view, std::int64_t end) {
-    const std::string select = "SELECT " + column_list(view.column_count) + " FROM ";
-    const std::string base = select + view.path_of("base");
-    if (end < view.merged) {
-        const std::string older = " WHERE pos < " + std::to_string(end);
-        return base + older + " UNION ALL " + select + view.path_of("hist") + older +
-               " AND ended >= " + std::to_string(end);
-    }
-    if (!view.has_tail_before(end)) return base;
-    if (view.base_count == 0) return tail_rows_before(view, end);
-    return base + " ANTI JOIN " + tail_before(view, end) + " USING (key) UNION ALL " +
-           tail_rows_before(view, end);
-}
-
-std::string one_row_before(const ViewState& view, std::int64_t end) {
-    if (!view.has_tail_before(end) || view.base_count == 0) return all_rows_before(view, end);
-    const std::string select = "SELECT " + column_list(view.column_count);
-    return select + " FROM (" + select + ", gone FROM " + tail_before(view, end) + " UNION ALL " +
-           select + ", false FROM " + view.path_of("base") +
-           " ORDER BY pos DESC LIMIT 1) WHERE NOT gone";
+/// DuckDB's parser counts each level of a UNION as depth, so the tree is balanced.
+std::string union_of(std::span<const std::string> selects) {
+    DLOG_ASSERT(!selects.empty());
+    if (selects.size() == 1) return selects.front();
+    const std::size_t half = selects.size() / 2;
+    return '(' + union_of(selects.first(half)) + ") UNION ALL (" + union_of(selects.subspan(half)) +
+           ')';
 }
 
 }  // namespace
@@ -60,14 +47,36 @@ std::string column_list(std::size_t own_count) {
 
 std::string rows_before(std::span<const ViewAt> views, bool is_one_key) {
     DLOG_ASSERT(!views.empty());
-    // DuckDB's parser counts each level of a UNION as depth, so the tree is balanced.
-    if (views.size() > 1) {
-        const std::size_t half = views.size() / 2;
-        return '(' + rows_before(views.first(half), is_one_key) + ") UNION ALL (" +
-               rows_before(views.subspan(half), is_one_key) + ')';
+    const ViewState& first = *views.front().view;
+    const std::string select = "SELECT " + column_list(first.column_count);
+    std::vector<std::string> all;
+    std::vector<ViewAt> with_tail;
+    std::vector<std::string> outdated;  // the bases in which a tail may replace rows
+    for (const auto& [view, end] : views) {
+        const std::string base = select + " FROM " + view->path_of("base");
+        if (end < view->merged) {
+            const std::string older = " WHERE pos < " + std::to_string(end);
+            all.push_back(base + older);
+            all.push_back(select + " FROM " + view->path_of("hist") + older +
+                          " AND ended >= " + std::to_string(end));
+            continue;
+        }
+        if (view->has_tail_before(end)) with_tail.push_back({view, end});
+        if (view->base_count > 0) (view->has_tail_before(end) ? outdated : all).push_back(base);
     }
-    const auto& [view, end] = views.front();
-    return is_one_key ? one_row_before(*view, end) : all_rows_before(*view, end);
+    if (with_tail.empty())
+        return all.empty() ? select + " FROM " + first.path_of("base") : union_of(all);
+    const std::string tails = tails_of(with_tail);
+    if (is_one_key && views.size() == 1 && !outdated.empty())
+        return select + " FROM (" + select + ", gone FROM " + tails + " UNION ALL " + select +
+               ", false FROM " + first.path_of("base") +
+               " ORDER BY pos DESC LIMIT 1) WHERE NOT gone";
+    // A stray may have the key of a row in another partition.
+    if (!outdated.empty())
+        all.push_back("SELECT * FROM (" + union_of(outdated) + ") ANTI JOIN " + tails +
+                      (with_tail.size() == 1 ? " USING (key)" : " USING (key, part)"));
+    all.push_back(select + " FROM " + tails + " WHERE NOT gone");
+    return union_of(all);
 }
 
 }  // namespace dlog::duck
