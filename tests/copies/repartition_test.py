@@ -8,9 +8,11 @@ import threading
 import time
 
 import confluent_kafka
+import psycopg
 import pytest
 from kafka.partitioner import murmur2
 from node import BINARY, Node, wait_until
+from sql_clients import connect
 from table_file_test import create, dlog, producer_of
 
 SCHEMA = "schema=id BIGINT PRIMARY KEY, n BIGINT"
@@ -144,6 +146,47 @@ def test_a_deletion_in_the_wrong_partition_deletes_no_row_of_the_copy(node):
     dlog("topic", "repartition", "stray", "four", "-p", 4, at=node)
     records = read(node, "four", 4)[b"7"]
     assert {value: partition == partition_of(b"7", 4) for partition, value, *_ in records} == {b"{}": True, None: False}
+
+
+def test_a_key_in_the_wrong_partition_is_no_value(node):
+    create(node, "twice", SCHEMA, partitions=2)
+    wrong = 1 - partition_of(b"7", 2)
+    dlog("kv", "put", "twice", "7", '{"n":1}', at=node)
+    assert send(node, "twice", b"7", '{"n":"no number"}', partition=wrong) is None
+    assert dlog("kv", "get", "twice", "7", at=node) == '{"id":7,"n":1}\n'
+    assert dlog("kv", "scan", "twice", at=node) == '7\t{"id":7,"n":1}\n'
+    dlog("kv", "erase", "twice", "7", at=node)
+    assert "there is no key" in dlog("kv", "get", "twice", "7", at=node, code=1)
+
+
+def test_the_copy_follows_the_settings_until_it_takes_over(node):
+    def sql(statement: str, code: int = 0) -> str:
+        return dlog("sql", "-c", statement, at=node, code=code)
+
+    sql("CREATE TABLE narrow (id INT PRIMARY KEY) WITH (segment.ms = 7200000)")
+    assert "dlog topic repartition" in sql("ALTER TABLE narrow SET (partitions = 2)", code=1)
+    words = ("topic", "repartition", "narrow", "wide", "-p", 2)
+    dlog(*words, "--no-takeover", at=node)
+    sql("ALTER TABLE narrow ADD COLUMN note TEXT")
+    sql("INSERT INTO narrow VALUES (1, 'added later')")
+    dlog("topic", "alter", "narrow", "--delete-config", "segment.ms", at=node)
+    dlog(*words, at=node)
+    assert "added later" in sql("SELECT note FROM wide")
+    assert "7200000" not in str(settings(node, "wide"))
+    with connect(node) as session, pytest.raises(psycopg.errors.ReadOnlySqlTransaction):
+        session.execute("INSERT INTO narrow VALUES (2, 'too late')")
+    sql("ALTER TABLE wide ADD COLUMN own INT")
+    dlog(*words, at=node)
+    sql("SELECT own FROM wide")
+
+
+def test_a_copy_does_not_follow_a_new_primary_key(node):
+    create(node, "loose", partitions=2)
+    words = ("topic", "repartition", "loose", "tight", "-p", 3)
+    dlog(*words, "--no-takeover", at=node)
+    dlog("topic", "alter", "loose", "--config", SCHEMA, at=node)
+    assert "only one of them has a PRIMARY KEY" in dlog(*words, at=node, code=1)
+    dlog("kv", "put", "loose", "1", "{}", at=node)
 
 
 def test_a_topic_that_is_no_copy_is_left_alone(node):

@@ -38,6 +38,8 @@ namespace {
 constexpr std::size_t kTransactionBytes = 8 << 20;
 /// The old topic is fenced when so few offsets are left to copy.
 constexpr std::int64_t kCaughtUpOffsets = 1000;
+constexpr const char* kBeginAgain =
+    "\n  if no client has written to the copy, delete it and begin again";
 
 using Offsets = std::vector<Offset>;
 
@@ -47,6 +49,8 @@ struct Topics {
     TopicId target_id;
     /// The old topic's `mirror.source` after the takeover.
     mirror::Origin fence;
+    /// An earlier run has set it. Since then the new topic may be in use, with settings of its own.
+    bool is_fenced = false;
 };
 
 Task<Result<Offsets>> list_all(client::Cluster* cluster, std::string topic, std::int32_t count,
@@ -86,16 +90,22 @@ Task<Result<TopicId>> make_target(client::Cluster* cluster, const Plan* plan,
     co_return target->id;
 }
 
-Task<Result<Topics>> prepare(client::Cluster* cluster, const Plan* plan) {
+/// Fails for a topic that cannot be copied.
+Task<Result<transfer::TopicDefinition>> read_source(client::Cluster* cluster, const Plan* plan) {
     const Instant deadline = cluster->default_deadline();
     DLOG_CO_TRY(co_await cluster->shape_of(plan->from, deadline));
     DLOG_CO_TRY_ASSIGN(auto found, co_await transfer::read_definitions(
                                        *cluster, std::vector(1, plan->from), deadline));
     if (found.empty()) co_return refused(plan->from + " has been deleted");
-    transfer::TopicDefinition& source = found.front();
-    if (const std::string fault = fault_of_source(source); !fault.empty()) {
+    if (const std::string fault = fault_of_source(found.front()); !fault.empty()) {
         co_return refused(plan->from + " cannot be repartitioned: " + fault);
     }
+    co_return std::move(found.front());
+}
+
+Task<Result<Topics>> prepare(client::Cluster* cluster, const Plan* plan) {
+    DLOG_CO_TRY_ASSIGN(transfer::TopicDefinition source, co_await read_source(cluster, plan));
+    const Instant deadline = cluster->default_deadline();
     DLOG_CO_TRY_ASSIGN(const std::string cluster_id,
                        co_await transfer::read_cluster_id(*cluster, deadline));
     const auto fence_for = [&](TopicId target) {
@@ -116,7 +126,7 @@ Task<Result<Topics>> prepare(client::Cluster* cluster, const Plan* plan) {
     const metadata::CopyOrigin origin{cluster_id, source.name, source.id};
     DLOG_CO_TRY_ASSIGN(const TopicId id,
                        co_await make_target(cluster, plan, &source, origin.text()));
-    co_return Topics{std::move(source), id, fence_for(id)};
+    co_return Topics{std::move(source), id, fence_for(id), !fenced.empty()};
 }
 
 /// The name of the group that holds the progress, and of the transactional id.
@@ -170,6 +180,7 @@ class Copier final : client::DeliveryListener {
     Task<Result<void>> copy_all() {
         DLOG_CO_TRY(co_await producer_.transactions().initialize(cluster_.default_deadline()));
         DLOG_CO_TRY(co_await resume());
+        DLOG_CO_TRY(co_await follow_settings());
         // If the writers are faster than the copy, waiting only leaves more for the end.
         for (std::int64_t before = INT64_MAX;;) {
             DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadCommitted));
@@ -181,7 +192,32 @@ class Copier final : client::DeliveryListener {
         co_return co_await wait_until_visible();
     }
 
+    /// The old topic may have been altered since the new one was created.
+    Task<Result<void>> follow_settings() {
+        if (topics_.is_fenced) co_return {};
+        DLOG_CO_TRY_ASSIGN(auto source, co_await read_source(&cluster_, &plan_));
+        if (source.id != topics_.source.id ||
+            source.partition_count != topics_.source.partition_count) {
+            co_return refused(plan_.from + " has other partitions than when the copy began" +
+                              kBeginAgain);
+        }
+        const Instant deadline = cluster_.default_deadline();
+        DLOG_CO_TRY_ASSIGN(const auto copy,
+                           co_await transfer::describe_topic(cluster_, plan_.to, deadline));
+        if (const std::string fault = fault_of_copy(source, copy.own); !fault.empty()) {
+            co_return refused(plan_.to + " cannot follow " + plan_.from + ": " + fault +
+                              kBeginAgain);
+        }
+        topics_.source = std::move(source);
+        auto changes = changes_to_follow(topics_.source, copy.own);
+        if (changes.empty()) co_return {};
+        const client::ConfigTarget target{.name = plan_.to};
+        co_return co_await client::alter_settings(cluster_, target, std::move(changes), false,
+                                                  deadline);
+    }
+
     Task<Result<void>> take_over() {
+        DLOG_CO_TRY(co_await follow_settings());
         const std::vector fences(1, mirror::Fence{plan_.from, topics_.fence});
         DLOG_CO_TRY(co_await mirror::fence_topics(cluster_, fences));
         DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadCommitted));
@@ -231,13 +267,12 @@ class Copier final : client::DeliveryListener {
         std::erase_if(saved, [&](const client::CommittedOffset& one) {
             return one.topic != plan_.from || one.metadata != target_id_text();
         });
-        const std::string hint = "\n  if no client has written to it, delete it and begin again";
         if (saved.size() == starts.size()) {
             std::ranges::sort(saved, {}, &client::CommittedOffset::partition);
             for (const client::CommittedOffset& one : saved) {
                 if (one.offset < starts.at(sources_.size())) {
                     co_return refused(plan_.from + " has deleted records that " + plan_.to +
-                                      " lacks" + hint);
+                                      " lacks" + kBeginAgain);
                 }
                 sources_.emplace_back(cluster_, plan_.from, one.partition, one.offset);
             }
@@ -246,7 +281,7 @@ class Copier final : client::DeliveryListener {
         DLOG_CO_TRY_ASSIGN(const Offsets written,
                            co_await list_target_ends(client::Isolation::kReadUncommitted));
         if (std::ranges::any_of(written, [](Offset end) { return end.value > 0; })) {
-            co_return refused("no offsets say how far " + plan_.to + " is copied" + hint);
+            co_return refused("no offsets say how far " + plan_.to + " is copied" + kBeginAgain);
         }
         for (const Offset start : starts) {
             sources_.emplace_back(cluster_, plan_.from, static_cast<std::int32_t>(sources_.size()),
@@ -345,7 +380,7 @@ class Copier final : client::DeliveryListener {
 
     client::Cluster& cluster_;
     const Plan plan_;
-    const Topics topics_;
+    Topics topics_;
     const Observer observer_;
     const Router router_;
     client::Producer producer_;

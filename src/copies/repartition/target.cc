@@ -31,9 +31,17 @@ bool needs_other_topics(const schema::Constraint& constraint) {
            constraint.kind != kIdentity;
 }
 
-bool has_primary_key(const transfer::TopicDefinition& topic) {
-    const auto columns = schema::parse_columns(value_in(topic.settings, schema::kSetting));
+bool has_primary_key(const transfer::Settings& settings) {
+    const auto columns = schema::parse_columns(value_in(settings, schema::kSetting));
     return columns && schema::has_key(*columns);
+}
+
+transfer::Settings settings_during_copy(const transfer::TopicDefinition& source,
+                                        std::string_view origin) {
+    transfer::Settings settings = source.settings;
+    for (const auto& [setting, value] : kHeldBack) settings[setting] = value;
+    settings[std::string(metadata::kMirrorOriginSetting)] = origin;
+    return settings;
 }
 
 }  // namespace
@@ -56,13 +64,32 @@ std::string fault_of_source(const transfer::TopicDefinition& source) {
 
 client::NewTopic target_of(const transfer::TopicDefinition& source, std::string name,
                            std::int32_t partition_count, const std::string& origin) {
-    transfer::Settings settings = source.settings;
-    for (const auto& [setting, value] : kHeldBack) settings[setting] = value;
-    settings[std::string(metadata::kMirrorOriginSetting)] = origin;
+    const transfer::Settings settings = settings_during_copy(source, origin);
     return {.name = std::move(name),
             .partition_count = partition_count,
             .replication_factor = source.replication_factor,
             .configs = {settings.begin(), settings.end()}};
+}
+
+std::string fault_of_copy(const transfer::TopicDefinition& source, const transfer::Settings& copy) {
+    // The router has chosen the partitions of the copied records by this.
+    if (has_primary_key(source.settings) == has_primary_key(copy)) return {};
+    return "only one of them has a PRIMARY KEY";
+}
+
+std::vector<client::SettingChange> changes_to_follow(const transfer::TopicDefinition& source,
+                                                     const transfer::Settings& copy) {
+    const transfer::Settings wanted =
+        settings_during_copy(source, value_in(copy, metadata::kMirrorOriginSetting));
+    std::vector<client::SettingChange> changes;
+    for (const auto& [name, value] : wanted) {
+        const auto present = copy.find(name);
+        if (present == copy.end() || present->second != value) changes.push_back({name, value});
+    }
+    for (const auto& present : copy) {
+        if (!wanted.contains(present.first)) changes.push_back({present.first, std::nullopt});
+    }
+    return changes;
 }
 
 std::vector<client::SettingChange> last_changes(const transfer::TopicDefinition& source) {
@@ -76,7 +103,7 @@ std::vector<client::SettingChange> last_changes(const transfer::TopicDefinition&
 }
 
 Router::Router(const transfer::TopicDefinition& source, std::int32_t partition_count)
-    : is_keyed_(has_primary_key(source)),
+    : is_keyed_(has_primary_key(source.settings)),
       old_count_(source.partition_count),
       new_count_(partition_count) {
     DLOG_ASSERT(old_count_ > 0 && new_count_ > 0, old_count_, new_count_);

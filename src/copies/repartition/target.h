@@ -19,6 +19,12 @@ namespace dlog::repartition {
 /// `origin` is its `mirror.origin`.
 [[nodiscard]] client::NewTopic target_of(const transfer::TopicDefinition& source, std::string name,
                                          std::int32_t partition_count, const std::string& origin);
+/// Says why a copy that was begun with the settings `copy` cannot go on; empty if it can.
+[[nodiscard]] std::string fault_of_copy(const transfer::TopicDefinition& source,
+                                        const transfer::Settings& copy);
+/// Turns the settings `copy` into those that `target_of` would choose now.
+[[nodiscard]] std::vector<client::SettingChange> changes_to_follow(
+    const transfer::TopicDefinition& source, const transfer::Settings& copy);
 /// Gives the new topic the settings that `target_of` has held back.
 [[nodiscard]] std::vector<client::SettingChange> last_changes(
     const transfer::TopicDefinition& source);
