@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 #include "base/bytes.h"
 
@@ -14,5 +15,8 @@ namespace dlog {
 /// The partition of a key, as Kafka's Java client chooses it. Tables with a PRIMARY KEY look for a
 /// row only there. `partition_count` > 0.
 [[nodiscard]] std::int32_t partition_for_key(ByteView key, std::int32_t partition_count);
+
+/// The column `_error` begins so for a record that lies in another partition than its key's.
+inline constexpr std::string_view kWrongPartitionError = "the key belongs in partition ";
 
 }  // namespace dlog

@@ -155,6 +155,9 @@ std::string KeyReader::select(std::string_view condition, std::optional<Timestam
     from.append(" WHERE ").append(condition);
     const std::string place = "_offset AS o, epoch_ms(_timestamp) AS ms";
     if (has_rows_) {
+        // A record in the wrong partition has a `_key` too, but is not the value of that key.
+        from += " AND NOT starts_with(coalesce(_error, ''), " +
+                in_quotes(kWrongPartitionError, '\'') + ")";
         return "SELECT _key AS k, dlog_row(r, _rest) AS v, " + place + from + " ORDER BY k";
     }
     return "SELECT * FROM (SELECT DISTINCT ON (_key) _key AS k, _value AS v, " + place + from +

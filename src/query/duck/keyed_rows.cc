@@ -207,11 +207,13 @@ std::int32_t KeyedRows::read_key(std::string_view key, std::optional<std::int32_
     const std::int32_t partition = found_in.value_or(home);
     if (key_.empty()) return partition;  // a materialized view
     for (const auto& part : key_) FlatVector::SetNull(*part.vector, row, false);
-    std::string misfit = fill_key(key, row);
-    if (misfit.empty() && partition != home)
-        misfit = "the key belongs in partition " + std::to_string(home) +
+    const std::string misfit = fill_key(key, row);
+    // This error goes before all others: clients leave such records out by it.
+    if (partition != home)
+        error_ = std::string(kWrongPartitionError) + std::to_string(home) +
                  ": write with Java's partitioner, which librdkafka calls murmur2_random";
-    if (misfit.empty()) return partition;
+    else if (misfit.empty())
+        return partition;
     for (const auto& part : key_) FlatVector::SetNull(*part.vector, row, true);
     if (error_.empty()) error_ = misfit;
     return partition;
