@@ -205,6 +205,10 @@ std::string unknown_config_text(std::string_view kind, std::string_view name,
 }
 
 std::string unknown_topic_config_text(std::string_view name) {
+    if (name == "partitions") {
+        return "The number of partitions is no setting. `dlog topic alter --partitions` raises it, "
+               "and `dlog topic repartition` copies a table with a PRIMARY KEY to another number.";
+    }
     std::vector<std::string> known;
     for (const TopicConfigDefinition& entry : topic_config_table()) {
         if (!entry.is_hidden) known.emplace_back(entry.definition.name);

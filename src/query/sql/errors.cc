@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "client/copies.h"
 #include "record/expectation.h"
 
 namespace dlog::sql {
@@ -61,6 +62,12 @@ engine::Error engine_error(const client::Error& error) {
                 .message = "the topics cannot be read as of one moment",
                 .detail = error.text(),
                 .hint = "Try again. If it stays so, `dlog txn find-hanging` tells what is open."};
+    }
+    if (error.code == ErrorCode::kPolicyViolation &&
+        error.text().contains(client::kMirrorSourceSetting)) {
+        return {.sqlstate = "25006",  // read_only_sql_transaction, as on PostgreSQL's standby
+                .message = error.text(),
+                .hint = "A mirror, a restore or `dlog topic repartition` has set mirror.source."};
     }
     return {.sqlstate = std::string(sqlstate_of(error)), .message = error.text()};
 }
