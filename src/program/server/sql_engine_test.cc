@@ -156,11 +156,12 @@ Task<void> count_records(Engine* engine) {
 }
 
 /// Waits for a statement, and makes the topic "t".
-Task<void> begin_with_topic(Engine* engine) {
+Task<void> begin_with_topic(Engine* engine, std::string partitions = "1") {
     (void)co_await engine->await<channel::Advance>();
     channel::CreateTopic topic;
     topic.name = "t";
-    topic.settings.push_back({"partitions", "1"});
+    topic.settings.push_back({"partitions", std::move(partitions)});
+    topic.settings.push_back({"retention.ms", "-1"});  // The records are of 1970.
     (void)co_await engine->call(topic);
     (void)co_await engine->find_topic();
 }
@@ -223,6 +224,50 @@ TEST_CASE("a commit that a call leaves undecided is sent again, and written once
     const TopicId topic = core.view->find(std::string_view("t"))->topic->id;
     CHECK(core.shard.find(topic, PartitionId(0))->high_watermark() == Offset(3));
     node.run(session->close());
+}
+
+/// Each statement commits a record to both partitions of "t", and answers "done" or the SQLSTATE.
+Task<void> commit_to_both(Engine* engine) {
+    co_await begin_with_topic(engine, "2");
+    channel::WriteRecords message = write_to(engine, true);
+    message.records.push_back(message.records.front());
+    message.records.back().partition = 1;
+    do {
+        ++message.writer;
+        const auto told = co_await engine->call(message);
+        const auto* const failed = std::get_if<channel::Failed>(&told.value().message);
+        co_await engine->answer(failed == nullptr ? "done" : failed->sqlstate);
+    } while (co_await engine->await<channel::Advance>());
+}
+
+TEST_CASE("a commit over partitions that is called failed never takes effect") {
+    int unknown = 0;
+    // The disk stops ever later in the commit, for longer than any request waits.
+    for (Duration delay{0};; delay = delay + microseconds(250)) {
+        CAPTURE(delay.ns);
+        Node node(commit_to_both);
+        const std::unique_ptr<Session> session = node.open();
+        node.run(node.advance(session.get()));
+        REQUIRE(node.answer == "done");
+        node.cluster.world.run_for(seconds(1));
+        node.answer.clear();
+        node.ports().spawn.spawn(node.advance(session.get()));
+        node.cluster.world.run_for(delay);
+        const bool was_in_time = !node.answer.empty();
+        node.cluster.host.disk().stall(node.ports().clock.now() + seconds(200));
+        node.cluster.world.run_for(seconds(300));
+        const std::string answer = node.answer;
+        REQUIRE_FALSE(answer.empty());
+        node.run(session->close());
+        node.engine->die();
+        node.cluster.world.run_for(seconds(1));
+        node.script = count_records;
+        const std::string count = node.ask();
+        if (answer != "08007") CHECK_MESSAGE(count == (answer == "done" ? "2" : "1"), answer);
+        unknown += answer == "08007" && count == "2" ? 1 : 0;
+        if (was_in_time) break;
+    }
+    CHECK(unknown > 0);
 }
 
 TEST_CASE("a client whose connection was lent hears what its engine's note allows") {
