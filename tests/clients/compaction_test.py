@@ -38,7 +38,7 @@ def start(request, folder):
     return Node(folder, SETTINGS)
 
 
-def make(broker, topic: str, **configs: str) -> str:
+def make(broker, topic: str, replicas: int = 1, **configs: str) -> str:
     """The topic, compacted soon, in small segments."""
     settings = {
         "cleanup.policy": "compact",
@@ -47,7 +47,7 @@ def make(broker, topic: str, **configs: str) -> str:
         **{name.replace("_", "."): value for name, value in configs.items()},
     }
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
-    new = confluent_kafka.admin.NewTopic(topic, 1, 1, config=settings)
+    new = confluent_kafka.admin.NewTopic(topic, 1, replicas, config=settings)
     next(iter(admin.create_topics([new]).values())).result(60)
     return topic
 
@@ -297,3 +297,28 @@ def test_kill_9_while_compaction_runs_loses_no_latest_value(own_compacting, topi
     own_compacting.stop()
     own_compacting.start()
     assert [row for row in read(own_compacting, topic) if row[1] != "end"] == got
+
+
+def test_every_replica_of_a_cached_topic_compacts_after_the_last_write(request, tmp_path):
+    """They wait until a quorum has synced the records, and hear of that without another write."""
+    if request.config.getoption("--against") == "kafka":
+        pytest.skip("Kafka has no write.caching")
+    from node import NodeCluster, wait_until
+
+    records = [(f"k{number % 10}", f"v{number}") for number in range(200)]
+    with NodeCluster(tmp_path, 3, SETTINGS) as cluster:
+
+        def have_removed(count: int, numbers: list[int]):
+            name = "dlog_log_cleaner_removed_records_total"
+            return lambda: all(cluster.nodes[number].metric(name) >= count for number in numbers)
+
+        make(cluster, "cached", 3, write_caching="true", cleanup_policy="delete")
+        assert not produce(cluster, "cached", records)
+        roll(cluster, "cached")
+        alter(cluster, "cached", cleanup_policy="compact")
+        wait_until(have_removed(190, [1, 2, 3]), "compaction on all replicas")
+
+        cluster.nodes[3].kill()
+        assert not produce(cluster, "cached", records * 2)
+        roll(cluster, "cached")
+        wait_until(have_removed(590, [1, 2]), "compaction on the replicas that are left")

@@ -51,6 +51,7 @@ class Others final : public partition::Consensus {
     void trimmed() override {}
     [[nodiscard]] Offset start_of_quorum() const override { return {}; }
     [[nodiscard]] Offset held_by_all() const override { return {}; }
+    [[nodiscard]] Offset synced_by_quorum() const override { return {}; }
     [[nodiscard]] bool may_serve_reads() const override { return !may_have_elected; }
     [[nodiscard]] bool has_other_replicas() const override { return true; }
     [[nodiscard]] std::size_t live_replicas() const override { return 1; }

@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "consensus/quorum/quorums.h"
 #include "consensus/raft/frame.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
@@ -28,8 +27,6 @@ using port::Task;
 
 namespace {
 
-/// Between two tries at what the disk refused.
-constexpr Duration kDiskRetry = milliseconds(200);
 /// How long a follower waits whose records could not be read.
 constexpr Duration kLoadRetry = seconds(1);
 static_assert(record::kBatchBytesMost <= raft::kFrameRecordsMax);
@@ -67,16 +64,6 @@ LeaderEpoch epoch_at(const raft::Append& append, Offset offset) {
         if (epoch.start <= offset) term = epoch.term;
     }
     return term;
-}
-
-/// Adds the offsets that travel beside the Raft message.
-void add_bounds(raft::Message& message, const Replica& replica) {
-    const Offset start = replica.partition()->log_start_offset();
-    if (auto* reply = std::get_if<raft::AppendReply>(&message)) reply->log_start = start;
-    if (auto* append = std::get_if<raft::Append>(&message)) {
-        append->log_start = start;
-        append->held_by_all = replica.held_by_all();
-    }
 }
 
 /// The batches beside an Append. Returns nothing if they are not those that the message describes.
@@ -296,9 +283,12 @@ Task<void> Replica::propose(std::shared_ptr<Replica> self) {
 void Replica::stored() {
     if (closing_.is_raised()) return;
     const raft::LogPosition position = applied_to(partition_->stored_offset());
-    if (position == stored_) return;
+    const Offset synced = synced_by(services_.self);
+    if (position == stored_ && synced == told_synced_) return;
     stored_ = position;
+    told_synced_ = synced;
     feed(raft::Persisted{.position = position});
+    count_syncs();
 }
 
 void Replica::trimmed() {
@@ -309,71 +299,6 @@ void Replica::trimmed() {
     if (start <= applied_.start().end || start > applied_.end().end) return;
     applied_.trim(start);
     feed(raft::Trimmed{.start = start});
-}
-
-// The start of the log, which only leaders move, for DeleteRecords and retention. It goes beside
-// messages and answers, and whoever hears of a later one follows: so does a new leader, before it
-// has committed anything. It says nothing of a log that goes on otherwise: only the leader is
-// heard, and a leader hears who follows it.
-
-void Replica::hear_bounds(const raft::Received& received) {
-    if (heard_in_ != group_.term()) {
-        heard_in_ = group_.term();
-        starts_.clear();
-        latest_start_ = {};
-        held_by_all_ = {};
-    }
-    Offset heard;
-    if (const auto* append = std::get_if<raft::Append>(&received.message)) {
-        if (append->term != heard_in_ || group_.leader() != received.from) return;
-        heard = append->log_start;
-        held_by_all_ = append->held_by_all;
-    } else if (const auto* reply = std::get_if<raft::AppendReply>(&received.message)) {
-        const bool follows = group_.role() == raft::Role::kLeader && reply->term == heard_in_ &&
-                             reply->is_accepted && group_.history().contains(reply->received);
-        if (!follows) return;
-        heard = reply->log_start;
-        const bool is_news = std::exchange(starts_[received.from], heard) != heard;
-        if (is_news) partition_->progress().notify_all();
-    }
-    latest_start_ = std::max(latest_start_, heard);
-}
-
-Offset Replica::start_of_quorum() const {
-    return consensus::reached_by_quorum(group_.history().configuration(), [this](NodeId node) {
-        if (node == services_.self) return partition_->log_start_offset();
-        const auto start = starts_.find(node);
-        return start == starts_.end() ? Offset{} : start->second;
-    });
-}
-
-Offset Replica::held_by_all() const {
-    if (group_.role() != raft::Role::kLeader) return held_by_all_;
-    Offset least = stored_.end;
-    for (const auto& [node, follower] : group_.followers()) {
-        least = std::min(least, follower.match().end);
-    }
-    return least;
-}
-
-void Replica::follow_start() {
-    const bool is_behind =
-        partition_->log_start_offset() < std::min(latest_start_, partition_->high_watermark());
-    if (!is_behind || is_moving_start_) return;
-    is_moving_start_ = true;
-    services_.ports.spawn.spawn(move_start(shared_from_this()));
-}
-
-Task<void> Replica::move_start(std::shared_ptr<Replica> self) {
-    const port::Gate::Hold hold = self->work_.enter();
-    const Offset start = std::min(self->latest_start_, self->partition_->high_watermark());
-    const auto moved = co_await self->partition_->delete_records(start);
-    port::Clock& clock = self->services_.ports.clock;
-    if (!moved && !co_await self->closing_.pause_for(clock, kDiskRetry)) co_return;
-    self->is_moving_start_ = false;
-    // The leader hears of it by the answer to news that are none.
-    if (moved) self->feed(raft::Persisted{.position = self->stored_});
-    self->follow_start();
 }
 
 bool Replica::may_serve_reads() const {
@@ -433,7 +358,7 @@ void Replica::perform(raft::Effects effects, Event event) {
         start_changing();
     }
     for (raft::Outgoing& outgoing : effects.messages) {
-        add_bounds(outgoing.message, *this);
+        add_bounds(outgoing.message);
         const raft::Append* append = as_append(outgoing.message);
         std::vector<Buffer> beside;
         if (append != nullptr && has_records(*append)) beside = std::exchange(event.records, {});

@@ -133,6 +133,7 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     void trimmed() override;
     [[nodiscard]] Offset start_of_quorum() const override;
     [[nodiscard]] Offset held_by_all() const override;
+    [[nodiscard]] Offset synced_by_quorum() const override { return synced_by_quorum_; }
     [[nodiscard]] bool may_serve_reads() const override;
     [[nodiscard]] Instant promise_reads() override;
     [[nodiscard]] bool has_other_replicas() const override;
@@ -148,6 +149,9 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] port::Task<void> drain();
 
   private:
+    /// Between two tries at what the disk refused.
+    static constexpr Duration kDiskRetry = milliseconds(200);
+
     struct Change {
         std::variant<consensus::raft::WriteLog, consensus::raft::Install> what;
         record::BatchRun batches;
@@ -193,11 +197,19 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] port::Task<bool> begin_anew(consensus::raft::Install install);
     [[nodiscard]] bool append(const consensus::raft::WriteLog& write, record::BatchRun batches);
     void start_changing();
-    void hear_bounds(const consensus::raft::Received& received);
-    void follow_start();
-    static port::Task<void> move_start(std::shared_ptr<Replica> self);
     [[nodiscard]] consensus::raft::LogPosition applied_to(Offset end) const;
     [[nodiscard]] Offset stable_end() const;
+
+    // replica_bounds.cc
+    void add_bounds(consensus::raft::Message& message) const;
+    void hear_bounds(const consensus::raft::Received& received);
+    void hear_leader(const consensus::raft::Append& append);
+    void hear_follower(NodeId from, const consensus::raft::AppendReply& reply);
+    void follow_start();
+    static port::Task<void> move_start(std::shared_ptr<Replica> self);
+    [[nodiscard]] bool tells_syncs() const;
+    [[nodiscard]] Offset synced_by(NodeId node) const;
+    void count_syncs();
 
     GroupServices& services_;
     partition::PartitionPtr partition_;
@@ -219,13 +231,18 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     consensus::raft::History applied_;
     /// The journal has epochs that the log does not have any more.
     bool is_journal_ahead_ = false;
-    /// Where the logs of others start, as they said last, the latest start that anyone named, and
-    /// `held_by_all` as the leader said it; all of this term.
+    /// Where the logs of others start and how far they are synced, as they said last, the latest
+    /// start that anyone named, and `held_by_all` as the leader said it; all of this term.
     LeaderEpoch heard_in_ = kNoEpoch;
     std::map<NodeId, Offset> starts_;
+    std::map<NodeId, Offset> syncs_;
     Offset latest_start_;
     Offset held_by_all_;
     bool is_moving_start_ = false;
+    /// Holds in all later terms too.
+    Offset synced_by_quorum_;
+    /// This replica's own `synced_by`, when it last told the leader.
+    Offset told_synced_;
     /// The last position on stable storage that the machine was told.
     consensus::raft::LogPosition stored_;
     Offset expected_;

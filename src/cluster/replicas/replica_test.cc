@@ -77,8 +77,8 @@ Task<void> start(Program* program) {
     program->replicas = std::make_unique<Replicas>(program->shard, *program->services);
 }
 
-Task<void> open_replica(Program* program) {
-    const auto opened = co_await program->replicas->open(kKey, {}, {.voters = kVoters});
+Task<void> open_replica(Program* program, storage::LogConfig config = {}) {
+    const auto opened = co_await program->replicas->open(kKey, config, {.voters = kVoters});
     REQUIRE(opened.has_value());
 }
 
@@ -157,6 +157,100 @@ TEST_CASE("what an earlier leader said of the log's bounds does not count for a 
     CHECK(harness.partition().log_start_offset() == Offset(0));
     harness.hear(NodeId(3), third);
     CHECK(harness.partition().log_start_offset() == Offset(4));
+}
+
+/// Each batch has a segment of its own.
+storage::LogConfig cached_and_compacted() {
+    return {.segment_bytes = 200, .deletes_old = false, .compacts = true, .write_caching = true};
+}
+
+Task<void> compact(Partition* partition) {
+    (void)co_await partition->compact();
+}
+
+/// Compacts the log, and returns how many records it has lost to compaction so far.
+std::uint64_t removed_after_compaction(Harness& harness) {
+    harness.run(compact(&harness.partition()));
+    return harness.program().shard.metrics().cleaner_removed_records;
+}
+
+/// Node 2 leads in term 1, and commits three batches with ten records of one key each.
+raft::LogPosition hear_thirty_records(Harness& harness) {
+    const raft::Append first = first_words(1, {});
+    harness.hear(NodeId(2), first);
+    raft::LogPosition end = first.end;
+    for (int batch = 0; batch < 3; ++batch) {
+        const raft::LogPosition previous = std::exchange(end, {end.term, end.end + 10});
+        harness.hear(
+            NodeId(2),
+            raft::Append{.term = end.term, .previous = previous, .end = end, .commit = end},
+            records_of(1, previous.end, 10));
+    }
+    REQUIRE(harness.partition().high_watermark() == Offset(30));
+    return end;
+}
+
+TEST_CASE("under write.caching a record replaces older ones only when a quorum has synced it") {
+    Harness harness;
+    harness.run(open_replica(&harness.program(), cached_and_compacted()));
+    const raft::LogPosition end = hear_thirty_records(harness);
+    CHECK(std::get<raft::AppendReply>(harness.program().sent.back().message).synced >= Offset(20));
+    CHECK(removed_after_compaction(harness) == 0);
+
+    raft::Append news{.term = end.term, .previous = end, .end = end, .commit = end};
+    news.synced_by_quorum = Offset(10);
+    harness.hear(NodeId(2), news);
+    CHECK(removed_after_compaction(harness) == 9);
+
+    // A new leader has lost the last twenty records, and has synced others in their place.
+    const raft::LogPosition other{LeaderEpoch(2), Offset(40)};
+    harness.hear(NodeId(3), raft::Append{.term = other.term,
+                                         .previous = other,
+                                         .end = other,
+                                         .commit = other,
+                                         .synced_by_quorum = other.end});
+    CHECK(harness.replica().synced_by_quorum() == Offset(10));
+    CHECK(removed_after_compaction(harness) == 9);
+}
+
+/// Node 2 votes for this replica, and then follows it. Returns the term.
+LeaderEpoch elect(Harness& harness) {
+    const raft::Group& group = harness.replica().group();
+    for (int step = 0; step < 1000 && group.role() != raft::Role::kLeader; ++step) {
+        harness.world.run_for(milliseconds(10));
+        for (const Sent& sent : std::exchange(harness.program().sent, {})) {
+            const auto* request = std::get_if<raft::VoteRequest>(&sent.message);
+            if (request == nullptr || sent.to != NodeId(2)) continue;
+            harness.hear(NodeId(2), raft::VoteReply{.term = request->term,
+                                                    .is_pre_vote = request->is_pre_vote,
+                                                    .is_granted = true});
+        }
+    }
+    REQUIRE(group.role() == raft::Role::kLeader);
+    return group.term();
+}
+
+TEST_CASE("a leader counts syncs only where a quorum has synced a position of its own term") {
+    Harness harness;
+    harness.run(open_replica(&harness.program(), cached_and_compacted()));
+    const raft::LogPosition inherited = hear_thirty_records(harness);
+    harness.partition().keep_house();
+    const raft::LogPosition own{elect(harness), inherited.end};
+    REQUIRE(harness.partition().synced_offset() == Offset(30));
+    const auto answer = [&](raft::LogPosition stored, Offset synced) {
+        harness.hear(NodeId(2), raft::AppendReply{.term = own.term,
+                                                  .is_accepted = true,
+                                                  .received = stored,
+                                                  .persisted = stored,
+                                                  .synced = synced});
+        return harness.replica().synced_by_quorum();
+    };
+    CHECK(harness.replica().synced_by_quorum() == Offset(0));
+    CHECK(answer(inherited, Offset(30)) == Offset(0));
+    CHECK(answer(own, Offset(20)) == Offset(0));
+    CHECK(answer(own, Offset(30)) == Offset(30));
+    // Node 3 has not answered at all.
+    CHECK(harness.replica().held_by_all() == Offset(0));
 }
 
 }  // namespace

@@ -43,6 +43,9 @@ class Consensus {
     /// Every replica has the records before it: compaction forgets no deletion behind it, or a
     /// replica that lacks it would keep what was deleted.
     [[nodiscard]] virtual Offset held_by_all() const = 0;
+    /// No loss of power takes the records before it: a write quorum has synced them. Only known of
+    /// a compacted log under write.caching, where committed records may still be lost.
+    [[nodiscard]] virtual Offset synced_by_quorum() const = 0;
     [[nodiscard]] virtual bool has_other_replicas() const = 0;
     /// False when what was read may be out of date: another may have taken over.
     [[nodiscard]] virtual bool may_serve_reads() const = 0;

@@ -54,10 +54,15 @@ LogCleaner::LogCleaner(PartitionState& state, LogWriter& writer)
     : state_(state), services_(state.services), log_(*state.log), writer_(writer) {}
 
 /// The segments that may be compacted: a follower's log may still lose uncommitted records, and the
-/// outcome of an open transaction is not known yet.
+/// outcome of an open transaction is not known yet. Under write.caching a committed record may be
+/// lost too, until it is synced. If it had replaced an older one, the key would have neither.
 std::span<const Segment> LogCleaner::committed_segments() const {
-    return storage::segments_before(log_.sealed_segments(),
-                                    std::min(state_.last_stable_offset(), state_.kept_from));
+    Offset end = std::min(state_.last_stable_offset(), state_.kept_from);
+    if (state_.config().write_caching) {
+        end = std::min(end, log_.persisted_offset());
+        if (state_.consensus != nullptr) end = std::min(end, state_.consensus->synced_by_quorum());
+    }
+    return storage::segments_before(log_.sealed_segments(), end);
 }
 
 storage::Cleanable LogCleaner::find_cleanable(Timestamp now) const {

@@ -39,6 +39,7 @@ class Deaf final : public Consensus {
     [[nodiscard]] std::size_t live_replicas() const override { return 1; }
     [[nodiscard]] Offset start_of_quorum() const override { return {}; }
     [[nodiscard]] Offset held_by_all() const override { return {}; }
+    [[nodiscard]] Offset synced_by_quorum() const override { return {}; }
     int losses = 0;
 };
 

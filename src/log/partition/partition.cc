@@ -169,7 +169,11 @@ const storage::LogConfig& Partition::config() const {
     return log_.config();
 }
 void Partition::set_config(const storage::LogConfig& config) {
+    const bool begins_to_wait = config.write_caching && config.compacts &&
+                                !(log_.config().write_caching && log_.config().compacts);
     log_.set_config(config);
+    // Compaction now waits for the replicas to tell of their syncs, and no write may come.
+    if (begins_to_wait && state_.consensus != nullptr) state_.consensus->stored();
 }
 std::optional<std::int64_t> Partition::count_committed(Offset end) const {
     if (end > last_stable_offset()) return std::nullopt;
@@ -422,6 +426,10 @@ void Partition::set_leadership(const Leadership& leadership) {
     state_.leadership = leadership;
     if (!goes_on) parts_->keys.forget();
     state_.notify_readers();
+}
+
+Offset Partition::synced_offset() const {
+    return log_.persisted_offset();
 }
 
 Offset Partition::first_offset() const {

@@ -186,6 +186,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
     void set_committed(Offset end) { state_.set_committed(end); }
     /// Up to here the log may be counted on: on stable storage, or written under write.caching.
     [[nodiscard]] Offset stored_offset() const { return state_.stored_offset(); }
+    /// Up to here the log is on stable storage, also under write.caching.
+    [[nodiscard]] Offset synced_offset() const;
     /// Where the log's first segment begins: at a batch, which the log's start need not.
     [[nodiscard]] Offset first_offset() const;
     /// The epochs that wrote records here, ascending.

@@ -47,6 +47,9 @@ struct Append {
     Offset log_start;
     /// Every replica has all before it on stable storage. Of the same kind.
     Offset held_by_all;
+    /// A write quorum has synced all before it. Of the same kind, and 0 unless the log is compacted
+    /// and its replicas answer from memory.
+    Offset synced_by_quorum = {};
     /// Does the follower hold `previous`? The answer bears the question's number; 0 asks nothing.
     std::uint64_t question = 0;
     RescueId rescue = {};
@@ -66,6 +69,8 @@ struct AppendReply {
     LogPosition persisted;
     /// As in Append: the start that the follower has on stable storage.
     Offset log_start;
+    /// The follower's part in `Append::synced_by_quorum`: it has synced all before it.
+    Offset synced = {};
     /// The epoch in which the follower's node supports the leader's (see FailureDetector), 0 for
     /// not.
     std::uint64_t support = 0;

@@ -51,6 +51,7 @@ WireMessage to_wire(const Append& append) {
     wire.commit_offset = append.commit.end.value;
     wire.log_start = append.log_start.value;
     wire.held_by_all = append.held_by_all.value;
+    wire.synced_by_quorum = append.synced_by_quorum.value;
     wire.question = static_cast<std::int64_t>(append.question);
     put_epochs(append.epochs, wire.epochs);
     return wire;
@@ -68,6 +69,7 @@ WireMessage to_wire(const AppendReply& reply) {
     wire.persisted_term = reply.persisted.term.value;
     wire.persisted_offset = reply.persisted.end.value;
     wire.log_start = reply.log_start.value;
+    wire.synced = reply.synced.value;
     wire.support = static_cast<std::int64_t>(reply.support);
     wire.is_refilling = reply.is_refilling;
     return wire;
@@ -116,21 +118,23 @@ std::optional<Message> from_wire(const AppendRecord& wire) {
                   .commit = position(wire.commit_term, wire.commit_offset),
                   .log_start = Offset(wire.log_start),
                   .held_by_all = Offset(wire.held_by_all),
+                  .synced_by_quorum = Offset(wire.synced_by_quorum),
                   .question = static_cast<std::uint64_t>(wire.question)};
-    const bool is_in_bounds = is_term(wire.term) &&
-                              is_position(wire.previous_term, wire.previous_offset) &&
-                              is_position(wire.end_term, wire.end_offset) &&
-                              is_position(wire.commit_term, wire.commit_offset) &&
-                              wire.log_start >= 0 && wire.held_by_all >= 0;
+    const bool is_in_bounds =
+        is_term(wire.term) && is_position(wire.previous_term, wire.previous_offset) &&
+        is_position(wire.end_term, wire.end_offset) &&
+        is_position(wire.commit_term, wire.commit_offset) && wire.log_start >= 0 &&
+        wire.held_by_all >= 0 && wire.synced_by_quorum >= 0;
     if (!is_in_bounds || !take_epochs(wire.epochs, append.epochs)) return {};
     return append;
 }
 
 std::optional<Message> from_wire(const AppendReplyRecord& wire) {
-    const bool is_in_bounds =
-        is_term(wire.term) && is_position(wire.refused_term, wire.refused_offset) &&
-        is_position(wire.received_term, wire.received_offset) &&
-        is_position(wire.persisted_term, wire.persisted_offset) && wire.log_start >= 0;
+    const bool is_in_bounds = is_term(wire.term) &&
+                              is_position(wire.refused_term, wire.refused_offset) &&
+                              is_position(wire.received_term, wire.received_offset) &&
+                              is_position(wire.persisted_term, wire.persisted_offset) &&
+                              wire.log_start >= 0 && wire.synced >= 0;
     if (!is_in_bounds) return {};
     return AppendReply{.term = LeaderEpoch(wire.term),
                        .is_accepted = wire.is_accepted,
@@ -139,6 +143,7 @@ std::optional<Message> from_wire(const AppendReplyRecord& wire) {
                        .received = position(wire.received_term, wire.received_offset),
                        .persisted = position(wire.persisted_term, wire.persisted_offset),
                        .log_start = Offset(wire.log_start),
+                       .synced = Offset(wire.synced),
                        .support = static_cast<std::uint64_t>(wire.support),
                        .is_refilling = wire.is_refilling};
 }

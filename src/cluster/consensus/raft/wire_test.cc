@@ -39,6 +39,7 @@ std::vector<Message> samples(Random& random) {
                   .previous = any_position(random),
                   .end = any_position(random),
                   .commit = any_position(random),
+                  .synced_by_quorum = Offset(random.between(0, 2)),
                   .question = random.below(1'000)};
     for (int i = 0; i < 3; ++i) {
         append.epochs.push_back({.term = LeaderEpoch(i + 1),
@@ -57,6 +58,7 @@ std::vector<Message> samples(Random& random) {
                         .refused = any_position(random),
                         .received = any_position(random),
                         .persisted = any_position(random),
+                        .synced = Offset(random.between(0, 2)),
                         .support = random.below(1'000)},
             Install{.term = term,
                     .start = any_position(random),

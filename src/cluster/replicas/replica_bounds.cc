@@ -1,0 +1,135 @@
+// The offsets that travel beside Raft's messages, and that its machine ignores: where the log
+// starts, and how far compaction may go.
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "consensus/quorum/quorums.h"
+#include "port/spawn.h"
+#include "replicas/replica.h"
+
+namespace dlog::replicas {
+
+namespace raft = consensus::raft;
+using port::Task;
+
+void Replica::add_bounds(raft::Message& message) const {
+    if (auto* reply = std::get_if<raft::AppendReply>(&message)) {
+        reply->log_start = partition_->log_start_offset();
+        reply->synced = synced_by(services_.self);
+    } else if (auto* append = std::get_if<raft::Append>(&message)) {
+        append->log_start = partition_->log_start_offset();
+        append->held_by_all = held_by_all();
+        append->synced_by_quorum = synced_by_quorum_;
+    }
+}
+
+/// An offset says nothing of a log that goes on otherwise. So only the leader is heard, and a
+/// leader hears only its followers.
+void Replica::hear_bounds(const raft::Received& received) {
+    if (heard_in_ != group_.term()) {
+        heard_in_ = group_.term();
+        starts_.clear();
+        syncs_.clear();
+        latest_start_ = {};
+        held_by_all_ = {};
+    }
+    if (const auto* append = std::get_if<raft::Append>(&received.message)) {
+        if (append->term == heard_in_ && group_.leader() == received.from) hear_leader(*append);
+    } else if (const auto* reply = std::get_if<raft::AppendReply>(&received.message)) {
+        const bool follows = group_.role() == raft::Role::kLeader && reply->term == heard_in_ &&
+                             reply->is_accepted && group_.history().contains(reply->received);
+        if (follows) hear_follower(received.from, *reply);
+    }
+}
+
+void Replica::hear_leader(const raft::Append& append) {
+    latest_start_ = std::max(latest_start_, append.log_start);
+    held_by_all_ = append.held_by_all;
+    // Behind `previous` this log may still have records that the leader has lost.
+    if (!applied_.contains(append.previous)) return;
+    synced_by_quorum_ =
+        std::max(synced_by_quorum_, std::min(append.synced_by_quorum, append.previous.end));
+}
+
+void Replica::hear_follower(NodeId from, const raft::AppendReply& reply) {
+    latest_start_ = std::max(latest_start_, reply.log_start);
+    const bool is_news = std::exchange(starts_[from], reply.log_start) != reply.log_start;
+    if (is_news) partition_->progress().notify_all();
+    if (reply.synced == Offset{} || reply.persisted.term != heard_in_) return;
+    syncs_[from] = std::min(reply.synced, reply.persisted.end);
+    count_syncs();
+}
+
+// The start of the log. Only leaders move it, for DeleteRecords and retention. A replica that hears
+// of a later one follows: so does a new leader, before it has committed anything.
+
+Offset Replica::start_of_quorum() const {
+    return consensus::reached_by_quorum(group_.history().configuration(), [this](NodeId node) {
+        if (node == services_.self) return partition_->log_start_offset();
+        const auto start = starts_.find(node);
+        return start == starts_.end() ? Offset{} : start->second;
+    });
+}
+
+void Replica::follow_start() {
+    const bool is_behind =
+        partition_->log_start_offset() < std::min(latest_start_, partition_->high_watermark());
+    if (!is_behind || is_moving_start_) return;
+    is_moving_start_ = true;
+    services_.ports.spawn.spawn(move_start(shared_from_this()));
+}
+
+Task<void> Replica::move_start(std::shared_ptr<Replica> self) {
+    const port::Gate::Hold hold = self->work_.enter();
+    const Offset start = std::min(self->latest_start_, self->partition_->high_watermark());
+    const auto moved = co_await self->partition_->delete_records(start);
+    port::Clock& clock = self->services_.ports.clock;
+    if (!moved && !co_await self->closing_.pause_for(clock, kDiskRetry)) co_return;
+    self->is_moving_start_ = false;
+    // The leader hears of it by the answer to news that are none.
+    if (moved) self->feed(raft::Persisted{.position = self->stored_});
+    self->follow_start();
+}
+
+// How far compaction may go.
+
+Offset Replica::held_by_all() const {
+    if (group_.role() != raft::Role::kLeader) return held_by_all_;
+    Offset least = stored_.end;
+    for (const auto& [node, follower] : group_.followers()) {
+        least = std::min(least, tells_syncs() ? synced_by(node) : follower.match().end);
+    }
+    return least;
+}
+
+/// Other logs need no messages for it: they are not compacted, or their answers wait for the sync.
+bool Replica::tells_syncs() const {
+    return partition_->config().write_caching && partition_->config().compacts;
+}
+
+/// Up to here `node` has synced the leader's log, as far as it has told in this term.
+Offset Replica::synced_by(NodeId node) const {
+    if (node == services_.self) {
+        return tells_syncs() ? std::min(partition_->synced_offset(), stable_end()) : Offset{};
+    }
+    const auto synced = syncs_.find(node);
+    return heard_in_ != group_.term() || synced == syncs_.end() ? Offset{} : synced->second;
+}
+
+/// Raft's rule of commitment, for syncs: only a position of the leader's own term counts (Ongaro's
+/// dissertation, §3.6.2).
+void Replica::count_syncs() {
+    if (group_.role() != raft::Role::kLeader || !tells_syncs()) return;
+    const Offset reached = consensus::reached_by_quorum(
+        group_.history().configuration(), [this](NodeId node) { return synced_by(node); });
+    if (reached < applied_.start().end) return;
+    const raft::LogPosition synced = applied_to(reached);
+    if (synced.term != group_.term() || synced.end <= synced_by_quorum_) return;
+    synced_by_quorum_ = synced.end;
+    feed(raft::Remind{});
+}
+
+}  // namespace dlog::replicas
