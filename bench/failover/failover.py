@@ -152,7 +152,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="dlog-failover-") as folder:
         root = pathlib.Path(folder)
         if options.kills:
-            with NodeCluster(root / "dlog") as cluster:
+            with NodeCluster(root / "dlog", steady_leaders=False) as cluster:
                 tell("dlog", measure(cluster, options.kills, options.rate, 1.5))
         for name, settings in (("kafka", {}), ("kafka, tuned", TUNED)):
             if options.kafka_kills:

@@ -23,7 +23,8 @@ sys.path.insert(0, str(ROOT / "tests/support"))
 
 import psycopg  # noqa: E402
 from greedy import GREEDY, written_mib  # noqa: E402
-from node import BINARY, BUILD, Node, wait_until  # noqa: E402
+from node import BINARY, BUILD, Node  # noqa: E402
+from waiting import eventually  # noqa: E402
 from sql_clients import connect  # noqa: E402
 
 CLIENTS = 30
@@ -116,7 +117,7 @@ def main() -> None:
             p50, p99 = (statistics.median(one[key] for one in rounds) for key in ("p50_ms", "p99_ms"))
             spread = f"{statistics.median(ratios):.1f} ({min(ratios):.1f} to {max(ratios):.1f})"
             print(f"| {name} | {p50:.2f} | {p99:.2f} | {spread} |")
-        wait_until(lambda: node.metric("dlog_sql_sessions") == 0, "all sessions end")
+        eventually(lambda: node.metric("dlog_sql_sessions"), "all sessions end", equals=0)
         print(f"\n{node.metric('dlog_sql_engines_lost_total'):.0f} engines were lost")
         print(f"the node's own memory: {before_mib} MiB before, {written_mib(node.pid)} MiB after")
 

@@ -49,7 +49,10 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=20)
     parser.add_argument("--kills", type=int, default=5)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="dlog-partitions-") as folder, NodeCluster(pathlib.Path(folder)) as cluster:
+    with (
+        tempfile.TemporaryDirectory(prefix="dlog-partitions-") as folder,
+        NodeCluster(pathlib.Path(folder), steady_leaders=False) as cluster,
+    ):
         nodes = list(cluster.nodes.values())
         empty = [node.resident_bytes() for node in nodes]
         started = time.monotonic()

@@ -67,7 +67,7 @@ def compare(sides: list[Side], case: str, rounds: int) -> None:
 
 
 def compare_spread(root: pathlib.Path, rounds: int) -> None:
-    with NodeCluster(root, 5) as cluster:
+    with NodeCluster(root, 5, steady_leaders=False) as cluster:
         pids = [node.pid for node in cluster.nodes.values()]
         modes = {"on all five": "partition", "on three": "record"}
         sides = [Side(name, cluster, pids, {"replication.mode": mode}, 5) for name, mode in modes.items()]
@@ -83,7 +83,10 @@ def compare_spread(root: pathlib.Path, rounds: int) -> None:
 
 def compare_tls(root: pathlib.Path, rounds: int) -> None:
     settings = Authority(root / "authority").settings("node")
-    with NodeCluster(root / "clear") as clear, NodeCluster(root / "tls", settings=settings) as tls:
+    with (
+        NodeCluster(root / "clear", steady_leaders=False) as clear,
+        NodeCluster(root / "tls", settings=settings, steady_leaders=False) as tls,
+    ):
         sides = [Side(name, cluster, [node.pid for node in cluster.nodes.values()], {})
                  for name, cluster in {"in the clear": clear, "TLS": tls}.items()]
         for case in CASES:
@@ -102,7 +105,7 @@ def main() -> None:
             return own(pathlib.Path(folder), options.rounds)
     with tempfile.TemporaryDirectory(prefix="dlog-replicated-") as folder:
         root = pathlib.Path(folder)
-        with NodeCluster(root / "dlog") as own, KafkaCluster(root / "kafka") as kafka:
+        with NodeCluster(root / "dlog", steady_leaders=False) as own, KafkaCluster(root / "kafka") as kafka:
             kafkas = [node.pid for node in kafka.nodes.values()]
             sides = [
                 Side("dlog", own, [node.pid for node in own.nodes.values()], {}),

@@ -78,7 +78,7 @@ def main() -> None:
     rounds = parser.parse_args().rounds
     with tempfile.TemporaryDirectory(prefix="dlog-scale-") as folder, Node(settings={"cores": "1"}) as alone:
         real = {(1, batch): measure(alone.bootstrap, [alone.pid], batch, rounds) for batch in BATCHES}
-        with NodeCluster(pathlib.Path(folder)) as cluster:
+        with NodeCluster(pathlib.Path(folder), steady_leaders=False) as cluster:
             pids = [node.pid for node in cluster.nodes.values()]
             real |= {(3, batch): measure(cluster.bootstrap, pids, batch, rounds) for batch in BATCHES}
     costs = fit(real)

@@ -8,7 +8,8 @@ import sys
 import time
 
 import psycopg
-from node import BINARY, Node, cpu_s, wait_until
+from node import BINARY, Node, cpu_s
+from waiting import eventually
 from postgresql import PostgreSql
 
 COLUMNS = "id BIGINT, user_id BIGINT, action VARCHAR, price DECIMAL(18,2), seen TIMESTAMP, page VARCHAR"
@@ -73,7 +74,7 @@ class Columns(Topic):
         (count,), = self.ask("SELECT count(*) FROM events")[0]
         cpu = cpu_s(self.node.pid)
         self.configure("columns=always")
-        wait_until(lambda: sum(map(size_of, self.files())) >= count, "files for all records", 3600)
+        eventually(lambda: sum(map(size_of, self.files())) >= count, "files for all records", wait_s=3600)
         self.wait_for_rest()
         cpu, size = cpu_s(self.node.pid) - cpu, sum(file.stat().st_size for file in self.files())
         print(f"{len(self.files())} column files: {size / count:.1f} bytes a record, "

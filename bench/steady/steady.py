@@ -43,7 +43,7 @@ def main() -> None:
     settings = {"log-retention-check-interval-ms": "5000"}
     with (
         tempfile.TemporaryDirectory(prefix="dlog-steady-") as folder,
-        NodeCluster(pathlib.Path(folder), 3, settings) as nodes,
+        NodeCluster(pathlib.Path(folder), 3, settings, steady_leaders=False) as nodes,
     ):
         create = [str(BINARY), "topic", "create", "steady", "--partitions", str(PARTITIONS), "-b", nodes.bootstrap]
         subprocess.run([*create, *(word for item in SETTINGS.items() for word in ("-c", "=".join(item)))], check=True)

@@ -8,7 +8,8 @@ import time
 import urllib.parse
 
 import grpc
-from node import Node, children_of, free_port, wait_until
+from node import Node, children_of, free_port
+from waiting import eventually
 from sql_clients import connect
 from telemetry_peers import Peer, debian, prometheus_3, start_jaeger_store, start_prometheus
 
@@ -75,7 +76,7 @@ class Store:
             time.sleep(0.5)
             return sum(self.cpu_s().values()) - before < 0.01
 
-        wait_until(is_quiet, f"{self.name} is quiet", 300)
+        eventually(is_quiet, f"{self.name} is quiet", wait_s=300)
 
     def disk(self) -> dict[str, int]:
         """The last thing to ask for: it may stop the server."""
@@ -104,7 +105,9 @@ class DLog(Store):
 
     def await_files(self, rows: int) -> None:
         endings = ("parquet", "sorted") if self.topic == "dlog_traces" else ("parquet",)
-        wait_until(lambda: all(self.rows_in(ending) >= rows for ending in endings), "all rows are in column files", 300)
+        eventually(
+            lambda: all(self.rows_in(ending) >= rows for ending in endings), "all rows are in column files", wait_s=300
+        )
 
     def count_rows(self) -> int:
         with connect(self.server) as sql:

@@ -21,6 +21,7 @@ from confluent_kafka.admin import (
     UserScramCredentialUpsertion,
 )
 from node import BINARY, Node
+from waiting import PATIENCE_S
 
 ANYONE = "User:ANONYMOUS"
 
@@ -42,7 +43,9 @@ def node(tmp_path):
 
 def dlog(node: Node, *words: str, code: int = 0, text: str = "") -> subprocess.CompletedProcess:
     environment = {**os.environ, "DLOG_BOOTSTRAP": node.bootstrap}
-    ran = subprocess.run([str(BINARY), *words], input=text, capture_output=True, env=environment, timeout=60, text=True)
+    ran = subprocess.run(
+        [str(BINARY), *words], input=text, capture_output=True, env=environment, timeout=PATIENCE_S, text=True
+    )
     assert ran.returncode == code, ran.stdout + ran.stderr
     return ran
 
@@ -69,17 +72,20 @@ def test_librdkafka_creates_finds_and_deletes_rules(node):
     client = admin(node)
     ann, ben = rule("orders", "User:ann"), rule("ord", "User:ben", ResourcePatternType.PREFIXED)
     for created in client.create_acls([ann, ben]).values():
-        assert created.result(60) is None
-    about_orders = [found for found in client.describe_acls(matching("orders")).result(60) if found.principal != ANYONE]
+        assert created.result(PATIENCE_S) is None
+    about_orders = [
+        found for found in client.describe_acls(matching("orders")).result(PATIENCE_S) if found.principal != ANYONE
+    ]
     assert sorted(about_orders, key=lambda found: found.principal) == [ann, ben]
     assert [found["principal"] for found in objects(node, "acl", "list", "--topic", "ordinary")] == [ANYONE, "User:ben"]
     only_ann = AclBindingFilter(
         ResourceType.ANY, None, ResourcePatternType.ANY, "User:ann", None, AclOperation.ANY, AclPermissionType.ANY
     )
-    assert client.delete_acls([only_ann])[only_ann].result(60) == [ann]
+    assert client.delete_acls([only_ann])[only_ann].result(PATIENCE_S) == [ann]
     assert objects(node, "acl", "list", "--user", "ann") == []
 
 
+@pytest.mark.full
 def test_kafkas_own_tool_adds_lists_and_removes_rules(node):
     """kafka-acls.sh."""
     place = ("AclCommand", "--bootstrap-server", node.bootstrap)
@@ -97,14 +103,16 @@ def test_kafkas_own_tool_adds_lists_and_removes_rules(node):
 def test_librdkafka_adds_finds_and_deletes_users(node):
     client = admin(node)
     info = ScramCredentialInfo(ScramMechanism.SCRAM_SHA_512, 8192)
-    client.alter_user_scram_credentials([UserScramCredentialUpsertion("ann", info, b"secret")])["ann"].result(60)
+    client.alter_user_scram_credentials([UserScramCredentialUpsertion("ann", info, b"secret")])["ann"].result(
+        PATIENCE_S
+    )
     assert objects(node, "user", "list") == [{"user": "ann", "mechanisms": ["SCRAM-SHA-512"]}]
-    (found,) = client.describe_user_scram_credentials(["ann"])["ann"].result(60).scram_credential_infos
+    (found,) = client.describe_user_scram_credentials(["ann"])["ann"].result(PATIENCE_S).scram_credential_infos
     assert (found.mechanism, found.iterations) == (ScramMechanism.SCRAM_SHA_512, 8192)
     deletion = UserScramCredentialDeletion("ann", ScramMechanism.SCRAM_SHA_512)
-    client.alter_user_scram_credentials([deletion])["ann"].result(60)
+    client.alter_user_scram_credentials([deletion])["ann"].result(PATIENCE_S)
     with pytest.raises(KafkaException, match="does not exist"):
-        client.describe_user_scram_credentials(["ann"])["ann"].result(60)
+        client.describe_user_scram_credentials(["ann"])["ann"].result(PATIENCE_S)
 
 
 def test_the_command_adds_changes_and_deletes_users(node):
@@ -176,6 +184,6 @@ def test_members_of_a_role_have_its_rules(node):
     ],
 )
 def test_a_wrong_command_says_what_to_do(words, advice):
-    ran = subprocess.run([str(BINARY), "acl", *words], capture_output=True, timeout=30, text=True)
+    ran = subprocess.run([str(BINARY), "acl", *words], capture_output=True, timeout=PATIENCE_S, text=True)
     assert ran.returncode == 2
     assert advice in ran.stderr

@@ -9,9 +9,10 @@ import confluent_kafka.admin as confluent
 import kafka
 import kafka.admin
 import pytest
-from drivers import CLIENTS, console, soon
-from nightly import one_daily
+from drivers import CLIENTS, console
 from node import BINARY
+from selection import one_by_default
+from waiting import PATIENCE_S, eventually
 
 COUNT = 100
 RETENTION = "7200000"
@@ -21,7 +22,7 @@ def made(broker, topic: str, **configs: str) -> str:
     """The topic with one partition and COUNT records."""
     settings = {name.replace("_", "."): value for name, value in configs.items()}
     new = confluent.NewTopic(topic, 1, 1, config=settings)
-    next(iter(admin_of(broker).create_topics([new]).values())).result(60)
+    next(iter(admin_of(broker).create_topics([new]).values())).result(PATIENCE_S)
     CLIENTS["confluent-kafka"].produce(broker, topic, "none", COUNT)
     return topic
 
@@ -38,7 +39,7 @@ def admin_of(broker):
 
 def done(futures):
     (future,) = futures.values()
-    return future.result(60)
+    return future.result(PATIENCE_S)
 
 
 def resource(name: str, kind=confluent.ResourceType.TOPIC, **changes):
@@ -69,7 +70,7 @@ def name_of(futures) -> str:
 def earliest(broker, topic: str) -> int:
     consumer = CLIENTS["confluent-kafka"].consumer(broker)
     try:
-        return consumer.get_watermark_offsets(confluent_kafka.TopicPartition(topic, 0), timeout=60)[0]
+        return consumer.get_watermark_offsets(confluent_kafka.TopicPartition(topic, 0), timeout=PATIENCE_S)[0]
     finally:
         consumer.close()
 
@@ -83,17 +84,17 @@ def test_a_topics_settings_change_one_by_one(broker, topic):
     made(broker, topic, segment_ms="9000000")
     admin = admin_of(broker)
     done(admin.incremental_alter_configs([resource(topic, retention_ms=RETENTION)]))
-    assert soon(lambda: setting(broker, topic, "retention.ms") == (RETENTION, "DYNAMIC_TOPIC_CONFIG"))
+    eventually(lambda: setting(broker, topic, "retention.ms"), equals=(RETENTION, "DYNAMIC_TOPIC_CONFIG"))
     assert setting(broker, topic, "segment.ms") == ("9000000", "DYNAMIC_TOPIC_CONFIG")
     done(admin.incremental_alter_configs([resource(topic, retention_ms=None)]))
-    assert soon(lambda: setting(broker, topic, "retention.ms") == ("604800000", "DEFAULT_CONFIG"))
+    eventually(lambda: setting(broker, topic, "retention.ms"), equals=("604800000", "DEFAULT_CONFIG"))
 
 
 def test_alter_configs_takes_back_what_it_does_not_name(broker, topic):
     made(broker, topic, segment_ms="9000000")
     whole = confluent.ConfigResource(confluent.ResourceType.TOPIC, topic, set_config={"retention.ms": RETENTION})
     done(admin_of(broker).alter_configs([whole]))
-    assert soon(lambda: setting(broker, topic, "retention.ms") == (RETENTION, "DYNAMIC_TOPIC_CONFIG"))
+    eventually(lambda: setting(broker, topic, "retention.ms"), equals=(RETENTION, "DYNAMIC_TOPIC_CONFIG"))
     assert setting(broker, topic, "segment.ms") == ("604800000", "DEFAULT_CONFIG")
 
 
@@ -105,10 +106,10 @@ def test_a_changed_setting_holds_at_once(broker, topic):
 
     def is_refused() -> bool:
         producer.produce(topic, "x" * 5000, on_delivery=lambda error, _: error and failed.append(error.name()))
-        producer.flush(60)
+        producer.flush(PATIENCE_S)
         return failed == ["MSG_SIZE_TOO_LARGE"]
 
-    assert soon(is_refused)
+    eventually(is_refused)
 
 
 def test_a_brokers_settings_outlast_a_restart(own_broker, topic):
@@ -117,12 +118,12 @@ def test_a_brokers_settings_outlast_a_restart(own_broker, topic):
     kind = confluent.ResourceType.BROKER
     of_node = ("9000000", "DYNAMIC_BROKER_CONFIG")
     done(admin_of(own_broker).incremental_alter_configs([resource("1", kind, log_retention_ms="9000000")]))
-    assert soon(lambda: setting(own_broker, topic, "retention.ms") == of_node)
+    eventually(lambda: setting(own_broker, topic, "retention.ms"), equals=of_node)
     own_broker.stop()
     own_broker.start()
-    assert soon(lambda: setting(own_broker, "1", "log.retention.ms", kind) == of_node)
+    eventually(lambda: setting(own_broker, "1", "log.retention.ms", kind), equals=of_node)
     done(admin_of(own_broker).incremental_alter_configs([resource("1", kind, log_retention_ms=None)]))
-    assert soon(lambda: setting(own_broker, topic, "retention.ms") == ("604800000", "DEFAULT_CONFIG"))
+    eventually(lambda: setting(own_broker, topic, "retention.ms"), equals=("604800000", "DEFAULT_CONFIG"))
 
 
 def test_refusals_have_kafkas_names_and_change_nothing(broker, topic):
@@ -170,7 +171,7 @@ def test_kafka_python_administers(broker, topic):
             value = RETENTION if incremental else "7300000"
             change = kafka.admin.ConfigResource("TOPIC", topic, {"retention.ms": value})
             admin.alter_configs([change], incremental=incremental)
-            assert soon(lambda value=value: setting(broker, topic, "retention.ms")[0] == value)
+            eventually(lambda value=value: setting(broker, topic, "retention.ms")[0] == value)
         shown = admin.describe_configs([kafka.admin.ConfigResource("TOPIC", topic)])
         assert "7300000" in str(shown)
         partition = kafka.TopicPartition(topic, 0)
@@ -224,7 +225,7 @@ def test_what_is_described_can_be_set_back(broker, topic):
     whole = {key: entry.value for key, entry in shown.items()} | {"retention.ms": RETENTION}
     change = confluent.ConfigResource(confluent.ResourceType.TOPIC, topic, set_config=whole)
     done(admin_of(broker).alter_configs([change]))
-    assert soon(lambda: setting(broker, topic, "retention.ms") == (RETENTION, "DYNAMIC_TOPIC_CONFIG"))
+    eventually(lambda: setting(broker, topic, "retention.ms"), equals=(RETENTION, "DYNAMIC_TOPIC_CONFIG"))
 
 
 def test_a_broker_keeps_settings_that_it_does_not_know(own_broker):
@@ -233,7 +234,7 @@ def test_a_broker_keeps_settings_that_it_does_not_know(own_broker):
     entry = confluent.ConfigEntry(key, "58000", incremental_operation=confluent.AlterConfigOpType.SET)
     change = confluent.ConfigResource(kind, "1", incremental_configs=[entry])
     done(admin_of(own_broker).incremental_alter_configs([change]))
-    assert soon(lambda: setting(own_broker, "1", key, kind)[1] == "DYNAMIC_BROKER_CONFIG")
+    eventually(lambda: setting(own_broker, "1", key, kind)[1], equals="DYNAMIC_BROKER_CONFIG")
 
 
 def test_the_quorum_tool_describes_who_votes_on_the_metadata(broker):
@@ -245,7 +246,7 @@ def test_the_quorum_tool_describes_who_votes_on_the_metadata(broker):
     assert dict(zip(head.split(), line.split()))["Status"] == "Leader"
 
 
-@pytest.mark.parametrize("name", one_daily("java", ["java", "franz-go"]))
+@pytest.mark.parametrize("name", one_by_default("java", ["java", "franz-go"]))
 def test_a_client_in_a_program_of_its_own_administers(broker, topic, name):
     made(broker, topic)
     CLIENTS[name].administer(broker, topic)
@@ -258,7 +259,7 @@ def test_the_consume_command_goes_on_behind_what_is_deleted_under_it(broker, top
     for number in range(count):
         producer.produce(topic, str(number).rjust(1000), partition=0)
         producer.poll(0)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     command = [BINARY, "consume", topic, "-b", broker.bootstrap]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as reader:
         # Whoever does not read on holds it up.
@@ -272,6 +273,7 @@ def test_the_consume_command_goes_on_behind_what_is_deleted_under_it(broker, top
     assert f"up to, not including, {count - 10} were deleted before they were read" in said
 
 
+@pytest.mark.full
 def test_console_tools_delete_records_and_describe_log_folders(broker, topic, tmp_path):
     made(broker, topic)
     where = ["--bootstrap-server", broker.bootstrap]

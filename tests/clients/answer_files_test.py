@@ -14,8 +14,8 @@ import psycopg
 import pyarrow
 import pyarrow.parquet
 import pytest
-from members import wait_for
 from node import BINARY, Node
+from waiting import PATIENCE_S, eventually
 
 UTC = datetime.timezone.utc
 WHEN = datetime.datetime(2024, 2, 29, 1, 2, 3, 500_000)
@@ -62,16 +62,18 @@ class Asked:
     def by_psql(self, statement: str, form: str) -> bytes:
         place = ["-h", "127.0.0.1", "-p", str(self.node.postgres_port), "-U", "ann", "-d", "dlog"]
         copy = f"COPY ({statement}) TO STDOUT (FORMAT {form})"
-        return subprocess.run(["psql", "-X", *place, "-c", copy], capture_output=True, check=True, timeout=90).stdout
+        return subprocess.run(
+            ["psql", "-X", *place, "-c", copy], capture_output=True, check=True, timeout=PATIENCE_S
+        ).stdout
 
     def by_dlog(self, statement: str, form: str) -> bytes:
         command = [BINARY, "sql", "-c", statement, "--format", form, "--bootstrap", self.node.bootstrap]
-        return subprocess.run(command, capture_output=True, check=True, timeout=90).stdout
+        return subprocess.run(command, capture_output=True, check=True, timeout=PATIENCE_S).stdout
 
     def post(self, statement: str, accept: str) -> tuple[str, bytes]:
         url = f"http://127.0.0.1:{self.node.http_port}/v1/sql"
         request = urllib.request.Request(url, statement.encode(), {"Accept": accept})
-        with urllib.request.urlopen(request, timeout=90) as answer:
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
             return answer.headers["Content-Type"], answer.read()
 
     def by_http(self, statement: str, form: str) -> bytes:
@@ -168,7 +170,7 @@ def test_a_copy_that_ends_early_leaves_the_session_usable_and_no_file(asked, for
         rows.read()
         left.close()
     assert asked.by_dlog("SELECT 1 AS one", form)
-    wait_for(lambda: not files_of_answers(asked.node), "the files of the answers are gone", [])
+    eventually(lambda: not files_of_answers(asked.node), "the files of the answers are gone")
 
 
 def test_what_is_no_query_or_has_no_format_is_refused(asked):

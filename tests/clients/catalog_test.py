@@ -95,7 +95,7 @@ def test_pg_dump_names_the_schema_of_everything(ours):
     assert "COPY public.events (user_id, action) FROM stdin;\n1\tbuy\n2\t\\N\n" in text
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_tools_see_what_they_see_in_postgresql(ours, theirs):
     psql(theirs, SCHEMA.read_text())
     assert reflected(ours) == reflected(theirs)
@@ -113,7 +113,7 @@ def test_tools_see_what_they_see_in_postgresql(ours, theirs):
         assert sorted(psql(ours, question).splitlines()) == sorted(wanted.splitlines())
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_postgresql_loads_a_dump(ours, theirs):
     def statements(text: str) -> list[str]:
         return [line for line in text.splitlines() if line and not re.match(r"--|\\(un)?restrict", line)]
@@ -123,7 +123,7 @@ def test_postgresql_loads_a_dump(ours, theirs):
     assert statements(drivers.run(["env", "PGTZ=UTC", "pg_dump", "--no-owner", theirs])) == statements(text)
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_postgres_fdw_reads_and_writes_topics(tmp_path, theirs):
     with Node(tmp_path) as node:
         ours = address(node.postgres_port, "dlog")

@@ -5,13 +5,14 @@ import time
 import confluent_kafka
 import pytest
 from drivers import ADMINS, CLIENTS, CODECS, console, run
-from nightly import one_daily
+from selection import one_by_default
+from waiting import PATIENCE_S
 
 COUNT = 200
 EXPECTED = [(i, f"k{i}", f"v{i}") for i in range(COUNT)]
 
-each_client = pytest.mark.parametrize("client", one_daily("confluent-kafka", CLIENTS))
-each_admin = pytest.mark.parametrize("client", one_daily("confluent-kafka", ADMINS))
+each_client = pytest.mark.parametrize("client", one_by_default("confluent-kafka", CLIENTS))
+each_admin = pytest.mark.parametrize("client", one_by_default("confluent-kafka", ADMINS))
 each_codec = pytest.mark.parametrize("codec", CODECS)
 
 
@@ -20,7 +21,7 @@ def make(broker, topic: str, **configs: str) -> str:
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
     settings = {name.replace("_", "."): value for name, value in configs.items()}
     new = confluent_kafka.admin.NewTopic(topic, 1, 1, config=settings)
-    next(iter(admin.create_topics([new]).values())).result(60)
+    next(iter(admin.create_topics([new]).values())).result(PATIENCE_S)
     return topic
 
 
@@ -68,7 +69,7 @@ def test_an_idempotent_producer_survives_kill_9_in_mid_stream(own_broker, topic)
         if i in (1000, 2000):
             own_broker.kill()
             own_broker.start()
-    assert producer.flush(60) == 0 and not failures
+    assert producer.flush(PATIENCE_S) == 0 and not failures
     assert client.consume(own_broker, topic, count) == [(i, f"k{i}", f"v{i}") for i in range(count)]
 
 
@@ -78,12 +79,13 @@ def test_offsets_are_found_by_time(broker, topic, client):
     start = int(time.time() * 1000) - 100_000
     for i in range(10):
         producer.produce(topic, f"v{i}", f"k{i}", 0, timestamp=start + i * 1000)
-        producer.flush(60)
+        producer.flush(PATIENCE_S)
     assert client.offset_at(broker, topic, start) == 0
     assert client.offset_at(broker, topic, start + 4500) == 5
     assert client.offset_at(broker, topic, start + 9000) == 9
 
 
+@pytest.mark.full
 def test_console_tools_manage_a_topic(broker, topic):
     where = ["--bootstrap-server", broker.bootstrap]
     console("TopicCommand", *where, "--create", "--topic", topic, "--partitions", "2", "--config", "retention.ms=60000")
@@ -122,11 +124,11 @@ def test_errors_have_kafkas_names(broker, topic):
 
     def code(futures) -> str:
         with pytest.raises(confluent_kafka.KafkaException) as caught:
-            next(iter(futures.values())).result(60)
+            next(iter(futures.values())).result(PATIENCE_S)
         return caught.value.args[0].name()
 
     new = confluent_kafka.admin.NewTopic
-    next(iter(admin.create_topics([new(topic, 1, 1)]).values())).result(60)
+    next(iter(admin.create_topics([new(topic, 1, 1)]).values())).result(PATIENCE_S)
     assert code(admin.create_topics([new(topic, 1, 1)])) == "TOPIC_ALREADY_EXISTS"
     assert code(admin.create_topics([new("no/such name", 1, 1)])) == "TOPIC_EXCEPTION"
     assert code(admin.create_topics([new(topic + "x", 1, 3)])) == "INVALID_REPLICATION_FACTOR"
@@ -142,7 +144,7 @@ def test_a_record_that_is_too_large_is_refused(broker, topic):
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap})
     producer.produce(topic, b"x" * 20_000, on_delivery=lambda error, _: outcomes.append(error))
     producer.produce(topic, b"small", on_delivery=lambda error, _: outcomes.append(error))
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     assert "MSG_SIZE_TOO_LARGE" in [error.name() for error in outcomes if error]
 
 
@@ -151,7 +153,7 @@ def test_a_consumer_at_an_offset_that_is_gone_starts_where_it_is_told(broker, to
     consumer = CLIENTS["confluent-kafka"].consumer(broker, **{"auto.offset.reset": "earliest"})
     try:
         consumer.assign([confluent_kafka.TopicPartition(topic, 0, 1_000_000)])
-        message = consumer.poll(20)
+        message = consumer.poll(PATIENCE_S)
         assert message is not None and message.error() is None and message.offset() == 0
     finally:
         consumer.close()

@@ -13,12 +13,13 @@ import confluent_kafka
 import confluent_kafka.admin
 import pytest
 from apache_kafka import KafkaCluster
-from conftest import start_broker
+from brokers import start_broker
 from cpp_client_test import PROTOCOLS, client, look, member, prefix  # noqa: F401
 from drivers import run
 from members import Member, wait_for
-from nightly import one_daily
-from node import BINARY, STEADY_LEADERS, NodeCluster, free_port
+from node import BINARY, NodeCluster, free_port, node_environment
+from selection import one_by_default
+from waiting import PATIENCE_S, eventually
 
 AGE = "metadata.max.age.ms=300"
 PARTITIONS = 6
@@ -28,7 +29,7 @@ def administer(broker, method: str, *arguments):
     """What the only future that the method returns comes to."""
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
     asked = getattr(admin, method)(*arguments)
-    return (next(iter(asked.values())) if isinstance(asked, dict) else asked).result(60)
+    return (next(iter(asked.values())) if isinstance(asked, dict) else asked).result(PATIENCE_S)
 
 
 def create(broker, topic: str, partitions: int, replicas: int) -> None:
@@ -50,7 +51,7 @@ class Flow:
         )
 
     def end(self) -> int:
-        printed, errors = self.process.communicate(timeout=90)
+        printed, errors = self.process.communicate(timeout=PATIENCE_S)
         assert self.process.returncode == 0, errors
         return int(printed)
 
@@ -79,11 +80,11 @@ def check_log(client, broker, topic: str, count: int) -> None:  # noqa: F811
     assert sorted(read[2::3]) == sorted(f"k{i}" for i in range(count))
     ends = [confluent_kafka.TopicPartition(topic, number) for number in range(PARTITIONS)]
     consumer = confluent_kafka.Consumer({"bootstrap.servers": broker.bootstrap, "group.id": "none"})
-    assert sum(consumer.get_watermark_offsets(one, timeout=60)[1] for one in ends) == count
+    assert sum(consumer.get_watermark_offsets(one, timeout=PATIENCE_S)[1] for one in ends) == count
     consumer.close()
 
 
-@pytest.fixture(scope="module", params=one_daily("dlog", ["dlog", "kafka"]))
+@pytest.fixture(scope="module", params=one_by_default("dlog", ["dlog", "kafka"]))
 def either(request, tmp_path_factory):
     with start_broker(request.param, tmp_path_factory.mktemp(request.param)) as running:
         yield running
@@ -110,18 +111,19 @@ def test_a_partition_that_was_just_added_can_be_written_to(client, either, topic
     run([*client.command(), "grown", either.bootstrap, topic, "4"])
 
 
-@pytest.fixture(scope="module", params=one_daily("dlog", {"dlog": NodeCluster, "kafka": KafkaCluster}))
+@pytest.fixture(scope="module", params=one_by_default("dlog", ["dlog", "kafka"]))
 def cluster(request, tmp_path_factory):
-    with request.param(tmp_path_factory.mktemp("cluster")) as running:
+    folder = tmp_path_factory.mktemp("cluster")
+    with KafkaCluster(folder) if request.param == "kafka" else NodeCluster(folder, steady_leaders=False) as running:
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": running.bootstrap})
-        wait_for(lambda: len(admin.list_topics(timeout=60).brokers) == 3, "all nodes in the cluster", [])
+        eventually(lambda: len(admin.list_topics(timeout=PATIENCE_S).brokers), "all nodes in the cluster", equals=3)
         yield running
 
 
 def leaders(cluster, topic: str) -> list[int]:
     """-1 where there is none, or where the node that answers has not heard of the new partition yet."""
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
-    partitions = admin.list_topics(topic, timeout=60).topics[topic].partitions
+    partitions = admin.list_topics(topic, timeout=PATIENCE_S).topics[topic].partitions
     return [partitions[number].leader if number in partitions else -1 for number in range(PARTITIONS)]
 
 
@@ -133,13 +135,13 @@ def test_leaders_are_followed_wherever_they_move(client, cluster, topic):  # noq
         at_first[:] = leaders(cluster, topic)
         return set(at_first) == {1, 2, 3}
 
-    wait_for(have_begun, "a leader on each node", [])
+    eventually(have_begun, "a leader on each node")
     with member(client, cluster, topic) as one, Flow(client, cluster, topic) as flow:
         wait_for(more_of_all(one, PARTITIONS), "records of all partitions", [one])
         # The node is gone without a word.
         cluster.nodes[2].kill()
         wait_for(more_of_all(one, PARTITIONS), "records of all partitions without node 2", [one])
-        assert 2 not in leaders(cluster, topic)
+        eventually(lambda: leaders(cluster, topic), "node 2 leads nothing", until=lambda found: 2 not in found)
         # It comes back, and its partitions return to it while those that led them meanwhile are well: they answer
         # NOT_LEADER_OR_FOLLOWER from then on.
         cluster.nodes[2].start()
@@ -161,33 +163,36 @@ def test_leaders_are_followed_wherever_they_move(client, cluster, topic):  # noq
 def test_top_shows_the_nodes_of_a_cluster_and_what_each_leads(client, cluster, topic):  # noqa: F811
     create(cluster, topic, PARTITIONS, 3)
     client.produce(cluster, topic, "none", 100)
-    seen = look(cluster)
-    assert [node["id"] for node in seen["nodes"]] == [1, 2, 3]
-    assert all(node["partitions_led"] >= 2 and node["size_bytes"] > 0 for node in seen["nodes"])
-    mine = next(one for one in seen["topics"] if one["name"] == topic)
-    assert mine["partitions"] == PARTITIONS and mine["records"] == 100 and mine["size_bytes"] > 0
+
+    def check_overview() -> None:
+        seen = look(cluster)
+        assert [node["id"] for node in seen["nodes"]] == [1, 2, 3]
+        assert all(node["partitions_led"] >= 2 and node["size_bytes"] > 0 for node in seen["nodes"])
+        mine = [one for one in seen["topics"] if one["name"] == topic]
+        assert [(one["partitions"], one["records"], one["size_bytes"] > 0) for one in mine] == [(PARTITIONS, 100, True)]
+
+    eventually(check_overview, "all partitions have their leaders", equals=None, ignoring=AssertionError)
     cluster.nodes[3].stop()
     # The others miss it when it has been silent for a while.
-    wait_for(lambda: [node["id"] for node in look(cluster)["nodes"]] == [1, 2], "node 3 is gone", [])
-    assert next(one for one in look(cluster)["topics"] if one["name"] == topic)["records"] == 100
+    eventually(lambda: [node["id"] for node in look(cluster)["nodes"]], "node 3 is gone", equals=[1, 2])
+    eventually(lambda: [one["records"] for one in look(cluster)["topics"] if one["name"] == topic], equals=[100])
 
 
 def test_a_consumer_reads_from_the_replica_in_its_rack(tmp_path):
-    with NodeCluster(tmp_path, settings=STEADY_LEADERS) as nodes:
+    with NodeCluster(tmp_path) as nodes:
         create(nodes, "near", 1, 3)
         producer = confluent_kafka.Producer({"bootstrap.servers": nodes.bootstrap})
         for number in range(100):
             producer.produce("near", str(number))
-        assert producer.flush(60) == 0
-        admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": nodes.bootstrap})
-        leader = admin.list_topics("near", timeout=30).topics["near"].partitions[0].leader
+        assert producer.flush(PATIENCE_S) == 0
+        leader = eventually(lambda: leaders(nodes, "near")[0], "the leader is known", until=lambda found: found > 0)
         near = leader % 3 + 1
         consumer = confluent_kafka.Consumer(
             {"bootstrap.servers": nodes.bootstrap, "group.id": "near", "client.rack": f"r{near}"}
         )
         before = {number: node.metric("dlog_fetch_bytes_total") for number, node in nodes.nodes.items()}
         consumer.assign([confluent_kafka.TopicPartition("near", 0, 0)])
-        values = [int(message.value()) for message in consumer.consume(100, 30)]
+        values = [int(message.value()) for message in consumer.consume(100, PATIENCE_S)]
         consumer.close()
         assert values == list(range(100))
         after = {number: node.metric("dlog_fetch_bytes_total") for number, node in nodes.nodes.items()}
@@ -205,17 +210,15 @@ def test_one_command_runs_a_cluster_on_this_machine_and_stops_it_cleanly(tmp_pat
     port = free_port(beside=PORTS_OF_LOCAL)
     log = tmp_path / "log"
     command = local_command(port, tmp_path / "nodes")
-    # A node warns of a variable that is no setting, and ./test sets one.
-    environment = {name: value for name, value in os.environ.items() if name != "DLOG_BUILD"}
     with log.open("w") as errors:
-        local = subprocess.Popen(command, stderr=errors, start_new_session=True, env=environment)
+        local = subprocess.Popen(command, stderr=errors, start_new_session=True, env=node_environment())
     try:
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": f"127.0.0.1:{port}", "log_level": 0})
-        wait_for(lambda: len(admin.list_topics(timeout=60).brokers) == 3, "three nodes", [])
+        eventually(lambda: len(admin.list_topics(timeout=PATIENCE_S).brokers), "three nodes", equals=3)
     finally:
         # As a terminal does at Ctrl-C.
         os.killpg(local.pid, signal.SIGINT)
-        assert local.wait(30) == 0
+        assert local.wait(PATIENCE_S) == 0
     lines = log.read_text()
     assert lines.count("INFO  stopped\n") == 3, lines
     # On a busy machine a node may give up a greeting that takes long, and greet anew, or miss another for a while.
@@ -226,7 +229,9 @@ def test_one_command_runs_a_cluster_on_this_machine_and_stops_it_cleanly(tmp_pat
 def test_a_cluster_on_this_machine_does_not_start_where_a_port_is_taken(tmp_path):
     port = free_port(beside=PORTS_OF_LOCAL)
     with socket.create_server(("127.0.0.1", port + 101)):
-        tried = subprocess.run(local_command(port, tmp_path / "nodes"), capture_output=True, text=True, timeout=30)
+        tried = subprocess.run(
+            local_command(port, tmp_path / "nodes"), capture_output=True, text=True, timeout=PATIENCE_S
+        )
     assert tried.returncode == 1
     assert f"port {port + 101} is taken" in tried.stderr
     assert re.search(r"these are free: --port \d+\n", tried.stderr)
@@ -239,10 +244,10 @@ def states(cluster) -> dict[int, str]:
 
 
 def test_status_tells_at_once_which_nodes_are_up(tmp_path):
-    with NodeCluster(tmp_path) as nodes:
+    with NodeCluster(tmp_path, steady_leaders=False) as nodes:
         create(nodes, "orders", 3, 3)
         assert states(nodes) == {1: "up", 2: "up", 3: "up"}
         nodes.nodes[2].kill()
-        wait_for(lambda: states(nodes) == {1: "up", 2: "down", 3: "up"}, "node 2 is down", [])
+        eventually(lambda: states(nodes), "node 2 is down", equals={1: "up", 2: "down", 3: "up"})
         nodes.nodes[2].start()
-        wait_for(lambda: states(nodes)[2] == "up", "node 2 is up", [])
+        eventually(lambda: states(nodes)[2], "node 2 is up", equals="up")

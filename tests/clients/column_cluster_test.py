@@ -9,8 +9,9 @@ import subprocess
 import confluent_kafka
 import psycopg
 import pytest
-from node import BINARY, STEADY_LEADERS, Node, NodeCluster, wait_until
+from node import BINARY, Node, NodeCluster
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 SETTINGS = {"sql-columns-cpu-percent": "100", "log-retention-check-interval-ms": "200"}
 GROUP = 125_000  # More than a row group, so they get a file at once.
@@ -35,11 +36,11 @@ def produce(bootstrap: str, first: int, end: int) -> None:
     """In one transaction, so that no file is begun before all records are there. Its marker takes an offset too."""
     settings = {"transactional.id": "test", "queue.buffering.max.messages": end, "log_level": 0}
     producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap, **settings})
-    producer.init_transactions(60)
+    producer.init_transactions(PATIENCE_S)
     producer.begin_transaction()
     for n in range(first, end):
         producer.produce("events", b'{"n":%d}' % n)
-    producer.commit_transaction(60)
+    producer.commit_transaction(PATIENCE_S)
 
 
 def names(node: Node) -> list[str]:
@@ -65,12 +66,12 @@ def check_sum(node: Node, end: int) -> None:
 
 
 def test_the_leader_makes_files_the_others_copy_them_and_a_new_leader_goes_on(tmp_path):
-    with NodeCluster(tmp_path, 3, SETTINGS | STEADY_LEADERS) as cluster:
+    with NodeCluster(tmp_path, 3, SETTINGS) as cluster:
         nodes = list(cluster.nodes.values())
         create(nodes[0], "columns=always")
         produce(cluster.bootstrap, 0, GROUP)
-        wait_until(lambda: all(covered(node) > GROUP for node in nodes), "all nodes have a file")
-        wait_until(lambda: all(node.metric("dlog_sql_column_files") == 1 for node in nodes), "the metrics show it")
+        eventually(lambda: all(covered(node) > GROUP for node in nodes), "all nodes have a file")
+        eventually(lambda: all(node.metric("dlog_sql_column_files") == 1 for node in nodes), "the metrics show it")
         described = describe(nodes[0])
         leader = cluster.nodes[described["partitions"][0]["leader"]]
         others = [node for node in nodes if node is not leader]
@@ -83,12 +84,12 @@ def test_the_leader_makes_files_the_others_copy_them_and_a_new_leader_goes_on(tm
 
         leader.kill()
         produce(",".join(node.bootstrap for node in others), GROUP, 2 * GROUP)
-        wait_until(lambda: all(covered(node) > 2 * GROUP for node in others), "the others have the next file")
-        wait_until(lambda: all(node.metric("dlog_sql_column_files") == 2 for node in others), "the metrics show it")
+        eventually(lambda: all(covered(node) > 2 * GROUP for node in others), "the others have the next file")
+        eventually(lambda: all(node.metric("dlog_sql_column_files") == 2 for node in others), "the metrics show it")
         assert sorted(map(made, others)) == [0, GROUP]
 
         leader.start()
-        wait_until(lambda: leader.metric("dlog_sql_column_files") == 2, "the old leader has it too")
+        eventually(lambda: leader.metric("dlog_sql_column_files"), "the old leader has it too", equals=2)
         assert files(leader) == files(others[0])
         assert made(leader) == 0
         for node in nodes:
@@ -107,10 +108,10 @@ def test_an_engine_that_is_killed_while_it_makes_a_file_comes_back_and_makes_it(
     assert node.engines == []
     dlog(node, "topic", "alter", "events", "--config", "columns=always")
     # A test that is held up may come too late, and then kills an engine that has finished.
-    wait_until(lambda: names(node), "the engine has begun a file")
+    eventually(lambda: names(node), "the engine has begun a file")
     os.kill(node.engines[0], signal.SIGKILL)
-    wait_until(lambda: node.metric("dlog_sql_engines_lost_total") == 1, "the node has noticed")
-    wait_until(lambda: node.metric("dlog_sql_column_files") == 1, "the next engine has the file")
+    eventually(lambda: node.metric("dlog_sql_engines_lost_total"), "the node has noticed", equals=1)
+    eventually(lambda: node.metric("dlog_sql_column_files"), "the next engine has the file", equals=1)
     assert covered(node) == 3 * GROUP + 1
     assert not [name for name in names(node) if FILE.match(name) and name.endswith("~")]
     check_sum(node, 3 * GROUP)
@@ -121,14 +122,14 @@ def test_an_engine_that_is_killed_while_it_makes_a_file_comes_back_and_makes_it(
     node.start()
     assert f"for {3 * GROUP + 1} of {3 * GROUP + 1} offsets" in dlog(node, "topic", "describe", "events")
     dlog(node, "topic", "delete", "events")
-    wait_until(lambda: not names(node), "the files have gone")
+    eventually(lambda: not names(node), "the files have gone")
     assert node.engines == []
 
 
 def test_bytes_of_files_count_against_the_quota_for_fetching(node):
     create(node, "columns=always")
     produce(node.bootstrap, 0, GROUP)
-    wait_until(lambda: covered(node) > GROUP, "the file is there")
+    eventually(lambda: covered(node) > GROUP, "the file is there")
     with connect(node) as connection:
         question = "SELECT sum(n) FROM events"
         connection.execute(question)

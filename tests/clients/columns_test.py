@@ -11,7 +11,8 @@ import confluent_kafka.admin
 import psycopg
 import pyarrow.parquet
 import pytest
-from node import Node, wait_until
+from node import Node
+from waiting import eventually
 
 SUMS = "SELECT count(*), sum(id), count(DISTINCT word), count(_error), max(_offset) FROM events"
 
@@ -51,20 +52,20 @@ def test_a_topic_that_is_read_gets_files_without_aborted_records(node):
         producer.produce("events", value, headers={"from": "test"})
         producer.flush()
         end()
-    wait_until(lambda: ask(node, "SELECT count(*) FROM events") == [(130_001,)], "the commit is seen")
+    eventually(lambda: ask(node, "SELECT count(*) FROM events"), "the commit is seen", equals=[(130_001,)])
     # This transaction stays open, so no file may have its record.
     producer.begin_transaction()
     producer.produce("events", b'{"id":-2}')
     producer.flush()
     wanted = ask(node, SUMS)
-    wait_until(lambda: reads_no_record(node), "files for all records")
+    eventually(lambda: reads_no_record(node), "files for all records")
     assert ask(node, SUMS) == wanted
     last = pyarrow.parquet.read_table(files(node)).sort_by("_offset").slice(130_000).to_pylist()
     assert [(row["id"], json.loads(row["_rest"]), row["_headers"]) for row in last] == [
         (None, {"id": "x", "more": 1}, [("from", "test")])
     ]
     ask(node, "DROP TABLE events")
-    wait_until(lambda: not files(node), "the files go with their topic")
+    eventually(lambda: not files(node), "the files go with their topic")
 
 
 def test_kills_while_files_are_made_change_no_answer(node):
@@ -72,10 +73,10 @@ def test_kills_while_files_are_made_change_no_answer(node):
     wanted = ask(node, SUMS)
     chance = random.Random(1)
     for victim in ("engine", "node", "engine", "node"):
-        wait_until(lambda: files(node, "*~") or files(node, "*.sorted"), "a file is being made, or all are")
+        eventually(lambda: files(node, "*~") or files(node, "*.sorted"), "a file is being made, or all are")
         if victim == "engine":
             os.kill(engine := node.engines[0], signal.SIGKILL)
-            wait_until(lambda: engine not in node.engines, "the engine has ended")
+            eventually(lambda: engine not in node.engines, "the engine has ended")
         else:
             node.kill()
             node.start()
@@ -83,16 +84,18 @@ def test_kills_while_files_are_made_change_no_answer(node):
             chance.choice(found).unlink(missing_ok=True)
         assert ask(node, SUMS) == wanted
     lookup = "SELECT _value FROM events WHERE id = 4711"
-    wait_until(lambda: "Sorted copies" in str(ask(node, f"EXPLAIN ANALYZE {lookup}")), "a sorted copy")
+    eventually(lambda: "Sorted copies" in str(ask(node, f"EXPLAIN ANALYZE {lookup}")), "a sorted copy")
     assert ask(node, lookup) == [('{"id":4711,"word":"w11"}',)]
     assert ask(node, SUMS) == wanted
 
 
 def test_records_that_are_deleted_leave_the_files(node):
     fill(node, 130_000, ", columns = 'always'")
-    wait_until(lambda: reads_no_record(node), "files for all records")
+    eventually(lambda: reads_no_record(node), "files for all records")
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap})
     for deleted in admin.delete_records([confluent_kafka.TopicPartition("events", 0, 100_000)]).values():
         deleted.result()
     assert ask(node, "SELECT min(_offset), count(id) > 0 FROM events") == [(100_000, True)]
-    wait_until(lambda: [file.name.split(".")[2].split("-")[0] for file in files(node)] == ["100000"], "a shorter file")
+    eventually(
+        lambda: [file.name.split(".")[2].split("-")[0] for file in files(node)], "a shorter file", equals=["100000"]
+    )

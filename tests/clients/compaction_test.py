@@ -1,5 +1,6 @@
 """Compacted topics as real clients see them: the latest value of each key, at the offset it always had."""
 
+import collections
 import os
 import random
 import time
@@ -8,7 +9,8 @@ import confluent_kafka
 import confluent_kafka.admin
 import pytest
 from drivers import CLIENTS
-from nightly import one_daily
+from selection import one_by_default
+from waiting import PATIENCE_S, eventually
 
 SETTINGS = {"log-cleaner-backoff-ms": "50", "log-retention-check-interval-ms": "300"}
 
@@ -48,7 +50,7 @@ def make(broker, topic: str, replicas: int = 1, **configs: str) -> str:
     }
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
     new = confluent_kafka.admin.NewTopic(topic, 1, replicas, config=settings)
-    next(iter(admin.create_topics([new]).values())).result(60)
+    next(iter(admin.create_topics([new]).values())).result(PATIENCE_S)
     return topic
 
 
@@ -60,7 +62,7 @@ def alter(broker, topic: str, **configs: str) -> None:
     ]
     resource = confluent_kafka.admin.ConfigResource("topic", topic, incremental_configs=entries)
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
-    next(iter(admin.incremental_alter_configs([resource]).values())).result(60)
+    next(iter(admin.incremental_alter_configs([resource]).values())).result(PATIENCE_S)
 
 
 def produce(broker, topic: str, records: list[tuple[str | None, str | None]], linger_ms: int = 0) -> list:
@@ -68,13 +70,13 @@ def produce(broker, topic: str, records: list[tuple[str | None, str | None]], li
     settings = {"linger.ms": linger_ms, "enable.idempotence": True}
     producer = CLIENTS["confluent-kafka"].producer(broker, **settings)
     # Records that wait for a topic's metadata may go out in several batches.
-    producer.list_topics(topic, timeout=60)
+    producer.list_topics(topic, timeout=PATIENCE_S)
     errors = []
     for at, (key, value) in enumerate(records):
         producer.produce(topic, value, key, 0, on_delivery=lambda error, _: error and errors.append(error))
         if at % 10 == 9:
-            producer.flush(60)
-    assert producer.flush(60) == 0
+            producer.flush(PATIENCE_S)
+    assert producer.flush(PATIENCE_S) == 0
     return errors
 
 
@@ -88,16 +90,16 @@ def read(broker, topic: str) -> list[tuple[int, str, str | None]]:
     consumer = CLIENTS["confluent-kafka"].consumer(broker)
     try:
         partition = confluent_kafka.TopicPartition(topic, 0, confluent_kafka.OFFSET_BEGINNING)
-        start, end = consumer.get_watermark_offsets(partition, timeout=60)
+        start, end = consumer.get_watermark_offsets(partition, timeout=PATIENCE_S)
         consumer.assign([partition])
-        got, limit = [], time.monotonic() + 30
+        got, limit = [], time.monotonic() + PATIENCE_S
         # The newest record is never removed by compaction.
         while start < end and (not got or got[-1][0] < end - 1):
-            assert time.monotonic() < limit, f"{len(got)} records after 30 s"
+            assert time.monotonic() < limit, f"{len(got)} records after {PATIENCE_S} s"
             message = consumer.poll(1)
             if message is None:
                 # A client that meets the removal of what it reads goes to the end and waits there.
-                if consumer.get_watermark_offsets(partition, timeout=60)[0] > start:
+                if consumer.get_watermark_offsets(partition, timeout=PATIENCE_S)[0] > start:
                     return read(broker, topic)
                 continue
             assert message.error() is None, message.error()
@@ -110,17 +112,16 @@ def read(broker, topic: str) -> list[tuple[int, str, str | None]]:
 
 def read_when(broker, topic: str, condition) -> list[tuple[int, str, str | None]]:
     """What is there once it meets the condition and compaction has nothing more to do."""
-    limit, before = time.monotonic() + 90, None
-    while True:
-        got = [row for row in read(broker, topic) if row[1] != "end"]
-        if got == before and condition(got):
-            return got
-        assert time.monotonic() < limit, f"not compacted after 90 s: {got[:20]}"
-        before = got
-        time.sleep(0.1)
+    reads = collections.deque([None], maxlen=2)
+
+    def read_again() -> list[tuple[int, str, str | None]]:
+        reads.append([row for row in read(broker, topic) if row[1] != "end"])
+        return reads[-1]
+
+    return eventually(read_again, "compaction has finished", until=lambda got: got == reads[0] and condition(got))
 
 
-@pytest.mark.parametrize("client", one_daily("confluent-kafka", CLIENTS))
+@pytest.mark.parametrize("client", one_by_default("confluent-kafka", CLIENTS))
 def test_each_client_reads_the_latest_of_what_it_wrote(compacting, topic, client):
     make(compacting, topic)
     for _ in range(3):
@@ -227,7 +228,7 @@ def test_a_record_stays_for_min_compaction_lag(compacting, topic):
     records = mixed(seed=10)
     assert not produce(compacting, topic, records)
     roll(compacting, topic)
-    time.sleep(2)
+    time.sleep(2)  # Gives the cleaner time to compact too early. A longer delay cannot fail the test.
     everything = [(offset, *record) for offset, record in enumerate(records)]
     assert [row for row in read(compacting, topic) if row[1] != "end"] == everything
     alter(compacting, topic, min_compaction_lag_ms="0")
@@ -270,12 +271,8 @@ def test_an_idle_topic_is_compacted_after_max_compaction_lag(compacting, topic):
         pytest.skip("Kafka closes a segment only when something is appended")
     make(compacting, topic, max_compaction_lag_ms="500", min_cleanable_dirty_ratio="1")
     assert not produce(compacting, topic, [("k", str(i)) for i in range(20)])
-    time.sleep(0.1)
     consumer = CLIENTS["confluent-kafka"]
-    limit = time.monotonic() + 30
-    while consumer.consume(compacting, topic, 1) != [(19, "k", "19")]:
-        assert time.monotonic() < limit
-        time.sleep(0.1)
+    eventually(lambda: consumer.consume(compacting, topic, 1), "only the last record is left", equals=[(19, "k", "19")])
 
 
 def test_kill_9_while_compaction_runs_loses_no_latest_value(own_compacting, topic):
@@ -303,7 +300,7 @@ def test_every_replica_of_a_cached_topic_compacts_after_the_last_write(request, 
     """They wait until a quorum has synced the records, and hear of that without another write."""
     if request.config.getoption("--against") == "kafka":
         pytest.skip("Kafka has no write.caching")
-    from node import NodeCluster, wait_until
+    from node import NodeCluster
 
     records = [(f"k{number % 10}", f"v{number}") for number in range(200)]
     with NodeCluster(tmp_path, 3, SETTINGS) as cluster:
@@ -316,9 +313,9 @@ def test_every_replica_of_a_cached_topic_compacts_after_the_last_write(request, 
         assert not produce(cluster, "cached", records)
         roll(cluster, "cached")
         alter(cluster, "cached", cleanup_policy="compact")
-        wait_until(have_removed(190, [1, 2, 3]), "compaction on all replicas")
+        eventually(have_removed(190, [1, 2, 3]), "compaction on all replicas")
 
         cluster.nodes[3].kill()
         assert not produce(cluster, "cached", records * 2)
         roll(cluster, "cached")
-        wait_until(have_removed(590, [1, 2]), "compaction on the replicas that are left")
+        eventually(have_removed(590, [1, 2]), "compaction on the replicas that are left")

@@ -6,6 +6,7 @@ import confluent_kafka
 import confluent_kafka.admin
 import kafka
 import pytest
+from waiting import PATIENCE_S
 
 
 @pytest.fixture
@@ -14,7 +15,7 @@ def keyed(request, broker, topic):
         pytest.skip("Apache Kafka has no conditional records")
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
     new = confluent_kafka.admin.NewTopic(topic, 1, 1, config={"cleanup.policy": "compact"})
-    admin.create_topics([new])[topic].result(60)
+    admin.create_topics([new])[topic].result(PATIENCE_S)
     return topic
 
 
@@ -24,7 +25,7 @@ def put(producer, topic: str, key: str, value: str, expected: int) -> int | conf
     headers = {"dlog-expect": str(expected)}
     report = lambda error, message: outcome.append(error or message.offset())  # noqa: E731
     producer.produce(topic, value, key, 0, headers=headers, on_delivery=report)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     return outcome[0]
 
 
@@ -68,7 +69,7 @@ def test_counters_lose_no_increment(broker, keyed):
             assert written.code() == confluent_kafka.KafkaError.INVALID_RECORD, written
             seen = latest
             while latest == seen:
-                message = consumer.poll(30)
+                message = consumer.poll(PATIENCE_S)
                 assert message is not None and message.error() is None
                 if message.offset() > latest:
                     latest, value = message.offset(), int(message.value())
@@ -78,9 +79,9 @@ def test_counters_lose_no_increment(broker, keyed):
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(120)
+        thread.join(PATIENCE_S)
     consumer = confluent_kafka.Consumer({"bootstrap.servers": broker.bootstrap, "group.id": "unused"})
-    end = consumer.get_watermark_offsets(confluent_kafka.TopicPartition(keyed, 0), timeout=60)[1]
+    end = consumer.get_watermark_offsets(confluent_kafka.TopicPartition(keyed, 0), timeout=PATIENCE_S)[1]
     consumer.assign([confluent_kafka.TopicPartition(keyed, 0, end - 1)])
-    assert int(consumer.poll(30).value()) == each * clients == end
+    assert int(consumer.poll(PATIENCE_S).value()) == each * clients == end
     consumer.close()

@@ -1,16 +1,16 @@
 """Transactions of librdkafka: commit, abort, and the fencing of a producer that was replaced."""
 
-import time
 
 import confluent_kafka
 import confluent_kafka.admin
 import pytest
+from waiting import PATIENCE_S, eventually
 
 
 def make_topic(broker, topic: str, partitions: int = 3) -> str:
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
     (made,) = admin.create_topics([confluent_kafka.admin.NewTopic(topic, partitions, 1)]).values()
-    made.result(60)
+    made.result(PATIENCE_S)
     return topic
 
 
@@ -19,7 +19,7 @@ def begin(broker, transactional_id: str, **settings) -> confluent_kafka.Producer
     producer = confluent_kafka.Producer(
         {"bootstrap.servers": broker.bootstrap, "transactional.id": transactional_id, **settings}
     )
-    producer.init_transactions(30)
+    producer.init_transactions(PATIENCE_S)
     return producer
 
 
@@ -37,7 +37,7 @@ def read(broker, topic: str, isolation: str = "read_committed", partitions: int 
     consumer.assign([confluent_kafka.TopicPartition(topic, i, 0) for i in range(partitions)])
     found, ended = [], set()
     while len(ended) < partitions:
-        message = consumer.poll(30)
+        message = consumer.poll(PATIENCE_S)
         assert message is not None, f"nothing more came after {found}"
         if message.error() is None:
             found.append(message.value().decode())
@@ -50,10 +50,7 @@ def read(broker, topic: str, isolation: str = "read_committed", partitions: int 
 
 def committed(broker, topic: str, wanted: list[str], partitions: int = 3) -> list[str]:
     """What is read once all markers are there: as in Kafka they are written after a commit has returned."""
-    deadline = time.monotonic() + 30
-    while (found := read(broker, topic, partitions=partitions)) != wanted and time.monotonic() < deadline:
-        time.sleep(0.05)
-    return found
+    return eventually(lambda: read(broker, topic, partitions=partitions), "the commit is visible", equals=wanted)
 
 
 def write(producer, topic: str, values: list[str]) -> None:
@@ -67,7 +64,7 @@ def test_what_is_aborted_is_not_read(broker, topic):
     for round_number, ends in enumerate([producer.commit_transaction, producer.abort_transaction] * 3):
         producer.begin_transaction()
         write(producer, topic, [f"{round_number}-{i}" for i in range(6)])
-        producer.flush(60)
+        producer.flush(PATIENCE_S)
         ends(30)
     wanted = [f"{n}-{i}" for n in (0, 2, 4) for i in range(6)]
     assert committed(broker, topic, wanted) == wanted
@@ -79,10 +76,10 @@ def test_an_open_transaction_is_not_read(broker, topic):
     producer = begin(broker, topic)
     producer.begin_transaction()
     write(producer, topic, ["a", "b", "c"])
-    producer.flush(60)
+    producer.flush(PATIENCE_S)
     assert read(broker, topic) == []
     assert read(broker, topic, "read_uncommitted") == ["a", "b", "c"]
-    producer.commit_transaction(30)
+    producer.commit_transaction(PATIENCE_S)
     assert committed(broker, topic, ["a", "b", "c"]) == ["a", "b", "c"]
 
 
@@ -91,14 +88,14 @@ def test_a_producer_that_was_replaced_is_fenced(broker, topic):
     zombie = begin(broker, topic)
     zombie.begin_transaction()
     write(zombie, topic, ["x"])
-    zombie.flush(60)
+    zombie.flush(PATIENCE_S)
     producer = begin(broker, topic)
     producer.begin_transaction()
     write(producer, topic, ["a"])
-    producer.commit_transaction(30)
+    producer.commit_transaction(PATIENCE_S)
     with pytest.raises(confluent_kafka.KafkaException) as refused:
         write(zombie, topic, ["y"])
-        zombie.commit_transaction(30)
+        zombie.commit_transaction(PATIENCE_S)
     assert refused.value.args[0].fatal() or refused.value.args[0].txn_requires_abort()
     assert committed(broker, topic, ["a"]) == ["a"]
 
@@ -110,7 +107,7 @@ def test_what_is_read_counts_with_what_is_written(broker, topic):
     plain = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap})
     for number in range(20):
         plain.produce(topic, str(number))
-    plain.flush(60)
+    plain.flush(PATIENCE_S)
     producer = begin(broker, topic)
     # Every other transaction is aborted: its records are read again.
     copied = turn = 0
@@ -132,11 +129,11 @@ def test_what_is_read_counts_with_what_is_written(broker, topic):
             for message in batch:
                 producer.produce(output, message.value().decode() + "!")
             positions = consumer.position(consumer.assignment())
-            producer.send_offsets_to_transaction(positions, consumer.consumer_group_metadata(), 30)
+            producer.send_offsets_to_transaction(positions, consumer.consumer_group_metadata(), PATIENCE_S)
             if turn % 2 == 0:
-                producer.abort_transaction(30)
+                producer.abort_transaction(PATIENCE_S)
             else:
-                producer.commit_transaction(30)
+                producer.commit_transaction(PATIENCE_S)
                 copied += len(batch)
         consumer.close()
         turn += 1

@@ -11,20 +11,23 @@ import re
 import subprocess
 import time
 
+import confluent_kafka.admin
 import pyarrow
 import pytest
-from conftest import start_broker
+from brokers import start_broker
 from drivers import CACHE, CLIENTS, CODECS, Program, built_by_one, run
 from members import Member, join, wait_for
-from nightly import one_daily
-from node import BINARY, BUILD, ROOT, Node, wait_until
+from node import BINARY, BUILD, ROOT, Node
 from proofs_test import done, forge, make_topic, produce
+from selection import one_by_default
+from waiting import PATIENCE_S, eventually
 
 HERE = pathlib.Path(__file__).parent
 COUNT = 200
 EXPECTED = [(i, f"k{i}", f"v{i}") for i in range(COUNT)]
 PARTITIONS = 7
 # Of several lengths modulo 4, beyond ASCII, and enough to meet every partition.
+HEADERS = sorted(path.name for path in (ROOT / "include/dlog").glob("*.h"))
 KEYS = [f"{'é' * (i % 5)}key-{i * i}" for i in range(300)]
 
 
@@ -41,12 +44,12 @@ def build(source: pathlib.Path, folder: pathlib.Path, prefix: pathlib.Path) -> p
     """A CMake project of a user's, with the system's own compiler."""
     options = [f"-DCMAKE_PREFIX_PATH={prefix}", "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_CXX_COMPILER=g++"]
     run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])
-    run(["cmake", "--build", str(folder)], timeout_s=300)
+    run(["cmake", "--build", str(folder)], timeout_s=5 * PATIENCE_S)
     return folder
 
 
-@pytest.mark.parametrize("compiler", one_daily("g++", ["g++", "clang++-19"]))
-@pytest.mark.parametrize("header", sorted(path.name for path in (ROOT / "include/dlog").glob("*.h")))
+@pytest.mark.parametrize("compiler", one_by_default("g++", ["g++", "clang++-19"]))
+@pytest.mark.parametrize("header", one_by_default("client.h", HEADERS))
 def test_each_header_compiles_alone_and_without_a_warning(prefix, tmp_path, compiler, header):
     source = tmp_path / "alone.cc"
     source.write_text(f"#include <dlog/{header}>\n")
@@ -78,22 +81,17 @@ def example(prefix, tmp_path_factory) -> pathlib.Path:
     return build(ROOT / "examples/client", tmp_path_factory.mktemp("example"), prefix)
 
 
-@pytest.fixture(scope="module", params=["dlog", "kafka"])
+@pytest.fixture(scope="module", params=one_by_default("dlog", ["dlog", "kafka"]))
 def either(request, tmp_path_factory):
     with start_broker(request.param, tmp_path_factory.mktemp(request.param)) as running:
         yield running
 
 
-# For tests that take long on Kafka.
-kafka_at_night = pytest.mark.parametrize("either", one_daily("dlog", ["dlog", "kafka"]), indirect=True)
-
-
 def make(client: Cpp, broker, topic: str, partitions: int = 1) -> str:
-    confluent = pytest.importorskip("confluent_kafka.admin")
-    admin = confluent.AdminClient({"bootstrap.servers": broker.bootstrap})
-    next(iter(admin.create_topics([confluent.NewTopic(topic, partitions, 1)]).values())).result(60)
+    admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
+    next(iter(admin.create_topics([confluent_kafka.admin.NewTopic(topic, partitions, 1)]).values())).result(PATIENCE_S)
     # Kafka says that the topic is made before it answers clients who ask for it.
-    wait_until(lambda: topic in admin.list_topics(timeout=10).topics, f"{topic} is there")
+    eventually(lambda: topic in admin.list_topics(timeout=PATIENCE_S).topics, f"{topic} is there")
     return topic
 
 
@@ -173,6 +171,7 @@ def test_keys_go_where_librdkafka_sends_them(client, either, topic, name):
     assert keyed(client, either, topic, name) == expected
 
 
+@pytest.mark.full
 def test_keys_go_where_kafkas_own_client_sends_them(client, either, topic):
     java = ["java", "-cp", f"{CACHE}/jars/clients/*", str(HERE / "java/Partitions.java"), str(PARTITIONS)]
     expected = {key: int(number) for key, number in lines(run(java, "\n".join(KEYS) + "\n"))}
@@ -187,8 +186,8 @@ def test_it_consumes_from_a_time_on(client, either, topic):
         producer.produce(topic, f"v{i}", f"k{i}", i % 3, timestamp=start + i * 100)
         if i == 2:
             # Kafka may refuse what comes first to a new partition: it is sent again, behind what came next.
-            assert producer.flush(60) == 0
-    assert producer.flush(60) == 0
+            assert producer.flush(PATIENCE_S) == 0
+    assert producer.flush(PATIENCE_S) == 0
     read = lines(run([*client.command(), "since", either.bootstrap, topic, str(start + 15_000), "150"]))
     assert sorted(int(key[1:]) for _, _, key in read) == list(range(150, 300))
     offset = client.offset_at(either, topic, start + 15_000)
@@ -225,7 +224,7 @@ def spread(broker, topic: str, first: int, count: int) -> set[str]:
     producer = CLIENTS["confluent-kafka"].producer(broker)
     for i in range(first, first + count):
         producer.produce(topic, f"v{i}", f"k{i}", i % PARTITIONS)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     return {f"v{i}" for i in range(first, first + count)}
 
 
@@ -242,7 +241,6 @@ def share(*members: Member) -> bool:
 PROTOCOLS = [{}, {"partition_assignment_strategy": "cooperative-sticky"}, {"group_protocol": "consumer"}]
 
 
-@kafka_at_night
 @pytest.mark.parametrize("settings", PROTOCOLS, ids=["range", "cooperative", "consumer"])
 def test_members_share_inherit_and_go_on_where_the_group_committed(client, either, topic, settings):
     make(client, either, topic, PARTITIONS)
@@ -261,7 +259,6 @@ def test_members_share_inherit_and_go_on_where_the_group_committed(client, eithe
         three.leave()
 
 
-@kafka_at_night
 @pytest.mark.parametrize("settings", PROTOCOLS, ids=["range", "cooperative", "consumer"])
 def test_members_subscribe_by_pattern_and_get_topics_that_come_later(client, either, topic, settings):
     def start() -> Member:
@@ -289,14 +286,13 @@ JAVA_RANGE = "org.apache.kafka.clients.consumer.RangeAssignor"
 JAVA_STICKY = "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
 
 
-@kafka_at_night
 @pytest.mark.parametrize(
     ("other", "mine", "theirs"),
     [
         ("confluent-kafka", "range", "range"),
         ("confluent-kafka", "cooperative-sticky", "cooperative-sticky"),
-        pytest.param("java", "range", JAVA_RANGE, marks=pytest.mark.nightly),
-        pytest.param("java", "cooperative-sticky", JAVA_STICKY, marks=pytest.mark.nightly),
+        pytest.param("java", "range", JAVA_RANGE, marks=pytest.mark.full),
+        pytest.param("java", "cooperative-sticky", JAVA_STICKY, marks=pytest.mark.full),
     ],
 )
 @pytest.mark.parametrize("is_first", [True, False], ids=["leads", "follows"])
@@ -320,7 +316,6 @@ def test_it_shares_a_group_with_other_clients(client, either, topic, other, mine
         one.leave()
 
 
-@kafka_at_night
 def test_a_static_member_comes_back_to_its_partitions(client, either, topic):
     make(client, either, topic, PARTITIONS)
     with member(client, either, topic, group_instance_id="a") as one:
@@ -358,23 +353,25 @@ def test_the_example_commits_a_transaction_and_aborts_another(example, client, e
     printed = run([str(example / "transactions"), either.bootstrap, orders, receipts])
     assert printed == "one transaction committed, one aborted\n"
     # Markers are written after the answer.
-    wait_for(lambda: committed(client, either, receipts) == ["12.50"], "the receipt", [])
-    wait_for(lambda: committed(client, either, orders) == ["User signed up", "paid"], "the order", [])
+    eventually(lambda: committed(client, either, receipts), "the receipt", equals=["12.50"])
+    eventually(lambda: committed(client, either, orders), "the order", equals=["User signed up", "paid"])
 
 
+@pytest.mark.full
 def test_it_reads_only_what_transactions_committed(client, topic, tmp_path):
     """Against Kafka, which writes markers after its answer."""
-    confluent = pytest.importorskip("confluent_kafka")
 
     def producer(name: str):
-        made = confluent.Producer({"bootstrap.servers": kafka.bootstrap, "transactional.id": name, "linger.ms": 0})
-        made.init_transactions(30)
+        made = confluent_kafka.Producer(
+            {"bootstrap.servers": kafka.bootstrap, "transactional.id": name, "linger.ms": 0}
+        )
+        made.init_transactions(PATIENCE_S)
         return made
 
     def write(by, *texts: str) -> None:
         for text in texts:
             by.produce(topic, text, partition=0)
-            by.flush(60)
+            by.flush(PATIENCE_S)
 
     def reads(texts: list[str], stable: int) -> bool:
         """Also its end, its position there and its high watermark are the last stable offset."""
@@ -389,25 +386,25 @@ def test_it_reads_only_what_transactions_committed(client, topic, tmp_path):
         write(a, "a0", "a1")
         write(b, "b0")
         write(a, "a2")
-        b.abort_transaction(30)
-        a.commit_transaction(30)
+        b.abort_transaction(PATIENCE_S)
+        a.commit_transaction(PATIENCE_S)
         # Markers take an offset each; they are written after the answer.
-        wait_for(lambda: reads(["a0", "a1", "a2"], 6), "the committed transaction", [])
+        eventually(lambda: reads(["a0", "a1", "a2"], 6), "the committed transaction")
         b.begin_transaction()
         write(b, "b1")
         a.begin_transaction()
         write(a, "a3")
-        a.commit_transaction(30)
+        a.commit_transaction(PATIENCE_S)
         # Nothing behind a transaction that is open.
         assert reads(["a0", "a1", "a2"], 6)
-        b.commit_transaction(30)
-        wait_for(lambda: reads(["a0", "a1", "a2", "b1", "a3"], 10), "both transactions", [])
+        b.commit_transaction(PATIENCE_S)
+        eventually(lambda: reads(["a0", "a1", "a2", "b1", "a3"], 10), "both transactions")
         for _ in range(20):
             a.begin_transaction()
             write(a, "gone", "gone")
-            a.abort_transaction(30)
+            a.abort_transaction(PATIENCE_S)
         # It ends with what was aborted, and the position is behind that.
-        wait_for(lambda: reads(["a0", "a1", "a2", "b1", "a3"], 70), "all stable", [])
+        eventually(lambda: reads(["a0", "a1", "a2", "b1", "a3"], 70), "all stable")
 
 
 def plain(text: str) -> str:
@@ -418,7 +415,9 @@ def test_the_example_asks_in_sql(example, broker):
     assert run([str(example / "query"), broker.bootstrap]).splitlines() == [
         "ann came 2 times for 12 s", "bob came 1 times for 8 s", "the record at offset 2 has 9"
     ]
-    again = subprocess.run([str(example / "query"), broker.bootstrap], capture_output=True, text=True, timeout=60)
+    again = subprocess.run(
+        [str(example / "query"), broker.bootstrap], capture_output=True, text=True, timeout=PATIENCE_S
+    )
     assert again.returncode == 1 and "already exists" in again.stderr
 
 
@@ -427,7 +426,7 @@ def test_the_example_follows_a_query(example, own_broker):
         run([str(BINARY), "sql", "-b", own_broker.bootstrap, "-c", statement])
 
     command = [str(example / "stream"), own_broker.bootstrap, "2"]
-    assert "events does not exist" in subprocess.run(command, capture_output=True, text=True, timeout=60).stderr
+    assert "events does not exist" in subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S).stderr
     sql("CREATE TABLE events (user_id TEXT)")
     event = "INSERT INTO events (user_id, _timestamp) VALUES ('ann', '2026-01-01 10:00:30')"
     sql(event)
@@ -467,7 +466,7 @@ def test_changes_of_facts_are_made_in_their_order_and_found_after_a_restart(clie
             # This ends the session that the client has kept.
             node.stop()
             node.start()
-            assert program.communicate("\n\n", timeout=60)[0].split() == ['"f"@en', '"f"@en']
+            assert program.communicate("\n\n", timeout=PATIENCE_S)[0].split() == ['"f"@en', '"f"@en']
 
 
 def test_the_example_asks_in_cpp(example, broker):
@@ -479,13 +478,15 @@ def test_the_example_asks_in_cpp(example, broker):
 
 def test_each_step_of_a_query_gives_its_rows(client, broker):
     folder = client.program.parent
-    run(["cmake", "--build", str(folder), "--target", "typed"], timeout_s=300)
+    run(["cmake", "--build", str(folder), "--target", "typed"], timeout_s=5 * PATIENCE_S)
     assert run([str(folder / "typed"), broker.bootstrap]) == "every step gives its rows\n"
 
 
 def test_the_example_writes_arrow(example, broker):
     def answer(statement: str) -> subprocess.CompletedProcess:
-        return subprocess.run([str(example / "arrow"), broker.bootstrap, statement], capture_output=True, timeout=60)
+        return subprocess.run(
+            [str(example / "arrow"), broker.bootstrap, statement], capture_output=True, timeout=PATIENCE_S
+        )
 
     read = pyarrow.ipc.open_stream(answer("SELECT range AS n FROM range(200000) -- all").stdout).read_all()
     assert read["n"].to_pylist() == list(range(200_000))
@@ -520,7 +521,7 @@ def test_the_example_looks_up_in_a_file_that_outlives_its_keeper(example, tmp_pa
                 assert ask(second, "7") == "ann"
                 first.kill()
                 put("anna")
-                wait_until(lambda: ask(second, "7") == "anna", "the second program has taken over")
+                eventually(lambda: ask(second, "7"), "the second program has taken over", equals="anna")
         assert second.returncode == 0
 
 
@@ -533,7 +534,7 @@ def test_the_example_proves_a_payment(example, broker):
 def test_a_whole_log_is_compared_with_what_was_signed(client, tmp_path):
     def check(*words) -> str:
         command = [str(client.program.parent / "check"), node.bootstrap, "ledger", *map(str, words)]
-        ran = subprocess.run(command, capture_output=True, text=True, timeout=60)
+        ran = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
         return ran.stdout + ran.stderr
 
     with Node(tmp_path) as node:
@@ -566,7 +567,9 @@ def test_the_guide_shows_what_the_examples_do():
 
 def test_errors_say_what_is_wrong(example, broker, topic):
     def error(*words: str) -> str:
-        return subprocess.run([str(example / "consume"), *words], capture_output=True, text=True, timeout=60).stderr
+        return subprocess.run(
+            [str(example / "consume"), *words], capture_output=True, text=True, timeout=PATIENCE_S
+        ).stderr
 
     assert "cannot reach the broker: 127.0.0.1:1 (connection refused)" in error("127.0.0.1:1", topic, "1")
     assert 'bootstrap: "nonsense" is not HOST:PORT' in error("nonsense", topic, "1")

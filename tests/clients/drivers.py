@@ -16,6 +16,7 @@ import confluent_kafka
 import confluent_kafka.admin
 import kafka
 import kafka.admin
+from waiting import PATIENCE_S, eventually
 
 HERE = pathlib.Path(__file__).parent
 CACHE = HERE.parents[1] / ".cache"
@@ -30,23 +31,13 @@ def rows(text: str) -> list[Row]:
     return [(int(offset), key, value) for offset, key, value in found]
 
 
-def run(command: list[str], text: str | None = None, timeout_s: float = 90) -> str:
+def run(command: list[str], text: str | None = None, timeout_s: float = PATIENCE_S) -> str:
     ran = subprocess.run(
         command, input=text or "", capture_output=True, text=True, timeout=timeout_s, cwd=HERE
     )
     if ran.returncode:
         raise AssertionError(f"{command[0]} ended with {ran.returncode}: {ran.stderr.strip()[-2000:]}")
     return ran.stdout
-
-
-def soon(condition) -> bool:
-    """True when the condition holds within 60 s: Kafka spreads changes of topics after it has answered."""
-    end = time.monotonic() + 60
-    while not condition():
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.05)
-    return True
 
 
 @contextlib.contextmanager
@@ -89,7 +80,7 @@ class Program:
         with subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
         ) as process:
-            guard = threading.Timer(90, process.kill)
+            guard = threading.Timer(PATIENCE_S, process.kill)
             guard.start()
             try:
                 first = process.stdout.readline().strip()
@@ -176,7 +167,7 @@ class Confluent:
                 topic, f"v{i}", f"k{i}", 0, on_delivery=lambda error, _: error and failures.append(str(error))
             )
             producer.poll(0)
-        assert producer.flush(60) == 0 and not failures, failures[:3]
+        assert producer.flush(PATIENCE_S) == 0 and not failures, failures[:3]
 
     def produce(self, broker, topic, codec, count):
         self.send(self.producer(broker, **{"compression.type": codec}), topic, range(count))
@@ -186,10 +177,10 @@ class Confluent:
         try:
             beginning = confluent_kafka.OFFSET_BEGINNING
             consumer.assign([confluent_kafka.TopicPartition(topic, 0, beginning)])
-            got, end = [], time.monotonic() + 30
+            got, end = [], time.monotonic() + PATIENCE_S
             while len(got) < count:
                 message = consumer.poll(1)
-                assert time.monotonic() < end, f"{len(got)} of {count} after 30 s"
+                assert time.monotonic() < end, f"{len(got)} of {count} after {PATIENCE_S} s"
                 if message is not None:
                     assert message.error() is None, message.error()
                     got.append((message.offset(), message.key().decode(), message.value().decode()))
@@ -207,25 +198,27 @@ class Confluent:
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
 
         def done(futures):
-            return [future.result(60) for future in futures.values()]
+            return [future.result(PATIENCE_S) for future in futures.values()]
 
         new = confluent_kafka.admin.NewTopic(topic, 2, 1, config={"retention.ms": RETENTION})
         done(admin.create_topics([new]))
-        assert soon(lambda: len(admin.list_topics(topic, timeout=60).topics[topic].partitions) == 2)
+        eventually(lambda: len(admin.list_topics(topic, timeout=PATIENCE_S).topics[topic].partitions), equals=2)
         done(admin.create_partitions([confluent_kafka.admin.NewPartitions(topic, 5)]))
         names = confluent_kafka.TopicCollection([topic])
-        assert soon(lambda: len(done(admin.describe_topics(names))[0].partitions) == 5)
+        eventually(lambda: len(done(admin.describe_topics(names))[0].partitions), equals=5)
         resource = confluent_kafka.admin.ConfigResource(confluent_kafka.admin.ResourceType.TOPIC, topic)
         (configs,) = done(admin.describe_configs([resource]))
         assert configs["retention.ms"].value == RETENTION
-        assert len(admin.describe_cluster().result(60).nodes) == 1
+        assert len(admin.describe_cluster().result(PATIENCE_S).nodes) == 1
         done(admin.delete_topics([topic]))
-        assert soon(lambda: topic not in admin.list_topics(timeout=60).topics)
+        eventually(lambda: topic not in admin.list_topics(timeout=PATIENCE_S).topics)
 
     def offset_at(self, broker, topic, millis):
         consumer = self.consumer(broker)
         try:
-            (found,) = consumer.offsets_for_times([confluent_kafka.TopicPartition(topic, 0, millis)], timeout=60)
+            (found,) = consumer.offsets_for_times(
+                [confluent_kafka.TopicPartition(topic, 0, millis)], timeout=PATIENCE_S
+            )
             return found.offset
         finally:
             consumer.close()
@@ -237,7 +230,7 @@ class KafkaPython:
     def send(self, producer, topic, numbers):
         sent = [producer.send(topic, f"v{i}".encode(), f"k{i}".encode(), partition=0) for i in numbers]
         for future in sent:
-            future.get(timeout=60)
+            future.get(timeout=PATIENCE_S)
 
     def produce(self, broker, topic, codec, count):
         compression = None if codec == "none" else codec
@@ -253,9 +246,9 @@ class KafkaPython:
             partition = kafka.TopicPartition(topic, 0)
             consumer.assign([partition])
             consumer.seek_to_beginning(partition)
-            got, end = [], time.monotonic() + 30
+            got, end = [], time.monotonic() + PATIENCE_S
             while len(got) < count:
-                assert time.monotonic() < end, f"{len(got)} of {count} after 30 s"
+                assert time.monotonic() < end, f"{len(got)} of {count} after {PATIENCE_S} s"
                 for records in consumer.poll(1000).values():
                     got += [(r.offset, r.key.decode(), r.value.decode()) for r in records]
             return got
@@ -275,12 +268,12 @@ class KafkaPython:
         admin = kafka.KafkaAdminClient(bootstrap_servers=broker.bootstrap)
         try:
             admin.create_topics([kafka.admin.NewTopic(topic, 2, 1, topic_configs={"retention.ms": RETENTION})])
-            assert soon(lambda: topic in admin.list_topics())
+            eventually(lambda: topic in admin.list_topics())
             assert len(admin.describe_topics([topic])[0]["partitions"]) == 2
             admin.create_partitions({topic: kafka.admin.NewPartitions(5)})
-            assert soon(lambda: len(admin.describe_topics([topic])[0]["partitions"]) == 5)
+            eventually(lambda: len(admin.describe_topics([topic])[0]["partitions"]), equals=5)
             admin.delete_topics([topic])
-            assert soon(lambda: topic not in admin.list_topics())
+            eventually(lambda: topic not in admin.list_topics())
         finally:
             admin.close()
 

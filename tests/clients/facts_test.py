@@ -9,6 +9,7 @@ import urllib.request
 import pytest
 from node import Node
 from proofs_test import run
+from waiting import PATIENCE_S
 
 PEOPLE = """INSERT DATA { <ann> <name> "Ann"@en ; <age> 31 . <bob> <name> "Bob" .
   GRAPH <http://e/g> { <eve> <name> "Eve" } }"""
@@ -30,7 +31,7 @@ class Facts:
         data = urllib.parse.urlencode(body).encode() if isinstance(body, (dict, list)) else body and body.encode()
         headers = {name: value for name, value in [("Content-Type", sent), ("Accept", accept)] if value}
         try:
-            with urllib.request.urlopen(urllib.request.Request(url, data, headers), timeout=60) as answer:
+            with urllib.request.urlopen(urllib.request.Request(url, data, headers), timeout=PATIENCE_S) as answer:
                 return answer.status, answer.headers["Content-Type"], answer.read().decode()
         except urllib.error.HTTPError as error:
             return error.code, error.headers["Content-Type"], error.read().decode()

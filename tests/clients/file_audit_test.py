@@ -5,9 +5,9 @@ import shutil
 import urllib.error
 
 import pytest
-from members import wait_for
 from node import Node, NodeCluster
 from proofs_test import done, fetch, files_with, forge, log_url, make_topic, produce, run
+from waiting import eventually
 
 
 def audit(folder, *words) -> tuple[int, dict[str, dict]]:
@@ -110,12 +110,13 @@ def test_a_replica_whose_records_were_changed_begins_anew(tmp_path):
         produce(nodes[0], "ledger", values)
         done("prove", "ledger:0@999", "--output", tmp_path / "receipt", "--bootstrap", cluster.bootstrap)
         changed = nodes[1]
+        eventually(lambda: files_with(changed.data / "topics/ledger", b"pay 0999"), "this replica has all records")
         changed.stop()
         forge(next(changed.data.glob("topics/ledger/*/*.log")), b"pay 0007", b"pay 9007")
         changed.start()
         aside = changed.data / "set-aside"
-        wait_for(lambda: list(aside.glob("topics/ledger/*/*.log")), "the changed files are set aside", [])
-        wait_for(lambda: files_with(changed.data / "topics/ledger", b"pay 0999"), "the others' records are here", [])
+        eventually(lambda: list(aside.glob("topics/ledger/*/*.log")), "the changed files are set aside")
+        eventually(lambda: files_with(changed.data / "topics/ledger", b"pay 0999"), "the others' records are here")
         done("cluster", "status", "--wait", "--bootstrap", nodes[0].bootstrap)
         status = done("cluster", "status", "--bootstrap", nodes[0].bootstrap)
         assert "SOMEBODY HAS CHANGED RECORDS on node 2, in ledger partition 0" in status

@@ -8,9 +8,9 @@ import time
 import psycopg
 import pytest
 from confluent_kafka import Consumer, TopicPartition
-from members import wait_for
 from node import BINARY, Node, NodeCluster
 from proofs_test import done, files_with, produce_pairs, run
+from waiting import PATIENCE_S, eventually
 
 SECRET = "ann lives in a house by the river"
 HEADERS = [("trace", b"7f")]
@@ -29,7 +29,7 @@ def produce(bootstrap: str, topic: str, pairs, **settings) -> None:
 def consume(bootstrap: str, topic: str, count: int) -> list[tuple[str, str | None]]:
     consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "reader", "enable.auto.commit": False})
     consumer.assign([TopicPartition(topic, 0, 0)])
-    found, until = [], time.monotonic() + 30
+    found, until = [], time.monotonic() + PATIENCE_S
     while len(found) < count:
         message = consumer.poll(0.5)
         assert time.monotonic() < until, found
@@ -69,7 +69,7 @@ def test_no_file_of_any_node_leads_to_a_forgotten_value(tmp_path):
 
         # Until something is forgotten, each node has the root of the tree, from which every key can be computed.
         # A node that was not needed to agree on it may get it a moment later.
-        wait_for(lambda: all(any(node.data.glob("keyrings/*.keyring")) for node in nodes), "the keyrings", [])
+        eventually(lambda: all(any(node.data.glob("keyrings/*.keyring")) for node in nodes), "the keyrings")
         before = seeds_in(nodes[0])
         assert len(before) == 1 and all(seeds_in(node) == before for node in nodes)
         (root,) = before
@@ -99,7 +99,7 @@ def test_no_file_of_any_node_leads_to_a_forgotten_value(tmp_path):
         gone = seeds - seeds_in(nodes[0])
         assert gone and all(files_with(nodes[2].data, seed) for seed in gone)
         nodes[2].start()
-        wait_for(lambda: not any(files_with(tmp_path, seed) for seed in gone), "node 3 has forgotten too", [], 30)
+        eventually(lambda: not any(files_with(tmp_path, seed) for seed in gone), "node 3 has forgotten too")
         assert consume(nodes[2].bootstrap, "people", 7)[-2:] == [("ann", "again"), ("eve", None)]
 
 
@@ -143,7 +143,7 @@ def test_a_start_removes_rows_that_a_killed_node_has_spilled(tmp_path):
     spilled.parent.mkdir(parents=True)
     spilled.write_text(SECRET)
     with Node(tmp_path):
-        wait_for(lambda: not spilled.exists(), "the file is gone, though nobody asks for SQL", [], 10)
+        eventually(lambda: not spilled.exists(), "the file is gone, though nobody asks for SQL")
 
 
 def test_what_does_not_fit_is_refused_with_the_reason(node):
@@ -163,11 +163,11 @@ def test_what_does_not_fit_is_refused_with_the_reason(node):
         assert refused.returncode != 0 and reason in refused.stderr, (words, refused.stderr)
     keys = subprocess.run(
         [BINARY, "forget", "closed", "--keys-from", "-", "--bootstrap", node.bootstrap],
-        input="ann\nbob\n", capture_output=True, text=True, timeout=60,
+        input="ann\nbob\n", capture_output=True, text=True, timeout=PATIENCE_S,
     )
     assert keys.returncode == 0 and "that 2 keys may have had" in keys.stdout, keys.stderr
     command = [BINARY, "produce", "closed", "--bootstrap", node.bootstrap]
-    keyless = subprocess.run(command, input="no key\n", capture_output=True, text=True, timeout=60)
+    keyless = subprocess.run(command, input="no key\n", capture_output=True, text=True, timeout=PATIENCE_S)
     assert keyless.returncode != 0 and "needs a key in every record" in keyless.stderr
 
 

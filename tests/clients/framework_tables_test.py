@@ -12,6 +12,7 @@ import pytest
 from node import BINARY, Node
 from postgresql import PostgreSql
 from sql_clients import connect
+from waiting import PATIENCE_S
 
 TRANSCRIPTS = sorted((pathlib.Path(__file__).parent / "transcripts").glob("*.sql"))
 each_transcript = pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
@@ -45,7 +46,7 @@ def node(tmp_path_factory):
 
 def dlog(node: Node, *words: str, text: str = "") -> str:
     command = [BINARY, *words, "--bootstrap", node.bootstrap]
-    return subprocess.run(command, input=text, capture_output=True, text=True, check=True, timeout=60).stdout
+    return subprocess.run(command, input=text, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stdout
 
 
 def topics(node: Node) -> set[str]:
@@ -60,7 +61,7 @@ def test_statements_answer_as_in_postgresql_and_leave_no_topic_behind(node, path
     assert topics(node) == before
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 @each_transcript
 def test_the_transcripts_are_those_of_postgresql(tmp_path, path):
     server = PostgreSql(tmp_path / "postgresql")

@@ -4,7 +4,6 @@ import collections
 import json
 import pathlib
 import subprocess
-import time
 import urllib.error
 import urllib.request
 
@@ -12,6 +11,7 @@ import confluent_kafka
 import pytest
 from drivers import CACHE
 from node import free_port
+from waiting import PATIENCE_S, eventually
 
 LINES = [f"the quick brown fox {i % 7} jumps over the lazy dog {i % 3}" for i in range(300)]
 
@@ -26,17 +26,21 @@ class JavaProgram:
         self.log = self.log_file.open("wb")
         self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log, cwd=folder)
 
-    def wait_for(self, condition, what: str, wait_s: float = 120) -> None:
-        end = time.monotonic() + wait_s
-        while not condition():
-            tail = self.log_file.read_text(errors="replace")[-3000:]
-            assert self.process.poll() is None, f"it ended before {what}:\n{tail}"
-            assert time.monotonic() < end, f"not within {wait_s} s: {what}\n{tail}"
-            time.sleep(0.1)
+    def wait_for(self, condition, what: str) -> None:
+        def probe():
+            is_met = condition()
+            assert is_met or self.process.poll() is None, f"the program exited before {what}"
+            return is_met
+
+        try:
+            eventually(probe, what)
+        except AssertionError as error:
+            error.add_note(self.log_file.read_text(errors="replace")[-3000:])
+            raise
 
     def stop(self) -> None:
         self.process.terminate()
-        self.process.wait(60)
+        self.process.wait(PATIENCE_S)
 
     def __enter__(self) -> "JavaProgram":
         return self
@@ -72,6 +76,7 @@ def file_sink(sink: pathlib.Path, topic: str) -> dict[str, str]:
     return {"name": "sink", "connector.class": "FileStreamSink", "file": str(sink), "topics": topic}
 
 
+@pytest.mark.full
 def test_connect_copies_a_file_through_a_topic_and_goes_on_after_a_restart(broker, topic, tmp_path):
     source, sink = tmp_path / "source.txt", tmp_path / "sink.txt"
     source.write_text("\n".join(LINES) + "\n")
@@ -99,7 +104,7 @@ def post(url: str, body: dict) -> bool:
     """True when the worker takes it; a worker that still starts, or whose group rebalances, is asked again."""
     request = urllib.request.Request(url, json.dumps(body).encode(), {"Content-Type": "application/json"})
     try:
-        with urllib.request.urlopen(request, timeout=30) as answer:
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
             return answer.status == 201
     except urllib.error.HTTPError as error:
         assert error.code in (404, 409, 500, 503), error.read()
@@ -108,6 +113,7 @@ def post(url: str, body: dict) -> bool:
         return False
 
 
+@pytest.mark.full
 def test_connect_workers_form_a_cluster_over_compacted_topics(broker, topic, tmp_path):
     source, sink, port = tmp_path / "source.txt", tmp_path / "sink.txt", free_port()
     source.write_text("\n".join(LINES) + "\n")
@@ -131,7 +137,7 @@ def word_count_topics(broker):
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
     names = ["streams-plaintext-input", "streams-wordcount-output"]
     for future in admin.create_topics([confluent_kafka.admin.NewTopic(name, 1, 1) for name in names]).values():
-        future.result(60)
+        future.result(PATIENCE_S)
     return names
 
 
@@ -140,7 +146,7 @@ def test_streams_counts_words(broker, word_count_topics, tmp_path):
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap})
     for line in LINES:
         producer.produce(plain, line)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     expected = collections.Counter(word for line in LINES for word in line.split())
     consumer = confluent_kafka.Consumer({"bootstrap.servers": broker.bootstrap, "group.id": "counts"})
     consumer.assign([confluent_kafka.TopicPartition(counted, 0, confluent_kafka.OFFSET_BEGINNING)])

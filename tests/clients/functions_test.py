@@ -1,12 +1,11 @@
 """Functions, operators and jsonb answer as PostgreSQL's do."""
 
+import concurrent.futures
 import pathlib
 import re
-import sys
 import tempfile
-import threading
-import time
 
+import function_list
 import psycopg
 import pytest
 import sqlalchemy
@@ -15,13 +14,13 @@ from node import Node
 from postgresql import PostgreSql
 from psycopg.types.json import Jsonb
 from sql_answers import answer
+from sql_clients import connect
 from sqlalchemy.dialects.postgresql import JSONB
+from waiting import PATIENCE_S, eventually
 
 HERE = pathlib.Path(__file__).parent
 ROOT = HERE.parents[1]
 PAGE = ROOT / "docs" / "functions.md"
-sys.path.insert(0, str(ROOT / "tools"))
-import function_list  # noqa: E402
 
 
 @pytest.fixture(scope="module")
@@ -60,12 +59,12 @@ def test_answers_are_those_on_record(dlog):
     assert wrong_answers(dlog) == []
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_answers_on_record_are_those_of_postgresql(postgresql):
     assert wrong_answers(postgresql) == []
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 @pytest.mark.parametrize("subject", ["jsonb", "times", "numbers", "texts"])
 def test_random_calls_are_answered_as_by_postgresql(dlog, postgresql, subject):
     calls = Calls(seed=1)
@@ -149,11 +148,19 @@ def test_hostile_arguments_are_refused(dlog):
         assert answer(dlog, "SELECT " + expression) == "error " + state, expression
 
 
-def test_sleep_can_be_cancelled(dlog):
-    threading.Timer(0.2, dlog.cancel).start()
-    start = time.monotonic()
-    assert answer(dlog, "SELECT pg_sleep(60)") == "error 57014"
-    assert time.monotonic() - start < 10
+def test_sleep_can_be_cancelled(node):
+    with connect(node) as connection, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        sleeping = pool.submit(answer, connection, f"SELECT pg_sleep({2 * PATIENCE_S})")
+
+        def is_cancelled() -> bool:
+            """A cancel request that arrives before the statement has no effect, so it is repeated."""
+            if concurrent.futures.wait([sleeping], timeout=0.2).done:
+                return True
+            connection.cancel()
+            return False
+
+        eventually(is_cancelled, "the sleep ends early")
+        assert sleeping.result() == "error 57014"
 
 
 def test_the_list_of_functions_is_true(dlog):
@@ -162,10 +169,12 @@ def test_the_list_of_functions_is_true(dlog):
     assert function_list.of_duckdb() <= names(there) | names(refused)
     assert [name for name in names(there) if function_list.refusal(dlog, name.lower()) is not None] == []
     # All of them take too long: DuckDB looks for a similar name each time.
-    for row in re.findall(r"^\| `(\w+)`.* \| (.*) \|$", refused, re.MULTILINE):
+    rows = re.findall(r"^\| `(\w+)`.* \| (.*) \|$", refused, re.MULTILINE)
+    assert rows
+    for row in rows:
         assert (function_list.refusal(dlog, row[0]) or function_list.NO_HINT) == row[1]
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_the_list_of_functions_is_what_its_tool_writes(dlog, postgresql):
     assert PAGE.read_text() == function_list.page(postgresql, dlog)

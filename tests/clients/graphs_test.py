@@ -21,6 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from node import BINARY, Node
 from proofs_test import done, run
+from waiting import PATIENCE_S, eventually
 
 
 @pytest.fixture(scope="module")
@@ -37,7 +38,7 @@ def dlog(node, *words):
 def ask(node, query, **parameters):
     address = urllib.parse.urlencode({"graph": "social", "params": json.dumps(parameters)})
     request = urllib.request.Request(f"http://127.0.0.1:{node.http_port}/v1/cypher?{address}", query.encode())
-    with urllib.request.urlopen(request, timeout=60) as answer:
+    with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
         return json.load(answer)
 
 
@@ -126,8 +127,7 @@ def test_parallel_writers_lose_nothing_when_the_node_is_killed(tmp_path):
         time.sleep(0.01)
         with ThreadPoolExecutor(4) as writers:
             running = [writers.submit(write, node, writer) for writer in range(4)]
-            while len(added) < 24 and not any(writer.done() for writer in running):
-                time.sleep(0.01)
+            eventually(lambda: len(added) >= 24 or any(writer.done() for writer in running), "24 items are added")
             node.kill()
         for writer in running:
             writer.result()

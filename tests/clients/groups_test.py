@@ -3,19 +3,20 @@
 import confluent_kafka
 import confluent_kafka.admin
 import pytest
-from drivers import CLIENTS, console, run, soon
+from drivers import CLIENTS, console, run
 from members import join, wait_for
-from nightly import one_daily
+from selection import one_by_default
+from waiting import PATIENCE_S, eventually
 
 PARTITIONS = 4
-each_client = pytest.mark.parametrize("client", one_daily("confluent-kafka", CLIENTS.keys()))
-confluent_and_java = pytest.mark.parametrize("client", one_daily("confluent-kafka", ["confluent-kafka", "java"]))
+each_client = pytest.mark.parametrize("client", one_by_default("confluent-kafka", CLIENTS.keys()))
+confluent_and_java = pytest.mark.parametrize("client", one_by_default("confluent-kafka", ["confluent-kafka", "java"]))
 
 
 def ask(broker, method: str, *arguments):
     """The only result of a call of the admin client."""
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
-    (result,) = [future.result(60) for future in getattr(admin, method)(*arguments).values()]
+    (result,) = [future.result(PATIENCE_S) for future in getattr(admin, method)(*arguments).values()]
     return result
 
 
@@ -35,7 +36,7 @@ def produce(broker, topic: str, first: int, count: int) -> set[str]:
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap})
     for i in range(first, first + count):
         producer.produce(topic, f"v{i}", f"k{i}", i % PARTITIONS)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     return {f"v{i}" for i in range(first, first + count)}
 
 
@@ -65,7 +66,7 @@ def test_a_group_goes_on_where_it_left(broker, parted, client):
         wait_for(lambda: values(member) == first, "the first records", [member])
         rows = member.leave()
     assert len(rows) == 100
-    assert soon(lambda: committed(broker, f"g-{parted}", parted) == dict.fromkeys(range(PARTITIONS), 25))
+    eventually(lambda: committed(broker, f"g-{parted}", parted), equals=dict.fromkeys(range(PARTITIONS), 25))
     second = produce(broker, parted, 100, 100)
     with join(client, broker, parted, f"g-{parted}") as member:
         wait_for(lambda: values(member) >= second, "the second records", [member])
@@ -203,6 +204,7 @@ def test_a_group_has_settings_of_its_own(broker, topic):
     assert out.splitlines() == [default, own, "InvalidConfigurationException", own, default]
 
 
+@pytest.mark.full
 def test_tools_see_groups_of_the_new_protocol(broker, parted):
     group, where = f"g-{parted}", ["--bootstrap-server", broker.bootstrap]
     tool = "consumer.group.ConsumerGroupCommand"
@@ -231,7 +233,7 @@ def test_a_group_of_the_new_protocol_survives_a_kill_of_the_broker(own_broker, t
         second = produce(own_broker, topic, 40, 40)
         wait_for(lambda: values(one) == first | second, "the records after it", [one])
         one.leave()
-    assert soon(lambda: committed(own_broker, "g", topic) == dict.fromkeys(range(PARTITIONS), 20))
+    eventually(lambda: committed(own_broker, "g", topic), equals=dict.fromkeys(range(PARTITIONS), 20))
 
 
 def test_a_member_that_vanishes_is_taken_out_after_its_session(broker, parted):
@@ -256,9 +258,10 @@ def test_a_group_survives_a_restart_and_a_kill_of_the_broker(own_broker, topic):
                 end()
                 own_broker.start()
         one.leave()
-    assert soon(lambda: committed(own_broker, "g", topic) == dict.fromkeys(range(PARTITIONS), 30))
+    eventually(lambda: committed(own_broker, "g", topic), equals=dict.fromkeys(range(PARTITIONS), 30))
 
 
+@pytest.mark.full
 def test_console_tools_list_describe_reset_and_delete_groups(broker, parted):
     group, where = f"g-{parted}", ["--bootstrap-server", broker.bootstrap]
     produce(broker, parted, 0, 40)
@@ -292,7 +295,7 @@ def test_admin_clients_see_members_and_their_partitions(broker, parted):
         assert {part.partition for part in member.assignment.topic_partitions} == set(range(PARTITIONS))
         assert member.host == "/127.0.0.1" and member.client_id
         client = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
-        listed = client.list_consumer_groups().result(60)
+        listed = client.list_consumer_groups().result(PATIENCE_S)
         assert group in {found.group_id for found in listed.valid} and not listed.errors
         with pytest.raises(confluent_kafka.KafkaException) as caught:
             ask(broker, "delete_consumer_groups", [group])

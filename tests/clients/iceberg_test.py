@@ -10,10 +10,11 @@ import subprocess
 import duckdb
 import iceberg_types
 import pytest
-from node import BINARY, Node, wait_until
+from node import BINARY, Node
 from pyiceberg.catalog.rest import RestCatalog
 from pyiceberg.exceptions import ForbiddenError, NoSuchTableError
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 PASSWORD = "pw-0123456789"
 TABLES = "/iceberg/v1/namespaces/public/tables"
@@ -21,7 +22,7 @@ GROUP = 122_880  # So many records get a file at once.
 
 
 def dlog(node: Node, *words: str) -> None:
-    subprocess.run([BINARY, *words, "--bootstrap", node.bootstrap], check=True, capture_output=True, timeout=60)
+    subprocess.run([BINARY, *words, "--bootstrap", node.bootstrap], check=True, capture_output=True, timeout=PATIENCE_S)
 
 
 def catalog_of(node: Node, user: str = "") -> RestCatalog:
@@ -31,7 +32,7 @@ def catalog_of(node: Node, user: str = "") -> RestCatalog:
 
 def ask(node: Node, path: str, user: str = "", method: str = "GET", password: str = PASSWORD) -> tuple[int, dict]:
     secret = base64.b64encode(f"{user}:{password}".encode()).decode()
-    connection = http.client.HTTPConnection("127.0.0.1", node.http_port, timeout=60)
+    connection = http.client.HTTPConnection("127.0.0.1", node.http_port, timeout=PATIENCE_S)
     body = "{}" if method == "POST" else None
     connection.request(method, path, body, {"Authorization": f"Basic {secret}"} if user else {})
     answer = connection.getresponse()
@@ -45,7 +46,7 @@ def wait_for_ends(node: Node, name: str, ends: list[int]) -> None:
         status, table = ask(node, f"{TABLES}/{name}")
         return status == 200 and json.loads(table["metadata"]["properties"]["dlog.end-offsets"]) == wanted
 
-    wait_until(is_there, f"the table ends at {wanted}")
+    eventually(is_there, f"the table ends at {wanted}")
 
 
 @pytest.fixture(scope="module")

@@ -6,6 +6,7 @@ import threading
 
 import pytest
 from node import BINARY, Node
+from waiting import PATIENCE_S
 
 
 class Store:
@@ -14,7 +15,7 @@ class Store:
 
     def run(self, *words: str) -> subprocess.CompletedProcess:
         command = [BINARY, *words, "--bootstrap", self.node.bootstrap]
-        return subprocess.run(command, capture_output=True, text=True, timeout=60)
+        return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
 
     def __call__(self, *words: str) -> str:
         ran = self.run(*words)
@@ -130,7 +131,7 @@ def test_a_key_is_watched(store, table):
         assert "new" in json.loads(watch.stdout.readline())["value"]
         store("kv", "erase", table, "5")
         assert json.loads(watch.stdout.readline())["value"] is None
-        assert watch.wait(timeout=30) == 0
+        assert watch.wait(timeout=PATIENCE_S) == 0
 
 
 def test_what_is_wrong_is_said(store):

@@ -4,7 +4,6 @@ import contextlib
 import re
 import socket
 import subprocess
-import time
 
 import confluent_kafka
 import confluent_kafka.admin
@@ -12,10 +11,11 @@ import kafka
 import pytest
 from certificates import Authority
 from node import BINARY, Node, free_port
+from waiting import PATIENCE_S, eventually
 
 
 def run(*words: object, text: str = "") -> subprocess.CompletedProcess:
-    return subprocess.run([*map(str, words)], input=text, capture_output=True, text=True, timeout=60)
+    return subprocess.run([*map(str, words)], input=text, capture_output=True, text=True, timeout=PATIENCE_S)
 
 
 @pytest.fixture(scope="module")
@@ -43,12 +43,8 @@ class Doors:
                 "ssl.ca.location": str(self.authority.certificate), **more}
 
     def wait_for(self, pattern: str) -> str:
-        end = time.monotonic() + 60
-        while time.monotonic() < end:
-            if found := re.search(pattern, self.node.log):
-                return found[0]
-            time.sleep(0.05)
-        raise AssertionError(f"{pattern} is not in\n{self.node.log[-3000:]}")
+        log = eventually(lambda: self.node.log, f"the log matches {pattern}", until=re.compile(pattern).search)
+        return re.search(pattern, log)[0]
 
 
 @pytest.fixture(scope="module")
@@ -63,7 +59,7 @@ def others_are_undisturbed(doors):
     """Before and after each test a client of the encrypted listener writes and reads."""
     yield
     admin = confluent_kafka.admin.AdminClient(doors.secure())
-    assert admin.list_topics(timeout=60).brokers
+    assert admin.list_topics(timeout=PATIENCE_S).brokers
 
 
 def test_stock_clients_write_and_read_encrypted(doors, authority):
@@ -77,7 +73,7 @@ def test_stock_clients_write_and_read_encrypted(doors, authority):
     producer.close()
     producer = confluent_kafka.Producer(doors.secure())
     producer.produce("t", b"x" * 300_000)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     # What was written long ago is read from a file: it is encrypted like the rest.
     doors.node.stop()
     doors.node.start()
@@ -98,9 +94,9 @@ def test_both_versions_of_tls_are_spoken(doors, authority, version):
 def test_each_listener_tells_its_own_address(doors):
     for settings in ({"bootstrap.servers": f"127.0.0.1:{doors.plain}"}, doors.secure()):
         admin = confluent_kafka.admin.AdminClient(settings)
-        brokers = admin.list_topics(timeout=60).brokers.values()
+        brokers = admin.list_topics(timeout=PATIENCE_S).brokers.values()
         assert [f"{broker.host}:{broker.port}" for broker in brokers] == [settings["bootstrap.servers"]]
-        described = admin.describe_cluster().result(60)
+        described = admin.describe_cluster().result(PATIENCE_S)
         assert [node.port for node in described.nodes] == [brokers_port(settings)]
 
 
@@ -141,13 +137,13 @@ def test_clients_that_stop_in_the_handshake_are_let_go_and_disturb_nobody(doors)
     silent = [socket.create_connection(("127.0.0.1", doors.tls)) for _ in range(500)]
     for connection in silent[:250]:
         connection.sendall(b"\x16\x03\x01\x01\0\x01")
-    assert confluent_kafka.admin.AdminClient(doors.secure()).list_topics(timeout=60).brokers
+    assert confluent_kafka.admin.AdminClient(doors.secure()).list_topics(timeout=PATIENCE_S).brokers
     # The node has answered although it still waits for them.
     silent[-1].setblocking(False)
     with pytest.raises(BlockingIOError):
         silent[-1].recv(100)
     for connection in silent:
-        connection.settimeout(60)
+        connection.settimeout(PATIENCE_S)
         with contextlib.suppress(ConnectionResetError):
             assert connection.recv(100) == b""
         connection.close()
@@ -185,7 +181,7 @@ def test_a_certificate_that_is_demanded_names_its_client(tmp_path, authority):
         pem = str(authority.issue("bob", subject="/O=Org/CN=Bob"))
         admin = confluent_kafka.admin.AdminClient(
             doors.secure(**{"ssl.certificate.location": pem, "ssl.key.location": pem}))
-        assert admin.list_topics(timeout=60).brokers
+        assert admin.list_topics(timeout=PATIENCE_S).brokers
         doors.wait_for("principal=User:bob")
     finally:
         doors.node.close()

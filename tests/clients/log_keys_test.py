@@ -3,9 +3,9 @@
 import re
 
 import pytest
-from members import wait_for
 from node import Node, NodeCluster
 from proofs_test import done, fetch, key_at, key_of, log_url, make_topic, produce, run
+from waiting import eventually
 
 
 @pytest.fixture(scope="module")
@@ -82,7 +82,7 @@ def test_all_nodes_of_a_cluster_sign_with_the_new_key(tmp_path):
         prove(nodes[1], receipt)
         done("verify", receipt, "--key", first)
         nodes[2].start()
-        assert {key_at(log_url(node, "orders")) for node in nodes} == {new}
+        eventually(lambda: {key_at(log_url(node, "orders")) for node in nodes}, "all nodes know the key", equals={new})
         done("verify", receipt, "--key", new)
         assert re.search(r" with [23] witnesses", done("verify", receipt))
 
@@ -95,7 +95,7 @@ def test_an_audit_of_files_and_one_of_the_log_of_checkpoints_follow_the_key(tmp_
         first = key_at(log_url(node, "orders"))
         fetch(log_url(node, "orders") + "/checkpoint")
         audit = ("audit", url, "--state", state)
-        wait_for(lambda: run(*audit).returncode == 0, "the log of checkpoints can be audited", [])
+        eventually(lambda: run(*audit).returncode, "the log of checkpoints can be audited", equals=0)
         rotate(node)
         produce(node, "orders", ["second"])
         done(*audit)

@@ -4,9 +4,9 @@ import re
 import subprocess
 import sys
 import threading
-import time
 
 from drivers import CLIENTS, HERE
+from waiting import PATIENCE_S, eventually
 
 Row = tuple[int, int, str, str]
 
@@ -29,6 +29,8 @@ class Member:
 
     def read_rows(self) -> None:
         for line in self.process.stdout:
+            if not line.endswith("\n"):  # A kill has truncated the last line.
+                break
             if line.startswith("= "):
                 self.held = [number for number in line[2:].split(",") if number.strip()]
                 self.assigned = {int(number) for number in self.held}
@@ -40,7 +42,7 @@ class Member:
         for line in self.process.stderr:
             self.errors.append(line)
 
-    def finish(self, wait_s: float = 60) -> int:
+    def finish(self, wait_s: float = PATIENCE_S) -> int:
         try:
             code = self.process.wait(wait_s)
         except subprocess.TimeoutExpired:
@@ -98,10 +100,16 @@ def join(client: str, broker, topic: str, group: str, **settings: str) -> Member
     return Member([*command, "group", *where])
 
 
-def wait_for(condition, what: str, members: list[Member], wait_s: float = 60) -> None:
-    end = time.monotonic() + wait_s
-    while not condition():
-        state = [(m.assigned, len(m.rows), m.errors[-3:]) for m in members]
-        assert time.monotonic() < end, f"not within {wait_s} s: {what}; {state}"
-        assert all(m.process.poll() is None for m in members), f"a member ended before {what}; {state}"
-        time.sleep(0.05)
+def wait_for(condition, what: str, members: list[Member]) -> None:
+    """Like `eventually`, but fails as soon as a member exits, and reports the state of the members."""
+
+    def probe():
+        is_met = condition()
+        assert is_met or all(m.process.poll() is None for m in members), f"a member exited before {what}"
+        return is_met
+
+    try:
+        eventually(probe, what)
+    except AssertionError as error:
+        error.add_note(f"assignment, rows, errors: {[(m.assigned, len(m.rows), m.errors[-3:]) for m in members]}")
+        raise

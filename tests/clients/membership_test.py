@@ -9,8 +9,8 @@ import time
 import confluent_kafka
 import confluent_kafka.admin
 from drivers import console
-from members import wait_for
 from node import BINARY, Node, NodeCluster
+from waiting import PATIENCE_S, eventually
 
 PARTITIONS = 6
 
@@ -21,7 +21,7 @@ class Writer:
     def __init__(self, nodes: NodeCluster, topic: str):
         self.nodes, self.topic, self.count, self.is_done = nodes, topic, 0, False
         self.acknowledged = 0
-        self.thread = threading.Thread(target=self.write)
+        self.thread = threading.Thread(target=self.write, daemon=True)
         self.thread.start()
 
     def write(self) -> None:
@@ -31,7 +31,7 @@ class Writer:
             producer.produce(self.topic, str(self.count), on_delivery=self.delivered)
             self.count += 1
             producer.poll(0.001)
-        assert producer.flush(60) == 0
+        assert producer.flush(PATIENCE_S) == 0
 
     def delivered(self, error, _) -> None:
         assert error is None
@@ -40,11 +40,11 @@ class Writer:
     def await_more(self, records: int = 500) -> None:
         """Until so many more than now are acknowledged."""
         wanted = self.acknowledged + records
-        wait_for(lambda: self.acknowledged >= wanted, "more records are acknowledged", [])
+        eventually(lambda: self.acknowledged >= wanted, "more records are acknowledged")
 
     def end(self) -> int:
         self.is_done = True
-        self.thread.join(90)
+        self.thread.join(PATIENCE_S)
         return self.count
 
 
@@ -52,7 +52,7 @@ def read(bootstrap: str, topic: str, count: int) -> list[int]:
     consumer = confluent_kafka.Consumer({"bootstrap.servers": bootstrap, "group.id": "reader"})
     consumer.assign([confluent_kafka.TopicPartition(topic, number, 0) for number in range(PARTITIONS)])
     values: list[int] = []
-    end = time.monotonic() + 60
+    end = time.monotonic() + PATIENCE_S
     while len(values) < count and time.monotonic() < end:
         values += [int(message.value()) for message in consumer.consume(1000, 1) if message.error() is None]
     consumer.close()
@@ -61,7 +61,7 @@ def read(bootstrap: str, topic: str, count: int) -> list[int]:
 
 def dlog(nodes: NodeCluster, *words: str) -> str:
     command = [str(BINARY), *words, "--bootstrap", nodes.nodes[1].bootstrap]
-    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=120).stdout
+    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stdout
 
 
 def lacking(nodes: NodeCluster) -> int:
@@ -78,7 +78,7 @@ def waiting_for_health(nodes: NodeCluster) -> subprocess.Popen:
 
 
 def test_health_is_waited_for_before_the_others_miss_a_node(tmp_path):
-    with NodeCluster(tmp_path) as nodes:
+    with NodeCluster(tmp_path, steady_leaders=False) as nodes:
         dlog(nodes, "topic", "create", "orders", "--partitions", str(PARTITIONS))
         await_health(nodes)
         for number, end in [(2, Node.stop), (3, Node.kill), (2, Node.stop)]:
@@ -91,19 +91,19 @@ def test_health_is_waited_for_before_the_others_miss_a_node(tmp_path):
 
 
 def test_a_node_with_an_empty_disk_gets_everything_again(tmp_path):
-    with NodeCluster(tmp_path) as nodes:
+    with NodeCluster(tmp_path, steady_leaders=False) as nodes:
         dlog(nodes, "topic", "create", "orders", "--partitions", str(PARTITIONS))
         writer = Writer(nodes, "orders")
         writer.await_more()
         nodes.nodes[2].kill()
         shutil.rmtree(nodes.nodes[2].data)
-        wait_for(lambda: lacking(nodes) == PARTITIONS, "the node is missed", [])
+        eventually(lambda: lacking(nodes) == PARTITIONS, "the node is missed")
         with waiting_for_health(nodes) as health:
             assert health.stderr.readline() == f"waiting for {PARTITIONS} partitions\n"
             assert health.poll() is None
             nodes.nodes[2].start()
             has_all = "the new data folder has all that this node holds"
-            wait_for(lambda: has_all in nodes.nodes[2].log, has_all, [])
+            eventually(lambda: has_all in nodes.nodes[2].log, has_all)
             # What it saw, not what is true a moment later: on a busy machine a replica may fall behind again.
             assert "under replicated=0  without leader=0" in health.communicate()[0]
             assert health.returncode == 0
@@ -124,10 +124,8 @@ def test_kafkas_tool_moves_a_partition_at_a_limited_speed(tmp_path):
         tool += ["--reassignment-json-file", str(plan)]
         assert "Successfully started" in console(*tool, "--execute", "--throttle", "1000000")
         rate = "leader.replication.throttled.rate"
-        assert any(rate in dlog(nodes, "config", "get", "--broker", str(node)) for node in nodes.nodes)
-        end = time.monotonic() + 60
-        while "moved-0 is completed" not in (said := console(*tool, "--verify")):
-            assert time.monotonic() < end, said
+        eventually(lambda: any(rate in dlog(nodes, "config", "get", "--broker", str(node)) for node in nodes.nodes))
+        said = eventually(lambda: console(*tool, "--verify"), until=lambda output: "moved-0 is completed" in output)
         assert "Clearing broker-level throttles" in said
         (topic,) = json.loads(dlog(nodes, "topic", "describe", "moved", "--json"))
         assert sorted(topic["partitions"][0]["replicas"]) == [3, 4]
@@ -147,7 +145,10 @@ def test_a_node_takes_the_place_of_another(tmp_path):
         await_health(nodes)
         assert nodes.nodes[3].stop() == 0
         dlog(nodes, "cluster", "remove", "3")
-        status = json.loads(dlog(nodes, "cluster", "status", "--json"))
-        assert [node["node"] for node in status["nodes"]] == [1, 2, 4]
+        eventually(
+            lambda: [node["node"] for node in json.loads(dlog(nodes, "cluster", "status", "--json"))["nodes"]],
+            "node 3 is removed",
+            equals=[1, 2, 4],
+        )
         count = writer.end()
         assert read(nodes.bootstrap, "orders", count) == list(range(count))

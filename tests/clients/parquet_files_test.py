@@ -12,8 +12,8 @@ import psycopg
 import pyarrow
 import pyarrow.parquet
 import pytest
-from members import wait_for
 from node import BINARY, Node
+from waiting import PATIENCE_S, eventually
 
 RECORD = ["_partition", "_offset", "_timestamp", "_key", "_headers"]
 
@@ -28,7 +28,7 @@ class Clients:
         return [BINARY, *words, "--bootstrap", self.node.bootstrap]
 
     def dlog(self, *words: str, code: int = 0) -> str:
-        ran = subprocess.run(self.command(*words), cwd=self.folder, capture_output=True, text=True, timeout=90)
+        ran = subprocess.run(self.command(*words), cwd=self.folder, capture_output=True, text=True, timeout=PATIENCE_S)
         assert ran.returncode == code, ran.stderr
         return ran.stderr if code else ran.stdout
 
@@ -131,15 +131,15 @@ def test_an_export_shows_one_moment_and_leaves_nothing_if_it_is_stopped(clients)
         (clients.folder / folder).mkdir()
         words = clients.command("topic", "export", "busy", "--to", folder, "--records-per-file", records_per_file)
         export = subprocess.Popen(words, cwd=clients.folder)
-        wait_for(lambda: clients.names(folder), "the export has begun", [])
+        eventually(lambda: clients.names(folder), "the export has begun")
         return export
 
     stopped = begin("stopped", "1")
     stopped.send_signal(signal.SIGINT)
-    assert (stopped.wait(90), clients.names("stopped")) == (1, [])
+    assert (stopped.wait(PATIENCE_S), clients.names("stopped")) == (1, [])
     whole = begin("whole", "50")
     clients.connection.execute("INSERT INTO busy FROM range(100)")
-    assert whole.wait(90) == 0
+    assert whole.wait(PATIENCE_S) == 0
     assert pyarrow.parquet.read_table(clients.folder / "whole").num_rows == 2000
 
 
@@ -154,7 +154,7 @@ def test_psql_and_psycopg_send_files_of_other_writers(clients):
     (clients.folder / "one.parquet").write_bytes(file.getvalue())
     address = f"postgresql://127.0.0.1:{clients.node.postgres_port}/dlog"
     copy = r"\copy typed FROM 'one.parquet' (FORMAT parquet)"
-    subprocess.run(["psql", "-X", address, "-c", copy], cwd=clients.folder, check=True, timeout=90)
+    subprocess.run(["psql", "-X", address, "-c", copy], cwd=clients.folder, check=True, timeout=PATIENCE_S)
     assert clients.rows("FROM typed") == [(7, day, price, "none")] * 4
 
 

@@ -15,6 +15,7 @@ import psycopg
 import pytest
 import sqlalchemy
 from node import BINARY, Node, free_port
+from waiting import PATIENCE_S, eventually
 
 HERE = pathlib.Path(__file__).parent
 PASSWORD = "ses ame,="
@@ -217,7 +218,7 @@ def test_a_statement_that_takes_too_long_is_ended(database):
             connection.execute(slow)
         assert connection.execute("SELECT 1").fetchone() == (1,)
     command = [str(BINARY), "sql", "--bootstrap", database.node.bootstrap, "--timeout-ms", "2000", "-c", slow]
-    ended = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
     assert ended.returncode == 1
     assert "due to statement timeout" in ended.stderr
 
@@ -263,7 +264,7 @@ HOSTILE = {
 
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_messages_are_answered(database, name):
-    with socket.create_connection(("127.0.0.1", database.port), timeout=60) as client:
+    with socket.create_connection(("127.0.0.1", database.port), timeout=PATIENCE_S) as client:
         startup(client)
         client.sendall(HOSTILE[name])
         assert b"08P01" in client.recv(65536)
@@ -272,7 +273,7 @@ def test_hostile_messages_are_answered(database, name):
 
 @pytest.mark.parametrize("first", [b"\0\0\0\0", b"\x7f\xff\xff\xff", b"GET / HTTP/1.1\r\n\r\n", b"\0\0\0\x08\0\0"])
 def test_hostile_first_messages_end_the_connection(database, first):
-    with socket.create_connection(("127.0.0.1", database.port), timeout=60) as client:
+    with socket.create_connection(("127.0.0.1", database.port), timeout=PATIENCE_S) as client:
         client.sendall(first)
         client.shutdown(socket.SHUT_WR)
         assert client.recv(65536) == b""
@@ -280,7 +281,7 @@ def test_hostile_first_messages_end_the_connection(database, first):
 
 def test_a_client_that_stops_reading_holds_no_memory(database):
     before = database.node.resident_bytes()
-    with socket.create_connection(("127.0.0.1", database.port), timeout=60) as client:
+    with socket.create_connection(("127.0.0.1", database.port), timeout=PATIENCE_S) as client:
         startup(client)
         query = b"SELECT repeat('x', 1000) FROM range(10000000)\0"
         client.sendall(b"Q" + struct.pack("!I", len(query) + 4) + query)
@@ -305,7 +306,7 @@ def guarded(tmp_path_factory):
     port = free_port()
     settings = {"postgres": f"sasl+tls://127.0.0.1:{port}", "ssl-keystore-location": str(certificate)}
     with Node(folder / "node", settings) as node:
-        assert drivers.soon(lambda: "ready" in node.log)
+        eventually(lambda: "ready" in node.log)
         words = [str(BINARY), "user", "add", "ann", "--bootstrap", node.bootstrap, "--password-file", "-"]
         drivers.run(words, PASSWORD)
         yield {"host": "127.0.0.1", "port": port, "dbname": "dlog", "user": "ann"}

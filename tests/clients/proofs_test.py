@@ -16,10 +16,11 @@ import urllib.request
 import pytest
 from confluent_kafka import Producer
 from node import BINARY, Node, NodeCluster
+from waiting import PATIENCE_S
 
 
 def run(*words) -> subprocess.CompletedProcess:
-    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=60)
+    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S)
 
 
 def done(*words) -> str:
@@ -42,13 +43,13 @@ def produce_pairs(bootstrap: str, topic: str, pairs, headers, **settings) -> Non
     """Writes records of these keys and values, in a transaction if the settings have a transactional.id."""
     producer = Producer({"bootstrap.servers": bootstrap, "linger.ms": 20, **settings})
     if "transactional.id" in settings:
-        producer.init_transactions(20)
+        producer.init_transactions(PATIENCE_S)
         producer.begin_transaction()
     for key, value in pairs:
         producer.produce(topic, value, key=key, headers=headers)
     if "transactional.id" in settings:
-        producer.commit_transaction(20)
-    assert producer.flush(60) == 0
+        producer.commit_transaction(PATIENCE_S)
+    assert producer.flush(PATIENCE_S) == 0
 
 
 def log_url(node: Node, topic: str) -> str:
@@ -56,7 +57,7 @@ def log_url(node: Node, topic: str) -> str:
 
 
 def fetch(url: str) -> bytes:
-    with urllib.request.urlopen(url, timeout=60) as answer:
+    with urllib.request.urlopen(url, timeout=PATIENCE_S) as answer:
         return answer.read()
 
 
@@ -118,11 +119,11 @@ def test_long_records_have_receipts_and_aborted_ones_none(node, tmp_path):
     done("prove", "odd:0@0", "--output", receipt, "--bootstrap", node.bootstrap)
     done("verify", receipt)
     producer = Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "odd"})
-    producer.init_transactions(20)
+    producer.init_transactions(PATIENCE_S)
     for ends, reason in ((producer.abort_transaction, "aborted"), (producer.commit_transaction, "still open")):
         producer.begin_transaction()
         producer.produce("odd", "in a transaction")
-        producer.flush(60)
+        producer.flush(PATIENCE_S)
         offset = 1 if reason == "aborted" else 3
         refused = run("prove", f"odd:0@{offset}", "--bootstrap", node.bootstrap)
         assert refused.returncode == 1 and "still open" in refused.stderr
@@ -202,7 +203,7 @@ def audit(node: Node, topic: str, key: str, state: pathlib.Path) -> tuple[int, d
 def test_an_auditor_takes_deletions_for_what_they_are(node, tmp_path):
     make_topic(node, "compact", "cleanup.policy=compact", "segment.ms=500", "min.cleanable.dirty.ratio=0.01")
     url = log_url(node, "compact")
-    until = time.monotonic() + 60
+    until = time.monotonic() + PATIENCE_S
     for rounds in itertools.count(1):
         produce(node, "compact", [f"value {rounds}"] * 5)  # one key
         report = json.loads(done("audit", url, "--state", tmp_path / str(rounds), "--json"))
@@ -324,7 +325,7 @@ def test_the_record_of_who_did_what_can_be_proven(node, tmp_path):
 
 
 def test_all_replicas_have_the_same_tree_and_countersign_it(tmp_path):
-    with NodeCluster(tmp_path) as cluster:
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         nodes = list(cluster.nodes.values())
         make_topic(nodes[0], "ledger")
         produce(nodes[0], "ledger", [f"pay {i:04}" for i in range(1000)])

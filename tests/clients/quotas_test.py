@@ -8,7 +8,8 @@ import time
 
 import confluent_kafka
 import pytest
-from drivers import CACHE, HERE, built_by_one, is_newer, run, soon
+from drivers import CACHE, HERE, built_by_one, is_newer, run
+from waiting import PATIENCE_S, eventually
 
 RATE = 100_000
 SPAN_S = 8
@@ -51,27 +52,27 @@ def set_quota(broker, entity: str, *changes: str) -> None:
 def test_javas_client_sets_finds_changes_and_deletes_a_quota(broker, entity):
     set_quota(broker, entity, "producer_byte_rate=1024", "request_percentage=12.5")
     first = [(entity, "producer_byte_rate", 1024), (entity, "request_percentage", 12.5)]
-    assert soon(lambda: listed(broker) == first)
+    eventually(lambda: listed(broker), equals=first)
     assert listed(broker, entity, True) == first
     set_quota(broker, entity, "producer_byte_rate", "consumer_byte_rate=5")
     second = [(entity, "consumer_byte_rate", 5), (entity, "request_percentage", 12.5)]
-    assert soon(lambda: listed(broker) == second)
+    eventually(lambda: listed(broker), equals=second)
     set_quota(broker, entity, "request_percentage", "consumer_byte_rate")
-    assert soon(lambda: listed(broker) == [])
+    eventually(lambda: listed(broker), equals=[])
 
 
 def test_javas_client_sets_a_quota_of_mutations_and_waits_its_turn(broker, topic):
     """KIP-599: Java's client comes again when it is told that it was refused."""
     set_quota(broker, "user", "controller_mutation_rate=10.5")
     try:
-        assert soon(lambda: listed(broker) == [("user", "controller_mutation_rate", 10.5)])
+        eventually(lambda: listed(broker), equals=[("user", "controller_mutation_rate", 10.5)])
         # So many take 19 seconds to pay for, of which 11 are free.
         assert quotas("create", broker, f"{topic}-a", "200") == ""
         assert quotas("create-once", broker, f"{topic}-b", "1") == "ThrottlingQuotaExceededException\n"
         assert quotas("create", broker, f"{topic}-b", "1") == ""
     finally:
         set_quota(broker, "user", "controller_mutation_rate")
-    assert soon(lambda: listed(broker) == [])
+    eventually(lambda: listed(broker), equals=[])
 
 
 def test_a_filter_finds_by_name_default_and_type(broker):
@@ -79,7 +80,7 @@ def test_a_filter_finds_by_name_default_and_type(broker):
     for entity in [*entities, "ip=192.0.2.1"]:
         set_quota(broker, entity, "connection_creation_rate=50" if "ip" in entity else "consumer_byte_rate=1000000000")
     try:
-        assert soon(lambda: len(listed(broker)) == 5)
+        eventually(lambda: len(listed(broker)), equals=5)
         names = lambda *words: [entity for entity, _, _ in listed(broker, *words)]  # noqa: E731
         assert names("user=u") == ["client-id=c+user=u", "user=u"]
         assert names("user=u", True) == ["user=u"]
@@ -92,7 +93,7 @@ def test_a_filter_finds_by_name_default_and_type(broker):
         for entity in entities:
             set_quota(broker, entity, "consumer_byte_rate")
         set_quota(broker, "ip=192.0.2.1", "connection_creation_rate")
-    assert soon(lambda: listed(broker) == [])
+    eventually(lambda: listed(broker), equals=[])
 
 
 @pytest.mark.parametrize(
@@ -160,14 +161,14 @@ def produce_for(broker, topic: str, client_id: str, span_s: float) -> tuple[floa
         except BufferError:
             producer.poll(0.01)
     producer.purge()
-    producer.flush(60)
+    producer.flush(PATIENCE_S)
     return acknowledged / span_s, throttled
 
 
 def test_a_producer_over_its_quota_is_throttled_and_others_are_not(broker, topic):
     set_quota(broker, "client-id=slow", f"producer_byte_rate={RATE}")
     try:
-        assert soon(lambda: len(listed(broker)) == 1)
+        eventually(lambda: len(listed(broker)), equals=1)
         rate, throttled = produce_for(broker, topic, "slow", SPAN_S)
         assert throttled.times and max(throttled.times) > 0
         assert rate < 4 * RATE  # Kafka lets a burst of ten seconds pass
@@ -175,7 +176,7 @@ def test_a_producer_over_its_quota_is_throttled_and_others_are_not(broker, topic
         assert rate > 0 and not any(throttled.times)
     finally:
         set_quota(broker, "client-id=slow", "producer_byte_rate")
-    assert soon(lambda: listed(broker) == [])
+    eventually(lambda: listed(broker), equals=[])
     rate, throttled = produce_for(broker, topic, "slow", 2)
     assert not any(throttled.times)
 
@@ -186,10 +187,10 @@ def test_a_consumer_over_its_quota_is_throttled(broker, topic):
     writer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap})
     for _ in range(50 * RATE // 1000):
         writer.produce(topic, b"x" * 1000, partition=0)
-    assert writer.flush(60) == 0
+    assert writer.flush(PATIENCE_S) == 0
     set_quota(broker, "client-id=reader", f"consumer_byte_rate={RATE}")
     try:
-        assert soon(lambda: len(listed(broker)) == 1)
+        eventually(lambda: len(listed(broker)), equals=1)
         throttled = Throttled()
         consumer = confluent_kafka.Consumer(
             {
@@ -198,7 +199,7 @@ def test_a_consumer_over_its_quota_is_throttled(broker, topic):
             }
         )
         consumer.assign([confluent_kafka.TopicPartition(topic, 0, 0)])
-        end = time.monotonic() + 2 * SPAN_S
+        end = time.monotonic() + PATIENCE_S
         while time.monotonic() < end and not any(throttled.times):
             consumer.poll(0.1)
         consumer.close()

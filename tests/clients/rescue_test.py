@@ -9,13 +9,16 @@ import time
 import confluent_kafka
 import confluent_kafka.admin
 import pytest
-from node import BINARY, Node, NodeCluster, wait_until
+from node import BINARY, Node, NodeCluster
+from waiting import PATIENCE_S, eventually
 
 SMALL = {"offsets-topic-num-partitions": "2", "transaction-state-log-num-partitions": "1"}
 
 
 def dlog(*words: str, code: int = 0) -> str:
-    ended = subprocess.run([BINARY, *words], capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=120)
+    ended = subprocess.run(
+        [BINARY, *words], capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=PATIENCE_S
+    )
     assert ended.returncode == code, ended
     return ended.stdout + ended.stderr if code else ended.stdout
 
@@ -26,7 +29,7 @@ def values(kind: str, count: int) -> list[bytes]:
 
 def write(node: Node, records: list[bytes]) -> None:
     command = [BINARY, "produce", "t", "--quiet", "-b", node.bootstrap, "--timeout-ms", "90000"]
-    subprocess.run(command, input=b"\n".join(records) + b"\n", check=True, timeout=120)
+    subprocess.run(command, input=b"\n".join(records) + b"\n", check=True, timeout=PATIENCE_S)
 
 
 def read(node: Node, count: int, **settings: str) -> list[bytes]:
@@ -40,7 +43,7 @@ def read(node: Node, count: int, **settings: str) -> list[bytes]:
         got.extend(message.value() for message in consumer.consume(1000, 0.05) if message.error() is None)
         return len(got) >= count
 
-    wait_until(has_all, f"{count} records are read")
+    eventually(has_all, f"{count} records are read")
     consumer.commit(asynchronous=False)
     consumer.close()
     return got
@@ -60,17 +63,17 @@ def await_rescue(node: Node) -> dict:
 
     def is_planned() -> bool:
         command = [BINARY, "cluster", "rescue", "--dry-run", "--json", "-b", node.bootstrap]
-        ended = subprocess.run(command, capture_output=True, timeout=120)
+        ended = subprocess.run(command, capture_output=True, timeout=PATIENCE_S)
         plan = json.loads(ended.stdout)["partitions"] if ended.returncode == 0 else []
         return any(one["topic"] == "t" for one in plan) and all(one["error"] is None for one in plan)
 
-    wait_until(is_planned, "the partition can be rescued")
+    eventually(is_planned, "the partition can be rescued")
     assert "nothing was changed" in dlog("cluster", "rescue", "-b", node.bootstrap, code=1)
     return json.loads(dlog("cluster", "rescue", "--yes", "--json", "-b", node.bootstrap))
 
 
 def test_one_node_of_three_goes_on_alone_and_the_others_count_what_was_lost(tmp_path):
-    with NodeCluster(tmp_path, settings=SMALL) as cluster:
+    with NodeCluster(tmp_path, settings=SMALL, steady_leaders=False) as cluster:
         survivor, *others = cluster.nodes.values()
         dlog("topic", "create", "t", "--partitions", "1", "-b", survivor.bootstrap)
         write(survivor, values("kept", 10))
@@ -79,7 +82,7 @@ def test_one_node_of_three_goes_on_alone_and_the_others_count_what_was_lost(tmp_
         assert "is in use" in dlog("cluster", "rescue", "--data-dir", str(survivor.data), "--yes", code=1)
         survivor.kill()
         write(others[0], values("lost", 5))
-        wait_until(lambda: all(b"lost4" in on_disk(node) for node in others), "both have the records")
+        eventually(lambda: all(b"lost4" in on_disk(node) for node in others), "both have the records")
         for node in others:
             node.kill()
 
@@ -119,26 +122,26 @@ def leave_only(survivor: Node, others: list[Node]) -> None:
 def five_nodes(folder: pathlib.Path, **config: str) -> NodeCluster:
     """With the topic "t" on nodes 3, 4 and 5. Groups and transactions have a replica on every node."""
     everywhere = {"offsets-topic-replication-factor": "5", "transaction-state-log-replication-factor": "5"}
-    cluster = NodeCluster(folder, 5, SMALL | everywhere)
+    cluster = NodeCluster(folder, 5, SMALL | everywhere, steady_leaders=False)
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
     topic = confluent_kafka.admin.NewTopic("t", 1, replica_assignment=[[3, 4, 5]], config=config)
-    admin.create_topics([topic])["t"].result(60)
+    admin.create_topics([topic])["t"].result(PATIENCE_S)
     return cluster
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_a_group_that_had_read_lost_records_is_moved_back_and_a_lost_commit_can_be_aborted(tmp_path):
     with five_nodes(tmp_path) as cluster:
         first, _, survivor, *others = cluster.nodes.values()
         write(first, values("kept", 10))
         producer = confluent_kafka.Producer({"bootstrap.servers": first.bootstrap, "transactional.id": "orders"})
-        producer.init_transactions(60)
+        producer.init_transactions(PATIENCE_S)
         producer.begin_transaction()
         producer.produce("t", b"half")
-        assert producer.flush(60) == 0
-        wait_until(lambda: b"half" in on_disk(survivor), "the survivor has the record")
+        assert producer.flush(PATIENCE_S) == 0
+        eventually(lambda: b"half" in on_disk(survivor), "the survivor has the record")
         survivor.kill()
-        producer.commit_transaction(60)
+        producer.commit_transaction(PATIENCE_S)
         write(first, values("lost", 5))
         assert len(read(first, 16)) == 16
         leave_only(survivor, others)
@@ -152,7 +155,7 @@ def test_a_group_that_had_read_lost_records_is_moved_back_and_a_lost_commit_can_
         assert read(first, 20) == values("new", 20)
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 @pytest.mark.parametrize("way", ["setting", "ElectLeaders"])
 def test_clients_go_on_after_an_unclean_election_while_nodes_are_killed(tmp_path, way):
     rng = random.Random(way)
@@ -173,18 +176,22 @@ def test_clients_go_on_after_an_unclean_election_while_nodes_are_killed(tmp_path
             failures = []
             for record in records:
                 producer.produce("t", record, on_delivery=lambda error, _: error and failures.append(error))
-            assert producer.flush(90) == 0 and failures == []
+            assert producer.flush(PATIENCE_S) == 0 and failures == []
 
         send(values("kept", 10))
         await_replicas(first)
         survivor.kill()
         send(values("lost", 5))
-        wait_until(lambda: has_read(b"lost4"), "the consumer has the records that will be lost")
+        eventually(lambda: has_read(b"lost4"), "the consumer has the records that will be lost")
         leave_only(survivor, others)
         if way == "ElectLeaders":
             admin = confluent_kafka.admin.AdminClient(settings)
             unclean, place = confluent_kafka.ElectionType.UNCLEAN, confluent_kafka.TopicPartition("t", 0)
-            wait_until(lambda: list(admin.elect_leaders(unclean, [place]).result(60).values()) == [None], "an election")
+            eventually(
+                lambda: list(admin.elect_leaders(unclean, [place]).result(PATIENCE_S).values()),
+                "an election",
+                equals=[None],
+            )
         # As with Kafka, the producer is told that records are lost which it had acknowledgements for.
         with pytest.raises(confluent_kafka.KafkaException, match="OUT_OF_ORDER_SEQUENCE_NUMBER"):
             send([b"refused"])
@@ -202,7 +209,7 @@ def test_clients_go_on_after_an_unclean_election_while_nodes_are_killed(tmp_path
         await_replicas(first)
 
         # The consumer notices by the leader epoch where the log was cut (KIP-320).
-        wait_until(lambda: has_read(new[-1]), "the consumer has the new records")
+        eventually(lambda: has_read(new[-1]), "the consumer has the new records")
         consumer.close()
         assert got == values("kept", 10) + values("lost", 5) + new
         assert on_disk(others[0]) == on_disk(others[1]) == on_disk(survivor)

@@ -10,6 +10,7 @@ import kafka
 import psycopg
 import pytest
 from node import Node
+from waiting import PATIENCE_S
 
 COLUMNS = {
     "small": "TINYINT",
@@ -77,7 +78,7 @@ def make(node, topic: str, **config: str) -> None:
     schema = ", ".join(f'"{name}" {kind}' for name, kind in COLUMNS.items())
     config = {"schema": schema, **{name.replace("_", "."): value for name, value in config.items()}}
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap})
-    admin.create_topics([confluent_kafka.admin.NewTopic(topic, 1, 1, config=config)])[topic].result(60)
+    admin.create_topics([confluent_kafka.admin.NewTopic(topic, 1, 1, config=config)])[topic].result(PATIENCE_S)
 
 
 def test_what_sql_cannot_read_is_refused_and_nothing_else(node):
@@ -99,7 +100,7 @@ def test_what_sql_cannot_read_is_refused_and_nothing_else(node):
         producer.produce("loose", value, partition=0)
         producer.produce("strict", value, partition=0, on_delivery=report)
         producer.poll(0)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
 
     with psycopg.connect(host="127.0.0.1", port=node.postgres_port, user="ann", dbname="dlog") as connection:
         rows = connection.execute("SELECT _offset, _error FROM loose ORDER BY _offset").fetchall()
@@ -149,7 +150,7 @@ def test_a_key_is_the_text_that_sql_writes_and_no_other(node):
                 producer.produce(table, "{}", key)
                 producer.produce(f"{table}_strict", "{}", key, on_delivery=report)
                 producer.poll(0)
-        assert producer.flush(60) == 0
+        assert producer.flush(PATIENCE_S) == 0
         wrong = {}
         for table, keys in tables.items():
             errors = dict(connection.execute(f"SELECT _key, _error FROM {table}").fetchall())

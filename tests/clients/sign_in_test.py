@@ -14,6 +14,8 @@ import kafka
 import pytest
 from confluent_kafka.admin import AdminClient, ScramCredentialInfo, ScramMechanism, UserScramCredentialUpsertion
 from node import BINARY, Node, free_port
+from selection import one_by_default
+from waiting import PATIENCE_S
 from wire import SASL_AUTHENTICATE, SASL_HANDSHAKE, Connection, sized, text
 
 PASSWORD = "ses ame,="
@@ -67,7 +69,7 @@ class Asking:
         for mechanism in (ScramMechanism.SCRAM_SHA_256, ScramMechanism.SCRAM_SHA_512):
             wanted = UserScramCredentialUpsertion("ann", ScramCredentialInfo(mechanism, 4096), PASSWORD.encode())
             for done in admin.alter_user_scram_credentials([wanted]).values():
-                done.result(60)
+                done.result(PATIENCE_S)
 
     def settings(self, mechanism: str, user: str = "ann", password: str = PASSWORD) -> dict[str, str]:
         """For librdkafka."""
@@ -93,7 +95,7 @@ def write_and_wait(settings: dict, topic: str, seconds: float = 0) -> None:
         producer.poll(0.05)
         if time.monotonic() > end:
             break
-    assert producer.flush(60) == 0 and not failed, failed
+    assert producer.flush(PATIENCE_S) == 0 and not failed, failed
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
@@ -104,7 +106,7 @@ def test_librdkafka_signs_in(asking, mechanism):
 @pytest.mark.parametrize("mechanism", MECHANISMS)
 def test_kcat_signs_in(asking, mechanism):
     words = [word for key, value in asking.settings(mechanism).items() for word in ("-X", f"{key}={value}")]
-    ran = subprocess.run(["kcat", "-L", *words], capture_output=True, text=True, timeout=90)
+    ran = subprocess.run(["kcat", "-L", *words], capture_output=True, text=True, timeout=PATIENCE_S)
     assert "1 brokers" in ran.stdout, ran.stderr
 
 
@@ -131,7 +133,7 @@ def test_java_signs_in_by_every_mechanism_and_with_a_delegation_token(asking, tm
     assert sorted(drivers.run(command).split("\n")) == sorted(["", "delegation token", *ALL])
 
 
-@pytest.mark.parametrize("client", ["franz", "sarama"])
+@pytest.mark.parametrize("client", one_by_default("franz", ["franz", "sarama"]))
 def test_go_signs_in_by_every_mechanism(asking, client):
     for mechanism in ALL:
         secret = asking.issuer.token() if mechanism == "OAUTHBEARER" else PASSWORD
@@ -178,7 +180,7 @@ def test_a_token_lets_in_and_a_rotated_key_is_found(asking):
 
 def dlog(*words: str, **environment: str) -> subprocess.CompletedProcess:
     return subprocess.run(
-        [str(BINARY), *words], env={**os.environ, **environment}, capture_output=True, text=True, timeout=60
+        [str(BINARY), *words], env={**os.environ, **environment}, capture_output=True, text=True, timeout=PATIENCE_S
     )
 
 

@@ -5,11 +5,11 @@ import os
 import pathlib
 import signal
 import subprocess
-import time
 
 import psycopg
 import pytest
-from node import BINARY, Node, answers, free_port, wait_until
+from node import BINARY, Node, answers, free_port
+from waiting import PATIENCE_S, eventually
 
 PASSWORD = "pw-0123456789"
 EVERYTHING = ["--operation", "all", "--cluster", "--topic", "*", "--group", "*"]
@@ -30,12 +30,11 @@ class Guarded:
             self.dlog("acl", "add", "--allow", user, *EVERYTHING)
         self.dlog("acl", "add", "--allow", "bob", "--consume", "--topic", "open", "--group", "*")
         self.dlog("acl", "add", "--allow", "bob", "--operation", "all", "--topic", "ORD*")
-        while not answers(self.port):
-            time.sleep(0.01)
+        eventually(lambda: answers(self.port), "the PostgreSQL port is open")
 
     def dlog(self, *words: str) -> None:
         command = [BINARY, *words, "--bootstrap", self.node.bootstrap]
-        subprocess.run(command, check=True, capture_output=True, timeout=60)
+        subprocess.run(command, check=True, capture_output=True, timeout=PATIENCE_S)
 
     def connect(self, user: str) -> psycopg.Connection:
         return psycopg.connect(f"postgresql://{user}:{PASSWORD}@127.0.0.1:{self.port}/dlog", autocommit=True)
@@ -45,7 +44,7 @@ class Guarded:
         place = ["psql", "-XAtq", "-v", "VERBOSITY=verbose", f"postgresql://{user}@127.0.0.1:{self.port}/dlog"]
         commands = [word for statement in statements for word in ("-c", statement)]
         environment = {**os.environ, "PGPASSWORD": PASSWORD}
-        ran = subprocess.run([*place, *commands], capture_output=True, text=True, env=environment, timeout=60)
+        ran = subprocess.run([*place, *commands], capture_output=True, text=True, env=environment, timeout=PATIENCE_S)
         return ran.stdout + ran.stderr
 
 
@@ -166,10 +165,12 @@ def test_users_with_the_same_rules_share_one_of_a_few_engines(tmp_path):
             with guarded.connect("bob"):
                 assert "raise sql.engines.max" in guarded.ask("root", "SELECT 1")
                 ask = [BINARY, "sql", "-c", "SELECT 1", "--bootstrap"]
-                refused = subprocess.run([*ask, guarded.node.bootstrap], capture_output=True, text=True, timeout=60)
+                refused = subprocess.run(
+                    [*ask, guarded.node.bootstrap], capture_output=True, text=True, timeout=PATIENCE_S
+                )
                 assert "raise sql.engines.max" in refused.stderr
-                subprocess.run([*ask, f"unix:{guarded.node.data}/dlog.sock"], check=True, timeout=60)
-            wait_until(lambda: guarded.ask("root", "SELECT 1") == "1\n", "bob's engine makes room")
+                subprocess.run([*ask, f"unix:{guarded.node.data}/dlog.sock"], check=True, timeout=PATIENCE_S)
+            eventually(lambda: guarded.ask("root", "SELECT 1"), "bob's engine makes room", equals="1\n")
             assert len(guarded.node.engines) == 3
             assert cy.execute("SELECT 1").fetchone() == (1,)
         assert guarded.node.metric("dlog_sql_engines_lost_total") == 0

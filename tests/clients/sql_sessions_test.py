@@ -9,9 +9,10 @@ import subprocess
 
 import psycopg
 import pytest
-from node import BINARY, NodeCluster, wait_until
+from node import BINARY, NodeCluster
 from sql_clients import connect
 from sql_rights_test import PASSWORD, Guarded
+from waiting import PATIENCE_S, eventually
 
 
 @pytest.fixture(scope="module")
@@ -52,16 +53,16 @@ def outcome(connection, statement: str) -> str:
 
 def await_waiting(connection, count: int) -> None:
     waiting = "SELECT count(*) FROM pg_locks WHERE NOT granted"
-    wait_until(lambda: one(connection, waiting) == count, "statements that wait for a lock", 20)
+    eventually(lambda: one(connection, waiting) == count, "statements that wait for a lock")
 
 
 def heard(connection, count: int) -> list[tuple[str, str]]:
-    return [(told.channel, told.payload) for told in connection.notifies(timeout=20, stop_after=count)]
+    return [(told.channel, told.payload) for told in connection.notifies(timeout=PATIENCE_S, stop_after=count)]
 
 
 def dlog(guarded, *words: str, text: str = "") -> str:
     command = [BINARY, *words, "--bootstrap", f"unix:{guarded.node.data}/dlog.sock"]
-    return subprocess.run(command, input=text, check=True, capture_output=True, text=True, timeout=60).stdout
+    return subprocess.run(command, input=text, check=True, capture_output=True, text=True, timeout=PATIENCE_S).stdout
 
 
 def test_a_lock_excludes_the_sessions_of_other_engines(session, beside):
@@ -78,7 +79,7 @@ def test_a_lock_excludes_the_sessions_of_other_engines(session, beside):
     assert one(root, "SELECT pg_advisory_unlock(1)")
     await_waiting(root, 1)
     root.close()
-    assert waiting.result(20) == "done"
+    assert waiting.result(PATIENCE_S) == "done"
 
 
 def test_a_lock_of_a_transaction_ends_with_it(session):
@@ -98,7 +99,7 @@ def test_a_wait_ends_by_cancel_time_limit_and_deadlock(session, beside):
     await_waiting(root, 1)
     assert outcome(root, "SELECT pg_advisory_lock(6)") == "40P01"
     bob.cancel()
-    assert waiting.result(20) == "57014"
+    assert waiting.result(PATIENCE_S) == "57014"
     for setting, state in [("statement_timeout", "57014"), ("lock_timeout", "55P03")]:
         bob.execute(f"SET {setting} = '100ms'")
         assert outcome(bob, "SELECT pg_advisory_lock(5)") == state
@@ -113,7 +114,7 @@ def test_statements_that_wait_leave_threads_for_the_holder(session, beside):
     await_waiting(holder, 64)
     assert outcome(session("bob"), "SELECT pg_advisory_lock(7)") == "53000"
     holder.execute("DISCARD ALL")
-    assert {each.result(20) for each in waiting} == {"done"}
+    assert {each.result(PATIENCE_S) for each in waiting} == {"done"}
 
 
 def test_locks_are_limited_and_go_with_their_engine(guarded, session):
@@ -124,7 +125,7 @@ def test_locks_are_limited_and_go_with_their_engine(guarded, session):
     assert outcome(di, "SELECT count(pg_advisory_lock(range)) FROM range(100, 10000)") == "53200"
     assert one(bob, "SELECT pg_try_advisory_lock(99)") and not one(bob, "SELECT pg_try_advisory_lock(100)")
     os.kill(engine, signal.SIGKILL)
-    wait_until(lambda: one(root, "SELECT count(*) FROM pg_locks") == 1, "the end of its locks", 20)
+    eventually(lambda: one(root, "SELECT count(*) FROM pg_locks"), "the end of its locks", equals=1)
 
 
 def test_statements_of_others_are_hidden_and_untouchable(session, beside):
@@ -143,7 +144,7 @@ def test_statements_of_others_are_hidden_and_untouchable(session, beside):
     await_waiting(bob, 1)
     assert one(bob, "SELECT wait_event FROM pg_stat_activity WHERE pid = %s", other_bob.info.backend_pid) == "advisory"
     assert one(bob, "SELECT pg_cancel_backend(%s)", other_bob.info.backend_pid)
-    assert waiting.result(20) == "57014"
+    assert waiting.result(PATIENCE_S) == "57014"
     assert one(root, "SELECT pg_terminate_backend(%s, 20000)", other_bob.info.backend_pid)
     assert outcome(other_bob, "SELECT 1") == "57P01"
     assert one(bob, "SELECT inet_server_port()") == bob.info.port
@@ -199,12 +200,12 @@ def test_kafka_clients_send_and_follow_notifications(guarded, session):
     listener.execute("LISTEN news")
     records = b"news:with\0zero\nnews:\xff\nnews:" + b"x" * 8000 + b"\nnews:good\n"
     produce = ["kcat", "-P", "-b", guarded.node.bootstrap, "-t", "__notifications", "-K", ":", "-z", "gzip"]
-    subprocess.run(produce, input=records, check=True, timeout=60)
+    subprocess.run(produce, input=records, check=True, timeout=PATIENCE_S)
     assert heard(listener, 1) == [("news", "good")]
     listener.execute("NOTIFY news, 'from SQL'")
     assert heard(listener, 1) == [("news", "from SQL")]
     consume = ["kcat", "-C", "-e", "-q", "-b", guarded.node.bootstrap, "-t", "__notifications", "-K", ":"]
-    assert subprocess.run(consume, capture_output=True, timeout=60).stdout.endswith(b"news:from SQL\n")
+    assert subprocess.run(consume, capture_output=True, timeout=PATIENCE_S).stdout.endswith(b"news:from SQL\n")
     dlog(guarded, "topic", "delete", "__notifications")
     session("root").execute("NOTIFY news, 'anew'")
     assert heard(listener, 1) == [("news", "anew")]
@@ -228,7 +229,7 @@ def test_a_listener_that_falls_far_behind_is_ended(session):
     listener.execute("BEGIN")
     sender.execute("SELECT count(pg_notify('flood', range || repeat('x', 7900))) FROM range(4300)")
     there = f"SELECT count(*) FROM pg_stat_activity WHERE pid = {listener.info.backend_pid}"
-    wait_until(lambda: one(sender, there) == 0, "the end of the listener", 20)
+    eventually(lambda: one(sender, there), "the end of the listener", equals=0)
     assert outcome(listener, "COMMIT") == "54000"
 
 
@@ -300,7 +301,7 @@ def test_a_stranger_changes_no_rights_and_learns_nothing_by_trying(guarded, sess
     bob.execute("SET ROLE bob; RESET ROLE; SET SESSION AUTHORIZATION DEFAULT")
     assert dlog(guarded, "acl", "list") == rules
     refusal = '"event":"refusal","principal":"User:bob","host":"127.0.0.1","client_id":"dlog-sql","action":"GRANT"'
-    wait_until(lambda: refusal in dlog(guarded, "consume", "__audit"), "the refusal in the audit", 20)
+    eventually(lambda: refusal in dlog(guarded, "consume", "__audit"), "the refusal in the audit")
 
 
 def test_an_administrator_shares_no_engine_with_other_users(guarded, session):
@@ -321,9 +322,9 @@ def test_no_password_is_shown_or_logged(guarded, session):
     assert "tulip" not in guarded.node.log + dlog(guarded, "consume", "__audit")
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_locks_and_notifications_reach_all_nodes(tmp_path, beside):
-    with NodeCluster(tmp_path) as cluster:
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         nodes = list(cluster.nodes.values())
         first, second, third = (connect(node) for node in nodes)
         first.execute("LISTEN a")
@@ -339,7 +340,7 @@ def test_locks_and_notifications_reach_all_nodes(tmp_path, beside):
         assert one(second, "SELECT pg_try_advisory_lock(1)")
         waiting = beside(first, "SELECT pg_advisory_lock(1)")
         nodes[1].kill()
-        assert waiting.result(60) == "done"
+        assert waiting.result(PATIENCE_S) == "done"
         # Alone, the first node cannot know that the others do not give the lock away.
         nodes[2].kill()
         with pytest.raises(psycopg.OperationalError):

@@ -8,8 +8,9 @@ import time
 
 import psycopg
 import pytest
-from node import Node, NodeCluster, wait_until
+from node import Node, NodeCluster
 from psycopg import errors
+from waiting import PATIENCE_S, eventually
 
 
 def connect(node: Node) -> psycopg.Connection:
@@ -141,7 +142,7 @@ def count_skews(connections: list[psycopg.Connection], level: str, rounds: int) 
     for table in tables:
         connections[0].execute(f"CREATE TABLE IF NOT EXISTS {table} (id INT PRIMARY KEY, on_call INT)")
     on_call = "SELECT " + " + ".join(f"(SELECT sum(on_call) FROM {table})" for table in tables)
-    together = threading.Barrier(len(connections), timeout=30)
+    together = threading.Barrier(len(connections), timeout=PATIENCE_S)
 
     def leave(connection: psycopg.Connection, table: str) -> None:
         connection.execute(f"BEGIN ISOLATION LEVEL {level}")
@@ -172,7 +173,7 @@ def test_serializable_allows_no_write_skew(ann, bob):
     assert rows(bob, "SELECT on_call FROM doctor_0") == [(7,)]
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_serializable_holds_between_nodes(tmp_path):
     with NodeCluster(tmp_path) as cluster, contextlib.ExitStack() as stack:
         connections = [stack.enter_context(connect(node)) for node in list(cluster.nodes.values())[:2]]
@@ -181,7 +182,7 @@ def test_serializable_holds_between_nodes(tmp_path):
         assert skews == 0
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_a_kill_during_a_commit_with_ddl_loses_no_rows(tmp_path):
     """The transaction copies one table and drops it, and replaces another by a copy of itself."""
 
@@ -227,7 +228,7 @@ def test_a_kill_during_a_commit_with_ddl_loses_no_rows(tmp_path):
                     return 100 in counts[:2] and 100 in counts[2:]
 
                 # The node first ends the transaction that it had begun.
-                wait_until(has_rows, "the rows", 30)
+                eventually(has_rows, "the rows")
                 counts = tuple(count(connection, table) for table in tables)
             assert set(counts) <= {None, 0, 100}
             assert not is_acknowledged or counts == (None, 100, 100, None)

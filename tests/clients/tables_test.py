@@ -9,8 +9,9 @@ import drivers
 import psycopg
 import pytest
 import sqlalchemy
-from node import BINARY, Node, NodeCluster, wait_until
+from node import BINARY, Node, NodeCluster
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 
 def psql(node: Node, command: str, *options: str) -> str:
@@ -98,7 +99,7 @@ def test_records_of_others_stop_no_statement(node):
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
     for key in (b"x", b"01", b"1.0", b"\xff"):
         producer.produce("shared", b'{"n":7}', key)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     assert psql(node, "UPDATE shared SET n = n + 1") == "UPDATE 5\n"
     assert psql(node, "SELECT id, n FROM shared WHERE id = 1") == "1|2\n"
     assert psql(node, "DELETE FROM shared WHERE id IS NULL") == "DELETE 4\n"
@@ -109,10 +110,10 @@ def test_a_commit_does_not_wait_for_a_transaction_that_another_client_keeps_open
     for table in ("held", "free"):
         psql(node, f"CREATE TABLE {table} (id BIGINT PRIMARY KEY)")
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "slow"})
-    producer.init_transactions(30)
+    producer.init_transactions(PATIENCE_S)
     producer.begin_transaction()
     producer.produce("held", b"{}", b"1")
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     with connect(node) as connection:
         connection.execute("INSERT INTO held VALUES (2)")
         with connection.transaction():
@@ -120,7 +121,7 @@ def test_a_commit_does_not_wait_for_a_transaction_that_another_client_keeps_open
             connection.execute("INSERT INTO free VALUES (3)")
         assert connection.execute("SELECT id FROM free").fetchall() == [(3,)]
         assert connection.execute("SELECT id FROM held").fetchall() == []
-        producer.commit_transaction(30)
+        producer.commit_transaction(PATIENCE_S)
         # The end of a transaction is in its partitions soon after the answer.
         while len(rows := connection.execute("SELECT id FROM held ORDER BY id").fetchall()) == 0:
             pass
@@ -170,7 +171,7 @@ def test_topics_from_an_older_backup_have_the_rows_of_their_records(tmp_path):
         producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
         for i in range(45_000):
             producer.produce("stock", b'{"n":2}', str(i % 500))
-        assert producer.flush(30) == 0
+        assert producer.flush(PATIENCE_S) == 0
         assert psql(node, "SELECT count(*), sum(n) FROM stock") == "1000|1500\n"
 
 
@@ -178,17 +179,17 @@ def test_a_table_that_was_queried_is_kept_up_without_a_session(tmp_path):
     with Node(tmp_path) as node:
         psql(node, "CREATE TABLE stock (id BIGINT PRIMARY KEY, n BIGINT)")
         assert psql(node, "SELECT count(*) FROM stock") == "0\n"
-        wait_until(lambda: node.metric("dlog_sql_sessions") == 0, "the session is gone")
+        eventually(lambda: node.metric("dlog_sql_sessions"), "the session is gone", equals=0)
         producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
         for i in range(1000):
             producer.produce("stock", b'{"n":2}', str(i))
-        assert producer.flush(30) == 0
-        wait_until(lambda: node.metric("dlog_sql_tail_bytes") > 10_000, "the engine has the records")
+        assert producer.flush(PATIENCE_S) == 0
+        eventually(lambda: node.metric("dlog_sql_tail_bytes") > 10_000, "the engine has the records")
         assert psql(node, "SELECT sum(n) FROM stock") == "2000\n"
-        wait_until(lambda: node.metric("dlog_sql_index_bytes") > 0, "the decoded rows are counted")
+        eventually(lambda: node.metric("dlog_sql_index_bytes") > 0, "the decoded rows are counted")
         drivers.run([BINARY, "topic", "delete", "stock", "--bootstrap", node.bootstrap])
         held = ("dlog_sql_tail_bytes", "dlog_sql_index_bytes")
-        wait_until(lambda: sum(map(node.metric, held)) == 0, "the memory is free")
+        eventually(lambda: sum(map(node.metric, held)), "the memory is free", equals=0)
         assert list((node.data / "sql-tables").iterdir()) == []
 
 
@@ -207,8 +208,11 @@ def test_a_new_node_begins_with_a_copy_of_anothers_rows(tmp_path):
         psql(fresh, "UPDATE many SET n = 7 WHERE id = 7")
         assert psql(first, total) == "150000|11249925000\n"
         for node in (first, fresh):
-            files = [file.name for file in (node.data / "sql-tables").iterdir()]
-            assert files and not any("~" in name for name in files)
+            eventually(
+                lambda node=node: [file.name for file in (node.data / "sql-tables").iterdir()],
+                "no temporary file is left",
+                until=lambda files: files and not any("~" in name for name in files),
+            )
 
 
 def test_a_quota_slows_changes_down(tmp_path):
@@ -222,4 +226,4 @@ def test_a_quota_slows_changes_down(tmp_path):
             connection.execute("UPDATE notes SET note = %s WHERE id = 1", ["x" * 40_000])
             return node.metric('dlog_throttled_requests_total{quota="producer_byte_rate"}') > 0
 
-        wait_until(is_throttled, "a change that is over the quota")
+        eventually(is_throttled, "a change that is over the quota")

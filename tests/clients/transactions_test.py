@@ -7,15 +7,15 @@ import pathlib
 import subprocess
 import sys
 import threading
-import time
 
 import confluent_kafka
 import confluent_kafka.admin
 import pytest
 from drivers import CACHE, CLIENTS, HERE, built_by_one, is_newer, run
 from frameworks_test import WORKER, JavaProgram, file_source, post, write_properties
-from nightly import one_daily
 from node import free_port
+from selection import one_by_default
+from waiting import PATIENCE_S, eventually
 
 COPIERS = ["confluent-kafka", "java", "franz-go", "sarama", "streams"]
 PARTITIONS = 3
@@ -81,14 +81,14 @@ def make(broker, *topics: str, replicas: int = 1) -> None:
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": broker.bootstrap})
     new = [confluent_kafka.admin.NewTopic(topic, PARTITIONS, replicas) for topic in topics]
     for future in admin.create_topics(new).values():
-        future.result(60)
+        future.result(PATIENCE_S)
 
 
 def write(broker, topic: str, first: int, count: int) -> None:
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap, "enable.idempotence": True})
     for i in range(first, first + count):
         producer.produce(topic, f"{i}", f"key-{i % KEYS}")
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
 
 
 class Reader:
@@ -123,10 +123,12 @@ def copying(client: str, broker, topic: str, folder: pathlib.Path):
         reader.consumer.close()
 
 
-def wait_until(reader: Reader, count: int, copier: Copier, wait_s: float = 90) -> None:
-    end = time.monotonic() + wait_s
-    while (seen := reader.read()) < count:
-        assert time.monotonic() < end, f"{seen} of {count} within {wait_s} s, {copier.starts} starts:\n{copier.log}"
+def wait_for_copies(reader: Reader, count: int, copier: Copier) -> None:
+    try:
+        eventually(reader.read, f"{count} records are copied", until=lambda seen: seen >= count)
+    except AssertionError as error:
+        error.add_note(f"the copier started {copier.starts} times:\n{copier.log}")
+        raise
 
 
 def check(reader: Reader, count: int) -> None:
@@ -135,21 +137,21 @@ def check(reader: Reader, count: int) -> None:
     assert reader.values == expected
 
 
-@pytest.mark.parametrize("client", one_daily("franz-go", COPIERS))
+@pytest.mark.parametrize("client", one_by_default("franz-go", COPIERS))
 def test_a_copy_holds_every_record_once_after_copier_and_broker_were_killed(own_broker, topic, tmp_path, client):
     make(own_broker, topic, f"{topic}-copy")
     write(own_broker, topic, 0, COUNT // 2)
     with copying(client, own_broker, topic, tmp_path) as (copier, reader):
-        wait_until(reader, 1, copier)
+        wait_for_copies(reader, 1, copier)
         copier.kill()
         write(own_broker, topic, COUNT // 2, COUNT // 4)
-        wait_until(reader, COUNT // 2 + 1, copier)
+        wait_for_copies(reader, COUNT // 2 + 1, copier)
         # Once the broker of the group was away librdkafka 2 may never send it the offsets, nor give up in time.
         if client != "confluent-kafka":
             own_broker.kill()
             own_broker.start()
         write(own_broker, topic, COUNT * 3 // 4, COUNT // 4)
-        wait_until(reader, COUNT, copier)
+        wait_for_copies(reader, COUNT, copier)
         check(reader, COUNT)
 
 

@@ -7,12 +7,13 @@ import confluent_kafka
 import pytest
 from clients_test import make
 from node import BINARY
+from waiting import PATIENCE_S
 
 
 def dlog(broker, *words: str, text: str = "", code: int = 0) -> str:
     """What the command prints, on both outputs if it is to fail."""
     command = [str(BINARY), *words, "--bootstrap", broker.bootstrap]
-    ran = subprocess.run(command, input=text, capture_output=True, text=True, timeout=60)
+    ran = subprocess.run(command, input=text, capture_output=True, text=True, timeout=PATIENCE_S)
     assert ran.returncode == code, ran.stderr
     return ran.stdout + (ran.stderr if code else "")
 
@@ -26,10 +27,10 @@ def open_producer(broker, topic):
     """One that has a record in an open transaction under the topic's name."""
     make(broker, topic)
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap, "transactional.id": topic})
-    producer.init_transactions(30)
+    producer.init_transactions(PATIENCE_S)
     producer.begin_transaction()
     producer.produce(topic, "open")
-    producer.flush(60)
+    producer.flush(PATIENCE_S)
     return producer
 
 
@@ -63,7 +64,7 @@ def test_an_open_transaction_is_listed_described_and_aborted_by_its_name(broker,
     assert dlog(broker, "txn", "abort", topic) == f"{topic} has no open transaction any more\n"
     assert topic not in dlog(broker, "txn", "list", "--state", "Ongoing")
     with pytest.raises(confluent_kafka.KafkaException) as refused:
-        open_producer.commit_transaction(30)
+        open_producer.commit_transaction(PATIENCE_S)
     assert refused.value.args[0].fatal()
     assert committed(broker, topic) == ""
 

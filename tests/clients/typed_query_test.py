@@ -4,8 +4,9 @@ import pathlib
 import subprocess
 
 import pytest
-from nightly import one_daily
 from node import ROOT
+from selection import one_by_default
+from waiting import PATIENCE_S
 
 COMMON = """
 #include <dlog/query.h>
@@ -39,7 +40,7 @@ MISTAKES = {
 }
 
 
-@pytest.fixture(scope="module", params=one_daily("g++", ["g++", "clang++-19"]))
+@pytest.fixture(scope="module", params=one_by_default("g++", ["g++", "clang++-19"]))
 def compiler(request, tmp_path_factory) -> list[str]:
     """The command of a compiler that has read the headers already."""
     folder = tmp_path_factory.mktemp("headers")
@@ -47,7 +48,7 @@ def compiler(request, tmp_path_factory) -> list[str]:
     common.write_text(COMMON)
     command = [request.param, "-std=c++23", "-Wall", "-Wextra", f"-I{ROOT}/include"]
     made = folder / ("common.h.gch" if request.param == "g++" else "common.h.pch")
-    subprocess.run([*command, "-x", "c++-header", str(common), "-o", str(made)], check=True, timeout=60)
+    subprocess.run([*command, "-x", "c++-header", str(common), "-o", str(made)], check=True, timeout=PATIENCE_S)
     return [*command, "-include", str(common)]
 
 
@@ -55,13 +56,15 @@ def errors(compiler: list[str], statement: str, folder: pathlib.Path) -> list[st
     source = folder / "query.cc"
     source.write_text(f"void ask() {{ (void)({statement}); }}\n")
     ran = subprocess.run(
-        [*compiler, "-S", "-o", "/dev/null", str(source)], capture_output=True, text=True, timeout=60, env={
+        [*compiler, "-S", "-o", "/dev/null", str(source)], capture_output=True, text=True, timeout=PATIENCE_S, env={
             "PATH": "/usr/bin:/bin", "LC_ALL": "C"}
     )
     return [line for line in ran.stderr.splitlines() if " error: " in line]
 
 
-@pytest.mark.parametrize("statement", MISTAKES)
+@pytest.mark.parametrize(
+    "statement", one_by_default("people.filter([](auto u) { return u.name > 25; })", list(MISTAKES))
+)
 def test_a_mistake_is_one_error_that_names_the_cause(compiler, statement, tmp_path):
     found = errors(compiler, statement, tmp_path)
     assert len(found) == 1, found

@@ -7,6 +7,7 @@ import drivers
 import pytest
 from node import BINARY, Node
 from proofs_test import run
+from waiting import PATIENCE_S
 
 SCHEMA = """
 schema v1
@@ -74,7 +75,7 @@ def test_old_tables_are_views_through_every_door_and_after_a_restart(node, tmp_p
         asked = urllib.request.Request(
             f"http://127.0.0.1:{node.http_port}/v1/sql", b"SELECT count(*) AS n FROM users", {"Accept": "text/csv"}
         )
-        with urllib.request.urlopen(asked, timeout=30) as answer:
+        with urllib.request.urlopen(asked, timeout=PATIENCE_S) as answer:
             assert answer.read() == b"n\n2\n"
         node.stop()
         node.start()

@@ -8,9 +8,9 @@ import subprocess
 
 import pytest
 from drivers import HERE, built_with_go
-from members import wait_for
 from node import BINARY, Node, free_port
 from proofs_test import done, fetch, key_at, log_url, make_topic, produce, run
+from waiting import PATIENCE_S, eventually
 
 
 class Witness:
@@ -131,12 +131,12 @@ def others() -> str:
 
 
 def wait_for_size(url: str, size: int) -> None:
-    wait_for(lambda: int(fetch(url + "/checkpoint").split(b"\n")[1]) >= size, f"{size} checkpoints in the log", [])
+    eventually(lambda: int(fetch(url + "/checkpoint").split(b"\n")[1]) >= size, f"{size} checkpoints in the log")
 
 
 def test_programs_of_others_verify_the_log_of_checkpoints(node):
     def ask(*words) -> str:
-        ran = subprocess.run([others(), *map(str, words)], capture_output=True, text=True, timeout=60)
+        ran = subprocess.run([others(), *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S)
         assert ran.returncode == 0, ran.stderr
         return ran.stdout
 

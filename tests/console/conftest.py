@@ -1,26 +1,21 @@
-"""A shop on one node, and a browser, for all tests of a run."""
+"""A shop on one node, and a browser.
+
+Both have module scope: the shop's traffic and Playwright's event loop must stop before a worker runs its next file.
+"""
 
 import os
-import pathlib
 import shutil
-import sys
 
 import pytest
+import shop as made_up
+from node import Node, free_port
 from playwright.sync_api import expect, sync_playwright
-
-HERE = pathlib.Path(__file__).parent
-sys.path.insert(0, str(HERE.parent / "support"))
-sys.path.insert(0, str(HERE))
-
-import shop as made_up  # noqa: E402
-from nightly import pytest_configure  # noqa: E402, F401
-from node import Node, free_port  # noqa: E402
-from window import PATIENCE_MS, Window  # noqa: E402
+from window import PATIENCE_MS, Window
 
 expect.set_options(timeout=PATIENCE_MS)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def shop(tmp_path_factory):
     """Everybody has to sign in to its HTTP port."""
     port = free_port()
@@ -40,7 +35,7 @@ def node(tmp_path):
         assert own.is_running() and own.stop() == 0, own.log[-3000:]
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def browser():
     with sync_playwright() as playwright:
         yield playwright.chromium.launch(executable_path=os.environ.get("CHROMIUM") or shutil.which("chromium"))

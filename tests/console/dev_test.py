@@ -4,7 +4,8 @@ import subprocess
 import sys
 import types
 
-from node import ROOT, answers, free_port, wait_until
+from node import ROOT, answers, free_port
+from waiting import eventually
 from web import dlog
 
 
@@ -14,7 +15,7 @@ def test_the_sources_are_served_with_a_node_behind_them(visit, node):
     options = ["--node", f"http://{node.host}:{node.http_port}", "--port", str(port)]
     with subprocess.Popen([sys.executable, "-B", ROOT / "console/serve.py", *options]) as server:
         try:
-            wait_until(lambda: answers(port), "it serves")
+            eventually(lambda: answers(port), "it serves")
             window = visit(types.SimpleNamespace(host="127.0.0.1", http_port=port), "topics/t")
             window.shows("No records yet")
             dlog(node, "produce", "t", given="hello\n")

@@ -14,7 +14,7 @@ from node import Node, cpu_s
 from playwright.sync_api import expect
 from web import Visitor, add_user, dlog, password_of
 
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.full
 TOPICS = 10_000
 ROUND_S = 60
 

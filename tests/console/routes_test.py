@@ -8,8 +8,8 @@ import time
 
 import confluent_kafka
 import pytest
-from node import wait_until
 from shop import add_people
+from waiting import PATIENCE_S, eventually
 from web import ROWS, Visitor, add_user, dlog, now, password_of, path, time_text
 
 
@@ -17,7 +17,7 @@ def write(node, topic: str, records: list[dict], **settings) -> None:
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, **settings})
     for record in records:
         producer.produce(topic, **record)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
 
 
 def values_of(records: list[dict]) -> list:
@@ -51,7 +51,7 @@ def test_topics_groups_and_rules_are_told_as_the_command_tells_them(node):
     assert [ann.get("/v1/groups/a%2Fb%20c")] == json.loads(dlog(node, "group", "describe", "a/b c", "--json"))
     rules = json.loads(dlog(node, "acl", "list", "--json"))
     assert sorted(ann.get("/v1/access")["rules"], key=str) == sorted(rules, key=str)
-    wait_until(lambda: ann.get("/v1/cluster")["groups"], "the next look")
+    eventually(lambda: ann.get("/v1/cluster")["groups"], "the next look")
     top, cluster = json.loads(dlog(node, "top", "--json", "-n", "1", "--interval", "0.1")), ann.get("/v1/cluster")
     for part, names in {"nodes": ["id"], "topics": ["records", "size_bytes"], "groups": ["lag", "state"]}.items():
         assert set(top[part][0]) <= set(cluster[part][0])
@@ -77,7 +77,7 @@ def test_a_user_sees_and_does_only_what_the_rules_allow(node):
     bob = Visitor(node, "bob")
     # Only the history has a look that is older than the newest.
     noted = lambda: Visitor(node).ask("GET", "/v1/cluster?at=-3s", Accept="application/json").json.get("groups", [])
-    wait_until(lambda: [group["lag"] for group in noted()] == [4, 4], "a look in the history")
+    eventually(lambda: [group["lag"] for group in noted()], "a look in the history", equals=[4, 4])
     at = now()
     for query in ("", f"?at={at}"):
         told = [bob.get(f"/v1/{route}{query}") for route in ("cluster", "cluster/past", "groups/billing")]
@@ -305,7 +305,7 @@ def test_a_dry_run_changes_nothing_and_leaves_no_trace(node):
     changes = ann.newest("__audit", find='"event":"change"')
     assert ann.ask("POST", "/v1/topics?dry_run=true", {"name": "new"}).json == {"name": "new", "is_dry_run": True}
     assert ann.ask("PATCH", "/v1/topics/kept?dry_run=true", {"config": ["retention.ms=1"]}).status == 200
-    wait_until(lambda: ann.ask("DELETE", "/v1/topics/kept?dry_run=true").json["groups"] == ["billing"], "a look")
+    eventually(lambda: ann.ask("DELETE", "/v1/topics/kept?dry_run=true").json["groups"], "a look", equals=["billing"])
     assert dlog(node, "topic", "create", "--dry-run", "new") == "would create new\n"
     assert dlog(node, "topic", "alter", "--dry-run", "kept", "-c", "retention.ms=1") == "would alter kept\n"
     assert dlog(node, "topic", "delete", "--dry-run", "kept") == "would delete kept\n"

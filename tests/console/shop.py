@@ -8,6 +8,7 @@ import time
 
 import confluent_kafka
 from node import Node
+from waiting import PATIENCE_S
 from web import Visitor, add_user, dlog
 
 # ann is a super user. bob may read orders, and do all to the topics that begin with "old-".
@@ -59,7 +60,7 @@ def write_a_day(bootstrap: str) -> None:
     producer.produce("comments", MARKUP, MARKUP, headers={MARKUP: MARKUP})
     producer.produce("comments", b"\x00\xff\xfe", "bytes")
     producer.produce("comments", None, "gone")
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
 
 
 def open_shop(node: Node) -> None:

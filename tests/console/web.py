@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 
 from node import BINARY, Node
+from waiting import PATIENCE_S
 
 ROWS = "application/vnd.dlog.rows"
 
@@ -73,7 +74,7 @@ class Visitor:
             self.headers["Authorization"] = "Basic " + base64.b64encode(f"{user}:{password_of(user)}".encode()).decode()
 
     def open(self, method: str, address: str, body=None, **headers: str) -> http.client.HTTPResponse:
-        connection = http.client.HTTPConnection(self.node.host, self.node.http_port, timeout=90)
+        connection = http.client.HTTPConnection(self.node.host, self.node.http_port, timeout=PATIENCE_S)
         more = {name.replace("_", "-"): value for name, value in headers.items()}
         text = json.dumps(body) if isinstance(body, dict) else body
         # So the answer owns the socket.

@@ -5,10 +5,11 @@ import pathlib
 
 from node import ROOT, Node
 from playwright.sync_api import Browser, Locator, expect
+from waiting import PATIENCE_S
 from web import password_of
 
-# As long as a busy machine may take. It costs nothing where the page is soon as it should be.
-PATIENCE_MS = int(os.environ.get("DLOG_PATIENCE_MS", 60_000))
+PATIENCE_MS = PATIENCE_S * 1000
+SCREENSHOTS = os.environ.get("DLOG_SHOTS")
 AXE = ROOT / ".cache/console/node_modules/axe-core/axe.min.js"
 LOOKS = {"light": (1360, 850), "dark": (1360, 850), "phone": (390, 844)}
 FIND_VIOLATIONS = "(rules) => axe.run({...rules, resultTypes: ['violations']}).then((all) => all.violations)"
@@ -66,9 +67,9 @@ class Window:
             self.page.emulate_media(color_scheme="dark" if look == "dark" else "light")
             self.page.set_viewport_size({"width": width, "height": height})
             self.page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
-            if folder := os.environ.get("DLOG_SHOTS"):
+            if SCREENSHOTS:
                 self.page.wait_for_timeout(200)
-                self.page.screenshot(path=pathlib.Path(folder, f"{name}-{look}.png"))
+                self.page.screenshot(path=pathlib.Path(SCREENSHOTS, f"{name}-{look}.png"))
             # Only the colours differ in the dark.
             rules = {"runOnly": ["color-contrast"]} if look == "dark" else {}
             found = self.page.evaluate(FIND_VIOLATIONS, rules)

@@ -15,8 +15,9 @@ import pytest
 import wire
 from apache_kafka import JARS, Kafka
 from disks import mount_small, unmount
-from nightly import one_daily
-from node import BINARY, ROOT, Node, NodeCluster, wait_until
+from node import BINARY, ROOT, Node, NodeCluster
+from selection import one_by_default
+from waiting import PATIENCE_S, eventually
 
 PLACES = r"%p %o %T %k %v\n"
 
@@ -25,7 +26,7 @@ def dlog(node, *words, text: str = "", code: int = 0) -> str:
     """Returns the standard output, and the standard error too if the command has to fail."""
     surroundings = os.environ | ({"DLOG_BOOTSTRAP": node.bootstrap} if node else {})
     command = [BINARY, *map(str, words)]
-    ran = subprocess.run(command, input=text, capture_output=True, text=True, env=surroundings, timeout=120)
+    ran = subprocess.run(command, input=text, capture_output=True, text=True, env=surroundings, timeout=PATIENCE_S)
     assert ran.returncode == code, ran
     return ran.stdout + (ran.stderr if code else "")
 
@@ -68,15 +69,15 @@ def write_transactions(node, topic: str, now_ms: int) -> None:
     """Transaction i has ten records with the times now_ms + 10 i and so on. Every third one is aborted."""
     settings = {"bootstrap.servers": node.bootstrap, "transactional.id": topic, "compression.type": "gzip"}
     producer = confluent_kafka.Producer(settings)
-    producer.init_transactions(60)
-    producer.list_topics(topic, 60)
+    producer.init_transactions(PATIENCE_S)
+    producer.list_topics(topic, PATIENCE_S)
     for i in range(6):
         producer.begin_transaction()
         for k in range(10 * i, 10 * i + 10):
             producer.produce(topic, f"value {k}", f"{k % 7}", partition=k % 2, timestamp=now_ms + k)
-        producer.flush(60)
+        producer.flush(PATIENCE_S)
         (producer.abort_transaction if i % 3 == 1 else producer.commit_transaction)(60)
-    wait_until(lambda: len(records(node, topic)) == 40, "the last markers are written")
+    eventually(lambda: len(records(node, topic)), "the last markers are written", equals=40)
 
 
 @pytest.fixture(scope="module")
@@ -139,17 +140,17 @@ def test_tables_and_views_go_on_working(node, tmp_path):
             "INSERT INTO buyers VALUES ('ann')",
             "INSERT INTO sales (buyer, amount) VALUES ('ann', 1), ('ann', 10)",
         )
-        wait_until(lambda: has_total(old, 11), "the view has both sales")
+        eventually(lambda: has_total(old, 11), "the view has both sales")
         # The table of the view, its sequence and the table of its foreign key come along.
         backup(old, "create", tmp_path / "saved", "spent", "large")
     assert "super user" in dlog(node, "backup", "restore", tmp_path / "saved", code=1)
     assert "sales" not in dlog(node, "topic", "list")
     command = [BINARY, "backup", "restore", tmp_path / "saved", "--bootstrap", owner(node).bootstrap]
-    notes = subprocess.run(command, capture_output=True, text=True, check=True, timeout=120).stderr
+    notes = subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stderr
     assert re.search("spent: its query .* with the rights of User:ANONYMOUS", notes)
     run(node, "INSERT INTO sales (buyer, amount) VALUES ('ann', 100)")
     assert rows(node, "SELECT amount FROM large ORDER BY id").split() == ["amount", "10", "100"]
-    wait_until(lambda: has_total(node, 111), "the view counts each sale once")
+    eventually(lambda: has_total(node, 111), "the view counts each sale once")
     assert "foreign key" in dlog(node, "sql", "-c", "INSERT INTO sales (buyer) VALUES ('bob')", code=1)
 
 
@@ -179,7 +180,7 @@ def test_excluded_topics_are_left_out(tmp_path):
         assert dlog(own, "topic", "list").split() == ["a", "c"]
         # A restore of everything says that the backup lacks topics.
         command = [BINARY, "backup", "restore", saved, "--skip-existing", "--bootstrap", owner(own).bootstrap]
-        notes = subprocess.run(command, capture_output=True, text=True, check=True, timeout=120).stderr
+        notes = subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stderr
         assert "is of the cluster without ba." in notes
 
 
@@ -232,18 +233,18 @@ def test_an_open_transaction_keeps_no_committed_record_out(node, tmp_path):
     dlog(node, "topic", "create", "held", "--partitions", 2)
     early, late = (confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": i}) for i in "el")
     for producer, value, partitions in (early, "committed", [0, 1]), (late, "open", [0]):
-        producer.init_transactions(60)
-        producer.list_topics("held", 60)
+        producer.init_transactions(PATIENCE_S)
+        producer.list_topics("held", PATIENCE_S)
         producer.begin_transaction()
         for partition in partitions:
             producer.produce("held", value, partition=partition)
-        producer.flush(60)
-    early.commit_transaction(60)
-    wait_until(lambda: len(records(node, "held")) == 2, "both markers are written")
+        producer.flush(PATIENCE_S)
+    early.commit_transaction(PATIENCE_S)
+    eventually(lambda: len(records(node, "held")), "both markers are written", equals=2)
     dlog(node, "produce", "held", "--partition", 0, text="behind\n")
     assert backup(node, "create", tmp_path, "held")["whole_transactions"]
-    late.abort_transaction(60)
-    wait_until(lambda: len(records(node, "held")) == 3, "the abort is written")
+    late.abort_transaction(PATIENCE_S)
+    eventually(lambda: len(records(node, "held")), "the abort is written", equals=3)
     backup(node, "restore", tmp_path, "held", "--as", "held2")
     assert records(node, "held2") == records(node, "held")
 
@@ -262,7 +263,7 @@ def test_a_restore_to_a_time_repeats_no_refresh_and_names_what_it_cannot_undo(no
     assert "each row" in dlog(owner(node), "backup", "restore", tmp_path, "feed", "--as", "feed2", code=1)
     dlog(node, "topic", "delete", "feed", "feeds", "fed", "emptied")
     command = [BINARY, "backup", "restore", tmp_path, "--to", at, "-b", owner(node).bootstrap]
-    ran = subprocess.run(command, capture_output=True, text=True, timeout=120)
+    ran = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
     assert ran.returncode == 0 and "emptied lost records since backup" in ran.stderr, ran
     rows(node, "REFRESH CONTINUOUS QUERY feed")
     assert len(records(node, "feeds")) == 1
@@ -314,10 +315,10 @@ def test_killed_commands_go_on(node, tmp_path):
     dlog(node, "topic", "delete", "big", "big2")
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_nodes_are_killed_during_a_backup_and_a_restore(node, tmp_path):
     saved = tmp_path / "saved"
-    with NodeCluster(tmp_path / "nodes") as cluster:
+    with NodeCluster(tmp_path / "nodes", steady_leaders=False) as cluster:
 
         def run_with_kill(victim: Node, condition, *words) -> None:
             command = [BINARY, "backup", *words, "-b", cluster.bootstrap]
@@ -325,14 +326,14 @@ def test_nodes_are_killed_during_a_backup_and_a_restore(node, tmp_path):
                 while process.poll() is None and not condition():
                     time.sleep(0.001)
                 victim.kill()
-                process.wait(120)
+                process.wait(PATIENCE_S)
             victim.start()
             if process.returncode != 0:
                 backup(cluster, *words)
 
         def digest(topic: str) -> str:
             command = [BINARY, "consume", topic, "--format", PLACES, "-b", cluster.bootstrap, "--partition"]
-            return b3sum(b"".join(subprocess.check_output([*command, str(i)], timeout=120) for i in range(3)))
+            return b3sum(b"".join(subprocess.check_output([*command, str(i)], timeout=PATIENCE_S) for i in range(3)))
 
         load(cluster, "big", 40, partitions=3)
         first, second, _ = cluster.nodes.values()
@@ -400,7 +401,7 @@ def test_damage_is_named_and_nothing_is_restored(node, tmp_path):
     assert backup(None, "verify", copy)["intact"] == [healed] == [folder.name for folder in copy.glob("data/*")]
 
 
-@pytest.mark.parametrize("verification", one_daily("false", ["false", "true"]))
+@pytest.mark.parametrize("verification", one_by_default("false", ["false", "true"]))
 def test_a_key_stays_deleted_after_compaction_has_removed_its_deletion(node, tmp_path, verification):
     topic = f"keys_{verification}"
     settings = ["cleanup.policy=compact", "delete.retention.ms=1", "segment.ms=1", "min.cleanable.dirty.ratio=0"]
@@ -414,13 +415,13 @@ def test_a_key_stays_deleted_after_compaction_has_removed_its_deletion(node, tmp
         dlog(node, "produce", topic, "-K", ":", text="carl:1\n")
         return "ann" not in dlog(node, "consume", topic, "--format", "%k")
 
-    wait_until(is_ann_gone, "compaction removes the deletion")
+    eventually(is_ann_gone, "compaction removes the deletion")
     backup(node, "create", tmp_path, topic)
     backup(node, "restore", tmp_path, topic, "--as", f"{topic}2", "-c", "cleanup.policy=delete")
     assert set(dlog(node, "consume", f"{topic}2", "--format", r"%k\n").split()) == {"bob", "carl"}
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a small disk")
+@pytest.mark.skipif(os.geteuid() != 0, reason="root is required to mount a file system")
 def test_a_full_disk_is_told_and_harms_no_backup(node, tmp_path):
     disk = tmp_path / "disk"
     mount_small(disk, 8)
@@ -450,7 +451,7 @@ def test_the_backups_of_nodes_are_joined(node, tmp_path):
     assert records(node, "spread") == before
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_a_backup_of_apache_kafka_is_restored_and_its_tool_reads_the_segments(node, tmp_path: pathlib.Path):
     saved = tmp_path / "saved"
     with Kafka(tmp_path / "kafka", heap="256m") as kafka:

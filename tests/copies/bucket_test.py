@@ -10,7 +10,7 @@ import pytest
 from ceph import Ceph
 from node import BINARY, BUILD, Node
 
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.full
 
 
 @pytest.fixture(scope="module")

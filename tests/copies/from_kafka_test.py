@@ -11,7 +11,8 @@ import pytest
 from apache_kafka import JARS, Kafka
 from confluent_kafka.admin import AdminClient, NewTopic
 from mirrors import commit, committed, dlog, mirror, records
-from node import ROOT, Node, wait_until
+from node import ROOT, Node
+from waiting import eventually
 
 NAME = re.compile(r"`([a-z0-9.*]+)`")
 PAGE = (ROOT / "docs" / "move-from-kafka.md").read_text()
@@ -40,7 +41,7 @@ def test_the_page_leads_to_settings_that_exist():
     assert [name for pattern in OTHER_NAMES for name in fnmatch.filter(ours, pattern)] == []
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_the_page_has_each_of_kafkas_settings_once(tmp_path):
     (tmp_path / "Names.java").write_text(PRINT_NAMES)
     printed = subprocess.check_output(["java", "-cp", f"{JARS}/*", tmp_path / "Names.java"], text=True)
@@ -72,7 +73,7 @@ def fill(kafka: Kafka) -> confluent_kafka.Producer:
         kept = records(kafka, "compacted")
         return len(kept) + 40 < kept[-1]["offset"]
 
-    wait_until(has_gaps, "Kafka has compacted")
+    eventually(has_gaps, "Kafka has compacted")
     dlog("topic", "erase", "trimmed", "--partition", 0, "--before", 42, "--bootstrap", kafka.bootstrap)
     atomic = confluent_kafka.Producer(address | {"transactional.id": "billing", "transaction.timeout.ms": 600_000})
     atomic.init_transactions()
@@ -86,7 +87,7 @@ def fill(kafka: Kafka) -> confluent_kafka.Producer:
     return atomic
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_topics_and_groups_move_from_kafka(tmp_path):
     settings = {
         "log.cleaner.backoff.ms": "200", "log.retention.hours": "-1", "log.cleaner.dedupe.buffer.size": "4000000",

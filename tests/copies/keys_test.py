@@ -8,14 +8,15 @@ import urllib.request
 import confluent_kafka
 import pytest
 from confluent_kafka import admin
-from node import BINARY, Node, free_port, wait_until
+from node import BINARY, Node, free_port
+from waiting import PATIENCE_S, eventually
 
 PASSWORD = "a long password"
 
 
 def dlog(where: str | None, *words: object, text: str = "", code: int = 0) -> str:
     command = [BINARY, *map(str, words), *(["--bootstrap", where] if where else [])]
-    ran = subprocess.run(command, input=text, capture_output=True, text=True, timeout=120)
+    ran = subprocess.run(command, input=text, capture_output=True, text=True, timeout=PATIENCE_S)
     assert ran.returncode == code, ran
     return ran.stdout + ran.stderr
 
@@ -44,7 +45,9 @@ def test_a_restored_cluster_has_the_same_passwords_rules_and_keys(tmp_path):
         dlog(owner, "produce", "mail", "-K", ":", text="a:one\nb:two\nc:three\n")
         dlog(owner, "topic", "erase", "mail", "--before", 2)
         dlog(owner, "prove", "mail:0@2", "--output", receipt)
-        with urllib.request.urlopen(f"http://127.0.0.1:{node.http_port}/v1/proofs/mail/0/key", timeout=60) as answer:
+        with urllib.request.urlopen(
+            f"http://127.0.0.1:{node.http_port}/v1/proofs/mail/0/key", timeout=PATIENCE_S
+        ) as answer:
             key = answer.read().decode().strip()
         dlog(owner, "user", "add", "ann", "--password-file", "-", text=PASSWORD)
         dlog(owner, "acl", "add", "--allow", "ann", "--consume", "--topic", "mail", "--group", "readers")
@@ -59,16 +62,16 @@ def test_a_restored_cluster_has_the_same_passwords_rules_and_keys(tmp_path):
 
         errors = []
         with contextlib.closing(sign_in(asking, PASSWORD, errors)) as ann:
-            assert list(ann.list_topics(timeout=60).topics) == ["mail"]
+            assert list(ann.list_topics(timeout=PATIENCE_S).topics) == ["mail"]
             ann.assign([confluent_kafka.TopicPartition("mail", 0, 2)])
-            assert ann.poll(60).value() == b"three"
+            assert ann.poll(PATIENCE_S).value() == b"three"
         with contextlib.closing(sign_in(asking, "another password", errors)) as thief:
             refusal = confluent_kafka.KafkaError._AUTHENTICATION
-            wait_until(lambda: thief.poll(0.05) is None and refusal in errors, "the wrong password is refused")
+            eventually(lambda: thief.poll(0.05) is None and refusal in errors, "the wrong password is refused")
         assert "mail" not in dlog(node.bootstrap, "topic", "list")
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_rules_quotas_and_settings_come_from_apache_kafka(tmp_path):
     from apache_kafka import Kafka
 
@@ -82,12 +85,12 @@ def test_rules_quotas_and_settings_come_from_apache_kafka(tmp_path):
         client = admin.AdminClient({"bootstrap.servers": there})
         scram = admin.ScramCredentialInfo(admin.ScramMechanism.SCRAM_SHA_256, 4096)
         user = admin.UserScramCredentialUpsertion("ann", scram, PASSWORD.encode(), b"salt")
-        client.alter_user_scram_credentials([user])["ann"].result(60)
+        client.alter_user_scram_credentials([user])["ann"].result(PATIENCE_S)
         dlog(there, "acl", "add", "--allow", "ann", "--consume", "--topic", "ord*", "--group", "readers")
         dlog(there, "acl", "add", "--deny", "*", "--operation", "delete", "--topic", "orders", "--host", "10.0.0.1")
         dlog(there, "quota", "set", "--user", "ann", "--default-client-id", "producer_byte_rate=10MB")
         dlog(there, "config", "set", "--broker", "default", "log.retention.ms=86400001", "num.io.threads=9")
-        wait_until(lambda: "86400001" in dlog(there, "config", "get", "--broker", "default"), "all changes arrive")
+        eventually(lambda: "86400001" in dlog(there, "config", "get", "--broker", "default"), "all changes arrive")
         rules = sorted(dlog(there, "acl", "list").splitlines())
         assert "credentials of its users (ann)" in dlog(there, "backup", "create", tmp_path / "saved")
     with site(tmp_path / "new") as (_, owner, _):

@@ -15,7 +15,8 @@ import pytest
 from certificates import Authority
 from disks import mount_small, unmount
 from mirrors import RunningMirror, commit, committed, dlog, mirror, records
-from node import BINARY, Node, answers, free_port, wait_until
+from node import BINARY, Node, answers, free_port
+from waiting import PATIENCE_S, eventually
 
 SMALL = {"cores": "1", "offsets-topic-num-partitions": "1", "transaction-state-log-num-partitions": "1"}
 
@@ -69,10 +70,10 @@ class Load(threading.Thread):
 
     def wait_for_more(self) -> None:
         wanted = len(self.acknowledged) + 30
-        wait_until(lambda: len(self.acknowledged) > wanted, "more records are acknowledged")
+        eventually(lambda: len(self.acknowledged) > wanted, "more records are acknowledged")
 
 
-@pytest.mark.parametrize("kills", [3, pytest.param(60, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize("kills", [3, pytest.param(60, marks=pytest.mark.full)])
 def test_nothing_is_lost_or_doubled_when_sites_mirror_and_takeover_are_killed(tmp_path, east, west, kills):
     dlog("topic", "create", "t", "--partitions", 3, "--bootstrap", east.bootstrap)
     load = Load(east)
@@ -93,7 +94,7 @@ def test_nothing_is_lost_or_doubled_when_sites_mirror_and_takeover_are_killed(tm
         load.is_wanted = False
         load.join()
         running.process.terminate()
-        assert running.process.wait(120) == 0, running.log
+        assert running.process.wait(PATIENCE_S) == 0, running.log
 
     found = {(record["partition"], record["offset"]): record["value"] for record in records(west, "t")}
     assert {place: value for place, value in load.acknowledged.items() if place[1] >= 0}.items() <= found.items()
@@ -110,17 +111,17 @@ def test_metrics_show_the_lag_and_a_source_that_is_away(tmp_path, east, west):
     port = free_port()
 
     def metrics() -> dict[str, float]:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=60) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=PATIENCE_S) as answer:
             lines = [line.split() for line in answer.read().decode().splitlines() if not line.startswith("#")]
         return {name: float(value) for name, value in lines}
 
     produce(east, "t", "a\nb\n")
     with RunningMirror(tmp_path, east, west, "--http", f"127.0.0.1:{port}", "--timeout-ms", "1000") as running:
-        wait_until(lambda: answers(port) and metrics()["dlog_mirror_copied_bytes_total"] > 0, "records are copied")
-        wait_until(lambda: metrics()['dlog_mirror_lag_records{topic="t"}'] == 0, "there is no lag")
+        eventually(lambda: answers(port) and metrics()["dlog_mirror_copied_bytes_total"] > 0, "records are copied")
+        eventually(lambda: metrics()['dlog_mirror_lag_records{topic="t"}'], "there is no lag", equals=0)
         east.kill()
-        wait_until(lambda: metrics()["dlog_mirror_problems"] > 0, "the source is missed")
-        wait_until(lambda: "at the source" in running.log, "the mirror says so")
+        eventually(lambda: metrics()["dlog_mirror_problems"] > 0, "the source is missed")
+        eventually(lambda: "at the source" in running.log, "the mirror says so")
     assert "--force" in mirror("takeover", east, west, code=3).stderr
     asked = mirror("takeover", east, west, "--force", code=1)
     assert "will be missing" in asked.stderr and "nothing was changed" in asked.stderr
@@ -186,7 +187,7 @@ def test_a_takeover_that_is_mistyped_or_lacks_rights_says_so_and_changes_nothing
     assert dlog("mirror", "takeover", "--to", as_owner, "--force", "--yes").stdout == "took over t\ntook over v\n"
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_a_live_view_and_a_sequence_go_on_after_each_takeover(tmp_path):
     def sql(site, statement: str) -> list[str]:
         return dlog("sql", "--format", "csv", "-c", statement, "--bootstrap", site.bootstrap).stdout.split()[1:]
@@ -197,12 +198,12 @@ def test_a_live_view_and_a_sequence_go_on_after_each_takeover(tmp_path):
         sql(east, "CREATE MATERIALIZED VIEW sums AS SELECT shop, sum(amount) AS total FROM sales GROUP BY shop")
         for count, (leader, other) in enumerate([(east, west), (west, east), (east, west)], start=1):
             sql(leader, "INSERT INTO sales (shop, amount) VALUES ('a', 1)")
-            wait_until(lambda: sql(leader, "FROM sums") == [f"a,{count}"], "the view has the new row")
+            eventually(lambda: sql(leader, "FROM sums") == [f"a,{count}"], "the view has the new row")
             mirror("takeover", leader, other)
         assert sql(west, "SELECT count(DISTINCT id) FROM sales") == ["3"]
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_sites_that_compact_by_themselves_still_agree(tmp_path):
     settings = SMALL | {"log-cleaner-backoff-ms": "50"}
     with Node(tmp_path / "east", settings) as east, Node(tmp_path / "west", settings) as west:
@@ -216,13 +217,13 @@ def test_sites_that_compact_by_themselves_still_agree(tmp_path):
             produce(west, "t", "a:2\n", "--key-separator", ":")
             return records(west, "t")[0]["offset"] > 0
 
-        wait_until(is_compacted, "the new site has rewritten the batch that both had")
+        eventually(is_compacted, "the new site has rewritten the batch that both had")
         assert "t follows the source now" in mirror("return", west, east, "--once").stderr
         assert records(east, "t")[-1] == records(west, "t")[-1]
 
 
-@pytest.mark.nightly
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root makes file systems")
+@pytest.mark.full
+@pytest.mark.skipif(os.geteuid() != 0, reason="root is required to mount a file system")
 def test_a_mirror_goes_on_when_the_full_disk_of_its_target_has_room(tmp_path, east):
     data = tmp_path / "west" / "data"
     mount_small(data, 64)
@@ -232,10 +233,10 @@ def test_a_mirror_goes_on_when_the_full_disk_of_its_target_has_room(tmp_path, ea
             noise = base64.b64encode(random.Random(1).randbytes(60_000)).decode() + "\n"
             produce(east, "t", noise * 250)
             with RunningMirror(tmp_path, east, west) as running:
-                wait_until(lambda: "disk is full" in running.log, "the mirror says that the disk is full")
+                eventually(lambda: "disk is full" in running.log, "the mirror says that the disk is full")
                 (data / "ballast").unlink()
-                wait_until(lambda: "the problems are over" in running.log, "the mirror goes on")
-                wait_until(lambda: json.loads(mirror("status", east, west, "--json").stdout)["lag"] == 0, "no lag")
+                eventually(lambda: "the problems are over" in running.log, "the mirror goes on")
+                eventually(lambda: json.loads(mirror("status", east, west, "--json").stdout)["lag"], "no lag", equals=0)
             assert records(west, "t") == records(east, "t")
     finally:
         unmount(data)

@@ -6,6 +6,7 @@ import subprocess
 
 import confluent_kafka
 from node import BINARY
+from waiting import PATIENCE_S
 
 
 def dlog(*words: object, lines: str = "", code: int | None = 0) -> subprocess.CompletedProcess:
@@ -36,7 +37,7 @@ def commit(site, group: str, topic: str, offset: int) -> None:
 
 def committed(site, group: str, topic: str) -> int:
     client = consumer(site, group)
-    (found,) = client.committed([confluent_kafka.TopicPartition(topic, 0)], timeout=120)
+    (found,) = client.committed([confluent_kafka.TopicPartition(topic, 0)], timeout=PATIENCE_S)
     client.close()
     return found.offset
 

@@ -11,7 +11,8 @@ import time
 
 import confluent_kafka
 import pytest
-from node import BINARY, Node, wait_until
+from node import BINARY, Node
+from waiting import PATIENCE_S, eventually
 
 COMPACTED = ("-c", "cleanup.policy=compact")
 
@@ -28,7 +29,7 @@ def command(node, *words) -> list:
 
 def dlog(node, *words, text: str = "", code: int = 0) -> str:
     """Returns the standard output, and the standard error behind it."""
-    ran = subprocess.run(command(node, *words), input=text, capture_output=True, text=True, timeout=120)
+    ran = subprocess.run(command(node, *words), input=text, capture_output=True, text=True, timeout=PATIENCE_S)
     assert ran.returncode == code, ran
     return ran.stdout + ran.stderr
 
@@ -72,7 +73,7 @@ def at_its_question(node, *words):
 
         def answer(text: str) -> str:
             os.write(ours, text.encode() + b"\n")
-            return process.communicate(timeout=120)[0].decode()
+            return process.communicate(timeout=PATIENCE_S)[0].decode()
 
         try:
             said = b""
@@ -149,18 +150,18 @@ def test_aborted_records_and_forgotten_values_do_not_come_back(node):
     create(node, "private", "-c", "encryption=per-key")
     write(node, "private", "ann:Rome bob:Oslo")
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "undecided"})
-    producer.init_transactions(60)
-    producer.list_topics("private", 60)
+    producer.init_transactions(PATIENCE_S)
+    producer.list_topics("private", PATIENCE_S)
     producer.begin_transaction()
     producer.produce("private", "Bern", "bob")
-    producer.flush(60)
+    producer.flush(PATIENCE_S)
     then = moment()
     write(node, "private", "bob:Riga")
     # On a busy machine the time may be over before the first answer.
     wait = ("private", "--to", then, "--dry-run", "--timeout-ms", 500)
-    wait_until(lambda: b"a transaction is open" in subprocess.run(
-        command(node, "topic", "rewind", *wait), capture_output=True, timeout=120).stderr, "the rewind refuses")
-    producer.abort_transaction(60)
+    eventually(lambda: b"a transaction is open" in subprocess.run(
+        command(node, "topic", "rewind", *wait), capture_output=True, timeout=PATIENCE_S).stderr, "the rewind refuses")
+    producer.abort_transaction(PATIENCE_S)
     dlog(node, "forget", "private", "--key", "ann")
     rewind(node, "private", "--to", then, "--yes")
     assert state(node, "private") == {"bob": "Oslo"}
@@ -186,7 +187,7 @@ def many(count: int, value: str) -> str:
     return " ".join(f"{number}:{value}" for number in range(count))
 
 
-@pytest.mark.parametrize("victim", ["command", pytest.param("node", marks=pytest.mark.nightly)])
+@pytest.mark.parametrize("victim", ["command", pytest.param("node", marks=pytest.mark.full)])
 def test_a_kill_leaves_all_or_nothing_and_the_command_can_be_repeated(node, victim):
     topic, count = f"killed_{victim}", 30_000
     create(node, topic, partitions=2)
@@ -220,7 +221,7 @@ def test_history_that_is_compacted_or_deleted_is_refused(node):
     write(node, "compacted", "a:old")
     then = moment()
     write(node, "compacted", "a:new")
-    wait_until(lambda: "old" not in dlog(node, "consume", "compacted"), "the old value is compacted away")
+    eventually(lambda: "old" not in dlog(node, "consume", "compacted"), "the old value is compacted away")
     said = rewind(node, "compacted", "--to", then, "--yes", code=1)
     assert "it has been compacted" in said and "dlog backup restore" in said
     assert state(node, "compacted") == {"a": "new"}

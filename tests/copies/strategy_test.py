@@ -7,9 +7,10 @@ import struct
 import confluent_kafka
 import psycopg
 import pytest
-from node import Node, wait_until
+from node import Node
 from sql_clients import connect
 from table_file_test import Follower, create, dlog, producer_of, values, wait_until_current
+from waiting import PATIENCE_S, eventually
 from wire import Connection
 
 KEYS = [str(number) for number in range(20)]
@@ -49,7 +50,7 @@ def write(node, topic: str, history: list, draw: random.Random) -> None:
         value = None if draw.random() < 0.05 else json.dumps({"n": number})
         producer.produce(topic, value, key, timestamp=1000 + number, headers={"version": str(number)})
         history.append((len(history), key, value and number))
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
 
 
 def consume(node, topic: str) -> list:
@@ -57,7 +58,7 @@ def consume(node, topic: str) -> list:
     consumer = confluent_kafka.Consumer({"bootstrap.servers": node.bootstrap, **settings})
     consumer.assign([confluent_kafka.TopicPartition(topic, 0, 0)])
     records = []
-    while not (message := consumer.poll(60)).error():
+    while not (message := consumer.poll(PATIENCE_S)).error():
         value = message.value()
         records.append((message.offset(), message.key().decode(), value and json.loads(value)["n"]))
     consumer.close()
@@ -73,7 +74,7 @@ def check(node, strategy: str, history: list, file) -> None:
         wait_until_current(file)
     in_file = {key: json.loads(value)["n"] for key, value in values(file, KEYS).items()}
     assert in_file == {key: number for key, (_, number) in table.items()}
-    wait_until(lambda: sum(number is not None for *_, number in consume(node, topic)) == len(table), "losers are gone")
+    eventually(lambda: sum(number is not None for *_, number in consume(node, topic)) == len(table), "losers are gone")
     assert fold(strategy, consume(node, topic)) == table
 
 
@@ -108,7 +109,7 @@ def test_a_late_record_loses_against_ranks_that_a_view_has_merged_before_a_resta
         producer = producer_of(node)
         for key in keys:
             producer.produce("late", f'{{"n":{version}}}', str(key), headers={"version": str(version)})
-        assert producer.flush(60) == 0
+        assert producer.flush(PATIENCE_S) == 0
 
     def versions() -> dict:
         with connect(node) as sql:
@@ -117,7 +118,7 @@ def test_a_late_record_loses_against_ranks_that_a_view_has_merged_before_a_resta
     create(node, "late", "compaction.strategy=header", "schema=id BIGINT PRIMARY KEY, n BIGINT", *SETTINGS["header"])
     write_all(range(count), 5)
     assert versions() == {5: count}
-    wait_until(lambda: node.metric("dlog_sql_tail_bytes") < 1 << 20, "the tail is merged")
+    eventually(lambda: node.metric("dlog_sql_tail_bytes") < 1 << 20, "the tail is merged")
     for end, version in ((node.stop, 6), (node.kill, 7)):
         end()
         node.start()
@@ -148,7 +149,7 @@ def test_the_right_to_describe_a_topic_shows_its_strategy_and_no_other_setting(n
         create(node, topic, "compaction.strategy=first", "schema=id BIGINT PRIMARY KEY, secret BIGINT")
     assert "schema" in describe(node, "open", None)
     dlog("acl", "add", "--allow", "ANONYMOUS", "-o", "describe", "-t", "open", at=node)
-    wait_until(lambda: describe(node, "open", None) is None, "the rule counts")
+    eventually(lambda: describe(node, "open", None) is None, "the rule counts")
     assert describe(node, "open", STRATEGY_KEYS) == set(STRATEGY_KEYS)
     assert describe(node, "open", ["compaction.strategy*", "compaction.strategy,schema"]) == set()
     for keys in ([], [""], ["schema"], [*STRATEGY_KEYS, "schema"], ["schema", *STRATEGY_KEYS], [*STRATEGY_KEYS, ""]):

@@ -13,7 +13,8 @@ import time
 import confluent_kafka
 import confluent_kafka.admin
 import pytest
-from node import BINARY, Node, NodeCluster, wait_until
+from node import BINARY, Node, NodeCluster
+from waiting import PATIENCE_S, eventually
 
 BUILDERS = ("pthash", "bbhash", "recsplit", "chd", "bdz")
 SECRET = "00112233445566778899aabbccddeeff"
@@ -33,7 +34,7 @@ def file(tmp_path):
 def dlog(*words, at=None, code: int = 0, **options) -> str:
     """Returns the standard output, and the standard error behind it."""
     command = [BINARY, *map(str, words), *(("--bootstrap", at.bootstrap) if at else ())]
-    ran = subprocess.run(command, capture_output=True, text=True, timeout=120, **options)
+    ran = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, **options)
     assert ran.returncode == code, ran.stderr
     return ran.stdout + ran.stderr
 
@@ -53,12 +54,14 @@ def write(at, topic: str, records: dict, **options) -> None:
     producer, failures = producer_of(at, message_max_bytes=200_000_000), []
     for key, value in records.items():
         producer.produce(topic, value, key, on_delivery=lambda error, _: error and failures.append(error), **options)
-    assert producer.flush(60) == 0 and not failures, failures
+    assert producer.flush(PATIENCE_S) == 0 and not failures, failures
 
 
 def values(file, keys) -> dict:
     """Of the keys that are there."""
-    ran = subprocess.run([BINARY, "table", "get", file, *keys, "--json"], capture_output=True, text=True, timeout=60)
+    ran = subprocess.run(
+        [BINARY, "table", "get", file, *keys, "--json"], capture_output=True, text=True, timeout=PATIENCE_S
+    )
     assert all("there is no key" in line for line in ran.stderr.splitlines()), ran.stderr
     return {entry["key"]: entry["value"] for entry in map(json.loads, ran.stdout.splitlines())}
 
@@ -70,7 +73,7 @@ def info(file) -> dict:
 def wait_until_current(file) -> None:
     now = time.time_ns() // 1_000_000
     called_at = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(now // 1000)) + f".{now % 1000:03}Z"
-    wait_until(lambda: file.exists() and info(file)["as_of"] > called_at, "the file is up to date")
+    eventually(lambda: file.exists() and info(file)["as_of"] > called_at, "the file is up to date")
 
 
 class Follower(contextlib.AbstractContextManager):
@@ -81,7 +84,7 @@ class Follower(contextlib.AbstractContextManager):
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def says(self, text: str) -> None:
-        wait_until(lambda: text in self.log.read_text(), f"the follower says {text!r}")
+        eventually(lambda: text in self.log.read_text(), f"the follower says {text!r}")
 
     def __exit__(self, *_) -> None:
         has_run = self.process.poll() is None
@@ -109,14 +112,14 @@ def test_each_builder_finds_every_key_and_builds_the_same_file_with_any_number_o
 def test_only_committed_records_get_into_a_file(node, file):
     create(node, "paid")
     producer = producer_of(node, transactional_id="paid")
-    producer.init_transactions(60)
+    producer.init_transactions(PATIENCE_S)
     with Follower(node, "paid", file):
         for key, end in (("a", producer.commit_transaction), ("b", producer.abort_transaction), ("c", None)):
             producer.begin_transaction()
             producer.produce("paid", "1", key)
-            producer.flush(60)
+            producer.flush(PATIENCE_S)
             end and end(60)
-        wait_until(lambda: file.exists() and info(file)["offsets"] == [4], "the markers are read")
+        eventually(lambda: file.exists() and info(file)["offsets"] == [4], "the markers are read")
         assert values(file, "abc") == {"a": "1"}
     dlog("table", "build", "paid", file, at=node)
     assert values(file, "abc") == {"a": "1"}
@@ -155,7 +158,7 @@ def test_random_changes_equal_a_model_while_followers_are_killed(node, file, par
 
 def test_a_follower_goes_on_through_failovers_without_building_again(tmp_path, file):
     chance, model, keys = random.Random(1), {}, list(map(str, range(100)))
-    with NodeCluster(tmp_path, 3) as cluster:
+    with NodeCluster(tmp_path, 3, steady_leaders=False) as cluster:
         create(cluster, "users", partitions=6)
         with Follower(cluster, "users", file) as follower:
             follower.says("following")
@@ -190,7 +193,7 @@ def test_changes_that_no_record_tells_of_make_a_follower_build_again(node, file)
         follower.says("following")
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap, "log_level": 0})
         for done in admin.delete_records([confluent_kafka.TopicPartition("moving", 0, 1)]).values():
-            done.result(60)
+            done.result(PATIENCE_S)
         wait_until_current(file)
         assert values(file, "ab") == {"b": "2"}
 

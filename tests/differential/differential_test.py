@@ -37,10 +37,11 @@ def topics(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def postgres():
-    os.environ["LC_ALL"] = "C.UTF-8"  # texts have the order of their bytes, as in DuckDB
     # Not in pytest's folder, which the user of the server may not read.
     with tempfile.TemporaryDirectory(prefix="dlog-postgres-") as folder:
-        server = PostgreSql(pathlib.Path(folder) / "server")
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv("LC_ALL", "C.UTF-8")  # Strings sort by their bytes, as in DuckDB.
+            server = PostgreSql(pathlib.Path(folder) / "server")
         with server.connect() as connection:
             yield connection
         server.close()
@@ -97,7 +98,7 @@ def test_topics_answer_as_tables_of_duckdb(topics, seed):
     expect_same(topics, Tables, TYPES, seed)
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 @pytest.mark.parametrize("seed", SEEDS)
 def test_topics_answer_as_tables_of_postgresql(topics, postgres, seed):
     types = tuple(type for type in TYPES if type.postgres)

@@ -3,17 +3,11 @@
 import os
 import pathlib
 import re
-import sys
 
+import console
 import pytest
-
-HERE = pathlib.Path(__file__).parent
-sys.path.insert(0, str(HERE))
-sys.path.insert(0, str(HERE.parent / "support"))
-
-import console  # noqa: E402
-from certificates import Authority  # noqa: E402
-from node import BINARY, ROOT, Node, NodeCluster, free_port  # noqa: E402
+from certificates import Authority
+from node import BINARY, ROOT, Node, NodeCluster, free_port
 
 CLUSTER_PAGE = "docs/cluster.md"
 MIRROR_PAGE = "docs/mirror.md"

@@ -12,6 +12,8 @@ import pathlib
 import re
 import subprocess
 
+from waiting import PATIENCE_S
+
 BLOCK = re.compile(
     r"(?:(?P<mark><!-- not run:[^>]*-->\s*)?^```(?P<kind>console|sql)\n|^<!-- file: (?P<file>\S+) -->\n```\w*\n)"
     r"(?P<text>.*?)^```",
@@ -46,7 +48,7 @@ def matches(expected: str, printed: str) -> bool:
 def run(command: str, folder: pathlib.Path, environment: dict[str, str]) -> str:
     ran = subprocess.run(
         ["bash", "-euo", "pipefail", "-c", command], cwd=folder, env=environment, stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60,
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S,
     )
     if ran.returncode:
         raise AssertionError(f"`{command}` ended with {ran.returncode}:\n{ran.stdout}")

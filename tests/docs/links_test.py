@@ -30,6 +30,7 @@ def broken(page: pathlib.Path) -> list[str]:
 
 
 def test_every_link_leads_somewhere():
+    assert any(LINK.search(text_of(page)) for page in PAGES)
     assert {str(page.relative_to(ROOT)): broken(page) for page in PAGES if broken(page)} == {}
 
 

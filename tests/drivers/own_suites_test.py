@@ -18,6 +18,8 @@ ASYNCPG_SHA256 = "45e64e56714d888330b884aad1dfb363d0bf43fb343e3d1a8968525f3bade4
 
 
 def asyncpg_sources(folder: pathlib.Path) -> pathlib.Path:
+    pytest.importorskip("asyncpg")
+    pytest.importorskip("pytest_timeout")
     download = ["download", "-q", "--no-deps", "--no-binary", "asyncpg", "-d", folder, ASYNCPG.replace("-", "==")]
     subprocess.run([sys.executable, "-m", "pip", *download], check=True, timeout=600)
     archive = folder / f"{ASYNCPG}.tar.gz"

@@ -19,7 +19,7 @@ RECORDS = 50 * KEYS  # of a round
 
 @pytest.fixture
 def cluster(tmp_path):
-    with NodeCluster(tmp_path / "nodes") as running:
+    with NodeCluster(tmp_path / "nodes", steady_leaders=False) as running:
         yield running
 
 

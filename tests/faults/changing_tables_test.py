@@ -9,8 +9,9 @@ import threading
 import confluent_kafka
 import psycopg
 import pytest
-from node import Node, NodeCluster, wait_until
+from node import Node, NodeCluster
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 CREATE = "CREATE TABLE {} (k BIGINT PRIMARY KEY, v VARCHAR)"
 
@@ -39,21 +40,15 @@ def test_a_change_of_a_dropped_table_does_not_reach_the_next_of_its_name(node):
 
 
 def test_a_node_that_has_slept_does_not_take_a_new_table_for_the_old_one(tmp_path):
-    with contextlib.closing(NodeCluster(tmp_path)) as cluster:
+    with contextlib.closing(NodeCluster(tmp_path, steady_leaders=False)) as cluster:
         awake, sleeper = cluster.nodes[1], cluster.nodes[3]
         with connect(awake) as fresh, connect(sleeper) as stale:
             make_anew(fresh, "t", "old")
-            wait_until(lambda: ("t",) in stale.execute("SHOW TABLES").fetchall(), "the table is known")
+            eventually(lambda: ("t",) in stale.execute("SHOW TABLES").fetchall(), "the table is known")
             assert stale.execute("SELECT v FROM t").fetchall() == [("old",)]
             os.kill(sleeper.pid, signal.SIGSTOP)
-
-            def is_made_anew() -> bool:
-                # The sleeper may have been the controller.
-                with contextlib.suppress(psycopg.errors.CannotConnectNow):
-                    return make_anew(fresh, "t", "new") is None
-                return False
-
-            wait_until(is_made_anew, "the table is made anew")
+            # The sleeper may have been the controller.
+            eventually(lambda: make_anew(fresh, "t", "new"), equals=None, ignoring=psycopg.errors.CannotConnectNow)
             threading.Timer(0.2, os.kill, (sleeper.pid, signal.SIGCONT)).start()
             # Between the two tables it knows none.
             with contextlib.suppress(psycopg.errors.UndefinedTable):
@@ -92,9 +87,11 @@ def test_a_row_whose_deletion_compaction_has_removed_is_gone(node):
 
         def is_removed() -> bool:
             producer.produce("compacted", key=b"1", value=b'{"v":"stays"}')
-            assert producer.flush(60) == 0
+            assert producer.flush(PATIENCE_S) == 0
             consume = ["kcat", "-b", node.bootstrap, "-t", "compacted", "-Ceq", "-f", "%k "]
-            return b"2" not in subprocess.run(consume, check=True, capture_output=True, timeout=60).stdout.split()
+            return (
+                b"2" not in subprocess.run(consume, check=True, capture_output=True, timeout=PATIENCE_S).stdout.split()
+            )
 
-        wait_until(is_removed, "compaction removes the deletion")
+        eventually(is_removed, "compaction removes the deletion")
         assert connection.execute("SELECT k FROM compacted").fetchall() == [(1,)]

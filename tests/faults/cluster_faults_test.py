@@ -19,6 +19,7 @@ from disks import SmallDiskCluster
 from load import JavaLoad, LibrdkafkaLoad, Load
 from networks import SeparateCluster
 from node import NodeCluster
+from waiting import PATIENCE_S, eventually
 from wire import Connection
 
 FAULTS = int(os.environ.get("DLOG_CLUSTER_FAULTS", "6"))
@@ -28,23 +29,21 @@ CLIENTS = [LibrdkafkaLoad, JavaLoad]
 
 def leaders(bootstrap: str, topic: str) -> dict[int, int]:
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": bootstrap})
-    partitions = admin.list_topics(topic, timeout=60).topics[topic].partitions
+    partitions = admin.list_topics(topic, timeout=PATIENCE_S).topics[topic].partitions
     return {number: one.leader for number, one in partitions.items()}
 
 
 def await_leaders(bootstrap: str, topic: str) -> dict[int, int]:
-    end = time.monotonic() + 90
-    while True:
-        found = leaders(bootstrap, topic)
-        if len(found) == PARTITIONS and min(found.values()) > 0:
-            return found
-        assert time.monotonic() < end, f"no leaders: {found}"
-        time.sleep(0.05)
+    return eventually(
+        lambda: leaders(bootstrap, topic),
+        "every partition has a leader",
+        until=lambda found: len(found) == PARTITIONS and min(found.values()) > 0,
+    )
 
 
 def read_partition(cluster: NodeCluster, topic: str, partition: int) -> list[tuple[int, bytes]]:
     """From its leader, which may be another one a moment later: partitions go back to those that they prefer."""
-    end = time.monotonic() + 30
+    end = time.monotonic() + PATIENCE_S
     while True:
         leader = cluster.nodes[await_leaders(cluster.bootstrap, topic)[partition]]
         try:
@@ -129,7 +128,7 @@ def hurt_leaders(cluster: NodeCluster, faults: list, rng: random.Random, **topic
     topic = f"load-{uuid.uuid4().hex[:8]}"
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
     new = confluent_kafka.admin.NewTopic(topic, PARTITIONS, **topic_options)
-    admin.create_topics([new])[topic].result(60)
+    admin.create_topics([new])[topic].result(PATIENCE_S)
     loads = [kind(cluster.bootstrap, topic, f"w{number}", PARTITIONS) for number, kind in enumerate(CLIENTS)]
     try:
         for number in range(FAULTS):
@@ -150,18 +149,19 @@ def hurt_leaders(cluster: NodeCluster, faults: list, rng: random.Random, **topic
 
 
 def test_nothing_acknowledged_is_lost_whatever_becomes_of_the_leaders(tmp_path):
-    with NodeCluster(tmp_path) as cluster:
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         hurt_leaders(cluster, [kill, freeze, restart], random.Random("processes"))
 
 
 def test_nothing_acknowledged_is_lost_where_records_are_spread(tmp_path):
     spread = {"replication_factor": 5, "config": {"replication.mode": "record"}}
-    with NodeCluster(tmp_path, 5) as cluster:
+    with NodeCluster(tmp_path, 5, steady_leaders=False) as cluster:
         hurt_leaders(cluster, [kill, freeze, restart], random.Random("spread"), **spread)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root makes networks")
+@pytest.mark.skipif(os.geteuid() != 0, reason="root is required to create network namespaces")
 @pytest.mark.parametrize("size", [3, 5] if "DLOG_CLUSTER_FAULTS" in os.environ else [3])
+@pytest.mark.full
 def test_nothing_acknowledged_is_lost_when_leaders_are_cut_off(tmp_path, size):
     with SeparateCluster(tmp_path, size) as cluster:
         hurt_leaders(cluster, [cut, mute, deafen], random.Random(f"networks-{size}"))
@@ -169,9 +169,10 @@ def test_nothing_acknowledged_is_lost_when_leaders_are_cut_off(tmp_path, size):
         assert lost >= FAULTS, "the faults were none"
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root makes file systems")
+@pytest.mark.skipif(os.geteuid() != 0, reason="root is required to mount a file system")
+@pytest.mark.full
 def test_nothing_acknowledged_is_lost_when_disks_are_full(tmp_path):
-    with SmallDiskCluster(tmp_path) as cluster:
+    with SmallDiskCluster(tmp_path, steady_leaders=False) as cluster:
         hurt_leaders(cluster, [fill], random.Random("disks"))
         refused = sum(node.log.count("no space left on device") for node in cluster.nodes.values())
         assert refused >= FAULTS, "the disks were not full"

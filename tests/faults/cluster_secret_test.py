@@ -2,11 +2,12 @@
 
 import confluent_kafka.admin
 from cluster_tls_test import produce
-from node import Node, NodeCluster, free_port, new_secret, wait_until
+from node import Node, NodeCluster, free_port, new_secret
+from waiting import PATIENCE_S, eventually
 
 
 def wait_for_log(node: Node, text: str, times: int = 1) -> None:
-    wait_until(lambda: node.log.count(text) >= times, f"{times} times in the log: {text}")
+    eventually(lambda: node.log.count(text) >= times, f"{times} times in the log: {text}")
 
 
 def test_a_secret_is_renewed_while_the_cluster_runs_and_strangers_are_refused(tmp_path):
@@ -14,9 +15,9 @@ def test_a_secret_is_renewed_while_the_cluster_runs_and_strangers_are_refused(tm
     file = tmp_path / "secret"
     file.touch(0o600)
     file.write_text(old)
-    with NodeCluster(tmp_path / "nodes", settings={"cluster-secret-file": str(file)}) as cluster:
+    with NodeCluster(tmp_path / "nodes", settings={"cluster-secret-file": str(file)}, steady_leaders=False) as cluster:
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
-        admin.create_topics([confluent_kafka.admin.NewTopic("t", 3)])["t"].result(60)
+        admin.create_topics([confluent_kafka.admin.NewTopic("t", 3)])["t"].result(PATIENCE_S)
         for step, secrets in enumerate([old + new, new + old, new], 1):
             file.write_text(secrets)
             for node in cluster.nodes.values():
@@ -33,15 +34,15 @@ def test_a_secret_is_renewed_while_the_cluster_runs_and_strangers_are_refused(tm
             node = Node(tmp_path / f"stranger{number}", settings, waits=False)
             try:
                 wait_for_log(cluster.nodes[1], "its other side is not known", number + 1)
-                assert 4 not in admin.list_topics(timeout=60).brokers
+                assert 4 not in admin.list_topics(timeout=PATIENCE_S).brokers
             finally:
                 node.close()
 
 
 def test_a_running_cluster_begins_with_a_secret(tmp_path):
-    with NodeCluster(tmp_path / "nodes") as cluster:
+    with NodeCluster(tmp_path / "nodes", steady_leaders=False) as cluster:
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
-        admin.create_topics([confluent_kafka.admin.NewTopic("t", 3)])["t"].result(60)
+        admin.create_topics([confluent_kafka.admin.NewTopic("t", 3)])["t"].result(PATIENCE_S)
         file = str(new_secret(tmp_path))
         for step in ({"cluster-secret-file": file, "cluster-accept-plain": "true"}, {"cluster-accept-plain": "false"}):
             for node in cluster.nodes.values():

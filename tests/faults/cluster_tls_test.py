@@ -6,7 +6,8 @@ import ssl
 import confluent_kafka
 import confluent_kafka.admin
 from certificates import Authority
-from node import Node, NodeCluster, free_port, wait_until
+from node import Node, NodeCluster, free_port
+from waiting import PATIENCE_S, eventually
 
 
 def produce(bootstrap: str, topic: str, count: int) -> None:
@@ -14,7 +15,7 @@ def produce(bootstrap: str, topic: str, count: int) -> None:
     producer = confluent_kafka.Producer({"bootstrap.servers": bootstrap})
     for number in range(count):
         producer.produce(topic, str(number), on_delivery=lambda error, _: error and failed.append(error))
-    assert producer.flush(60) == 0 and not failed
+    assert producer.flush(PATIENCE_S) == 0 and not failed
 
 
 def test_a_cluster_speaks_tls_and_refuses_strangers(tmp_path):
@@ -22,8 +23,8 @@ def test_a_cluster_speaks_tls_and_refuses_strangers(tmp_path):
     with NodeCluster(tmp_path / "nodes", settings=settings) as cluster:
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
         # librdkafka fails a request whose broker it gives up while it is still learning of the nodes.
-        wait_until(lambda: len(admin.list_topics(timeout=60).brokers) == 3, "the client knows all nodes")
-        admin.create_topics([confluent_kafka.admin.NewTopic("t", 3)])["t"].result(60)
+        eventually(lambda: len(admin.list_topics(timeout=PATIENCE_S).brokers), "the client knows all nodes", equals=3)
+        admin.create_topics([confluent_kafka.admin.NewTopic("t", 3)])["t"].result(PATIENCE_S)
         produce(cluster.bootstrap, "t", 10_000)
 
         host, port = cluster.addresses[1].split(":")
@@ -44,8 +45,8 @@ def test_a_cluster_speaks_tls_and_refuses_strangers(tmp_path):
         }
         node = Node(tmp_path / "stranger", foreign, waits=False)
         try:
-            wait_until(lambda: "its other side is not known" in node.log, "the stranger hears that it is refused")
-            assert 4 not in admin.list_topics(timeout=60).brokers
+            eventually(lambda: "its other side is not known" in node.log, "the stranger hears that it is refused")
+            assert 4 not in admin.list_topics(timeout=PATIENCE_S).brokers
         finally:
             node.close()
         produce(cluster.bootstrap, "t", 1000)

@@ -8,7 +8,8 @@ import subprocess
 
 import pytest
 from disks import mount_small, unmount
-from node import BINARY, Node, wait_until
+from node import BINARY, Node
+from waiting import PATIENCE_S, eventually
 
 SIZE_MB = 48
 
@@ -24,11 +25,11 @@ def node(tmp_path):
         unmount(data)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root makes file systems")
+@pytest.mark.skipif(os.geteuid() != 0, reason="root is required to mount a file system")
 def test_a_node_on_a_full_disk_starts_and_goes_on_when_there_is_room(node):
     def dlog(*words: str, lines: str = "") -> subprocess.CompletedProcess:
         command = [BINARY, *words, "--bootstrap", node.bootstrap]
-        return subprocess.run(command, input=lines, capture_output=True, text=True, timeout=120)
+        return subprocess.run(command, input=lines, capture_output=True, text=True, timeout=PATIENCE_S)
 
     def produce(topic: str, lines: str) -> subprocess.CompletedProcess:
         return dlog("produce", topic, "--timeout-ms", "2000", lines=lines)
@@ -49,6 +50,6 @@ def test_a_node_on_a_full_disk_starts_and_goes_on_when_there_is_room(node):
     assert refused.returncode != 0 and "disk is full" in refused.stderr
 
     assert dlog("topic", "delete", "large").returncode == 0
-    wait_until(lambda: produce("kept", "c\n").returncode == 0, "records are taken again")
+    eventually(lambda: produce("kept", "c\n").returncode, "records are taken again", equals=0)
     # One that nobody heard the answer for may be there as well.
     assert dlog("consume", "kept").stdout.startswith("a\nc\n")

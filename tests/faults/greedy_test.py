@@ -10,8 +10,9 @@ import confluent_kafka
 import psycopg
 import pytest
 from greedy import GREEDY, written_mib
-from node import Node, wait_until
+from node import Node
 from sql_clients import connect
+from waiting import eventually
 
 MEMORY_MIB = 256
 # One process of the engine may write to so much memory, with its stacks: see `server/engine_command`.
@@ -73,7 +74,7 @@ def test_a_statement_that_nothing_stops_ends_with_its_engine(node):
             other.execute("SELECT 1")
     with connect(node) as other:
         assert other.execute("SELECT 1").fetchone() == (1,)
-    wait_until(lambda: first not in node.engines, "the first engine ends")
+    eventually(lambda: first not in node.engines, "the first engine ends")
     assert len(node.engines) == 1
 
 

@@ -9,9 +9,21 @@ import time
 import pytest
 import zstandard
 from node import Node
+from waiting import PATIENCE_S, eventually
 from wire import (
-    API_VERSIONS, CORRUPT_MESSAGE, FETCH, INVALID_RECORD, METADATA, PRODUCE, UNKNOWN_TOPIC, UNSUPPORTED_VERSION, Batch,
-    Connection, record, text, varint,
+    API_VERSIONS,
+    CORRUPT_MESSAGE,
+    FETCH,
+    INVALID_RECORD,
+    METADATA,
+    PRODUCE,
+    UNKNOWN_TOPIC,
+    UNSUPPORTED_VERSION,
+    Batch,
+    Connection,
+    record,
+    text,
+    varint,
 )
 
 MIB = 1 << 20
@@ -40,10 +52,7 @@ def others_are_unharmed(node):
 def warned(node, seen: int) -> str:
     """What the node logged since its log was `seen` characters long. Of a repeated line only the count may
     come, some seconds later."""
-    end = time.monotonic() + 60
-    while len(node.log) <= seen and time.monotonic() < end:
-        time.sleep(0.01)
-    return node.log[seen:]
+    return eventually(lambda: node.log[seen:], "the node logs a warning")
 
 
 def closes(node, data: bytes) -> str:
@@ -239,7 +248,7 @@ def test_thousands_of_half_open_connections_cost_little(node):
     idle = []
     try:
         for _ in range(800):
-            connection = socket.create_connection(("127.0.0.1", node.port), timeout=60)
+            connection = socket.create_connection(("127.0.0.1", node.port), timeout=PATIENCE_S)
             connection.sendall(struct.pack(">i", 50 * MIB) + b"x")
             idle.append(connection)
         assert produce(node, GOOD.encode()) == 0
@@ -270,7 +279,7 @@ def test_a_client_that_never_reads_is_held_back_in_bounded_memory(node):
 
 def test_a_connection_that_is_reset_in_mid_request_does_no_harm(node):
     for _ in range(50):
-        connection = socket.create_connection(("127.0.0.1", node.port), timeout=60)
+        connection = socket.create_connection(("127.0.0.1", node.port), timeout=PATIENCE_S)
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         body = Connection.produce_body("t", 0, GOOD.encode())
         request = struct.pack(">hhi", PRODUCE, 7, 1) + text("c") + body
@@ -317,21 +326,20 @@ def heartbeat(connection, group: bytes, member: bytes, epoch: int, topics: bytes
     """The error of a ConsumerGroupHeartbeat; `topics` is a compact array, or null."""
     body = b"\0" + compact(group) + compact(member) + struct.pack(">i", epoch) + b"\0\0"
     body += struct.pack(">i", 60_000) + topics + b"\0\0\0\0"
-    end = time.monotonic() + 60
-    while True:
+
+    def send() -> int:
         reader = connection.call(CONSUMER_GROUP_HEARTBEAT, 1, body)
         reader.take(1 + 4)
-        error = reader.number("h")
-        if error != COORDINATOR_LOAD_IN_PROGRESS or time.monotonic() > end:
-            return error
+        return reader.number("h")
+
+    return eventually(send, "the coordinator has loaded", until=lambda error: error != COORDINATOR_LOAD_IN_PROGRESS)
 
 
 @pytest.fixture
 def coordinated(node):
     """A connection to a node that has group coordinators."""
     with Connection(node.port) as connection:
-        while connection.call(FIND_COORDINATOR, 1, text("g") + b"\0").data[8:10] != b"\0\0":
-            time.sleep(0.05)
+        eventually(lambda: connection.call(FIND_COORDINATOR, 1, text("g") + b"\0").data[8:10], equals=b"\0\0")
         yield connection
 
 

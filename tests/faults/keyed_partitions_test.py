@@ -9,8 +9,9 @@ import time
 import confluent_kafka
 import psycopg
 import pytest
-from node import Node, NodeCluster, wait_until
+from node import Node, NodeCluster
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 KEYS = 60
 KILLS = int(os.environ.get("DLOG_KILLS", "3"))
@@ -89,12 +90,14 @@ class Changer(threading.Thread):
 def test_random_changes_equal_a_model_while_nodes_die(tmp_path):
     chance = random.Random(KILLS)
     ends = threading.Event()
-    with NodeCluster(tmp_path) as cluster:
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         changers = [Changer(cluster, count, ends) for count in (1, 2, 5, 16)]
 
         def await_commits() -> None:
             goals = {changer: changer.committed + 8 for changer in changers}
-            wait_until(lambda: all(c.failure or c.committed >= goal for c, goal in goals.items()), "commits", 240)
+            eventually(
+                lambda: all(c.failure or c.committed >= goal for c, goal in goals.items()), "commits", wait_s=240
+            )
 
         for changer in changers:
             changer.start()
@@ -128,7 +131,7 @@ def test_records_of_another_partitioner_are_shown_and_can_be_moved(node):
             producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "partitioner": partitioner})
             for key in range(first, first + 50):
                 producer.produce("mixed", json.dumps({"n": key}), str(key))
-            assert producer.flush(60) == 0
+            assert producer.flush(PATIENCE_S) == 0
         wrong = sql.execute("SELECT n, _error FROM mixed WHERE id IS NULL").fetchall()
         assert wrong
         assert all(n >= 100 and "murmur2_random" in error for n, error in wrong)

@@ -11,10 +11,20 @@ import threading
 import time
 
 from kill_test import PARTITIONS, Ledger, check, write_until_it_dies
-from node import Node, wait_until
+from node import Node
+from waiting import PATIENCE_S, eventually
 from wire import (
-    FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, OFFSET_COMMIT, OFFSET_FETCH, SYNC_GROUP, Batch, Connection,
-    record, sized, text,
+    FIND_COORDINATOR,
+    HEARTBEAT,
+    JOIN_GROUP,
+    OFFSET_COMMIT,
+    OFFSET_FETCH,
+    SYNC_GROUP,
+    Batch,
+    Connection,
+    record,
+    sized,
+    text,
 )
 
 ROUNDS = int(os.environ.get("DLOG_KILL_ROUNDS", "50")) // 5
@@ -113,8 +123,7 @@ class Group:
 
     def check(self, connection: Connection) -> None:
         body = text(self.name) + struct.pack(">i", self.generation) + text(self.member)
-        while (error := connection.call(HEARTBEAT, 0, body).number("h")) == LOADING:
-            time.sleep(0.01)
+        error = eventually(lambda: connection.call(HEARTBEAT, 0, body).number("h"), until=lambda code: code != LOADING)
         assert error == 0, f"the member of {self.name} is none any more: {error}"
         body = text(self.name) + struct.pack(">i", 1) + text("load") + struct.pack(">ii", 1, 0)
         reader = connection.call(OFFSET_FETCH, 1, body)
@@ -151,10 +160,10 @@ def one_round(node: Node, ledger: Ledger, state: State, groups: list[Group], num
         has_committed = all(group.acknowledged > commits[group.name] for group in groups)
         return bool(failures) or (has_committed and state.serial > serial + 200)
 
-    wait_until(is_under_load, "every group commits, and values of keys change")
+    eventually(is_under_load, "every group commits, and values of keys change")
     node.kill()
     for thread in threads:
-        thread.join(90)
+        thread.join(PATIENCE_S)
     assert not failures, failures
     node.start()
 
@@ -178,6 +187,6 @@ def test_groups_compaction_and_records_survive_kill_9_together(tmp_path):
             if number % 5 == 4 or number == ROUNDS - 1:
                 check(node, "load", ledger)
         with Connection(node.port) as connection:
-            wait_until(lambda: state.check(connection) < state.serial, "the values of the keys are compacted")
+            eventually(lambda: state.check(connection) < state.serial, "the values of the keys are compacted")
         commits = sum(group.acknowledged for group in groups)
         print(f"{ROUNDS} rounds: {len(ledger.acknowledged)} records, {commits} commits, {state.serial} values of keys")

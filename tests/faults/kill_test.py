@@ -11,7 +11,9 @@ import threading
 import time
 
 import pytest
-from node import Node, wait_until
+from node import Node
+from selection import one_by_default
+from waiting import PATIENCE_S, eventually
 from wire import PRODUCE, Batch, Connection
 
 ROUNDS = int(os.environ.get("DLOG_KILL_ROUNDS", "50"))
@@ -90,15 +92,15 @@ def one_round(node: Node, topic: str, ledger: Ledger, number: int, rng: random.R
         writer.start()
     time.sleep(rng.uniform(0.05, 0.5))
     # With less the kill shows little.
-    wait_until(lambda: len(ledger.acknowledged) > before + 100, "records are acknowledged")
+    eventually(lambda: len(ledger.acknowledged) > before + 100, "records are acknowledged")
     node.kill()
     for writer in writers:
-        writer.join(90)
+        writer.join(PATIENCE_S)
         assert not writer.is_alive()
     node.start()
 
 
-@pytest.mark.parametrize("cores", ["1", "2"])
+@pytest.mark.parametrize("cores", one_by_default("2", ["1", "2"]))
 def test_nothing_acknowledged_is_lost_when_the_node_is_killed_under_load(tmp_path, cores):
     rng = random.Random(f"kill-{cores}")
     ledger = Ledger()

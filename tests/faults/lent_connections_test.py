@@ -10,8 +10,9 @@ import confluent_kafka
 import psycopg
 import pytest
 from greedy import LONG
-from node import STEADY_LEADERS, Node, NodeCluster, wait_until
+from node import Node, NodeCluster
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 
 @pytest.fixture(scope="module")
@@ -22,13 +23,13 @@ def node(tmp_path_factory):
 
 def have_lent(node: Node, connection: psycopg.Connection) -> None:
     """On a busy machine any statement may take so long that the connection goes back."""
-    wait_until(lambda: connection.execute("SELECT 1") and node.metric("dlog_sql_connections_lent") == 1, "a loan")
+    eventually(lambda: connection.execute("SELECT 1") and node.metric("dlog_sql_connections_lent") == 1, "a loan")
 
 
 def line_of(connection: psycopg.Connection) -> socket.socket:
     """For bytes that no driver would send so. The connection is of no other use afterwards."""
     line = socket.socket(fileno=os.dup(connection.fileno()))
-    line.settimeout(60)
+    line.settimeout(PATIENCE_S)
     return line
 
 
@@ -58,7 +59,7 @@ def test_short_statements_do_not_wake_the_node(node):
                 assert connection.execute("SELECT name FROM users WHERE id = %s", [1]).fetchone() == ("ann",)
             return wakes() - before < 100
 
-        wait_until(is_quiet, "200 statements wake the node less than 100 times", 30)
+        eventually(is_quiet, "200 statements wake the node less than 100 times")
 
 
 def test_messages_in_pieces_and_in_bunches_are_answered_in_order(node):
@@ -66,7 +67,7 @@ def test_messages_in_pieces_and_in_bunches_are_answered_in_order(node):
         have_lent(node, connection)
         bunch = b"".join(query(f"SELECT {number}") for number in range(300))
         line.sendall(bunch[:7])
-        wait_until(lambda: node.metric("dlog_sql_connections_lent") == 0, "half a message goes back")
+        eventually(lambda: node.metric("dlog_sql_connections_lent"), "half a message goes back", equals=0)
         line.sendall(bunch[7:] + b"X\0\0\0\4")
         assert [int(body[6:]) for kind, body in messages(line) if kind == b"D"] == list(range(300))
 
@@ -82,7 +83,7 @@ def test_a_client_that_is_slow_to_read_gets_every_byte(node):
     with connect(node) as connection, line_of(connection) as line:
         have_lent(node, connection)
         line.sendall(query("SELECT lpad(i::VARCHAR, 1000, '0') FROM range(30000) r(i)") + b"X\0\0\0\4")
-        wait_until(lambda: node.metric("dlog_sql_connections_lent") == 0, "the connection goes back")
+        eventually(lambda: node.metric("dlog_sql_connections_lent"), "the connection goes back", equals=0)
         assert [int(body[6:]) for kind, body in messages(line) if kind == b"D"] == list(range(30000))
 
 
@@ -95,7 +96,7 @@ def test_limits_hold_for_a_statement_that_began_on_a_lent_connection(node):
         have_lent(node, connection)
         # Nothing runs, so nothing is cancelled.
         connection.cancel()
-        wait_until(lambda: node.metric("dlog_sql_connections_lent") == 0, "the connection goes back")
+        eventually(lambda: node.metric("dlog_sql_connections_lent"), "the connection goes back", equals=0)
         assert connection.execute("SELECT 2").fetchone() == (2,)
 
 
@@ -109,11 +110,11 @@ def test_the_node_tells_a_client_whose_engine_has_ended(node):
         have_lent(node, connection)
         (engine,) = node.engines
         # An engine that is killed before it has noted the end of its write may have left half a message.
-        wait_until(lambda: is_asleep(engine), "the engine has nothing to do")
+        eventually(lambda: is_asleep(engine), "the engine has nothing to do")
         os.kill(engine, signal.SIGKILL)
         ((kind, body),) = messages(line)
         assert kind == b"E" and b"C57P02\0" in body
-    wait_until(lambda: node.metric("dlog_sql_sessions") == 0, "the session is gone")
+    eventually(lambda: node.metric("dlog_sql_sessions"), "the session is gone", equals=0)
 
 
 def check_reads_after_writes(nodes: list[Node], bootstrap: str, rounds: int) -> None:
@@ -122,7 +123,7 @@ def check_reads_after_writes(nodes: list[Node], bootstrap: str, rounds: int) -> 
     connections = [connect(node) for node in nodes]
     for number in range(rounds):
         producer.produce("counter", key=b"1", value=b'{"n":%d}' % number)
-        assert producer.flush(60) == 0
+        assert producer.flush(PATIENCE_S) == 0
         for connection in connections:
             assert connection.execute("SELECT n FROM counter WHERE id = 1").fetchone() == (number,)
     for connection in connections:
@@ -136,21 +137,21 @@ def test_a_statement_sees_the_write_that_was_just_acknowledged(node):
 
 
 def test_an_engine_does_not_believe_a_leader_that_was_replaced(tmp_path):
-    cluster = NodeCluster(tmp_path, settings=STEADY_LEADERS)
+    cluster = NodeCluster(tmp_path)
     try:
         nodes = list(cluster.nodes.values())
         with connect(nodes[0]) as connection:
             connection.execute("CREATE TABLE counter (id BIGINT PRIMARY KEY, n BIGINT)")
         check_reads_after_writes(nodes, cluster.bootstrap, 20)
-        metadata = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap}).list_topics("counter", 60)
+        metadata = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap}).list_topics("counter", PATIENCE_S)
         leader = cluster.nodes[metadata.topics["counter"].partitions[0].leader]
-        other = next(node for node in nodes if node is not leader)
-        with connect(leader) as stale, connect(other) as fresh:
+        others = [node for node in nodes if node is not leader]
+        with connect(leader) as stale, connect(others[0]) as fresh:
             ask = "SELECT n FROM counter WHERE id = 1"
-            wait_until(lambda: stale.execute(ask) and leader.metric("dlog_sql_connections_lent") == 1, "a loan")
+            eventually(lambda: stale.execute(ask) and leader.metric("dlog_sql_connections_lent") == 1, "a loan")
             # Its engine goes on, with the connection and the page.
             os.kill(leader.pid, signal.SIGSTOP)
-            wait_until(lambda: other.metric("dlog_failover_seconds_count") > 0, "another node leads")
+            eventually(lambda: any(node.metric("dlog_failover_seconds_count") for node in others), "another node leads")
             fresh.execute("UPDATE counter SET n = 1000")
             with line_of(stale) as line:
                 line.sendall(query(ask))
@@ -158,7 +159,7 @@ def test_an_engine_does_not_believe_a_leader_that_was_replaced(tmp_path):
                 with pytest.raises(TimeoutError):
                     line.recv(1, socket.MSG_PEEK)
                 os.kill(leader.pid, signal.SIGCONT)
-                line.settimeout(60)
+                line.settimeout(PATIENCE_S)
                 assert next(body[6:] for kind, body in messages(line) if kind in b"DE") == b"1000"
     finally:
         cluster.close()

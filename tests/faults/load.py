@@ -8,11 +8,10 @@ import threading
 import time
 
 import confluent_kafka
-from node import wait_until
+from waiting import PATIENCE_S, eventually
 
 HERE = pathlib.Path(__file__).parent
 JARS = HERE.parents[1] / ".cache/jars/clients"
-PATIENCE_S = 90
 
 
 class Load:
@@ -36,13 +35,11 @@ class Load:
     def await_writes(self, count: int) -> None:
         """Returns when so many more than now are acknowledged."""
         wanted = len(self.acknowledged) + count
-        wait_until(lambda: len(self.acknowledged) >= wanted, f"{self.name} writes", PATIENCE_S)
+        eventually(lambda: len(self.acknowledged) >= wanted, f"{self.name} writes")
 
     def await_reads(self, count: int) -> None:
-        end = time.monotonic() + PATIENCE_S
-        while (seen := sum(map(len, self.reads.values()))) < count:
-            assert time.monotonic() < end, f"{self.name} has read {seen} records of {count}"
-            time.sleep(0.05)
+        what = f"{self.name} reads {count} records"
+        eventually(lambda: sum(map(len, self.reads.values())), what, until=lambda seen: seen >= count)
 
     def end_writing(self) -> None:
         """Returns once it knows what became of everything that it sent."""

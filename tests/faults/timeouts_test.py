@@ -8,11 +8,12 @@ import socket
 import subprocess
 
 import pytest
-from node import BINARY, NodeCluster, wait_until
+from node import BINARY, NodeCluster
+from waiting import eventually
 
 TIMEOUT_MS = 1000
 # More than any command needs on a busy machine, and less than the 30 s that commands have by themselves.
-PATIENCE_S = 25
+COMMAND_LIMIT_S = 25
 
 # The topic "lost" has no leader. One line for each command that has the option.
 COMMANDS = """
@@ -120,7 +121,7 @@ def run_all(tmp_path):
         surroundings = os.environ | {"HOME": str(tmp_path), "DLOG_BOOTSTRAP": bootstrap}
         words = [*shlex.split(line.replace("SITE", bootstrap)), "--timeout-ms", str(TIMEOUT_MS)]
         try:
-            return dlog(*words, cwd=tmp_path, env=surroundings, timeout=PATIENCE_S)
+            return dlog(*words, cwd=tmp_path, env=surroundings, timeout=COMMAND_LIMIT_S)
         except subprocess.TimeoutExpired:
             return None
 
@@ -150,15 +151,15 @@ def test_a_node_that_never_answers_is_not_waited_for(run_all):
 
 
 def test_a_topic_without_a_leader_is_not_waited_for(tmp_path: pathlib.Path, run_all):
-    with NodeCluster(tmp_path / "nodes") as nodes:
+    with NodeCluster(tmp_path / "nodes", steady_leaders=False) as nodes:
         first = nodes.nodes[1]
         assert dlog("topic", "create", "lost", "--partitions", "3", "--bootstrap", first.bootstrap).returncode == 0
         for number in (2, 3):
             nodes.nodes[number].kill()
-        wait_until(lambda: first.metric("dlog_partitions_leaderless") > 0, "the leaders are missed")
+        eventually(lambda: first.metric("dlog_partitions_leaderless") > 0, "the leaders are missed")
         facts = tmp_path / "facts.ttl"
         run_all(first.bootstrap)
         # Alone and with more time, so that each hears from the node which topic has no leader.
         for words in (["sql", "-c", "SELECT * FROM lost"], ["consume", "lost"], ["produce", "lost", str(facts)]):
-            ended = dlog(*words, "--timeout-ms", "10000", "--bootstrap", first.bootstrap, timeout=2 * PATIENCE_S)
+            ended = dlog(*words, "--timeout-ms", "10000", "--bootstrap", first.bootstrap, timeout=2 * COMMAND_LIMIT_S)
             assert ended.returncode != 0 and "lost" in ended.stderr, ended

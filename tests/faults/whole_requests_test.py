@@ -13,6 +13,7 @@ import urllib.request
 import pytest
 import whole_requests
 from node import Node
+from waiting import PATIENCE_S
 from wire import Batch, Connection
 
 SEED = int(os.environ.get("DLOG_SEED", "1"))
@@ -41,7 +42,7 @@ def node(tmp_path_factory):
 def ask(node, statement: str) -> str:
     url = f"http://127.0.0.1:{node.http_port}/v1/sql"
     asked = urllib.request.Request(url, statement.encode(), {"Accept": "text/csv"})
-    with urllib.request.urlopen(asked, timeout=30) as answer:
+    with urllib.request.urlopen(asked, timeout=PATIENCE_S) as answer:
         return answer.read().decode()
 
 
@@ -49,7 +50,7 @@ def send_all(port: int, requests: list[bytes], silence_s: float = 0.5) -> None:
     """Each on a connection of its own, all at a time. Returns when the node has ended them, or says no more."""
     with selectors.DefaultSelector() as waiting, contextlib.ExitStack() as open_sockets:
         for request in requests:
-            connection = open_sockets.enter_context(socket.create_connection(("127.0.0.1", port), timeout=20))
+            connection = open_sockets.enter_context(socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S))
             with contextlib.suppress(ConnectionError):
                 connection.sendall(request)
             waiting.register(connection, selectors.EVENT_READ)

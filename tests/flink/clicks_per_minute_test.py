@@ -14,6 +14,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from node import ROOT, Node
 from sql_clients import connect
 from stream_peers import FLINK_SQL, Jvm, json_values
+from waiting import PATIENCE_S, eventually
 
 EXAMPLES = ROOT / "examples/clicks-per-minute"
 CREATE_TABLE, CREATE_VIEW = (EXAMPLES / "dlog.sql").read_text().split("\n\n")
@@ -40,7 +41,7 @@ class Clicks:
             click = {"user_id": user, "page": "/", "ts": ts}
             self.producer.produce("clicks", json.dumps(click), partition=number % PARTITIONS)
             self.counts[user, ts - ts % MINUTE_MS] += 1
-        assert self.producer.flush(60) == 0
+        assert self.producer.flush(PATIENCE_S) == 0
 
     def write_until_mid_minute(self) -> None:
         """Afterwards every minute but the last is over, also for a watermark that is some seconds behind."""
@@ -58,7 +59,7 @@ def clicks(tmp_path_factory):
         admin = AdminClient({"bootstrap.servers": node.bootstrap})
         outputs = [NewTopic(f"clicks_per_minute_{engine}", 1) for engine in ("flink", "streams")]
         for created in admin.create_topics(outputs).values():
-            created.result(60)
+            created.result(PATIENCE_S)
         written = Clicks(node)
         written.write_until_mid_minute()
         yield written
@@ -73,14 +74,16 @@ def milliseconds(moment: int | str) -> int:
 
 def expect_counts(node: Node, topic: str, wanted: dict, is_table: bool, jvm: Jvm | None = None) -> None:
     """Waits until the topic has one row for each count, and no other row."""
-    wanted_rows, end = sorted(wanted.items()), time.monotonic() + 120
-    while True:
+    wanted_rows = sorted(wanted.items())
+
+    def counts() -> list:
+        has_exited = jvm and jvm.process.poll() is not None
         rows = json_values(node, topic, is_table)
         found = sorted(((row["user_id"], milliseconds(row["window_start"])), row["clicks"]) for row in rows)
-        if found == wanted_rows or time.monotonic() > end or (jvm and jvm.process.poll() is not None):
-            break
-        time.sleep(0.5)
-    assert found == wanted_rows, jvm.log if jvm else node.log[-3000:]
+        assert found == wanted_rows or not has_exited, jvm.log
+        return found
+
+    eventually(counts, f"{topic} has all counts", equals=wanted_rows)
 
 
 def copy_for(node: Node, name: str, folder: pathlib.Path) -> pathlib.Path:

@@ -10,6 +10,7 @@ import pytest
 from drivers import CACHE, built_with_go
 from node import Node
 from postgresql import PostgreSql
+from selection import require_installed
 
 HERE = pathlib.Path(__file__).parent
 NODE_JS = pathlib.Path(sys.executable).with_name("node")
@@ -58,6 +59,7 @@ def postgresql():
 
 @pytest.mark.parametrize("framework", FRAMEWORKS)
 def test_a_framework_sees_what_it_sees_on_postgresql(framework, postgresql):
+    require_installed("ruby", NODE_JS, CACHE / "jars/sql-frameworks", CACHE / "npm/node_modules")
     expected = printed_by(framework, postgresql.port, "dlog")
     with Node() as node:
         assert printed_by(framework, node.postgres_port, "dlog") == expected

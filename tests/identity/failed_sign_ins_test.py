@@ -2,17 +2,12 @@
 
 import base64
 import concurrent.futures
-import pathlib
 import subprocess
-import sys
 import time
 
 import pytest
-
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "support"))
-
-from messages import Client  # noqa: E402
-from node import BINARY, Node, free_port  # noqa: E402
+from messages import Client
+from node import BINARY, Node, free_port
 
 ADDRESSES, TRIES = 2_000, 10
 FAILED = 58  # SASL_AUTHENTICATION_FAILED

@@ -1,24 +1,25 @@
 """The same rules refuse the same things here and in Apache Kafka, API by API, in the same error codes."""
 
-import pathlib
 import subprocess
-import sys
-import time
 from collections.abc import Iterator
 
 import pytest
+from apache_kafka import Kafka
+from api_requests import GROUP, LISTS, OPEN, REQUESTS, TOPIC, TRANSACTIONAL_ID
 from confluent_kafka import KafkaError
 from confluent_kafka.admin import (
-    AclBinding, AclBindingFilter, AclOperation, AclPermissionType, AdminClient, NewTopic, ResourcePatternType,
+    AclBinding,
+    AclBindingFilter,
+    AclOperation,
+    AclPermissionType,
+    AdminClient,
+    NewTopic,
+    ResourcePatternType,
     ResourceType,
 )
-
-sys.path += [str(pathlib.Path(__file__).parent), str(pathlib.Path(__file__).parents[1] / "support")]
-
-from api_requests import GROUP, LISTS, OPEN, REQUESTS, TOPIC, TRANSACTIONAL_ID  # noqa: E402
-from apache_kafka import Kafka  # noqa: E402
-from messages import Client, definition  # noqa: E402
-from node import BINARY, Node, free_port  # noqa: E402
+from messages import Client, definition
+from node import BINARY, Node, free_port
+from waiting import PATIENCE_S, eventually
 
 PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="sesame";'
 
@@ -90,7 +91,7 @@ class Side:
             self.versions = client.versions()
 
     def has_topic(self) -> bool:
-        topic = self.admin.list_topics(timeout=20).topics.get(TOPIC)
+        topic = self.admin.list_topics(timeout=PATIENCE_S).topics.get(TOPIC)
         return topic is not None and len(topic.partitions) == 1 and topic.partitions[0].leader >= 0
 
     def begin(self, rules: list[AclBinding]) -> None:
@@ -99,24 +100,18 @@ class Side:
             ResourceType.ANY, None, ResourcePatternType.ANY, None, None, AclOperation.ANY, AclPermissionType.ANY
         )
         for deleted in self.admin.delete_acls([every]).values():
-            deleted.result(30)
+            deleted.result(PATIENCE_S)
         other = AclBinding(
             ResourceType.TOPIC, TOPIC, ResourcePatternType.LITERAL, "User:bob", "*", AclOperation.READ, ALLOW
         )
         for created in self.admin.create_acls([other, *rules]).values():
-            created.result(30)
-        for name in {TOPIC, "new"} & self.admin.list_topics(timeout=20).topics.keys():
-            self.admin.delete_topics([name])[name].result(30)
-        self.admin.create_topics([NewTopic(TOPIC, 1, 1)])[TOPIC].result(30)
-        self.wait_until(self.has_topic)
-        self.wait_until(self.makes_group)
-        self.wait_until(self.makes_transaction)
-
-    def wait_until(self, holds) -> None:
-        end = time.monotonic() + 30
-        while not holds():
-            assert time.monotonic() < end, holds.__name__
-            time.sleep(0.02)
+            created.result(PATIENCE_S)
+        for name in {TOPIC, "new"} & self.admin.list_topics(timeout=PATIENCE_S).topics.keys():
+            self.admin.delete_topics([name])[name].result(PATIENCE_S)
+        self.admin.create_topics([NewTopic(TOPIC, 1, 1)])[TOPIC].result(PATIENCE_S)
+        eventually(self.has_topic)
+        eventually(self.makes_group)
+        eventually(self.makes_transaction)
 
     def makes_group(self) -> bool:
         """Kafka takes a while until the coordinator is there."""

@@ -1,21 +1,16 @@
 """Stock clients sign in with tokens of Keycloak, a server of OpenID Connect; tokens that are not good are refused."""
 
 import json
-import os
 import pathlib
 import subprocess
-import sys
 import time
 
 import confluent_kafka
+import drivers
 import pytest
-
-TESTS = pathlib.Path(__file__).parents[1]
-sys.path += [str(TESTS / "support"), str(TESTS / "clients")]
-
-import drivers  # noqa: E402
-from keycloak import Keycloak  # noqa: E402
-from node import BINARY, Node, free_port  # noqa: E402
+from keycloak import Keycloak
+from node import BINARY, Node, free_port
+from waiting import PATIENCE_S, eventually
 
 SECRET = "sesame"
 
@@ -70,16 +65,12 @@ def who(place: str, folder: pathlib.Path, token: str) -> subprocess.CompletedPro
     file.touch(0o600)
     file.write_text(token)
     words = ["whoami", "--json", "-b", place, "-X", "sasl.mechanism=OAUTHBEARER", "-X", f"sasl.token.file={file}"]
-    environment = {key: value for key, value in os.environ.items() if not key.startswith("DLOG_")}
-    return subprocess.run([BINARY, *words], env=environment, capture_output=True, text=True, timeout=60)
+    return subprocess.run([BINARY, *words], capture_output=True, text=True, timeout=PATIENCE_S)
 
 
 def let_in(place: str, folder: pathlib.Path, token: str) -> dict:
     """Keys are fetched after a start, and when a token names a new one; clients come back meanwhile."""
-    end = time.monotonic() + 20
-    while (asked := who(place, folder, token)).returncode != 0:
-        assert time.monotonic() < end, asked.stderr
-        time.sleep(0.5)
+    asked = eventually(lambda: who(place, folder, token), "the sign-in succeeds", until=lambda ran: ran.returncode == 0)
     return json.loads(asked.stdout)
 
 
@@ -92,7 +83,7 @@ def test_librdkafka_fetches_a_token_and_writes(keycloak, place, tmp_path):
         "sasl.oauthbearer.client.secret": SECRET, "sasl.oauthbearer.token.endpoint.url": keycloak.token_url,
     })
     producer.produce("t", b"x", on_delivery=lambda error, _: error and failed.append(error))
-    assert producer.flush(30) == 0 and not failed, failed
+    assert producer.flush(PATIENCE_S) == 0 and not failed, failed
 
 
 def test_java_fetches_a_token_and_writes(keycloak, place, tmp_path):

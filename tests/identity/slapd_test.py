@@ -1,18 +1,14 @@
 """Users of a real directory (OpenLDAP's slapd) sign in, with their groups; also while it comes and goes."""
 
 import json
-import os
 import pathlib
 import subprocess
-import sys
-import time
 
 import pytest
-
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "support"))
-
-from certificates import Authority  # noqa: E402
-from node import BINARY, Node, answers, free_port  # noqa: E402
+from certificates import Authority
+from node import BINARY, Node, answers, free_port
+from selection import require_installed
+from waiting import PATIENCE_S, eventually
 
 SLAPD = "/usr/sbin/slapd"
 PEOPLE, GROUPS = "ou=people,dc=example", "ou=groups,dc=example"
@@ -64,6 +60,7 @@ member: uid=o\\2Cneil,{PEOPLE}
 
 class Slapd:
     def __init__(self, folder: pathlib.Path):
+        require_installed(SLAPD)
         self.authority = Authority(folder / "tls")
         certificate = self.authority.issue("slapd")
         self.port, self.secure_port = free_port(), free_port()
@@ -85,14 +82,11 @@ class Slapd:
         places = f"ldap://127.0.0.1:{self.port} ldaps://127.0.0.1:{self.secure_port}"
         words = [SLAPD, "-f", self.settings, "-h", places, "-d", "0"]
         self.process = subprocess.Popen(words, stderr=subprocess.DEVNULL)
-        end = time.monotonic() + 10
-        while not answers(self.secure_port):
-            assert time.monotonic() < end, "slapd does not listen"
-            time.sleep(0.01)
+        eventually(lambda: answers(self.secure_port), "slapd listens")
 
     def stop(self) -> None:
         self.process.terminate()
-        self.process.wait(10)
+        self.process.wait(PATIENCE_S)
 
 
 @pytest.fixture(scope="module")
@@ -132,8 +126,7 @@ class Asking:
         secret.write_text(password)
         words += ("--bootstrap", f"127.0.0.1:{self.port}", "-X", "sasl.mechanism=PLAIN", "-X", f"sasl.username={user}",
                   "-X", f"sasl.password.file={secret}", "--timeout-ms", "6000")
-        environment = {key: value for key, value in os.environ.items() if not key.startswith("DLOG_")}
-        return subprocess.run([str(BINARY), *words], env=environment, capture_output=True, text=True, timeout=60)
+        return subprocess.run([str(BINARY), *words], capture_output=True, text=True, timeout=PATIENCE_S)
 
     def who(self, user: str, password: str) -> dict:
         ran = self.dlog(user, password, "whoami", "--json")

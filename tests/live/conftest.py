@@ -1,16 +1,9 @@
 """Live views and subscriptions on real nodes."""
 
-import pathlib
-import sys
 
 import pytest
-
-HERE = pathlib.Path(__file__).parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "support")]
-
-from nightly import pytest_configure  # noqa: E402, F401
-from node import Node  # noqa: E402
-from sql_clients import connect  # noqa: E402
+from node import Node
+from sql_clients import connect
 
 
 @pytest.fixture(scope="module")

@@ -12,12 +12,13 @@ import urllib.request
 import confluent_kafka
 import psycopg
 import pytest
-from following import Events, described, dlog, error_of, eventually, records, rows
-from node import Node, NodeCluster, wait_until
+from following import Events, described, dlog, error_of, records, rows
+from node import Node, NodeCluster
 from random_views import TABLES, random_changes, random_query
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
-NIGHTLY_SEEDS = [pytest.param(seed, marks=pytest.mark.nightly) for seed in range(2, 12)]
+FULL_SEEDS = [pytest.param(seed, marks=pytest.mark.full) for seed in range(2, 12)]
 
 
 def make_views(sql, chance: random.Random, count: int) -> dict[str, str]:
@@ -33,10 +34,10 @@ def make_views(sql, chance: random.Random, count: int) -> dict[str, str]:
 def expect_equal(sql, views: dict[str, str]) -> None:
     """Nobody asks for a refresh: the node has to do it."""
     for name, query in views.items():
-        eventually(lambda: rows(sql, f"FROM {name}"), rows(sql, query), query)  # noqa: B023
+        eventually(lambda: rows(sql, f"FROM {name}"), query, equals=rows(sql, query))  # noqa: B023
 
 
-@pytest.mark.parametrize("seed", [1, *NIGHTLY_SEEDS])
+@pytest.mark.parametrize("seed", [1, *FULL_SEEDS])
 def test_random_views_equal_their_queries_with_kills_in_between(seed):
     chance = random.Random(seed)
     with Node() as node:
@@ -54,14 +55,14 @@ def test_random_views_equal_their_queries_with_kills_in_between(seed):
             expect_equal(sql, views)
         assert "has stopped" not in node.log
         listed = lambda: json.loads(dlog(node, "view", "list", "--json").stdout)  # noqa: E731
-        eventually(lambda: {view["refresh"] for view in listed()}, {"merge", "touched groups", "whole"})
+        eventually(lambda: {view["refresh"] for view in listed()}, equals={"merge", "touched groups", "whole"})
 
 
 def as_texts(found: list[dict]) -> list[str]:
     return sorted(json.dumps([round(v, 6) if isinstance(v, float) else v for v in row.values()]) for row in found)
 
 
-@pytest.mark.parametrize("seed", [101, *NIGHTLY_SEEDS])
+@pytest.mark.parametrize("seed", [101, *FULL_SEEDS])
 def test_the_changes_of_random_subscriptions_add_up_to_their_queries(seed):
     chance = random.Random(seed)
     with Node() as node, connect(node) as sql:
@@ -74,7 +75,7 @@ def test_the_changes_of_random_subscriptions_add_up_to_their_queries(seed):
                 sql.execute(change)
             for query, events in followed.items():
                 with urllib.request.urlopen(f"http://{node.host}:{node.http_port}/v1/sql", query.encode()) as answer:
-                    eventually(lambda: as_texts(events.rows()), as_texts(json.load(answer)), query)  # noqa: B023
+                    eventually(lambda: as_texts(events.rows()), query, equals=as_texts(json.load(answer)))  # noqa: B023
 
 
 def test_windows_and_interval_joins_stay_right_when_only_recent_records_are_read():
@@ -119,7 +120,7 @@ def test_windows_and_interval_joins_stay_right_when_only_recent_records_are_read
         sql.execute("INSERT INTO clicks (_partition, who, at_ms) SELECT range, 99, 999000 FROM range(3)")
         for name in windows:
             closed = rows(sql, f"FROM {name} WHERE who < 99")
-            eventually(lambda name=name: rows(sql, f"FROM final_{name}"), closed, name)
+            eventually(lambda name=name: rows(sql, f"FROM final_{name}"), name, equals=closed)
             keys = [record.key() for record in records(node.bootstrap, f"final_{name}")]
             assert len(keys) == len(set(keys)), name
 
@@ -138,7 +139,7 @@ def numbers_flowing(bootstrap: str):
             for _ in range(12_000 if random.random() < 0.004 else 5):
                 producer.produce("numbers", json.dumps({"n": len(sent)}))
                 sent.append(None)
-            producer.flush(60)
+            producer.flush(PATIENCE_S)
 
     thread = threading.Thread(target=send)
     thread.start()
@@ -147,7 +148,7 @@ def numbers_flowing(bootstrap: str):
     finally:
         done.set()
         thread.join()
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
 
 
 def make_counting_views(sql) -> None:
@@ -157,8 +158,8 @@ def make_counting_views(sql) -> None:
 
 
 def expect_each_counted_once(sql, bootstrap: str, count: int) -> None:
-    eventually(lambda: sql.execute("SELECT sum(n) FROM counts").fetchone(), (count,))
-    eventually(lambda: sql.execute("SELECT count(*) FROM evens").fetchone(), ((count + 1) // 2,))
+    eventually(lambda: sql.execute("SELECT sum(n) FROM counts").fetchone(), equals=(count,))
+    eventually(lambda: sql.execute("SELECT count(*) FROM evens").fetchone(), equals=((count + 1) // 2,))
     assert [json.loads(record.value())["n"] for record in records(bootstrap, "evens")] == list(range(0, count, 2))
     counts, total, refreshes = {}, 0, 0
     for record in records(bootstrap, "counts"):
@@ -183,7 +184,7 @@ def has_moved(node: Node, view: str) -> None:
             return sql.execute(f"SELECT sum(n) FROM {view}").fetchone()[0]
 
     seen = set()
-    wait_until(lambda: seen.add(total()) or len(seen - {None}) > 1, f"{view} moves")
+    eventually(lambda: seen.add(total()) or len(seen - {None}) > 1, f"{view} moves")
 
 
 def test_each_record_counts_once_while_the_node_and_its_engine_are_killed():
@@ -204,9 +205,9 @@ def test_each_record_counts_once_while_the_node_and_its_engine_are_killed():
             expect_each_counted_once(sql, node.bootstrap, len(sent))
 
 
-@pytest.mark.parametrize("rounds", [3, pytest.param(30, marks=pytest.mark.nightly)])
+@pytest.mark.parametrize("rounds", [3, pytest.param(30, marks=pytest.mark.full)])
 def test_each_record_counts_once_while_leaders_are_killed_and_frozen(tmp_path, rounds):
-    with NodeCluster(tmp_path) as cluster:
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         nodes = list(cluster.nodes.values())
         with connect(nodes[0]) as sql:
             make_counting_views(sql)
@@ -228,15 +229,15 @@ def test_each_record_counts_once_while_leaders_are_killed_and_frozen(tmp_path, r
                 assert dlog(other, "cluster", "status", "--wait").returncode == 0
         with connect(nodes[1]) as sql:
             expect_each_counted_once(sql, cluster.bootstrap, len(sent))
-        eventually(lambda: described(nodes[2], "counts")["lag"], 0)
-        eventually(lambda: sum(node.metric("dlog_live_views") for node in nodes), 2)
+        eventually(lambda: described(nodes[2], "counts")["lag"], equals=0)
+        eventually(lambda: sum(node.metric("dlog_live_views") for node in nodes), equals=2)
 
 
 @pytest.mark.parametrize(
     ("kind", "output"), [("MATERIALIZED VIEW big", "big"), ("CONTINUOUS QUERY big INTO out", "out")]
 )
 def test_a_node_that_dies_amid_a_large_refresh_and_stays_away_holds_nobody_up(tmp_path, kind, output):
-    with NodeCluster(tmp_path) as cluster:
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         with connect(cluster.nodes[1]) as sql:
             sql.execute("CREATE TABLE seed (n INT)")
             sql.execute("CREATE TABLE many AS SELECT range AS m FROM range(500000)")
@@ -248,12 +249,12 @@ def test_a_node_that_dies_amid_a_large_refresh_and_stays_away_holds_nobody_up(tm
         consumer.assign([confluent_kafka.TopicPartition(output, 0, confluent_kafka.OFFSET_BEGINNING)])
         with connect(other) as sql:
             sql.execute("INSERT INTO seed VALUES (1)")
-            assert consumer.poll(60) is not None
+            assert consumer.poll(PATIENCE_S) is not None
             victim.kill()
             consumer.close()
             eventually(
                 lambda: error_of(sql, f"FROM {output} LIMIT 1") or rows(sql, f"SELECT count(*) FROM {output}"),
-                {(500000,): 1},
+                equals={(500000,): 1},
             )
 
 

@@ -3,19 +3,16 @@
 import collections
 import http.client
 import json
-import os
 import queue
 import socket
 import subprocess
 import threading
-import time
 import urllib.parse
 
 import confluent_kafka
 import psycopg
 from node import BINARY, Node
-
-PATIENCE_S = int(os.environ.get("DLOG_PATIENCE_MS", "60000")) / 1000
+from waiting import PATIENCE_S
 
 
 def dlog(node: Node, *words: str, **options) -> subprocess.CompletedProcess:
@@ -41,13 +38,6 @@ def error_of(sql, statement: str) -> str:
     except psycopg.Error as error:
         return f"{error.sqlstate} {error.diag.message_primary}"
     return ""
-
-
-def eventually(get, expected, what: str = "") -> None:
-    end = time.monotonic() + PATIENCE_S
-    while (got := get()) != expected and time.monotonic() < end:
-        time.sleep(0.02)
-    assert got == expected, what
 
 
 def records(bootstrap: str, topic: str) -> list[confluent_kafka.Message]:
@@ -81,7 +71,7 @@ class Events:
     def read(self) -> None:
         try:
             for line in self.response:
-                if line.startswith(b"data: "):
+                if line.startswith(b"data: ") and line.endswith(b"\n"):  # `close` may truncate the last line.
                     self.events.put(json.loads(line[6:]))
         except (OSError, http.client.HTTPException):
             pass

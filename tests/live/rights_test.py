@@ -4,8 +4,9 @@ import subprocess
 
 import psycopg
 import pytest
-from following import described, dlog, error_of, eventually
-from node import BINARY, Node, answers, free_port, wait_until
+from following import described, dlog, error_of
+from node import BINARY, Node, answers, free_port
+from waiting import PATIENCE_S, eventually
 
 PASSWORD = "pw-0123456789"
 
@@ -25,7 +26,7 @@ class Users:
             self.rule("add", user, "--operation", "all", "--topic", f"{user}_*")
         self.rule("add", "ann", "--operation", "read", "--topic", "salaries")
         self.rule("add", "eve", "--operation", "read", "--topic", "ann_total")
-        wait_until(lambda: answers(self.port), "the port is open")
+        eventually(lambda: answers(self.port), "the port is open")
 
     def rule(self, verb: str, user: str, *words: str) -> None:
         ran = dlog(self.node, "acl", verb, "--allow", user, *words)
@@ -50,12 +51,12 @@ def test_a_view_reads_with_its_owners_rights_and_stops_without_them(users):
         assert eve.execute("FROM ann_total").fetchall() == [(1,)]
         assert described(users.node, "ann_total")["owner"] == "User:ann"
         users.rule("delete", "ann", "--operation", "read", "--topic", "salaries")
-        wait_until(lambda: "permission denied for table salaries" in error_of(eve, "FROM ann_total"), "it stops")
+        eventually(lambda: "permission denied for table salaries" in error_of(eve, "FROM ann_total"), "it stops")
         root.execute("INSERT INTO salaries VALUES (2)")
         assert eve.execute("FROM ann_total AT (TIMESTAMP => now())").fetchall() == [(1,)]
         users.rule("add", "ann", "--operation", "read", "--topic", "salaries")
-        wait_until(lambda: not error_of(eve, "FROM ann_total"), "it goes on")
-        eventually(lambda: eve.execute("FROM ann_total").fetchall(), [(3,)])
+        eventually(lambda: not error_of(eve, "FROM ann_total"), "it goes on")
+        eventually(lambda: eve.execute("FROM ann_total").fetchall(), equals=[(3,)])
 
 
 def test_nobody_has_a_query_run_with_the_rights_of_another(users):
@@ -73,15 +74,15 @@ def test_nobody_has_a_query_run_with_the_rights_of_another(users):
             "42501"
         )
         eve.execute(f"CREATE TABLE eve_loot (n INT) WITH ({forged})")
-        wait_until(lambda: "permission denied" in error_of(eve, "FROM eve_loot"), "it stops")
+        eventually(lambda: "permission denied" in error_of(eve, "FROM eve_loot"), "it stops")
         assert error_of(root, "REFRESH MATERIALIZED VIEW eve_loot") == '42501 must be owner of "eve_loot"'
         change = [BINARY, "topic", "alter", "eve_loot", "-b", users.node.bootstrap, "--config", "live.owner=User:root"]
-        assert "stays" in subprocess.run(change, capture_output=True, text=True, timeout=60).stderr
+        assert "stays" in subprocess.run(change, capture_output=True, text=True, timeout=PATIENCE_S).stderr
         # A view of root's over one of eve's, which she then points at the secret.
         eve.execute("CREATE VIEW eve_harmless AS SELECT 0 AS n")
         root.execute("CREATE MATERIALIZED VIEW eve_copy AS FROM eve_harmless")
         assert dlog(users.node, "topic", "alter", "eve_harmless", "--config", "view=FROM salaries").returncode == 0
-        wait_until(lambda: "not the table or view" in error_of(eve, "FROM eve_copy"), "it stops")
+        eventually(lambda: "not the table or view" in error_of(eve, "FROM eve_copy"), "it stops")
         assert eve.execute("FROM eve_copy AT (TIMESTAMP => now())").fetchall() == [(0,)]
 
 
@@ -93,5 +94,5 @@ def test_nobody_takes_the_rows_of_a_continuous_query_by_a_name_in_other_capitals
         eve.execute("CREATE TABLE eve_out (n INT)")
         root.execute('DROP TABLE "EVE_OUT"')
         root.execute("INSERT INTO salaries VALUES (0)")
-        eventually(lambda: described(users.node, "forward")["state"], "broken")
+        eventually(lambda: described(users.node, "forward")["state"], equals="broken")
         assert eve.execute("FROM eve_out").fetchall() == []

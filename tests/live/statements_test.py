@@ -7,9 +7,10 @@ import subprocess
 import confluent_kafka
 import confluent_kafka.admin
 import pytest
-from following import Events, described, dlog, error_of, eventually, records, rows
-from node import BINARY, Node, wait_until
+from following import Events, described, dlog, error_of, records, rows
+from node import BINARY, Node
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 BY_MINUTE = "GROUP BY TUMBLE(t, INTERVAL '1' MINUTE)"
 
@@ -79,7 +80,7 @@ def test_a_column_may_have_the_name_of_a_hidden_state(sql):
     sql.execute("CREATE TABLE marks (n INT); INSERT INTO marks VALUES (2)")
     sql.execute("CREATE MATERIALIZED VIEW mean AS SELECT avg(n) AS _state0 FROM marks")
     sql.execute("INSERT INTO marks VALUES (7)")
-    eventually(lambda: listed(sql, "FROM mean"), [(4.5,)])
+    eventually(lambda: listed(sql, "FROM mean"), equals=[(4.5,)])
 
 
 def test_slow_views_do_not_keep_their_owner_from_dropping_them():
@@ -89,7 +90,7 @@ def test_slow_views_do_not_keep_their_owner_from_dropping_them():
             sql.execute(f"CREATE MATERIALIZED VIEW slow{i} AS SELECT pg_sleep(1000)::TEXT AS t FROM one WITH NO DATA")
         assert described(node, "slow0")["state"] == "filling"
         assert dlog(node, "sql", "-c", "DROP MATERIALIZED VIEW slow0, slow1, slow2").returncode == 0
-        eventually(lambda: node.metric("dlog_sql_sessions"), 1)
+        eventually(lambda: node.metric("dlog_sql_sessions"), equals=1)
         assert node.metric("dlog_sql_engines_lost_total") == 0
 
 
@@ -103,7 +104,7 @@ def test_a_dump_has_views_behind_what_they_read():
             ["pg_dump", "-h", node.host, "-p", str(node.postgres_port), "dlog"],
             capture_output=True,
             text=True,
-            timeout=60,
+            timeout=PATIENCE_S,
         )
         assert re.findall(r"FROM (public\.\w+)", dump.stdout) == ["public.z", "public.m"], dump.stderr
         assert "public.q" not in dump.stdout
@@ -148,11 +149,11 @@ def test_a_view_is_a_topic_of_its_changes_that_only_the_node_writes(node, sql):
     assert "stays" in dlog(node, "topic", "alter", "shelves", "--config", "live.query=SELECT 1").stderr
     assert dlog(node, "topic", "alter", "shelves", "--partitions", "2").returncode == 1
     assert dlog(node, "topic", "alter", "shelves", "--config", "live.error=made up").returncode == 0
-    eventually(lambda: described(node, "shelves")["state"], "live")
+    eventually(lambda: described(node, "shelves")["state"], equals="live")
     assert listed(sql, "SELECT matviewname FROM pg_matviews WHERE matviewname = 'shelves'") == [("shelves",)]
-    eventually(lambda: described(node, "shelves")["inputs"], [{"topic": "stock", "lag": 0}])
+    eventually(lambda: described(node, "shelves")["inputs"], equals=[{"topic": "stock", "lag": 0}])
     sql.execute("DROP MATERIALIZED VIEW shelves")
-    eventually(lambda: "dlog-view-shelves" in dlog(node, "group", "list").stdout, False)
+    eventually(lambda: "dlog-view-shelves" in dlog(node, "group", "list").stdout, equals=False)
 
 
 def test_a_refresh_of_an_older_state_is_refused_and_a_forged_row_is_mended(node, sql):
@@ -171,12 +172,12 @@ def test_a_refresh_of_an_older_state_is_refused_and_a_forged_row_is_mended(node,
             "--header",
             f"dlog-expect-end={end}",
         ]
-        return subprocess.run(command, input='[]:{"n":100}\n', capture_output=True, text=True, timeout=60)
+        return subprocess.run(command, input='[]:{"n":100}\n', capture_output=True, text=True, timeout=PATIENCE_S)
 
     assert "expected offset 0, found 1" in write_as_owner(0).stderr
     assert write_as_owner(1).returncode == 0
     sql.execute("INSERT INTO truth VALUES (2)")
-    eventually(lambda: listed(sql, "FROM told"), [(3,)])
+    eventually(lambda: listed(sql, "FROM told"), equals=[(3,)])
 
 
 def test_the_node_chooses_the_cheapest_way(node, sql):
@@ -201,7 +202,7 @@ def test_the_node_chooses_the_cheapest_way(node, sql):
     for i, query in enumerate(ways):
         sql.execute(f"CREATE MATERIALIZED VIEW way{i} AS {query}")
     for i, (query, way) in enumerate(ways.items()):
-        eventually(lambda: described(node, f"way{i}")["refresh"], way, query)  # noqa: B023
+        eventually(lambda: described(node, f"way{i}")["refresh"], query, equals=way)  # noqa: B023
     sql.execute("DROP TABLE l, p CASCADE")
 
 
@@ -212,10 +213,10 @@ def test_a_view_follows_the_clock_and_deleted_records_but_windows_stay(sql):
     sql.execute("CREATE MATERIALIZED VIEW clock AS SELECT now() AS t")
     first = listed(sql, "FROM clock")
     sql.execute("TRUNCATE brief")
-    eventually(lambda: listed(sql, "FROM kept"), [(0,)])
+    eventually(lambda: listed(sql, "FROM kept"), equals=[(0,)])
     sql.execute("REFRESH MATERIALIZED VIEW windowed")
     assert listed(sql, "FROM windowed") == [(1,)]
-    wait_until(lambda: listed(sql, "FROM clock") > first, "the clock moves")
+    eventually(lambda: listed(sql, "FROM clock") > first, "the clock moves")
     sql.execute("DROP MATERIALIZED VIEW clock")
 
 
@@ -237,11 +238,11 @@ def test_an_idle_partition_stops_nobody_and_late_records_are_kept_aside(node, sq
     write(0, "10:00:01", "10:01:20")
     # The other partition has had nothing yet, so its records are not late.
     write(1, "10:00:02")
-    eventually(lambda: (described(node, view)["closed_ms"] or 0) % 3_600_000, 70_000)
+    eventually(lambda: (described(node, view)["closed_ms"] or 0) % 3_600_000, equals=70_000)
     write(1, "10:00:03", "10:01:30")
-    eventually(lambda: listed(sql, f"FROM {view}"), [(0, 2)] if emit == "FINAL" else [(0, 2), (1, 2)])
-    eventually(lambda: listed(sql, f'SELECT source_partition, source_offset FROM "{view}.late"'), [(1, 1)])
-    eventually(lambda: described(node, view)["late"], 1)
+    eventually(lambda: listed(sql, f"FROM {view}"), equals=[(0, 2)] if emit == "FINAL" else [(0, 2), (1, 2)])
+    eventually(lambda: listed(sql, f'SELECT source_partition, source_offset FROM "{view}.late"'), equals=[(1, 1)])
+    eventually(lambda: described(node, view)["late"], equals=1)
     sql.execute(f"DROP MATERIALIZED VIEW {view}")
     assert view not in dlog(node, "topic", "list").stdout
 
@@ -305,21 +306,21 @@ def test_a_view_whose_input_changes_says_so_until_that_is_mended(node, sql, name
     sql.execute(f"CREATE MATERIALIZED VIEW over_{name} AS SELECT n FROM of_{name}")
     assert dlog(node, *[word.format(name) for word in breaking]).returncode == 0
     for view in (f"of_{name}", f"over_{name}"):
-        wait_until(lambda: reason in error_of(sql, f"FROM {view}"), f"{view} stops")  # noqa: B023
+        eventually(lambda: reason in error_of(sql, f"FROM {view}"), f"{view} stops")  # noqa: B023
         assert described(node, view)["state"] == "broken"
     assert listed(sql, f"FROM of_{name} AT (TIMESTAMP => now())") == [(None,)]
     assert node.metric("dlog_live_views_broken") == 2
     assert dlog(node, *[word.format(name) for word in mending]).returncode == 0
     sql.execute(f"INSERT INTO {name} VALUES (4)")
-    wait_until(lambda: not error_of(sql, f"FROM over_{name}"), "the views go on")
-    eventually(lambda: listed(sql, f"FROM over_{name}"), [(4,)])
+    eventually(lambda: not error_of(sql, f"FROM over_{name}"), "the views go on")
+    eventually(lambda: listed(sql, f"FROM over_{name}"), equals=[(4,)])
 
 
 def test_a_record_that_fails_the_query_stops_the_view_and_stays_secret(node, sql):
     sql.execute("CREATE TABLE texts (t TEXT)")
     sql.execute("CREATE MATERIALIZED VIEW parsed AS SELECT sum(t::INT) FROM texts")
     sql.execute("INSERT INTO texts VALUES ('pin-4711')")
-    wait_until(lambda: "SQLSTATE 22P02" in error_of(sql, "FROM parsed"), "it stops")
+    eventually(lambda: "SQLSTATE 22P02" in error_of(sql, "FROM parsed"), "it stops")
     assert "4711" not in error_of(sql, "FROM parsed") + node.log
     assert "4711" in error_of(sql, "REFRESH MATERIALIZED VIEW parsed")
     sql.execute("DROP MATERIALIZED VIEW parsed")
@@ -329,7 +330,7 @@ def test_a_view_may_be_made_with_its_table_in_one_transaction(sql):
     with sql.transaction():
         sql.execute("CREATE TABLE migrated (id INT PRIMARY KEY); INSERT INTO migrated VALUES (1), (2)")
         sql.execute("CREATE MATERIALIZED VIEW migrated_count AS SELECT count(*) FROM migrated")
-    eventually(lambda: listed(sql, "FROM migrated_count"), [(2,)])
+    eventually(lambda: listed(sql, "FROM migrated_count"), equals=[(2,)])
 
 
 def test_a_continuous_query_copies_committed_records_and_looks_tables_up(node, sql):
@@ -349,9 +350,9 @@ def test_a_continuous_query_copies_committed_records_and_looks_tables_up(node, s
         producer.flush()
         end()
         if value == "yes 1":
-            eventually(lambda: listed(sql, "FROM named"), [("old",)])
+            eventually(lambda: listed(sql, "FROM named"), equals=[("old",)])
             sql.execute("UPDATE names SET name = 'new'")
-    eventually(lambda: listed(sql, "FROM named"), [("new",), ("old",)])
+    eventually(lambda: listed(sql, "FROM named"), equals=[("new",), ("old",)])
     sql.execute("REFRESH CONTINUOUS QUERY passing")
     assert [(r.key(), r.value(), r.timestamp()[1]) for r in records(node.bootstrap, "passed")] == [
         (b"k", b"yes 1", 1_700_000_000_000)
@@ -370,7 +371,7 @@ def test_tools_can_copy_all_settings_of_a_topic_and_write_those_of_a_view_back(n
     change = confluent_kafka.admin.ConfigResource("topic", "of_sample", set_config=all_of("of_sample"))
     admin.alter_configs([change])[change].result()
     sql.execute("INSERT INTO twin VALUES (1); INSERT INTO sample VALUES (1)")
-    eventually(lambda: listed(sql, "FROM of_sample"), [(1,)])
+    eventually(lambda: listed(sql, "FROM of_sample"), equals=[(1,)])
 
 
 def test_what_a_view_reads_keeps_its_name(sql):
@@ -441,7 +442,7 @@ def test_each_client_gets_a_subscription_as_it_comes_and_can_end_it(node, sql):
         for process in (copying, printing):
             process.terminate()
             process.communicate()
-        eventually(lambda: node.metric("dlog_sql_sessions") <= sessions - 2, True)
+        eventually(lambda: node.metric("dlog_sql_sessions") <= sessions - 2, equals=True)
         sql.execute("DROP TABLE ticks")
         assert events.next()["sqlstate"] == "42P01"
 

@@ -5,7 +5,8 @@ import pathlib
 import subprocess
 from collections.abc import Callable
 
-from node import BINARY, ROOT, children_of, wait_until
+from node import BINARY, ROOT, children_of
+from waiting import eventually
 
 SANDBOX = 'sandbox="seccomp, Landlock, RLIMIT_DATA"'
 
@@ -40,7 +41,7 @@ def started(log: pathlib.Path, *words, **more):
 
 
 def wait_for_line(process: subprocess.Popen, log: pathlib.Path, line: str) -> None:
-    wait_until(lambda: line in log.read_text() or process.poll() is not None, line)
+    eventually(lambda: line in log.read_text() or process.poll() is not None, line)
     assert line in log.read_text(), log.read_text()
 
 

@@ -1,14 +1,9 @@
 """The packages are made once, by the command that users run."""
 
 import pathlib
-import sys
 
 import pytest
-
-HERE = pathlib.Path(__file__).parent
-sys.path[:0] = [str(HERE), str(HERE.parent / "support")]
-
-from commands import make_packages  # noqa: E402
+from commands import make_packages
 
 
 @pytest.fixture(scope="session")

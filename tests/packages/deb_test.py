@@ -8,7 +8,9 @@ import signal
 import pytest
 from commands import SANDBOX, call, check_data, descendants, run, started, use
 from debian_sources import sources
-from node import ROOT, wait_until
+from node import ROOT
+from selection import require_installed, require_root
+from waiting import PATIENCE_S, eventually
 
 UNIT = "lib/systemd/system/dlog.service"
 
@@ -19,10 +21,12 @@ def deb(packages) -> pathlib.Path:
 
 
 def test_lintian_has_nothing_to_say(deb):
+    require_installed("lintian")
     run("lintian", "--allow-root", "--fail-on", "error,warning", deb)
 
 
 def test_systemd_finds_the_unit_well_protected():
+    require_installed("systemd-analyze")
     # systemd rates a unit below 2.0 only if little more than the network is left to it.
     run("systemd-analyze", "security", "--offline=true", "--threshold=20", ROOT / "deploy/dlog.service")
 
@@ -47,6 +51,8 @@ class Machine:
 @pytest.fixture(scope="module")
 def machine(tmp_path_factory, deb):
     """It has no network, so it gets the packages that the .deb names in advance, and no others."""
+    require_root("boot a container")
+    require_installed("debootstrap", "systemd-nspawn")
     root = tmp_path_factory.mktemp("machine") / "debian"
     needed = [part.split()[0] for part in run("dpkg-deb", "--field", deb, "Depends").split(",")]
     include = "--include=" + ",".join(["systemd", "systemd-sysv", *needed])
@@ -56,15 +62,15 @@ def machine(tmp_path_factory, deb):
     log = root.with_name("boot.log")
     with started(log, *boot, f"--system-call-filter={landlock}", "--directory", root) as process:
         try:
-            wait_until(lambda: descendants(process.pid, "systemd") or process.poll() is not None, "systemd starts")
+            eventually(lambda: descendants(process.pid, "systemd") or process.poll() is not None, "systemd starts")
             assert process.poll() is None, log.read_text()
             booted = Machine(root, descendants(process.pid, "systemd")[0])
             state = [*booted.enter, "systemctl", "is-system-running"]
-            wait_until(lambda: call(*state).stdout.strip() in ("running", "degraded"), "the system has booted")
+            eventually(lambda: call(*state).stdout.strip() in ("running", "degraded"), "the system has booted")
             yield booted
         finally:
             process.send_signal(signal.SIGTERM)
-            process.wait(120)
+            process.wait(PATIENCE_S)
             shutil.rmtree(root)
 
 
@@ -85,12 +91,12 @@ def test_a_node_is_installed_upgraded_and_purged_and_its_data_stays(machine, deb
     use(machine.dlog)
     assert machine.run("stat", "--format=%U %a", "/var/lib/dlog") == "dlog 750\n"
     assert machine.run("stat", "--format=%U", f"/proc/{machine.service('MainPID')}") == "dlog\n"
-    wait_until(lambda: SANDBOX in machine.run("journalctl", "--unit=dlog"), "the engine has entered its whole sandbox")
+    eventually(lambda: SANDBOX in machine.run("journalctl", "--unit=dlog"), "the engine has entered its whole sandbox")
 
     killed = machine.service("MainPID")
     machine.run("sh", "-c", f"kill -KILL {killed}")
-    wait_until(lambda: machine.service("MainPID") not in ("0", killed), "systemd starts the node again")
-    wait_until(lambda: machine.service("ActiveState") == "active", "the node is ready again")
+    eventually(lambda: machine.service("MainPID") not in ("0", killed), "systemd starts the node again")
+    eventually(lambda: machine.service("ActiveState"), "the node is ready again", equals="active")
     check_data(machine.dlog)
 
     # A wrong setting fails the command that starts the node, and is not tried again and again.
@@ -124,4 +130,4 @@ def test_the_tarball_becomes_a_service_as_the_page_says(machine, packages):
     machine.run("sh", "-ec", "\n".join(["cd /", *commands]))
     use(machine.dlog)
     own_lines = ["journalctl", f"_PID={machine.service('MainPID')}"]
-    wait_until(lambda: SANDBOX in machine.run(*own_lines), "the engine has entered its whole sandbox")
+    eventually(lambda: SANDBOX in machine.run(*own_lines), "the engine has entered its whole sandbox")

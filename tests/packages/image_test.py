@@ -10,6 +10,8 @@ import signal
 import pytest
 from commands import SANDBOX, call, check_data, descendants, run, started, use, wait_for_line
 from node import BINARY
+from selection import require_installed, require_root
+from waiting import PATIENCE_S
 
 # An address of the container that is not a loopback one: for the node, its clients come from another machine.
 OUTSIDE = "192.0.2.1"
@@ -22,6 +24,7 @@ def image(packages) -> pathlib.Path:
 
 @pytest.mark.parametrize("transport", ["oci-archive", "docker-archive"])
 def test_podman_and_docker_can_read_it(image, transport, tmp_path):
+    require_installed("skopeo")
     run("skopeo", "--insecure-policy", "copy", f"{transport}:{image}", f"dir:{tmp_path}/copy")
     shutil.rmtree(tmp_path / "copy")
     config = json.loads(run("skopeo", "inspect", "--config", f"{transport}:{image}"))["config"]
@@ -63,7 +66,7 @@ class Container:
                 run(*self.in_network, "ip", "address", "add", f"{OUTSIDE}/32", "dev", "lo")
                 yield
                 os.kill(self.node, signal.SIGTERM)
-                assert crun.wait(120) == 0
+                assert crun.wait(PATIENCE_S) == 0
             finally:
                 call(*self.crun, "delete", "--force", "dlog")
 
@@ -89,6 +92,8 @@ class Container:
 
 @pytest.fixture
 def container(tmp_path, image):
+    require_root("run a container")
+    require_installed("umoci", "crun")
     yield Container(tmp_path / "container", image)
     shutil.rmtree(tmp_path / "container")
 

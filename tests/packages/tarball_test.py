@@ -12,7 +12,9 @@ import subprocess
 import pytest
 from certificates import Authority
 from commands import SANDBOX, call, descendants, run, started, use, wait_for_line
-from node import answers, free_port, wait_until
+from node import answers, free_port
+from selection import require_root
+from waiting import PATIENCE_S, eventually
 
 PLACE = "opt/a folder: with spaces"
 PORTS_OF_LOCAL = tuple(kind + node for kind in (0, 100, 300, 552) for node in range(3))
@@ -48,6 +50,7 @@ class Root:
 
 @pytest.fixture
 def root(tmp_path, packages):
+    require_root("call chroot")
     folder = tmp_path / "empty"
     yield Root(folder, next(packages.glob("*.tar.gz")))
     shutil.rmtree(folder, ignore_errors=True)  # A node that was killed may still be ending.
@@ -63,7 +66,7 @@ def test_a_node_serves_records_and_sql_in_an_empty_root(root, tmp_path):
         (node,) = descendants(process.pid, "dlog")
         assert descendants(node, "dlog-engine")
         os.kill(node, signal.SIGTERM)
-        assert process.wait(120) == 0
+        assert process.wait(PATIENCE_S) == 0
     assert "WARN" not in log.read_text()
 
 
@@ -97,11 +100,11 @@ def test_the_program_starts_itself_for_a_local_cluster(root, tmp_path):
     command = [*root.command, "cluster", "local", "--port", port, "--data-dir", "/data/cluster"]
     with started(log, *command, env=root.environment) as process:
         wait_for_line(process, log, "3 nodes for clients")
-        wait_until(lambda: answers(port), "the first node listens")
+        eventually(lambda: answers(port), "the first node listens")
         status = ["cluster", "status", "--wait", "--bootstrap", f"127.0.0.1:{port}"]
-        wait_until(lambda: len(re.findall(r"\d +up ", root.dlog(*status))) == 3, "all nodes are up")
+        eventually(lambda: len(re.findall(r"\d +up ", root.dlog(*status))), "all nodes are up", equals=3)
         os.kill(descendants(process.pid, "dlog")[0], signal.SIGTERM)
-        process.wait(120)
+        process.wait(PATIENCE_S)
 
 
 def test_the_sql_shell_reads_utf_8_on_a_machine_without_locales(root, tmp_path):
@@ -112,7 +115,7 @@ def test_the_sql_shell_reads_utf_8_on_a_machine_without_locales(root, tmp_path):
     def read_until(wanted: bytes) -> None:
         shown = b""
         while wanted not in shown:
-            assert select.select([terminal], [], [], 90)[0], shown
+            assert select.select([terminal], [], [], PATIENCE_S)[0], shown
             shown += os.read(terminal, 4096)
 
     with root.serve(log, "--listen", address) as process:

@@ -1,16 +1,11 @@
 """The completion scripts in the shells that they are for."""
 
 import os
-import pathlib
 import subprocess
-import sys
 
 import pytest
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "support"))
-
-from node import BINARY  # noqa: E402
+from node import BINARY
+from waiting import PATIENCE_S
 
 BASH = """
 source <(dlog completion bash)
@@ -44,7 +39,7 @@ def offered(shell: str, words: list[str]) -> str:
         "fish": ["fish", "--no-config", "-c", FISH % " ".join(words)],
     }[shell]
     environment = {**os.environ, "PATH": f"{BINARY.parent}:{os.environ['PATH']}", "TERM": "dumb"}
-    ran = subprocess.run(command, capture_output=True, text=True, env=environment, timeout=60)
+    ran = subprocess.run(command, capture_output=True, text=True, env=environment, timeout=PATIENCE_S)
     assert ran.returncode == 0 and not ran.stderr, ran.stderr
     return ran.stdout
 

@@ -1,14 +1,9 @@
 """The program is linked so that a hole in it is hard to use: read from the binary itself."""
 
-import pathlib
 import subprocess
-import sys
 
 import pytest
-
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "support"))
-
-from node import BINARY  # noqa: E402
+from node import BINARY
 
 
 def read(*words: str) -> str:

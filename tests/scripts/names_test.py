@@ -2,17 +2,12 @@
 
 import json
 import os
-import pathlib
 import subprocess
-import sys
 
 import pytest
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "support"))
-
-from node import BINARY, Node  # noqa: E402
-from wire import Connection  # noqa: E402
+from node import BINARY, Node
+from waiting import PATIENCE_S
+from wire import Connection
 
 # Clears the screen, begins a line, and does both again by C1 controls.
 HOSTILE = "a\033[2J\rb\n\u009b2J\u0085"
@@ -32,7 +27,7 @@ def node(tmp_path_factory):
 
 def dlog(node: Node, *words: str, text: bytes = b"") -> subprocess.CompletedProcess:
     environment = {**os.environ, "DLOG_BOOTSTRAP": node.bootstrap}
-    return subprocess.run([str(BINARY), *words], input=text, capture_output=True, env=environment, timeout=30)
+    return subprocess.run([str(BINARY), *words], input=text, capture_output=True, env=environment, timeout=PATIENCE_S)
 
 
 @pytest.mark.parametrize(

@@ -9,19 +9,13 @@ import pty
 import select
 import signal
 import subprocess
-import sys
 import termios
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import pytest
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "support"))
-
-from node import BINARY, Node  # noqa: E402
-
-LIMIT_S = 30
+from node import BINARY, Node
+from waiting import PATIENCE_S, eventually
 
 
 @pytest.fixture(scope="module")
@@ -33,7 +27,7 @@ def node(tmp_path_factory) -> Iterator[Node]:
 def run(node: Node, *words: str, lines: str = "") -> subprocess.CompletedProcess:
     environment = {**os.environ, "DLOG_BOOTSTRAP": node.bootstrap}
     return subprocess.run(
-        [str(BINARY), *words], input=lines, text=True, capture_output=True, env=environment, timeout=LIMIT_S
+        [str(BINARY), *words], input=lines, text=True, capture_output=True, env=environment, timeout=PATIENCE_S
     )
 
 
@@ -41,13 +35,6 @@ def dlog(node: Node, *words: str, lines: str = "") -> str:
     ran = run(node, *words, lines=lines)
     assert ran.returncode == 0, ran.stderr
     return ran.stdout
-
-
-def until(what: Callable[[], bool]) -> None:
-    end = time.monotonic() + LIMIT_S
-    while not what():
-        assert time.monotonic() < end
-        time.sleep(0.02)
 
 
 class Member:
@@ -65,7 +52,7 @@ class Member:
 
     def stop(self, by: int = signal.SIGINT) -> None:
         self.process.send_signal(by)
-        _, errors = self.process.communicate(timeout=LIMIT_S)
+        _, errors = self.process.communicate(timeout=PATIENCE_S)
         assert (self.process.returncode, errors) == (0, b"")
 
 
@@ -103,15 +90,15 @@ def test_members_share_the_partitions_and_one_that_stops_leaves_its_own_to_the_o
     write("a")
     options = ("shared", "--group", "team")
     with member(node, tmp_path, *options) as first, member(node, tmp_path, *options) as second:
-        until(lambda: shares(node, "team") == [1, 1])
+        eventually(lambda: shares(node, "team"), equals=[1, 1])
         write("b")
-        until(lambda: len(first.lines) + len(second.lines) == 4)
+        eventually(lambda: len(first.lines) + len(second.lines), equals=4)
         assert sorted(first.lines + second.lines) == ["a0", "a1", "b0", "b1"]
         assert len(set(first.lines) & {"b0", "b1"}) == 1, "each has one of the partitions"
         first.stop()
         assert shares(node, "team") == [1] or shares(node, "team") == [2], "it has left at once"
         write("c")
-        until(lambda: {"c0", "c1"} <= set(second.lines))
+        eventually(lambda: {"c0", "c1"} <= set(second.lines))
         second.stop(signal.SIGTERM)
     assert committed(node, "team") == [3, 3]
     write("d")
@@ -134,7 +121,7 @@ def test_a_group_reads_what_a_closed_pipe_did_not_take_again(node):
     dlog(node, "produce", "piped", lines="x\n" * 200_000)
     command = f"'{BINARY}' consume piped --group pipes | head -n 1"
     environment = {**os.environ, "DLOG_BOOTSTRAP": node.bootstrap}
-    piped = subprocess.run(["bash", "-c", command], env=environment, capture_output=True, timeout=LIMIT_S)
+    piped = subprocess.run(["bash", "-c", command], env=environment, capture_output=True, timeout=PATIENCE_S)
     assert piped.stdout == b"x\n"
     assert committed(node, "pipes")[0] < 200_000
 
@@ -192,9 +179,9 @@ def test_no_progress_line_overwrites_what_is_typed(node):
         while time.monotonic() < end:
             before = dlog(node, "consume", "typed")
             os.write(ours, b"a line\n")
-            until(lambda: dlog(node, "consume", "typed") != before)  # noqa: B023
+            eventually(lambda: dlog(node, "consume", "typed") != before)  # noqa: B023
         os.write(ours, b"\x04")
-        assert process.wait(LIMIT_S) == 0
+        assert process.wait(PATIENCE_S) == 0
         assert not select.select([ours], [], [], 0)[0], os.read(ours, 4096)
     finally:
         process.kill()

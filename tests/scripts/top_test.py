@@ -3,27 +3,21 @@
 import contextlib
 import fcntl
 import os
-import pathlib
 import pty
 import re
 import select
 import signal
 import struct
 import subprocess
-import sys
 import termios
 import time
 from collections.abc import Callable, Iterator
 
 import pytest
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "support"))
-
-from node import BINARY, Node  # noqa: E402
+from node import BINARY, Node
+from waiting import PATIENCE_S
 
 SEQUENCE = re.compile(r"\x1b\[(\??)([0-9;]*)([A-Za-z])")
-LIMIT_S = 30
 
 
 class Screen:
@@ -132,7 +126,7 @@ class Top:
         return True
 
     def until(self, what: Callable[["Top"], bool]) -> None:
-        end = time.monotonic() + LIMIT_S
+        end = time.monotonic() + PATIENCE_S
         while not what(self):
             assert time.monotonic() < end, self.screen.text
             assert self.process.poll() is None, self.screen.text
@@ -153,7 +147,7 @@ class Top:
 
     def leaves(self, exit_code: int) -> None:
         """It ends, and the terminal is as it was before it began."""
-        assert self.process.wait(LIMIT_S) == exit_code
+        assert self.process.wait(PATIENCE_S) == exit_code
         while self.read(0):
             pass
         assert self.screen.shown == "shell" and self.screen.has_cursor
@@ -264,7 +258,7 @@ def test_a_signal_ends_it_and_the_terminal_is_as_before(node, name):
 def test_control_c_is_a_signal_and_control_z_stops_with_the_shells_screen(node):
     with running(node) as top:
         top.press("\x1a")
-        end = time.monotonic() + LIMIT_S
+        end = time.monotonic() + PATIENCE_S
         while os.waitid(os.P_PID, top.process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT) is None:
             assert time.monotonic() < end
             top.read(0.05)
@@ -279,7 +273,7 @@ def test_control_c_is_a_signal_and_control_z_stops_with_the_shells_screen(node):
 
 def test_after_so_many_looks_it_leaves(node):
     with running(node, "-n", "5") as top:
-        end = time.monotonic() + LIMIT_S
+        end = time.monotonic() + PATIENCE_S
         while top.process.poll() is None and time.monotonic() < end:
             top.read(0.05)
         top.leaves(0)
@@ -303,7 +297,7 @@ def test_a_node_that_goes_away_is_told_and_comes_back(tmp_path):
 def test_without_a_cluster_there_is_no_screen(node):
     top = Top("127.0.0.1:1")
     try:
-        top.process.wait(LIMIT_S)
+        top.process.wait(PATIENCE_S)
         while top.read(0):
             pass
         assert top.process.returncode == 3 and "is a node running there?" in top.screen.text

@@ -6,11 +6,10 @@ import subprocess
 import sys
 
 import pytest
+from node import BUILD
+from waiting import PATIENCE_S
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "support"))
-
-from node import BUILD  # noqa: E402
 
 DATA = ROOT / "src/proofs/proof/testdata"
 RECEIPT = DATA / "receipt.txt"
@@ -20,7 +19,10 @@ OTHER_KEY = (DATA / "go_keys.txt").read_text().split("\n")[1]
 
 def verify(*arguments: pathlib.Path | str) -> tuple[int, str]:
     outcome = subprocess.run(
-        [sys.executable, ROOT / "examples" / "verify.py", *arguments], text=True, capture_output=True, timeout=60,
+        [sys.executable, ROOT / "examples" / "verify.py", *arguments],
+        text=True,
+        capture_output=True,
+        timeout=PATIENCE_S,
         env={**os.environ, "LD_LIBRARY_PATH": str(BUILD / "release")},
     )
     assert not outcome.stderr
@@ -54,5 +56,5 @@ def test_the_header_is_plain_c(tmp_path, language):
     subprocess.run(
         ["clang-19", "-x", language, "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only",
          "-I", ROOT / "include", source],
-        check=True, timeout=60,
+        check=True, timeout=PATIENCE_S,
     )

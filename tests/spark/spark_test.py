@@ -11,11 +11,14 @@ import urllib.request
 
 import console
 import iceberg_types
-import pyspark
 import pytest
 from confluent_kafka import Producer
-from node import BINARY, ROOT, Node, wait_until
+from node import BINARY, ROOT, Node
+from selection import require_installed
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
+
+pyspark = pytest.importorskip("pyspark")
 
 PAGE = (ROOT / "docs/iceberg.md").read_text()
 JARS = ROOT / ".cache/jars/spark"
@@ -24,6 +27,7 @@ GROUP = 122_880  # So many records get a file at once.
 
 @pytest.fixture
 def node(tmp_path):
+    require_installed(JARS)
     with Node(tmp_path / "node", {"sql-columns-cpu-percent": "100"}) as running:
         yield running
 
@@ -45,7 +49,7 @@ def submit(folder: pathlib.Path, *arguments: str) -> str:
 
 def row_count(node: Node, name: str) -> int:
     address = f"http://127.0.0.1:{node.http_port}/iceberg/v1/namespaces/public/tables/{name}"
-    with urllib.request.urlopen(address, timeout=60) as answer:
+    with urllib.request.urlopen(address, timeout=PATIENCE_S) as answer:
         return int(json.load(answer)["metadata"]["snapshots"][-1]["summary"]["total-records"])
 
 
@@ -63,18 +67,18 @@ def test_the_table_and_the_tail_of_the_page_are_every_record_once(node, tmp_path
     assert console.matches(expected, submit(tmp_path, script))
 
     # Later records stay in the tail, since the node is left no room for their files.
-    wait_until(lambda: row_count(node, "pageviews") == 3000, "the records are in files")
+    eventually(lambda: row_count(node, "pageviews"), "the records are in files", equals=3000)
     stored = sum(file.stat().st_size for file in (node.data / "sql-columns").glob("*.parquet"))
     node.stop()
     node.settings["sql-columns-bytes"] = str(stored + 100)
     node.start()
     producer = Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "pageviews"})
-    producer.init_transactions(60)
+    producer.init_transactions(PATIENCE_S)
     for first, end in [(0, producer.abort_transaction), (3000, producer.commit_transaction)]:
         producer.begin_transaction()
         for number in range(first, first + 500):
             producer.produce("pageviews", json.dumps({"id": number, "page": "late"}), partition=number % 2)
-        producer.flush(60)
+        producer.flush(PATIENCE_S)
         end(60)
     with connect(node) as sql:
         assert sql.execute("SELECT count(*) FROM pageviews").fetchone() == (3500,)
@@ -108,7 +112,7 @@ def test_spark_reads_each_type_that_the_table_has(node, tmp_path):
             *iceberg_types.statements("keyed", counts["keyed"], "PRIMARY KEY"),
         ]:
             sql.execute(statement)
-    wait_until(lambda: all(row_count(node, name) == count for name, count in counts.items()), "the rows are in files")
+    eventually(lambda: all(row_count(node, name) == count for name, count in counts.items()), "the rows are in files")
     (tmp_path / "kinds.py").write_text(READ_KINDS)
     address = f"http://127.0.0.1:{node.http_port}/iceberg"
     catalog = {"": "org.apache.iceberg.spark.SparkCatalog", ".type": "rest", ".uri": address}
@@ -118,6 +122,6 @@ def test_spark_reads_each_type_that_the_table_has(node, tmp_path):
     assert found.keys() == counts.keys()
     flat_row = {name: value for name, value in iceberg_types.ROW.items() if not isinstance(value, (list, dict))}
     for name, (count, firsts) in found.items():
-        assert count == counts[name]
+        assert count == counts[name] and firsts
         for first, wanted in zip(firsts, [flat_row, iceberg_types.ROW]):
             assert {column: first[column] for column in wanted} == wanted, name

@@ -10,7 +10,8 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from node import Node, wait_until
+from node import Node
+from waiting import PATIENCE_S, eventually
 
 
 class Webhook:
@@ -45,7 +46,7 @@ class Webhook:
         return [one for one in alerts if one["status"] == status and labels.items() <= one["labels"].items()]
 
     def wait_for(self, status: str, **labels: str) -> dict:
-        wait_until(lambda: self.heard(status, **labels), f"the webhook hears {status} of {labels}")
+        eventually(lambda: self.heard(status, **labels), f"the webhook hears {status} of {labels}")
         return self.heard(status, **labels)[0]
 
     def __enter__(self) -> "Webhook":
@@ -65,7 +66,7 @@ def write_rules(file: pathlib.Path, *rules: dict, interval: str = "200ms") -> st
 def ask(port: int, path: str, **parameters) -> tuple[int, dict | str]:
     url = f"http://127.0.0.1:{port}{path}?{urllib.parse.urlencode(parameters)}"
     try:
-        answer = urllib.request.urlopen(url, timeout=60)
+        answer = urllib.request.urlopen(url, timeout=PATIENCE_S)
     except urllib.error.HTTPError as refusal:
         answer = refusal
     with answer:
@@ -75,9 +76,7 @@ def ask(port: int, path: str, **parameters) -> tuple[int, dict | str]:
 
 def data_of(port: int, path: str, **parameters) -> dict:
     """Waits while no node evaluates."""
-    answers = []
-    wait_until(lambda: answers.append(ask(port, path, **parameters)) or answers[-1][0] != 503, f"{path} answers")
-    status, body = answers[-1]
+    status, body = eventually(lambda: ask(port, path, **parameters), f"{path} answers", until=lambda got: got[0] != 503)
     assert status == 200, (parameters, body)
     return body["data"]
 
@@ -100,4 +99,4 @@ def set_gauge(node: Node, name: str, value: float, age_s: int = 0, **labels: str
     body = {"resourceMetrics": [{"scopeMetrics": [{"metrics": [{"name": name, "gauge": {"dataPoints": [point]}}]}]}]}
     url = f"http://127.0.0.1:{node.http_port}/v1/metrics"
     request = urllib.request.Request(url, json.dumps(body).encode(), {"Content-Type": "application/json"})
-    urllib.request.urlopen(request, timeout=60).close()
+    urllib.request.urlopen(request, timeout=PATIENCE_S).close()

@@ -12,6 +12,8 @@ import subprocess
 import time
 
 from node import ROOT, answers, free_port
+from selection import require_installed
+from waiting import PATIENCE_S
 
 JARS = ROOT / ".cache" / "jars" / "broker"
 CLUSTER = "MkU3OEVBNTcwNTJENDM2Qk"
@@ -69,6 +71,7 @@ class Kafka:
         self.process: subprocess.Popen | None = None
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
+        require_installed(JARS)
         quorum = controllers or {node_id: free_port()}
         text = PROPERTIES.format(
             node_id=node_id, port=self.port, controller=quorum[node_id], data=self.folder / "data",
@@ -101,7 +104,7 @@ class Kafka:
         if ran.returncode:
             raise RuntimeError(f"Kafka's storage was not formatted: {ran.stdout}{ran.stderr}")
 
-    def start(self, wait_s: float = 90) -> None:
+    def start(self, wait_s: float = PATIENCE_S) -> None:
         self.launch()
         self.wait(wait_s)
 
@@ -112,7 +115,7 @@ class Kafka:
                 command, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0
             )
 
-    def wait(self, wait_s: float = 90) -> None:
+    def wait(self, wait_s: float = PATIENCE_S) -> None:
         end = time.monotonic() + wait_s
         while not answers(self.port):
             if self.process.poll() is not None or time.monotonic() > end:
@@ -120,7 +123,7 @@ class Kafka:
                 raise RuntimeError(f"Kafka did not start, see {self.folder / 'server.log'}")
             time.sleep(0.01)
 
-    def stop(self, wait_s: float = 60) -> None:
+    def stop(self, wait_s: float = PATIENCE_S) -> None:
         if self.process and self.process.poll() is None:
             self.process.send_signal(signal.SIGTERM)
             try:

@@ -1,6 +1,6 @@
 """Ceph's S3 gateway on one monitor and one storage daemon that keeps its objects in memory.
 
-Its programs come with `./dev setup nightly`. It checks signatures, and the sizes of the parts of an upload.
+Its programs come with `./dev setup full`. It checks signatures, and the sizes of the parts of an upload.
 """
 
 import hashlib
@@ -10,7 +10,9 @@ import subprocess
 import sysconfig
 import uuid
 
-from node import ROOT, answers, free_port, wait_until
+from node import ROOT, answers, free_port
+from selection import require_installed
+from waiting import eventually
 
 UNPACKED = ROOT / ".cache" / "unpacked"
 ARCHITECTURE = sysconfig.get_config_var("MULTIARCH")
@@ -60,7 +62,7 @@ class Ceph:
     """Serves the bucket `backups` by HTTP at `url` and by HTTPS at `tls_url`. `variables` lead to the first."""
 
     def __init__(self, folder: pathlib.Path):
-        assert (UNPACKED / "usr" / "bin" / "radosgw").exists(), "Ceph is missing: run ./dev setup nightly"
+        require_installed(UNPACKED / "usr" / "bin" / "radosgw")
         self.folder, self.processes = folder, []
         self.port, tls_port, monitor_port = free_port(), free_port(), free_port()
         self.url, self.tls_url = f"http://127.0.0.1:{self.port}", f"https://localhost:{tls_port}"
@@ -103,7 +105,7 @@ class Ceph:
         user = ["--uid", "ann", "--display-name", "ann", "--access-key", key, "--secret", secret]
         self.run("radosgw-admin", "user", "create", *user)
         self.spawn("radosgw", "-f")
-        wait_until(lambda: answers(self.port), "Ceph's gateway listens", 300)
+        eventually(lambda: answers(self.port), "Ceph's gateway listens", wait_s=300)
         self.request("PUT", "/backups")
 
     def request(self, method: str, target: str, body: str = "") -> str:

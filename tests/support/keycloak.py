@@ -11,6 +11,8 @@ import urllib.parse
 import urllib.request
 
 from node import ROOT, free_port
+from selection import require_installed
+from waiting import PATIENCE_S
 
 JARS = ROOT / ".cache" / "jars" / "keycloak"
 ADMIN = "admin"
@@ -25,7 +27,7 @@ def ask(url: str, token: str = "", body: dict | None = None, method: str | None 
         headers["Content-Type"] = "application/json"
     request = urllib.request.Request(url, data, headers, method=method)
     try:
-        with urllib.request.urlopen(request, timeout=60) as answer:
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
             return json.loads(answer.read() or b"{}")
     except urllib.error.HTTPError as error:
         raise AssertionError(f"{url}: {error} {error.read()[:500]}") from error
@@ -33,6 +35,7 @@ def ask(url: str, token: str = "", body: dict | None = None, method: str | None 
 
 class Keycloak:
     def __init__(self, folder: pathlib.Path, realm: dict):
+        require_installed(JARS)
         self.port, management = free_port(), free_port()
         self.place = f"http://127.0.0.1:{self.port}"
         self.log_file = folder / "keycloak.log"

@@ -15,6 +15,7 @@ import uuid
 import zipfile
 
 from node import ROOT
+from waiting import PATIENCE_S
 
 sys.path.insert(0, str(ROOT / "src/format/protocol"))
 
@@ -217,7 +218,7 @@ class Client:
 
     def __init__(self, place: str, user: str = "", password: str = "", source: str = ""):
         host, _, port = place.rpartition(":")
-        self.socket = socket.create_connection((host, int(port)), timeout=30, source_address=(source, 0))
+        self.socket = socket.create_connection((host, int(port)), timeout=PATIENCE_S, source_address=(source, 0))
         self.stream = self.socket.makefile("rb")
         if user:
             assert self.ask(SASL_HANDSHAKE, 1, Mechanism="PLAIN")["ErrorCode"] == 0

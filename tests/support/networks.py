@@ -24,7 +24,7 @@ class SeparateCluster(NodeCluster):
         for number in range(1, count + 1):
             self.connect(number)
         own = {"cluster-secret-file": str(new_secret(folder)), "anonymous-access": "true"}
-        super().__init__(folder, count, own | (settings or {}))
+        super().__init__(folder, count, own | (settings or {}), steady_leaders=False)
 
     def bridge(self, plane: str) -> str:
         return f"dlog{self.tag}-{plane}"

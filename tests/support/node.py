@@ -10,10 +10,13 @@ import re
 import resource
 import signal
 import socket
+import struct
 import subprocess
 import tempfile
 import time
 import urllib.request
+
+from waiting import PATIENCE_S, eventually
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("DLOG_BUILD", ROOT / "build")).resolve()
@@ -59,12 +62,9 @@ def free_port(beside: tuple[int, ...] = ()) -> int:
             return port
 
 
-def wait_until(condition, what: str, wait_s: float = 90) -> None:
-    """As long as a busy machine may take. It costs nothing where the condition holds soon."""
-    end = time.monotonic() + wait_s
-    while not condition():
-        assert time.monotonic() < end, f"not within {wait_s} s: {what}"
-        time.sleep(0.02)
+def node_environment() -> dict[str, str]:
+    """Returns the environment without DLOG_* variables, which a node would apply as settings or warn about."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("DLOG_")}
 
 
 def children_of(pid: int) -> list[int]:
@@ -130,7 +130,7 @@ class Node:
         self.host, self.within, self.program = host, list(within), program
         self.settings = settings or {}
         self.process: subprocess.Popen | None = None
-        self.start(60 if waits else 0)
+        self.start(PATIENCE_S if waits else 0)
 
     @property
     def bootstrap(self) -> str:
@@ -158,11 +158,13 @@ class Node:
         words = [word for key, value in flags.items() for word in (f"--{key}", value)]
         return [*self.within, str(self.program), "serve", *words]
 
-    def start(self, wait_s: float = 60) -> None:
+    def start(self, wait_s: float = PATIENCE_S) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)
         self.data.mkdir(exist_ok=True)
         with self.log_file.open("ab") as log:
-            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=node_environment()
+            )
         if wait_s > 0:
             self.wait_until_ready(wait_s)
 
@@ -178,7 +180,7 @@ class Node:
         except OSError:
             return False
 
-    def wait_until_ready(self, wait_s: float = 60) -> None:
+    def wait_until_ready(self, wait_s: float = PATIENCE_S) -> None:
         end = time.monotonic() + wait_s
         while not self.is_ready():
             if self.process.poll() is not None:
@@ -199,7 +201,7 @@ class Node:
     def is_running(self) -> bool:
         return self.process is not None and self.process.poll() is None
 
-    def stop(self, wait_s: float = 60) -> int:
+    def stop(self, wait_s: float = PATIENCE_S) -> int:
         """A clean stop; the exit code."""
         if self.is_running():
             self.process.send_signal(signal.SIGTERM)
@@ -216,9 +218,19 @@ class Node:
             self.process.wait()
 
     def metric(self, name: str) -> float:
-        with urllib.request.urlopen(f"http://{self.host}:{self.http_port}/metrics", timeout=30) as answer:
+        with urllib.request.urlopen(f"http://{self.host}:{self.http_port}/metrics", timeout=PATIENCE_S) as answer:
             text = answer.read().decode()
         return float(re.search(rf"^{name} (\S+)$", text, re.MULTILINE)[1])
+
+    def known_broker_count(self) -> int:
+        """Returns the number of brokers in this node's own metadata. A client library might ask another node."""
+        # Metadata (API key 3) version 1, with correlation ID 0, an empty client ID and no topics.
+        request = struct.pack(">hhihi", 3, 1, 0, 0, 0)
+        with socket.create_connection((self.host, self.port), PATIENCE_S) as line, line.makefile("rb") as stream:
+            line.sendall(struct.pack(">i", len(request)) + request)
+            (size,) = struct.unpack(">i", stream.read(4))
+            _correlation_id, count = struct.unpack_from(">ii", stream.read(size))
+        return count
 
     def resident_bytes(self) -> int:
         for line in pathlib.Path(f"/proc/{self.pid}/status").read_text().split("\n"):
@@ -247,22 +259,34 @@ def new_secret(folder: pathlib.Path) -> pathlib.Path:
     return file
 
 
-# For tests that count on which node has done a leader's work. By default a node that a busy machine holds up for
-# 300 ms loses its partitions, and gets them back later. With these settings a failover takes four seconds.
+# With the product's defaults, a node that stalls for 300 ms on a busy machine loses its partitions and regains them
+# later. With these settings a failover takes four seconds, and a restarted node does not vote for eight.
 STEADY_LEADERS = {"failure-detection-ms": "4000", "auto-leader-rebalance-enable": "false"}
 
 
 class NodeCluster:
-    """Several nodes that form a cluster, in `nodes` by their numbers from 1 on. Their racks are r1, r2, …"""
+    """Several nodes that form a cluster, in `nodes` by their numbers from 1 on. Their racks are r1, r2, …
 
-    def __init__(self, folder: pathlib.Path, count: int = 3, settings: dict[str, str] | None = None):
-        self.folder, self.settings = folder, settings or {}
+    The constructor returns when every node knows all the others. Failover tests and benchmarks pass
+    `steady_leaders=False` to get the product's defaults instead of STEADY_LEADERS.
+    """
+
+    def __init__(
+        self, folder: pathlib.Path, count: int = 3, settings: dict[str, str] | None = None, steady_leaders: bool = True
+    ):
+        self.folder = folder
+        self.settings = (STEADY_LEADERS if steady_leaders else {}) | (settings or {})
         self.addresses = {number: self.peer_address(number) for number in range(1, count + 1)}
         self.nodes = {}
-        for number in self.addresses:
-            self.start(number, list(self.addresses))
-        for node in self.nodes.values():
-            node.wait_until_ready()
+        with contextlib.ExitStack() as on_failure:
+            on_failure.push(self)
+            for number in self.addresses:
+                self.start(number, list(self.addresses))
+            for node in self.nodes.values():
+                node.wait_until_ready()
+            for number, node in self.nodes.items():
+                eventually(node.known_broker_count, f"node {number} knows all nodes", equals=count)
+            on_failure.pop_all()
 
     def start(self, number: int, known: list[int]) -> None:
         members = ",".join(f"{other}={self.addresses[other]}" for other in known)

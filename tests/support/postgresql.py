@@ -4,12 +4,14 @@ import os
 import pathlib
 import pwd
 import subprocess
-import time
 
 import psycopg
+import pytest
 from node import free_port
+from waiting import eventually
 
-PROGRAMS = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))
+# The client package creates these directories too, but without initdb.
+PROGRAMS = sorted(file.parent for file in pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"))
 
 
 def cpu_with_ended_s(pid: int) -> float:
@@ -22,6 +24,8 @@ class PostgreSql:
     """With its own defaults, but for `settings`. Anyone on this machine may connect, as ann."""
 
     def __init__(self, folder: pathlib.Path, settings: dict[str, str] | None = None):
+        if not PROGRAMS:
+            pytest.skip("the PostgreSQL server is missing: run ./dev setup full")
         self.port = free_port()
         folder.mkdir()
         # It refuses to run as root.
@@ -39,15 +43,12 @@ class PostgreSql:
 
     def connect(self, **options) -> psycopg.Connection:
         """Waits until the server is there."""
-        end = time.monotonic() + 30
-        while True:
-            try:
-                address = f"host=127.0.0.1 port={self.port} user=ann dbname=postgres"
-                return psycopg.connect(address, autocommit=True, **options)
-            except psycopg.OperationalError:
-                if time.monotonic() > end:
-                    raise
-                time.sleep(0.1)
+        address = f"host=127.0.0.1 port={self.port} user=ann dbname=postgres"
+        return eventually(
+            lambda: psycopg.connect(address, autocommit=True, **options),
+            "PostgreSQL accepts connections",
+            ignoring=psycopg.OperationalError,
+        )
 
     def cpu_s(self) -> float:
         """What each connection used counts from its end on."""

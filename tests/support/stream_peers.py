@@ -7,6 +7,8 @@ from collections.abc import Iterator
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
 from node import ROOT, Node
+from selection import require_installed
+from waiting import PATIENCE_S
 
 FLINK_SQL = ROOT / "tests/support/FlinkSql.java"
 
@@ -15,6 +17,7 @@ class Jvm:
     """Runs a Java source file with the jars of .cache/jars/`jars`. Its log and temporary files are in `folder`."""
 
     def __init__(self, folder: pathlib.Path, jars: str, source: pathlib.Path, options: list[str]):
+        require_installed(ROOT / ".cache/jars" / jars)
         self.log_file = folder / f"{source.stem}.log"
         own = [f"-Djava.io.tmpdir={folder}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"]
         command = ["java", *options, *own, "-cp", f"{ROOT}/.cache/jars/{jars}/*", source]
@@ -53,7 +56,7 @@ def records(node: Node, topic: str) -> Iterator[tuple[bytes | None, bytes | None
         "enable.partition.eof": True, "fetch.wait.max.ms": 10, "fetch.queue.backoff.ms": 10,
     })
     try:
-        unread = set(consumer.list_topics(topic, timeout=60).topics[topic].partitions)
+        unread = set(consumer.list_topics(topic, timeout=PATIENCE_S).topics[topic].partitions)
         consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for partition in unread])
         while unread:
             for message in consumer.consume(10_000, 0.05):

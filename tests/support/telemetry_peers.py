@@ -1,6 +1,6 @@
 """Jaeger, Prometheus, Alertmanager and VictoriaMetrics: where their programs are, and how one is run.
 
-Debian's come with `./dev setup nightly`. The others are built at their first use, which takes some minutes each.
+Debian's come with `./dev setup full`. The others are built at their first use, which takes some minutes each.
 """
 
 import fcntl
@@ -12,7 +12,9 @@ import shutil
 import subprocess
 import urllib.request
 
-from node import ROOT, free_port, wait_until
+from node import ROOT, free_port
+from selection import require_installed
+from waiting import PATIENCE_S, eventually
 
 CACHE = ROOT / ".cache"
 UNPACKED = CACHE / "unpacked"
@@ -22,7 +24,7 @@ MODULES = ROOT / "tests" / "telemetry"
 def debian(name: str) -> list[str]:
     """The command of prometheus (2.42), promtool, prometheus-alertmanager, amtool or victoria-metrics."""
     program = UNPACKED / "usr" / "bin" / name
-    assert program.exists(), f"{program} is missing: run ./dev setup nightly"
+    require_installed(program)
     if name != "prometheus-alertmanager":
         return [str(program)]
     # It reads its templates from /usr/share, and no flag names another place.
@@ -74,7 +76,7 @@ class Peer:
         with (folder / "peer.log").open("ab") as log:
             self.process = subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         try:
-            wait_until(self.is_ready, f"{command[0]} answers {ready_url}")
+            eventually(self.is_ready, f"{command[0]} answers {ready_url}")
         except BaseException:
             self.close()
             raise
@@ -98,7 +100,7 @@ class Peer:
     def stop(self) -> int:
         """A clean stop; the exit code."""
         self.process.terminate()
-        return self.process.wait(120)
+        return self.process.wait(PATIENCE_S)
 
     def close(self) -> None:
         self.process.kill()

@@ -10,6 +10,7 @@ import urllib.request
 import uuid
 
 from messages import NUMBERS, Codec, apis, has
+from waiting import PATIENCE_S
 from wire import Batch, text
 
 # Kafka's versions differ in their fields, so each is a request of its own. One that the node does not serve ends the
@@ -191,7 +192,7 @@ def kafka(chance: random.Random) -> list[bytes]:
 def paths(port: int) -> list[str]:
     """As the node names them where a path is unknown."""
     try:
-        urllib.request.urlopen(f"http://127.0.0.1:{port}/no/such", timeout=20)
+        urllib.request.urlopen(f"http://127.0.0.1:{port}/no/such", timeout=PATIENCE_S)
     except urllib.error.HTTPError as refusal:
         return re.findall(r"/[\w/]+", refusal.read().decode())
     raise AssertionError("every path is known")

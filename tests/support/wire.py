@@ -13,6 +13,7 @@ import crc32c
 import lz4.frame
 import snappy
 import zstandard
+from waiting import PATIENCE_S
 
 PRODUCE, FETCH, LIST_OFFSETS, METADATA = 0, 1, 2, 3
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, SYNC_GROUP = 8, 9, 10, 11, 12, 14
@@ -205,7 +206,7 @@ def end_of_batches(data: bytes, offset: int) -> int:
 class Connection:
     """One TCP connection to a broker. Requests may be sent without waiting for the answers."""
 
-    def __init__(self, port: int, timeout_s: float = 60, host: str = "127.0.0.1"):
+    def __init__(self, port: int, timeout_s: float = PATIENCE_S, host: str = "127.0.0.1"):
         self.socket = socket.create_connection((host, port), timeout=timeout_s)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.correlation = 0
@@ -246,7 +247,7 @@ class Connection:
             raise ValueError(f"the answer is for request {correlation}, not {sent}")
         return reader
 
-    def is_closed_by_broker(self, wait_s: float = 60) -> bool:
+    def is_closed_by_broker(self, wait_s: float = PATIENCE_S) -> bool:
         """True when the broker ends the connection within that time without sending anything."""
         self.socket.settimeout(wait_s)
         try:

@@ -8,10 +8,11 @@ import threading
 
 import pytest
 from alert_tools import Webhook, alerts_of, ask, data_of, query, set_gauge, write_rules
-from node import ROOT, Node, free_port, wait_until
+from node import ROOT, Node, free_port
 from telemetry_peers import Peer, debian, start_prometheus
+from waiting import PATIENCE_S, eventually
 
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.full
 
 EXTERNAL_URL = "http://dlog.example.org"
 
@@ -44,7 +45,7 @@ COURSES = {
 
 def test_each_shipped_rule_fires_for_a_troubled_node_and_none_for_a_healthy_one(tmp_path):
     file = ROOT / "deploy/alerts.yml"
-    subprocess.run([*debian("promtool"), "check", "rules", file], check=True, timeout=60)
+    subprocess.run([*debian("promtool"), "check", "rules", file], check=True, timeout=PATIENCE_S)
     tests = []
     for course, names in enumerate([[], re.findall(r"- alert: (\w+)", file.read_text())]):
         series = [
@@ -56,7 +57,7 @@ def test_each_shipped_rule_fires_for_a_troubled_node_and_none_for_a_healthy_one(
         firing["exp_samples"] = expected
         tests.append({"interval": "1m", "input_series": series, "promql_expr_test": [firing]})
     (tmp_path / "test.yml").write_text(json.dumps({"rule_files": [str(file)], "tests": tests}))
-    subprocess.run([*debian("promtool"), "test", "rules", tmp_path / "test.yml"], check=True, timeout=60)
+    subprocess.run([*debian("promtool"), "test", "rules", tmp_path / "test.yml"], check=True, timeout=PATIENCE_S)
 
 
 def test_alertmanager_takes_alerts_and_sends_its_webhook_what_a_node_does(tmp_path):
@@ -76,7 +77,7 @@ def test_alertmanager_takes_alerts_and_sends_its_webhook_what_a_node_does(tmp_pa
         }
         with Node(tmp_path / "node", settings) as node:
             set_gauge(node, "heat", 70, room="attic")
-            wait_until(lambda: node.metric("dlog_alerts_send_failures_total") > 0, "Alertmanager is missed")
+            eventually(lambda: node.metric("dlog_alerts_send_failures_total") > 0, "Alertmanager is missed")
             with Peer(tmp_path / "alertmanager", command, f"http://127.0.0.1:{port}/-/ready"):
                 relayed.wait_for("firing")
                 assert [one["status"]["state"] for one in ask(port, "/api/v2/alerts")[1]] == ["active"]
@@ -156,11 +157,8 @@ def test_prometheus_has_the_same_alerts_for_the_same_rules_and_samples(tmp_path)
                 ({"cellar": 40}, "Absent Lasting Lasting Scalar Templates"),
             ]:
                 exporter.text = disk + "".join(f'heat{{room="{room}"}} {value}\n' for room, value in heat.items())
-                wait_until(lambda: firing() == expected.split(), f"Prometheus fires {expected}")
-                try:
-                    wait_until(lambda: view(node.http_port) == view(port), "both agree", 30)
-                except AssertionError:
-                    assert view(node.http_port) == view(port)
+                eventually(lambda: firing() == expected.split(), f"Prometheus fires {expected}")
+                eventually(lambda: (view(node.http_port), view(port)), "both agree", until=lambda two: two[0] == two[1])
             ours, theirs = (data_of(of, "/api/v1/rules")["groups"][0] for of in (node.http_port, port))
             assert ours.keys() == theirs.keys()
             assert [rule.keys() for rule in ours["rules"]] == [rule.keys() for rule in theirs["rules"]]

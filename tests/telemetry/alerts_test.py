@@ -12,7 +12,8 @@ import time
 import pytest
 from alert_tools import Webhook, alerts_of, ask, query, rules_of, set_gauge, write_rules
 from certificates import Authority
-from node import BINARY, ROOT, STEADY_LEADERS, Node, NodeCluster, wait_until
+from node import BINARY, ROOT, Node, NodeCluster
+from waiting import PATIENCE_S, eventually
 
 HOT = {
     "alert": "Hot", "expr": "heat > 50", "for": "400ms", "labels": {"severity": "page"},
@@ -23,12 +24,12 @@ ALWAYS = {"alert": "Always", "expr": "vector(1)"}
 
 
 def dlog(*words: object) -> subprocess.CompletedProcess:
-    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=60)
+    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S)
 
 
 def wait_for_evaluations(node: Node, count: int) -> None:
     goal = node.metric("dlog_alerts_evaluations_total") + count
-    wait_until(lambda: node.metric("dlog_alerts_evaluations_total") >= goal, "rules are evaluated")
+    eventually(lambda: node.metric("dlog_alerts_evaluations_total") >= goal, "rules are evaluated")
 
 
 def states(node: Node) -> set[tuple[str, str, str]]:
@@ -53,8 +54,8 @@ def test_an_alert_fires_and_is_resolved_while_another_receiver_hangs(tmp_path):
             path, headers = hook.requests[-1]
             assert (path, headers["Authorization"]) == ("/secret", "Basic " + base64.b64encode(b"ann:secret").decode())
             assert states(node) == {("Hot", "attic", "firing")}
-            wait_until(lambda: query(node.http_port, 'ALERTS{alertstate="firing"}'), "ALERTS is written")
-            wait_until(lambda: query(node.http_port, 'heat:max{unit="celsius"} == 70'), "the rule is recorded")
+            eventually(lambda: query(node.http_port, 'ALERTS{alertstate="firing"}'), "ALERTS is written")
+            eventually(lambda: query(node.http_port, 'heat:max{unit="celsius"} == 70'), "the rule is recorded")
             hot, failing = rules_of(node.http_port, type="alert")
             assert (hot["state"], hot["health"], hot["duration"]) == ("firing", "ok", 0.4)
             assert failing["health"] == "err" and failing["lastError"]
@@ -63,7 +64,7 @@ def test_an_alert_fires_and_is_resolved_while_another_receiver_hangs(tmp_path):
 
             set_gauge(node, "heat", 30, room="attic")
             assert hook.wait_for("resolved")["startsAt"] == fired["startsAt"]
-            wait_until(lambda: not query(node.http_port, "ALERTS or ALERTS_FOR_STATE"), "the series end")
+            eventually(lambda: not query(node.http_port, "ALERTS or ALERTS_FOR_STATE"), "the series end")
             wait_for_evaluations(node, 6)
             assert [message["status"] for message in hook.messages] == ["firing", "resolved"]
             assert node.metric("dlog_alerts_messages_waiting") == 2
@@ -78,7 +79,7 @@ def test_alerts_outlive_a_restart(tmp_path):
         with Node(tmp_path / "node", settings) as node:
             for room in ("attic", "kitchen"):
                 set_gauge(node, "heat", 70, room=room)
-            wait_until(lambda: len(query(node.http_port, 'ALERTS{alertstate="firing"}')) == 2, "both fire")
+            eventually(lambda: len(query(node.http_port, 'ALERTS{alertstate="firing"}')), "both fire", equals=2)
             wait_for_evaluations(node, 2)
             before = {(one["labels"]["alertname"], one["labels"]["room"]): one for one in alerts_of(node.http_port)}
             # The kitchen cools while no rule is evaluated.
@@ -91,7 +92,7 @@ def test_alerts_outlive_a_restart(tmp_path):
             node.start()
             hook.wait_for("resolved", room="kitchen")
             expected = {("Hot", "attic", "firing"), ("Patient", "attic", "pending")}
-            wait_until(lambda: states(node) == expected, "the kitchen's alerts end")
+            eventually(lambda: states(node) == expected, "the kitchen's alerts end")
             after = next(one for one in alerts_of(node.http_port) if one["state"] == "firing")
             # ALERTS_FOR_STATE has whole seconds.
             assert after["activeAt"] == before["Hot", "attic"]["activeAt"][:19] + ".000Z"
@@ -127,7 +128,7 @@ def test_a_changed_file_is_loaded_and_a_wrong_one_keeps_the_old_rules(tmp_path):
         with Node(tmp_path / "node", settings, within=["env", f"SSL_CERT_FILE={authority.certificate}"]) as node:
             hook.wait_for("firing", alertname="Removed")
             file.write_text("groups:\n- name: g\n  rules:\n  - alert: A\n    expr: sum(\n")
-            wait_until(lambda: f"{file}:5: expr" in node.log, "the log names the line")
+            eventually(lambda: f"{file}:5: expr" in node.log, "the log names the line")
             assert node.metric("dlog_alerts_files_refused") == 1
             assert [rule["name"] for rule in rules_of(node.http_port)] == ["Always", "Removed"]
             refused = dlog("serve", "--data-dir", tmp_path / "other", "--alerts-rules", file)
@@ -148,7 +149,7 @@ def test_only_readers_of_the_metrics_see_rules_and_alerts(tmp_path):
         rule = ["--allow", "ann", "--operation", "read", "--topic", "dlog_metrics", "-b", node.bootstrap]
         assert dlog("acl", "add", *rule).returncode == 0
         for path in ("/api/v1/rules", "/api/v1/alerts"):
-            wait_until(lambda: ask(node.http_port, path)[0] == 403, f"{path} is refused")
+            eventually(lambda: ask(node.http_port, path)[0], f"{path} is refused", equals=403)
 
 
 def test_a_wrong_receiver_is_refused_without_its_password(tmp_path):
@@ -170,7 +171,7 @@ def test_the_shipped_rules_and_the_dashboard_name_only_what_nodes_write(tmp_path
         port, there = node.http_port, ["-b", node.bootstrap]
         assert dlog("topic", "create", "orders", *there).returncode == 0
         set_gauge(node, "heat", 20)
-        subprocess.run([BINARY, "produce", "orders", *there], input=b"one\n", check=True, timeout=60)
+        subprocess.run([BINARY, "produce", "orders", *there], input=b"one\n", check=True, timeout=PATIENCE_S)
         assert dlog("consume", "orders", "--group", "billing", "--count", 1, *there).returncode == 0
 
         # Each is an expression, and the texts that name labels of its result.
@@ -191,22 +192,22 @@ def test_the_shipped_rules_and_the_dashboard_name_only_what_nodes_write(tmp_path
             metrics, labels = names_in(expression)
             labels |= set(re.findall(r"(?:\$labels\.|\{\{)(\w+)", texts))
             for metric in metrics:
-                wait_until(lambda: is_written(metric), f"a node writes {metric}")
+                eventually(lambda: is_written(metric), f"a node writes {metric}")
             for metric in metrics or {"ALERTS"}:
                 assert labels <= known[metric], expression
             query(port, expression)
-        wait_until(lambda: {rule["health"] for rule in rules_of(port)} == {"ok"}, "all rules are evaluated")
+        eventually(lambda: {rule["health"] for rule in rules_of(port)}, "all rules are evaluated", equals={"ok"})
         page = (ROOT / "docs/alerts.md").read_text()
         told = re.findall(r"^dlog_alerts_\w+", ask(port, "/metrics")[1], re.MULTILINE)
         assert set(re.findall(r"dlog_alerts_\w+", page)) == set(told)
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_one_node_of_a_cluster_evaluates_and_another_takes_over(tmp_path):
     with Webhook() as hook:
         rules = write_rules(tmp_path / "rules.yml", ALWAYS, HOT, PATIENT)
         settings = {"alerts-rules": rules, "alerts-webhook": hook.url, "cores": "2"}
-        with NodeCluster(tmp_path, settings=settings | STEADY_LEADERS) as cluster:
+        with NodeCluster(tmp_path, settings=settings) as cluster:
             nodes = list(cluster.nodes.values())
             # Nobody has written a sample yet, so the nodes have to make the topic.
             hook.wait_for("firing", alertname="Always")
@@ -222,12 +223,12 @@ def test_one_node_of_a_cluster_evaluates_and_another_takes_over(tmp_path):
             killed_at = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime())
             first.kill()
             others = [node for node in nodes if node is not first]
-            wait_until(lambda: len(hook.heard("firing", alertname="Hot")) == 2, "another node goes on")
+            eventually(lambda: len(hook.heard("firing", alertname="Hot")), "another node goes on", equals=2)
             assert [states(node) for node in others] == [expected] * 2
             firing = [one for one in alerts_of(others[0].http_port) if one["state"] == "firing"]
-            assert all(one["activeAt"] < killed_at for one in firing)
+            assert firing and all(one["activeAt"] < killed_at for one in firing)
             first.start()
-            wait_until(lambda: sum(node.metric("dlog_alerts_evaluating") for node in nodes) == 1, "one evaluates")
+            eventually(lambda: sum(node.metric("dlog_alerts_evaluating") for node in nodes), "one evaluates", equals=1)
             assert states(first) == expected and not hook.heard("resolved")
             set_gauge(others[0], "heat", 20, room="attic")
             hook.wait_for("resolved", alertname="Hot")

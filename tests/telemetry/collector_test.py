@@ -1,12 +1,13 @@
 """The OpenTelemetry Collector, as Jaeger distributes it, forwards a shop's checkout in every way that it can."""
 
 import pytest
-from node import Node, free_port, wait_until
+from node import Node, free_port
 from shop_rows import ITEMS, check_checkout, logs_of, run_shop, samples_of, spans_of
 from sql_clients import connect
 from telemetry_peers import start_jaeger
+from waiting import eventually
 
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.full
 
 WAYS = {
     **{f"grpc-{codec}": ("otlp", {"compression": codec}) for codec in ("none", "gzip", "zstd", "snappy")},
@@ -52,7 +53,7 @@ def check_forwarded(node: Node, collector, sent) -> None:
             assert "Dropping data" not in collector.log, collector.log[-3000:]
             return len(spans_of(sql, sent)) >= ITEMS + 2 and samples_of(sql, sent) and len(logs_of(sql, sent)) >= 2
 
-        wait_until(has_arrived, "the checkout is forwarded")
+        eventually(has_arrived, "the checkout is forwarded")
         check_checkout(sql, sent)
 
 
@@ -68,7 +69,7 @@ def test_the_collector_delivers_what_it_got_while_the_node_was_stopped(behind, c
     peer, addresses = collector
     assert behind.stop() == 0
     sent = [run_shop("python", f"http://{addresses[way]}", "http/protobuf") for way in ("grpc-zstd", "http-zstd")]
-    wait_until(lambda: "Will retry" in peer.log, "the Collector misses the node")
+    eventually(lambda: "Will retry" in peer.log, "the Collector misses the node")
     behind.start()
     for checkout in sent:
         check_forwarded(behind, peer, checkout)

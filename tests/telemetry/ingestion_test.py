@@ -14,13 +14,14 @@ import time
 import confluent_kafka
 import grpc
 import pytest
-from node import BINARY, Node, NodeCluster, free_port, wait_until
+from node import BINARY, Node, NodeCluster, free_port
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
     ExportTraceServiceRequest,
     ExportTraceServiceResponse,
 )
 from protobuf_fields import labels, sized, unsigned
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 EXPORT = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
 PROTOBUF = {"Content-Type": "application/x-protobuf"}
@@ -52,7 +53,7 @@ def spans(*all_fields: dict, padding: int = 0) -> bytes:
 
 
 def post(node: Node, path: str, body: bytes, headers: dict = PROTOBUF) -> tuple[int, bytes, http.client.HTTPMessage]:
-    connection = http.client.HTTPConnection(node.host, node.http_port, timeout=60)
+    connection = http.client.HTTPConnection(node.host, node.http_port, timeout=PATIENCE_S)
     try:
         connection.request("POST", path, body, headers)
         answer = connection.getresponse()
@@ -64,7 +65,7 @@ def post(node: Node, path: str, body: bytes, headers: dict = PROTOBUF) -> tuple[
 def export(node: Node, body: bytes, path: str = EXPORT, **options) -> bytes | tuple[str, str]:
     with grpc.insecure_channel(f"127.0.0.1:{node.grpc_port}") as channel:
         try:
-            return channel.unary_unary(path)(body, timeout=60, **options)
+            return channel.unary_unary(path)(body, timeout=PATIENCE_S, **options)
         except grpc.RpcError as error:
             return error.code().name, error.details()
 
@@ -114,14 +115,14 @@ def test_a_kafka_client_cannot_write_a_row_that_breaks_queries(node):
     for size in [1 << 20, 17 << 20]:
         row = json.dumps({"span_name": "x" * size})
         producer.produce("dlog_traces", row, on_delivery=lambda error, _: errors.append(error and error.name()))
-        producer.flush(60)
+        producer.flush(PATIENCE_S)
     assert errors == [None, "MSG_SIZE_TOO_LARGE"]
 
 
 def test_many_large_calls_share_one_connection(node):
     bodies = [spans(*[{"name": "crowd", "trace_state": "x" * 3000}] * 100) for _ in range(24)]
     with grpc.insecure_channel(f"127.0.0.1:{node.grpc_port}") as channel:
-        calls = [channel.unary_unary(EXPORT).future(body, timeout=60) for body in bodies]
+        calls = [channel.unary_unary(EXPORT).future(body, timeout=PATIENCE_S) for body in bodies]
         assert [call.result() for call in calls] == [b""] * 24
     assert count(node, "span_name = 'crowd'") == 2400
 
@@ -193,7 +194,9 @@ def test_senders_have_the_rights_and_quotas_of_their_users(tmp_path):
                 dlog(node, *words)
         dlog(node, "quota", "set", "--user", "app", "producer_byte_rate=1000")
         noise = spans(*[{"name": os.urandom(1000).hex()} for _ in range(100)])
-        wait_until(lambda: send("app", noise) == ("UNAVAILABLE", "The quota producer_byte_rate is used up."), "held")
+        eventually(
+            lambda: send("app", noise), "held", equals=("UNAVAILABLE", "The quota producer_byte_rate is used up.")
+        )
 
 
 SAMPLING = {"telemetry-traces-keep-percent": "0", "telemetry-traces-wait-ms": "1500"}
@@ -216,18 +219,20 @@ def test_tail_sampling_keeps_whole_traces_even_if_the_node_is_killed(tmp_path):
         node.kill()
         node.settings = SAMPLING
         node.start()
-        wait_until(lambda: node.metric('dlog_telemetry_sampled_spans_total{decision="discarded"}') == 2, "decided")
+        eventually(lambda: node.metric('dlog_telemetry_sampled_spans_total{decision="discarded"}'), "decided", equals=2)
         assert (count(node, "span_name IN ('failed', 'slow')"), count(node)) == (4, 4)
         assert node.stop() == 0
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_a_traces_spans_meet_from_several_nodes_while_each_is_killed_in_turn(tmp_path):
-    with NodeCluster(tmp_path, settings=SAMPLING | {"telemetry-traces-wait-ms": "3000"}) as cluster:
+    with NodeCluster(
+        tmp_path, settings=SAMPLING | {"telemetry-traces-wait-ms": "3000"}, steady_leaders=False
+    ) as cluster:
         for number, victim in cluster.nodes.items():
             others = [node for node in cluster.nodes.values() if node is not victim]
             send_traces(*others)
             victim.kill()
-            wait_until(lambda: count(others[0]) == 4 * number, "the spans are copied")
+            eventually(lambda: count(others[0]) == 4 * number, "the spans are copied")
             victim.start()
         assert count(victim, "span_name = 'plain'") == 0

@@ -5,11 +5,12 @@ import time
 import urllib.request
 
 import pytest
-from node import Node, free_port, wait_until
+from node import Node, free_port
 from readers import Client, time_text
 from telemetry_peers import start_jaeger_store
+from waiting import PATIENCE_S, eventually
 
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.full
 
 START_NS = (int(time.time()) - 60) * 10**9
 FIRST, SECOND = "a1" * 16, "00" * 8 + "b2" * 8
@@ -67,8 +68,8 @@ def both(tmp_path_factory):
         for port in own_port, otlp_port:
             headers = {"Content-Type": "application/json"}
             request = urllib.request.Request(f"http://127.0.0.1:{port}/v1/traces", json.dumps(SPANS).encode(), headers)
-            urllib.request.urlopen(request, timeout=60).close()
-        wait_until(lambda: Client(query_port).get("/api/services")["total"] == 2, "Jaeger has the spans")
+            urllib.request.urlopen(request, timeout=PATIENCE_S).close()
+        eventually(lambda: Client(query_port).get("/api/services")["total"], "Jaeger has the spans", equals=2)
         yield Client(node.http_port), Client(query_port)
 
 

@@ -5,8 +5,9 @@ import re
 import time
 
 import pytest
-from node import Node, wait_until
+from node import Node
 from readers import Client, add_readers, dlog, fill, time_text
+from waiting import eventually
 
 COLUMNS = """timestamp TIMESTAMPTZ, trace_id TEXT, span_id TEXT, parent_span_id TEXT, span_name TEXT, service TEXT,
     kind TEXT, duration_ms DOUBLE, status TEXT, status_message TEXT, attributes JSON, resource JSON, scope JSON,
@@ -213,7 +214,7 @@ def test_a_trace_is_whole_from_the_index_and_from_records_that_have_no_file_yet(
         def plan() -> str:
             return dlog(node, "sql", "-c", f"EXPLAIN ANALYZE SELECT * FROM dlog_traces WHERE trace_id = '{wanted}'")
 
-        wait_until(lambda: "Sorted copies" in plan(), "the index")
+        eventually(lambda: "Sorted copies" in plan(), "the index")
         assert int(re.search(r"Records: (\d+)", plan())[1]) >= 40  # No row group is read for them.
         late = [f'{{"trace_id": "{wanted}", "span_id": "a"}}', f'{{"trace_id": "\\u0063{wanted[1:]}", "span_id": "b"}}']
         others = [f'{{"trace_id": "{PAID}", "span_name": "{wanted}"}}', f'{{"trace_id": "{PAID}"}}']

@@ -9,9 +9,10 @@ import confluent_kafka
 import psycopg
 import pytest
 import wire
-from node import Node, NodeCluster, free_port, wait_until
+from node import Node, NodeCluster, free_port
 from readers import dlog
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 TRACE, SPAN = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
 
@@ -20,7 +21,7 @@ def metrics(node: Node, user: str = "", query: str = "", **headers: str) -> str:
     if user:
         headers["Authorization"] = "Basic " + base64.b64encode(user.encode()).decode()
     request = urllib.request.Request(f"http://{node.host}:{node.http_port}/metrics{query}", headers=headers)
-    with urllib.request.urlopen(request, timeout=60) as answer:
+    with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
         return answer.read().decode()
 
 
@@ -52,7 +53,7 @@ def test_metrics_name_only_what_their_reader_may_describe(tmp_path):
         dlog(node, "acl", "add", "--allow", "bob", "--consume", "--topic", "orders", "--group", "billing")
         ann, bob = "ann:open sesame now", "bob:open sesame now"
 
-        wait_until(lambda: 'lag_records{group="payroll",topic="salaries"} 2' in metrics(node, ann), "the lag")
+        eventually(lambda: 'lag_records{group="payroll",topic="salaries"} 2' in metrics(node, ann), "the lag")
         assert 'dlog_topic_size_bytes{topic="salaries"}' in metrics(node, ann)
         seen = metrics(node, bob)
         assert 'dlog_topic_records_in_total{topic="orders"} 2' in seen
@@ -88,21 +89,20 @@ def test_three_nodes_count_each_record_once_and_follow_a_produce_to_its_replicas
         producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap, "enable.idempotence": True})
         for number in range(30):
             producer.produce("orders", b"paid", partition=number % 3)
-        assert producer.flush(60) == 0
+        assert producer.flush(PATIENCE_S) == 0
         producer.produce("orders", b"paid", partition=0, headers={"traceparent": f"00-{TRACE}-{SPAN}-01"})
-        assert producer.flush(60) == 0
+        assert producer.flush(PATIENCE_S) == 0
         dlog(nodes[0], "group", "reset", "billing", "--topic", "orders", "--to", "beginning")
 
         assert sum(values('dlog_topic_records_in_total{topic="orders"}', *nodes)) == 31
         lag = 'dlog_group_lag_records{group="billing",topic="orders"}'
-        wait_until(lambda: values(lag, *nodes) == [31], "one node tells the lag")
+        eventually(lambda: values(lag, *nodes), "one node tells the lag", equals=[31])
 
         trace = f"SELECT DISTINCT span_name, parent_span_id = '{SPAN}' FROM dlog_traces WHERE trace_id = '{TRACE}'"
-        wait_until(lambda: rows(nodes[0], trace), "the trace")
         steps = dict.fromkeys(("socket", "append", "sync", "replication", "answer"), False)
-        assert dict(rows(nodes[0], trace)) == steps | {"Produce": True}
+        eventually(lambda: dict(rows(nodes[0], trace)), "the trace is complete", equals=steps | {"Produce": True})
         ups = "SELECT DISTINCT labels->>'instance' FROM dlog_metrics WHERE name = 'up' ORDER BY 1"
-        wait_until(lambda: rows(nodes[0], ups) == [("node-1",), ("node-2",), ("node-3",)], "all nodes")
+        eventually(lambda: rows(nodes[0], ups), "all nodes", equals=[("node-1",), ("node-2",), ("node-3",)])
         # The last one cannot write any more, and stops all the same.
         assert [node.stop() for node in nodes] == [0, 0, 0]
 
@@ -115,14 +115,14 @@ def test_a_node_writes_its_metrics_lines_and_spans_and_then_rests(tmp_path):
             assert connection.produce("nowhere", 0, wire.Batch([b"a"]).encode())[0] == wire.UNKNOWN_TOPIC
         failed = """SELECT attributes->>'messaging.destination.name', status_message FROM dlog_traces
             WHERE status = 'error' """
-        wait_until(lambda: rows(node, failed) == [("nowhere", "UNKNOWN_TOPIC_OR_PARTITION")], "the failed request")
+        eventually(lambda: rows(node, failed), "the failed request", equals=[("nowhere", "UNKNOWN_TOPIC_OR_PARTITION")])
         records = """SELECT value, is_stale FROM dlog_metrics WHERE name = 'dlog_topic_records_in_total'
             AND (labels->>'topic') = 'orders' ORDER BY timestamp DESC LIMIT 1"""
-        wait_until(lambda: rows(node, records) == [(1, None)], "the sample")
+        eventually(lambda: rows(node, records), "the sample", equals=[(1, None)])
         described = "SELECT type FROM dlog_metrics_metadata WHERE name = 'dlog_group_lag_records'"
-        wait_until(lambda: rows(node, described) == [("gauge",)], "the metadata")
+        eventually(lambda: rows(node, described), "the metadata", equals=[("gauge",)])
         ready = "SELECT severity, (attributes->>'pid')::INT FROM dlog_logs WHERE message = 'ready'"
-        wait_until(lambda: rows(node, ready) == [("info", node.pid)], "the log line")
+        eventually(lambda: rows(node, ready) == [("info", node.pid)], "the log line")
 
         latencies = rows(node, """
             SELECT span_name, AVG(duration_ms) as avg_latency, MAX(duration_ms) as p99_latency,
@@ -136,7 +136,7 @@ def test_a_node_writes_its_metrics_lines_and_spans_and_then_rests(tmp_path):
             return rows(node, f"SELECT count(*) FROM {source}")[0][0]
 
         before, rounds = (count("dlog_traces"), count("dlog_logs")), count("dlog_metrics WHERE name = 'up'")
-        wait_until(lambda: count("dlog_metrics WHERE name = 'up'") >= rounds + 2, "two rounds")
+        eventually(lambda: count("dlog_metrics WHERE name = 'up'") >= rounds + 2, "two rounds")
         assert (count("dlog_traces"), count("dlog_logs")) == before
 
         assert dlog(node, "prove", "dlog_traces:0@0")

@@ -11,13 +11,14 @@ import urllib.request
 
 import pytest
 from messages import varint
-from node import Node, free_port, wait_until
+from node import Node, free_port
 from protobuf_fields import double, labels, sized, unsigned, zigzag
 from shop_rows import check_buckets, rows_of
 from sql_clients import connect
 from telemetry_peers import debian, prometheus_3, start_prometheus
+from waiting import eventually
 
-pytestmark = pytest.mark.nightly
+pytestmark = pytest.mark.full
 
 TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736"
 COUNTER, GAUGE, HISTOGRAM = 0, 1, 4
@@ -113,14 +114,14 @@ def watch(node: Node, till: http.server.HTTPServer, port: int) -> Written:
         def metadata() -> dict[str, dict]:
             return {row["name"]: row for row in rows_of(sql, "SELECT * FROM dlog_metrics_metadata")}
 
-        wait_until(lambda: len(arrived("name = 'till_queue'")) >= 3 and "till_kg" in metadata(), "three scrapes")
+        eventually(lambda: len(arrived("name = 'till_queue'")) >= 3 and "till_kg" in metadata(), "three scrapes")
         till.is_open = False
-        wait_until(lambda: arrived("name = 'till_queue' AND is_stale"), "the stale marker")
+        eventually(lambda: arrived("name = 'till_queue' AND is_stale"), "the stale marker")
         until_ms = milliseconds(arrived("name = 'till_queue' AND is_stale")[0])
         # The rows of a request need not appear at once. A scrape fills more than a request, so the request with a
         # sample of the second scrape was sent after all samples up to `until_ms` were written.
         later = f"name = 'till_orders_total' AND value IS NOT NULL AND epoch_ms(timestamp) > {until_ms}"
-        wait_until(lambda: len(set(map(milliseconds, arrived(later)))) >= 2, "two more scrapes")
+        eventually(lambda: len(set(map(milliseconds, arrived(later)))) >= 2, "two more scrapes")
         own = json.loads(read(port, "/api/v1/query", query='{job="till"}[10m]', time=until_ms / 1000))
         return Written(arrived("true"), metadata(), own["data"]["result"], until_ms, read(port, "/metrics"))
 
@@ -175,7 +176,7 @@ def test_prometheus_counts_nothing_as_failed_or_retried(written):
 def test_a_series_that_disappears_ends_with_a_stale_marker(written):
     for name in ("till_queue", "till_kg_count", "till_kg_sum"):
         *living, last = written.named(name)
-        assert all("value" in row and "is_stale" not in row for row in living)
+        assert living and all("value" in row and "is_stale" not in row for row in living)
         assert (milliseconds(last), last["is_stale"], "value" in last) == (written.until_ms, True, False)
     is_ended = {row["labels"]["le"]: "is_stale" in row for row in written.named("till_kg_bucket")}
     assert is_ended and all(is_ended.values()) and not written.named("till_kg")

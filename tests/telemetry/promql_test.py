@@ -232,7 +232,7 @@ def test_the_view_follows_the_log():
             list(pool.map(write_and_read, range(4)))
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_the_scripts_of_prometheus_pass():
     """The Go module in tests/telemetry/prometheus pins their version and checksum."""
     download = [go(), "mod", "download", "-json", "github.com/prometheus/prometheus"]

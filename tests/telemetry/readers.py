@@ -9,6 +9,7 @@ import subprocess
 import urllib.parse
 
 from node import BINARY, Node
+from waiting import PATIENCE_S
 
 PASSWORD = "a password for tests"
 
@@ -16,7 +17,7 @@ PASSWORD = "a password for tests"
 def dlog(node: Node, *words: str, given: str = "") -> str:
     """Runs a command as the node's owner."""
     command = [BINARY, *words, "--bootstrap", f"unix:{node.data}/dlog.sock"]
-    done = subprocess.run(command, input=given, capture_output=True, text=True, timeout=90)
+    done = subprocess.run(command, input=given, capture_output=True, text=True, timeout=PATIENCE_S)
     assert done.returncode == 0, done.stderr
     return done.stdout
 
@@ -59,7 +60,7 @@ class Client:
         form, headers = urllib.parse.urlencode(parameters or {}, doseq=True), {}
         if self.user:
             headers["Authorization"] = "Basic " + base64.b64encode(f"{self.user}:{PASSWORD}".encode()).decode()
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=90)
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=PATIENCE_S)
         try:
             if method == "POST":
                 connection.request(method, path, form, headers | {"Content-Type": "application/x-www-form-urlencoded"})

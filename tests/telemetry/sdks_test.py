@@ -13,7 +13,7 @@ from sql_clients import connect
 
 PASSWORD = "a long password of the till"
 SENDERS = [
-    pytest.param(language, protocol, marks=() if language == "python" else pytest.mark.nightly)
+    pytest.param(language, protocol, marks=() if language == "python" else pytest.mark.full)
     for language, protocols in {
         "python": ["grpc", "http/protobuf"], "go": ["grpc", "http/protobuf"], "nodejs": ["http/json"],
     }.items()
@@ -60,7 +60,7 @@ def run_as(user: str, password: str, guarded, language: str, protocol: str):
     return run_shop(language, endpoint, protocol, certificate=certificate, headers=f"authorization={credentials}")
 
 
-@pytest.mark.parametrize("compression", ["gzip", pytest.param("none", marks=pytest.mark.nightly)])
+@pytest.mark.parametrize("compression", ["gzip", pytest.param("none", marks=pytest.mark.full)])
 @pytest.mark.parametrize(("language", "protocol"), SENDERS)
 def test_every_span_sample_and_log_line_is_a_row(open_node, language, protocol, compression):
     sent = run_shop(language, f"http://{address(open_node, protocol)}", protocol, compression=compression)
@@ -77,7 +77,7 @@ def test_an_sdk_signs_in_over_tls(guarded, language, protocol):
         check_checkout(sql, sent)
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("user", "password", "protocol", "told"),
     [

@@ -14,6 +14,7 @@ import uuid
 import psycopg
 import psycopg.rows
 import telemetry_peers
+from selection import require_installed
 
 HERE = pathlib.Path(__file__).parent
 ITEMS = 600
@@ -40,6 +41,8 @@ class Checkout:
 
 def run_shop(language: str, endpoint: str, protocol: str, **exporter: str) -> Checkout:
     """`exporter` has more of the variables OTEL_EXPORTER_OTLP_*. Each run is a service with a new name."""
+    if language == "nodejs":
+        require_installed(telemetry_peers.CACHE / "npm/node_modules")
     service, start = f"shop-{uuid.uuid4().hex[:8]}", int(time.time())
     exporter |= {"endpoint": endpoint, "protocol": protocol}
     environment = {f"OTEL_EXPORTER_OTLP_{name.upper()}": value for name, value in exporter.items()} | {

@@ -4,7 +4,6 @@ import math
 import pathlib
 
 import duckdb
-import duckdb_extension_tpch
 import psycopg
 import pytest
 from node import Node
@@ -16,7 +15,7 @@ COPY_BYTES = 1 << 20
 def tables():
     """DuckDB with the data that its extension generates."""
     connection = duckdb.connect()
-    folder = pathlib.Path(duckdb_extension_tpch.__file__).parent
+    folder = pathlib.Path(pytest.importorskip("duckdb_extension_tpch").__file__).parent
     connection.load_extension(str(next(folder.rglob("tpch.duckdb_extension"))))
     connection.execute("CALL dbgen(sf=0.1)")
     yield connection
@@ -48,7 +47,9 @@ def copy_table(tables, connection, name: str, file: pathlib.Path) -> None:
 
 
 def test_all_rows_are_there(tables, topics):
-    for (name,) in tables.execute("SELECT table_name FROM duckdb_tables()").fetchall():
+    names = tables.execute("SELECT table_name FROM duckdb_tables()").fetchall()
+    assert len(names) == 8
+    for (name,) in names:
         rows = f"SELECT count(*) FROM {name}"
         assert topics.execute(rows).fetchone() == tables.execute(rows).fetchone(), name
 

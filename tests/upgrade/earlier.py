@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import subprocess
 
+import pytest
 from node import ROOT
 
 COMMIT = "26ba4317b499418f53746a072c729c03a7d235a0"
@@ -27,7 +28,8 @@ def build(folder: pathlib.Path) -> None:
     shutil.rmtree(tree, ignore_errors=True)
     (tree / "programs").mkdir(parents=True)
     archive = subprocess.run(["git", "archive", COMMIT], cwd=ROOT, capture_output=True)
-    assert archive.returncode == 0, f"this clone lacks {COMMIT}: fetch all of its history, or set EARLIER_DLOG"
+    if archive.returncode != 0:
+        pytest.skip(f"this clone lacks {COMMIT}: fetch all of its history, or set EARLIER_DLOG")
     subprocess.run(["tar", "--extract", "--directory", tree], input=archive.stdout, check=True)
     environment = {name: value for name, value in os.environ.items() if not name.startswith("DLOG_")}
     subprocess.run([tree / "run", "--version"], env=environment, stdin=subprocess.DEVNULL, check=True)

@@ -6,7 +6,8 @@ import subprocess
 
 import pytest
 from earlier import earlier_program
-from node import BINARY, Node, NodeCluster, free_port, wait_until
+from node import BINARY, Node, NodeCluster, free_port
+from waiting import eventually
 from workload import GROUP, PARTITIONS, PASSWORD, SOURCE, TARGET, USER, Workload
 
 SETTINGS = {
@@ -46,7 +47,7 @@ class MixedCluster(NodeCluster):
     def __init__(self, folder: pathlib.Path, old: pathlib.Path):
         self.old, self.steps = old, 0
         self.sasl_addresses = []
-        super().__init__(folder, settings=SETTINGS)
+        super().__init__(folder, settings=SETTINGS, steady_leaders=False)
 
     def place(self, number: int) -> dict:
         return {"program": self.old, "port": self.port}
@@ -81,7 +82,7 @@ class MixedCluster(NodeCluster):
         dlog(node, "sql", "-c", "UPDATE counts SET n = n + 1 WHERE id = 1")
         question = f"SELECT n, note, price FROM counts JOIN {name} USING (id)"
         for other in self.nodes.values():
-            wait_until(lambda: name in dlog(other, "topic", "list").split(), "all nodes know the table")
+            eventually(lambda: name in dlog(other, "topic", "list").split(), "all nodes know the table")
             assert name in dlog(other, "user", "list").split()
             assert dlog(other, "sql", "--format", "csv", "-c", question) == f"n,note,price\n{self.steps},none,2.50\n"
         assert dlog(node, "consume", "people") == "".join(f"value of step{n + 1}\n" for n in range(self.steps))

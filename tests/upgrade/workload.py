@@ -8,7 +8,7 @@ import time
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException
-from node import wait_until
+from waiting import eventually
 
 SOURCE, TARGET, GROUP = "orders", "invoices", "billing"
 PARTITIONS = 3
@@ -112,7 +112,7 @@ class Workload:
             assert not self.failures
             return condition()
 
-        wait_until(holds, what, wait_s=180)
+        eventually(holds, what, wait_s=180)
 
     def goes_on(self) -> None:
         """Returns when new records have been acknowledged and copied, and a transaction has been aborted."""

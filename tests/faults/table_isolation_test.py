@@ -11,11 +11,9 @@ import random
 import threading
 import time
 
-import pytest
+import psycopg
 from histories import ABORTED, COMMITTED, Transaction, problems
 from node import Node, NodeCluster
-
-psycopg = pytest.importorskip("psycopg")
 
 SECONDS = float(os.environ.get("DLOG_TABLES_SECONDS", "10"))
 CLIENTS = 4
@@ -114,7 +112,7 @@ def committed(clients: list[Client]) -> int:
 
 def test_transactions_see_snapshots_while_nodes_die(tmp_path):
     rng = random.Random("tables")
-    with NodeCluster(tmp_path) as cluster:
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         make_tables(cluster.nodes[1])
         ends = threading.Event()
         clients = [Client(cluster, number, ends) for number in range(CLIENTS)]

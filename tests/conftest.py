@@ -1,0 +1,47 @@
+"""Options, file order and environment for all end-to-end tests."""
+
+import os
+
+import pytest
+
+# These files start first, so that no worker is left with a long file at the end. Measure with --durations=0.
+LONGEST_FILES = [
+    "clients/cpp_client_test.py",
+    "faults/cluster_faults_test.py",
+    "console/pages_test.py",
+    "clients/groups_test.py",
+    "clients/cluster_test.py",
+    "clients/membership_test.py",
+    "live/equality_test.py",
+    "console/hard_cases_test.py",
+    "console/telemetry_test.py",
+    "clients/compaction_test.py",
+    "copies/backup_test.py",
+    "docs/commands_test.py",
+]
+
+# Once a worker has used gRPC, its fork handlers would also run in the child processes of later tests.
+os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
+
+
+def pytest_addoption(parser):
+    parser.addoption("--against", choices=["dlog", "kafka"], default="dlog", help="the broker for tests/clients")
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config, items):
+    ranks = {config.rootpath / name: rank for rank, name in enumerate(LONGEST_FILES)}
+    items.sort(key=lambda item: ranks.get(item.path, len(ranks)))
+
+
+@pytest.fixture(scope="session", autouse=True)
+def hide_dlog_variables():
+    """Keeps DLOG_* variables from the programs under test. Test modules must read their own ones at import time.
+
+    DLOG_BUILD stays, because some tests call ./run and ./dev. `node_environment` removes it for nodes.
+    """
+    with pytest.MonkeyPatch.context() as patch:
+        for name in list(os.environ):
+            if name.startswith("DLOG_") and name != "DLOG_BUILD":
+                patch.delenv(name)
+        yield

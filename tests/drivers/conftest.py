@@ -1,6 +1,0 @@
-"""Makes the shared support importable."""
-
-import pathlib
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "support"))

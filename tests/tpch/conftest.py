@@ -1,6 +1,0 @@
-"""Its tests use the library of the others."""
-
-import pathlib
-import sys
-
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "support"))
