@@ -102,7 +102,7 @@ constexpr std::string_view kRefusedSettings[] = {
     "write_buffer_row_group_memory_limit zstd_min_string_length",
 };
 
-std::vector<std::string> ask(const char* query) {
+std::vector<std::string> query_plain_duckdb(const char* query) {
     duckdb_database database = nullptr;
     duckdb_connection connection = nullptr;
     duckdb_result result;
@@ -129,23 +129,24 @@ void check_judged(const std::vector<std::string>& names, Names allowed, Names re
 }
 
 TEST_CASE("each function of DuckDB has been judged") {
-    auto names =
-        ask("SELECT DISTINCT function_name FROM duckdb_functions() "
-            "WHERE function_type IN ('scalar', 'aggregate', 'macro')");
+    auto names = query_plain_duckdb(
+        "SELECT DISTINCT function_name FROM duckdb_functions() "
+        "WHERE function_type IN ('scalar', 'aggregate', 'macro')");
     std::erase_if(names, [](const std::string& name) {
         return name.starts_with(kCollationPrefix) || name.starts_with(kInternalPrefix);
     });
     check_judged(names, kFunctions, kRefusedFunctions);
-    check_judged(ask("SELECT DISTINCT function_name FROM duckdb_functions() "
-                     "WHERE function_type IN ('table', 'table_macro')"),
+    check_judged(query_plain_duckdb("SELECT DISTINCT function_name FROM duckdb_functions() "
+                                    "WHERE function_type IN ('table', 'table_macro')"),
                  kTableFunctions, kRefusedTableFunctions);
 }
 
 TEST_CASE("each pragma and setting of DuckDB has been judged") {
-    check_judged(ask("SELECT DISTINCT function_name FROM duckdb_functions() "
-                     "WHERE function_type = 'pragma'"),
+    check_judged(query_plain_duckdb("SELECT DISTINCT function_name FROM duckdb_functions() "
+                                    "WHERE function_type = 'pragma'"),
                  kPragmas, kRefusedPragmas);
-    check_judged(ask("SELECT lower(name) FROM duckdb_settings()"), kSettings, kRefusedSettings);
+    check_judged(query_plain_duckdb("SELECT lower(name) FROM duckdb_settings()"), kSettings,
+                 kRefusedSettings);
 }
 
 TEST_CASE("a name is found as a whole") {

@@ -22,7 +22,7 @@ using duckdb::LogicalTypeId;
 using Types = duckdb::vector<LogicalType>;
 
 /// The size of one piece of an answer.
-constexpr std::size_t kPieceBytes = 64 << 10;
+constexpr std::size_t kAnswerPieceBytes = 64 << 10;
 
 /// The type in a file of what no reader, or not each, has a type for.
 LogicalType plain_type(const LogicalType& type) {
@@ -212,7 +212,7 @@ class FileRows final : public engine::Rows {
             bytes_ = writer_->take();
             sent_ = 0;
         }
-        piece_ = std::string_view(bytes_).substr(sent_, kPieceBytes);
+        piece_ = std::string_view(bytes_).substr(sent_, kAnswerPieceBytes);
         sent_ += piece_.size();
         return &chunk_;
     }

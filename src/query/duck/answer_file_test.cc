@@ -7,7 +7,7 @@
 namespace dlog::engine {
 namespace {
 
-std::shared_ptr<TestingLog> small_log() {
+std::shared_ptr<TestingLog> log_with_null() {
     auto log = std::make_shared<TestingLog>();
     log->add_topic({.name = "t", .fields = {{"n", "BIGINT"}, {"s", "VARCHAR"}}});
     log->append("t", 0, R"({"n":1,"s":"one"})");
@@ -46,7 +46,7 @@ File file_of(TestingSession& sql, std::string_view text, FileFormat format) {
 }
 
 TEST_CASE("an answer is a whole file of Parquet") {
-    TestingSession sql(small_log());
+    TestingSession sql(log_with_null());
     for (const auto* const text : {"SELECT * FROM t", "SELECT * FROM t WHERE n > 5",
                                    "SELECT range, 'x' || range FROM range(400000)"}) {
         const File file = file_of(sql, text, FileFormat::kParquet);
@@ -59,7 +59,7 @@ TEST_CASE("an answer is a whole file of Parquet") {
 }
 
 TEST_CASE("an answer is a whole stream of Arrow") {
-    TestingSession sql(small_log());
+    TestingSession sql(log_with_null());
     const File file = file_of(sql, "SELECT * FROM t", FileFormat::kArrow);
     CHECK(file.rows == 2);
     CHECK(file.bytes.starts_with("\xFF\xFF\xFF\xFF"));
@@ -68,7 +68,7 @@ TEST_CASE("an answer is a whole stream of Arrow") {
 }
 
 TEST_CASE("a file whose statement fails, or is left, holds nothing afterwards") {
-    TestingSession sql(small_log());
+    TestingSession sql(log_with_null());
     for (const FileFormat format : {FileFormat::kParquet, FileFormat::kArrow}) {
         CHECK(file_of(sql, "SELECT (9 - range // 100000)::UTINYINT FROM range(10000000)", format)
                   .sqlstate == "22003");

@@ -110,8 +110,8 @@ class FlatWriter {
 // Numbers of Message.fbs and Schema.fbs.
 
 constexpr std::int16_t kVersion5 = 4;
-enum class Header : std::uint8_t { kSchema = 1, kRecordBatch = 3 };
-enum class Kind : std::uint8_t {
+enum class MessageHeader : std::uint8_t { kSchema = 1, kRecordBatch = 3 };
+enum class ArrowKind : std::uint8_t {
     kNone = 0,
     kInt = 2,
     kFloatingPoint = 3,
@@ -131,8 +131,8 @@ enum class Kind : std::uint8_t {
 constexpr std::int16_t kMonthDayNano = 2;
 
 /// A type as the C data interface writes it, "d:18,2".
-struct Type {
-    Kind kind = Kind::kNone;
+struct ArrowType {
+    ArrowKind kind = ArrowKind::kNone;
     /// Bytes of a value; 0 for what has offsets, members or bits.
     std::size_t width = 0;
 };
@@ -150,44 +150,44 @@ std::array<std::int32_t, 2> numbers_of(std::string_view format) {
 }
 
 /// "s", "m", "u", "n": seconds and less.
-std::int16_t unit_of(char sign) {
+std::int16_t time_unit_of(char sign) {
     return static_cast<std::int16_t>(std::string_view("smun").find(sign));
 }
 
-Type type_of(std::string_view format) {
+ArrowType parse_arrow_type(std::string_view format) {
     constexpr std::string_view kIntegers = "cCsSiIlL";
     if (const auto at = kIntegers.find(format); format.size() == 1 && at != std::string_view::npos)
-        return {Kind::kInt, std::size_t{1} << (at / 2)};
-    if (format == "b") return {Kind::kBool};
-    if (format == "f") return {Kind::kFloatingPoint, 4};
-    if (format == "g") return {Kind::kFloatingPoint, 8};
-    if (format == "u") return {Kind::kUtf8};
-    if (format == "z") return {Kind::kBinary};
-    if (format == "tdD") return {Kind::kDate, 4};
-    if (format == "tin") return {Kind::kInterval, 16};
-    if (format == "+l") return {Kind::kList};
-    if (format == "+s") return {Kind::kStruct};
-    if (format == "+m") return {Kind::kMap};
-    if (format.starts_with("d:")) return {Kind::kDecimal, 16};
-    if (format.starts_with("tt")) return {Kind::kTime, unit_of(format[2]) < 2 ? 4U : 8U};
-    if (format.starts_with("ts")) return {Kind::kTimestamp, 8};
-    if (format.starts_with("+w:")) return {Kind::kFixedSizeList};
+        return {ArrowKind::kInt, std::size_t{1} << (at / 2)};
+    if (format == "b") return {ArrowKind::kBool};
+    if (format == "f") return {ArrowKind::kFloatingPoint, 4};
+    if (format == "g") return {ArrowKind::kFloatingPoint, 8};
+    if (format == "u") return {ArrowKind::kUtf8};
+    if (format == "z") return {ArrowKind::kBinary};
+    if (format == "tdD") return {ArrowKind::kDate, 4};
+    if (format == "tin") return {ArrowKind::kInterval, 16};
+    if (format == "+l") return {ArrowKind::kList};
+    if (format == "+s") return {ArrowKind::kStruct};
+    if (format == "+m") return {ArrowKind::kMap};
+    if (format.starts_with("d:")) return {ArrowKind::kDecimal, 16};
+    if (format.starts_with("tt")) return {ArrowKind::kTime, time_unit_of(format[2]) < 2 ? 4U : 8U};
+    if (format.starts_with("ts")) return {ArrowKind::kTimestamp, 8};
+    if (format.starts_with("+w:")) return {ArrowKind::kFixedSizeList};
     refuse("Arrow's type \"" + std::string(format) + "\" is not written");
 }
 
 void write_type(FlatWriter& out, std::size_t from, std::string_view format) {
-    const Type type = type_of(format);
+    const ArrowType type = parse_arrow_type(format);
     switch (type.kind) {
-        case Kind::kInt: {
+        case ArrowKind::kInt: {
             const auto table = out.table(from, {4, 1});
             out.put(table[0], static_cast<std::int32_t>(type.width * 8));
             out.put(table[1], static_cast<std::uint8_t>(format[0] >= 'a' ? 1 : 0));
             return;
         }
-        case Kind::kFloatingPoint:
+        case ArrowKind::kFloatingPoint:
             return out.put(out.table(from, {2})[0],
                            static_cast<std::int16_t>(type.width == 4 ? 1 : 2));
-        case Kind::kDecimal: {
+        case ArrowKind::kDecimal: {
             const auto table = out.table(from, {4, 4, 4});
             const auto [precision, scale] = numbers_of(format);
             out.put(table[0], precision);
@@ -195,24 +195,24 @@ void write_type(FlatWriter& out, std::size_t from, std::string_view format) {
             out.put(table[2], std::int32_t{128});
             return;
         }
-        case Kind::kTime: {
+        case ArrowKind::kTime: {
             const auto table = out.table(from, {2, 4});
-            out.put(table[0], unit_of(format[2]));
+            out.put(table[0], time_unit_of(format[2]));
             out.put(table[1], static_cast<std::int32_t>(type.width * 8));
             return;
         }
-        case Kind::kTimestamp: {
+        case ArrowKind::kTimestamp: {
             const std::string_view zone = format.substr(format.find(':') + 1);
             const auto table = out.table(from, {2, zone.empty() ? 0U : 4U});
-            out.put(table[0], unit_of(format[2]));
+            out.put(table[0], time_unit_of(format[2]));
             if (!zone.empty()) out.text(table[1], zone);
             return;
         }
-        case Kind::kInterval:
+        case ArrowKind::kInterval:
             return out.put(out.table(from, {2})[0], kMonthDayNano);
-        case Kind::kFixedSizeList:
+        case ArrowKind::kFixedSizeList:
             return out.put(out.table(from, {4})[0], numbers_of(format)[0]);
-        case Kind::kDate:
+        case ArrowKind::kDate:
             // Days, whose number is 0.
             (void)out.table(from, {2});
             return;
@@ -227,7 +227,7 @@ void write_field(FlatWriter& out, std::size_t from, const ArrowSchema& field) {
     const auto table = out.table(from, {4, 1, 1, 4, 0, 4});
     out.text(table[0], field.name == nullptr ? "" : field.name);
     out.put(table[1], static_cast<std::uint8_t>((field.flags & ARROW_FLAG_NULLABLE) != 0 ? 1 : 0));
-    out.put(table[2], static_cast<std::uint8_t>(type_of(field.format).kind));
+    out.put(table[2], static_cast<std::uint8_t>(parse_arrow_type(field.format).kind));
     write_type(out, table[3], field.format);
     const auto count = static_cast<std::size_t>(field.n_children);
     const std::size_t children = out.vector(table[5], count, 4);
@@ -236,7 +236,7 @@ void write_field(FlatWriter& out, std::size_t from, const ArrowSchema& field) {
 }
 
 /// Begins a message; its table has the header's place at 2.
-FlatWriter::Table begin_message(FlatWriter& out, Header header, std::size_t body_bytes) {
+FlatWriter::Table begin_message(FlatWriter& out, MessageHeader header, std::size_t body_bytes) {
     // version, header's kind, header, length of the body
     const auto table = out.table(FlatWriter::kRoot, {2, 1, 4, 8});
     out.put(table[0], kVersion5);
@@ -278,11 +278,11 @@ struct Body {
         nodes.push_back({.length = array.length, .null_count = array.null_count});
         const std::size_t bit_bytes = (length + 7) / 8;
         add(array.buffers[0], array.null_count == 0 ? 0 : bit_bytes);
-        const Type type = type_of(field.format);
+        const ArrowType type = parse_arrow_type(field.format);
         if (type.width > 0) add(array.buffers[1], length * type.width);
-        if (type.kind == Kind::kBool) add(array.buffers[1], bit_bytes);
-        const bool has_bytes = type.kind == Kind::kUtf8 || type.kind == Kind::kBinary;
-        if (has_bytes || type.kind == Kind::kList || type.kind == Kind::kMap) {
+        if (type.kind == ArrowKind::kBool) add(array.buffers[1], bit_bytes);
+        const bool has_bytes = type.kind == ArrowKind::kUtf8 || type.kind == ArrowKind::kBinary;
+        if (has_bytes || type.kind == ArrowKind::kList || type.kind == ArrowKind::kMap) {
             const auto* const ends = static_cast<const std::int32_t*>(array.buffers[1]);
             add(ends, length == 0 ? 0 : (length + 1) * sizeof(*ends));
             if (has_bytes)
@@ -310,7 +310,7 @@ void write_structs(FlatWriter& out, std::size_t from, const std::vector<Struct>&
 
 void append_arrow_schema(std::string& to, const ArrowSchema& schema) {
     FlatWriter out;
-    const auto message = begin_message(out, Header::kSchema, 0);
+    const auto message = begin_message(out, MessageHeader::kSchema, 0);
     // endianness (little is 0), fields
     const auto table = out.table(message[2], {2, 4});
     const auto count = static_cast<std::size_t>(schema.n_children);
@@ -325,7 +325,7 @@ void append_arrow_batch(std::string& to, const ArrowSchema& schema, const ArrowA
     for (std::int64_t at = 0; at < array.n_children; ++at)
         body.add(*schema.children[at], *array.children[at]);
     FlatWriter out;
-    const auto message = begin_message(out, Header::kRecordBatch, body.bytes.size());
+    const auto message = begin_message(out, MessageHeader::kRecordBatch, body.bytes.size());
     // rows, nodes, buffers
     const auto table = out.table(message[2], {8, 4, 4});
     out.put(table[0], array.length);

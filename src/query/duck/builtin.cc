@@ -53,14 +53,14 @@ const Lines& lines_by_name() {
 }
 
 /// The overload that a call is bound to: one of ours, or else one of DuckDB's.
-struct Chosen : duckdb::FunctionData, duckdb::ScalarFunctionInfo {
-    explicit Chosen(const Builtin* line, std::string other = {})
+struct ChosenOverload : duckdb::FunctionData, duckdb::ScalarFunctionInfo {
+    explicit ChosenOverload(const Builtin* line, std::string other = {})
         : builtin(line), delegate(std::move(other)) {}
     [[nodiscard]] duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
-        return duckdb::make_uniq<Chosen>(builtin, delegate);
+        return duckdb::make_uniq<ChosenOverload>(builtin, delegate);
     }
     [[nodiscard]] bool Equals(const duckdb::FunctionData& other) const override {
-        return builtin == static_cast<const Chosen&>(other).builtin;
+        return builtin == static_cast<const ChosenOverload&>(other).builtin;
     }
 
     const Builtin* builtin;
@@ -94,9 +94,9 @@ class LocalTimes {
     std::vector<std::size_t> rows_;
 };
 
-void run(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& result) {
+void run_builtin(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& result) {
     const auto& bound = state.expr.Cast<duckdb::BoundFunctionExpression>();
-    const Builtin& builtin = *static_cast<const Chosen&>(*bound.bind_info).builtin;
+    const Builtin& builtin = *static_cast<const ChosenOverload&>(*bound.bind_info).builtin;
     const LogicalType& type = result.GetType();
     Call call(input, state, type);
     LocalTimes local_times;
@@ -121,8 +121,8 @@ void run(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& resul
     local_times.write(call, result);
 }
 
-duckdb::optional_ptr<duckdb::ScalarFunctionCatalogEntry> find_function(ClientContext& context,
-                                                                       const std::string& name) {
+duckdb::optional_ptr<duckdb::ScalarFunctionCatalogEntry> find_scalar_function(
+    ClientContext& context, const std::string& name) {
     auto entry = duckdb::Catalog::GetSystemCatalog(context).GetEntry(
         context, DEFAULT_SCHEMA,
         duckdb::EntryLookupInfo(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, name),
@@ -157,16 +157,16 @@ duckdb::unique_ptr<duckdb::FunctionData> choose(ClientContext& context, ScalarFu
         least = *cost;
     }
     if (best == nullptr) {
-        if (!find_function(context, name)) raise_no_match(name, arguments);
-        return duckdb::make_uniq<Chosen>(nullptr, name);
+        if (!find_scalar_function(context, name)) raise_no_match(name, arguments);
+        return duckdb::make_uniq<ChosenOverload>(nullptr, name);
     }
     if (const char* const other = best->delegate == nullptr ? nullptr : best->delegate(arguments))
-        return duckdb::make_uniq<Chosen>(nullptr, other);
+        return duckdb::make_uniq<ChosenOverload>(nullptr, other);
     return bind_builtin(context, *best, function, arguments);
 }
 
 duckdb::unique_ptr<duckdb::Expression> delegate(duckdb::FunctionBindExpressionInput& input) {
-    const auto& chosen = static_cast<const Chosen&>(*input.bind_data);
+    const auto& chosen = static_cast<const ChosenOverload&>(*input.bind_data);
     if (chosen.builtin != nullptr) return nullptr;
     return bind_function(input.context, chosen.delegate, std::move(input.children));
 }
@@ -174,7 +174,7 @@ duckdb::unique_ptr<duckdb::Expression> delegate(duckdb::FunctionBindExpressionIn
 /// One function that takes any arguments stands for all lines of a name. That costs the engine's
 /// start little, and lets PostgreSQL's rules choose the line.
 void add_name(ClientContext& context, std::string_view name) {
-    ScalarFunction function(builtin_name(name), {}, LogicalType::ANY, run, choose);
+    ScalarFunction function(builtin_name(name), {}, LogicalType::ANY, run_builtin, choose);
     function.varargs = LogicalType::ANY;
     function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
     function.SetBindExpressionCallback(delegate);
@@ -187,13 +187,13 @@ void add_overload(ClientContext& context, const Builtin& builtin) {
     const std::string name(builtin.name);
     const Signature signature(builtin.signature);
     ScalarFunction function(
-        name, signature.parameter_types(), signature.result_type(), run,
+        name, signature.parameter_types(), signature.result_type(), run_builtin,
         [](ClientContext& session, ScalarFunction& bound, BoundArguments& arguments) {
-            const auto& chosen = static_cast<const Chosen&>(bound.GetExtraFunctionInfo());
+            const auto& chosen = static_cast<const ChosenOverload&>(bound.GetExtraFunctionInfo());
             return bind_builtin(session, *chosen.builtin, bound, arguments);
         });
-    function.SetExtraFunctionInfo<Chosen>(&builtin);
-    find_function(context, name)->functions.AddFunction(std::move(function));
+    function.SetExtraFunctionInfo<ChosenOverload>(&builtin);
+    find_scalar_function(context, name)->functions.AddFunction(std::move(function));
 }
 
 }  // namespace
@@ -287,13 +287,13 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_builtin(ClientContext& context,
                                                       ScalarFunction& function,
                                                       BoundArguments& arguments) {
     Signature(builtin.signature).apply(context, function, arguments);
-    function.SetFunctionCallback(run);
+    function.SetFunctionCallback(run_builtin);
     function.SetFallible();
     if ((builtin.traits & Builtin::kVolatile) != 0)
         function.SetStability(duckdb::FunctionStability::VOLATILE);
     if ((builtin.traits & Builtin::kStable) != 0)
         function.SetStability(duckdb::FunctionStability::CONSISTENT_WITHIN_QUERY);
-    return duckdb::make_uniq<Chosen>(&builtin);
+    return duckdb::make_uniq<ChosenOverload>(&builtin);
 }
 
 duckdb::unique_ptr<duckdb::Expression> bind_function(ClientContext& context,

@@ -103,6 +103,8 @@ struct Builtin {
     const char* (*delegate)(BoundArguments& arguments) = nullptr;
 };
 
+using enum Builtin::Trait;
+
 std::span<const Builtin> json_builtins();
 std::span<const Builtin> text_builtins();
 std::span<const Builtin> time_builtins();
@@ -139,6 +141,10 @@ inline duckdb::Value text_value(std::optional<std::string_view> text) {
 template <class Text>
 duckdb::Value text_value(engine::Result<Text> text) {
     return duckdb::Value(std::string(value_or_raise(std::move(text))));
+}
+
+inline duckdb::Value count_value(std::size_t count) {
+    return duckdb::Value::INTEGER(static_cast<std::int32_t>(count));
 }
 
 }  // namespace dlog::duck

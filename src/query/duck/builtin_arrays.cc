@@ -15,22 +15,17 @@ namespace {
 using duckdb::ListValue;
 using duckdb::LogicalTypeId;
 using duckdb::Value;
-using Values = duckdb::vector<Value>;
-using enum Builtin::Trait;
-
-Value count_value(std::size_t count) {
-    return Value::INTEGER(static_cast<std::int32_t>(count));
-}
+using ArrayElements = duckdb::vector<Value>;
 
 bool is_array(const Value& value) {
     return !value.IsNull() && value.type().id() == LogicalTypeId::LIST;
 }
 
-Values elements(const Call& call, std::size_t i) {
+ArrayElements array_elements(const Call& call, std::size_t i) {
     return ListValue::GetChildren(call.value(i));
 }
 
-void add_leaves(const Value& array, Values& to) {
+void add_leaves(const Value& array, ArrayElements& to) {
     for (const Value& element : ListValue::GetChildren(array)) {
         if (is_array(element))
             add_leaves(element, to);
@@ -40,8 +35,8 @@ void add_leaves(const Value& array, Values& to) {
 }
 
 /// The elements of all dimensions.
-Values leaves(const Call& call, std::size_t i) {
-    Values all;
+ArrayElements leaves(const Call& call, std::size_t i) {
+    ArrayElements all;
     add_leaves(call.value(i), all);
     return all;
 }
@@ -80,38 +75,38 @@ Value dimensions_text(Call& call) {
 }
 
 Value subscripts(Call& call) {
-    Values numbers;
+    ArrayElements numbers;
     for (std::size_t i = size_of_dimension(call); i > 0; --i) numbers.push_back(count_value(i));
     if (!call.truth_or(2, false)) std::ranges::reverse(numbers);
     return call.list(std::move(numbers));
 }
 
-Values positions(const Call& call, std::int64_t first) {
+ArrayElements positions(const Call& call, std::int64_t first) {
     const Value wanted = call.value(1);
-    Values found;
+    ArrayElements found;
     std::int32_t position = 0;
-    for (const Value& element : elements(call, 0))
+    for (const Value& element : array_elements(call, 0))
         if (++position >= first && Value::NotDistinctFrom(element, wanted))
             found.push_back(Value::INTEGER(position));
     return found;
 }
 
-Value position(Call& call) {
+Value array_position(Call& call) {
     if (call.is_null(0)) return Value();
     if (call.size() > 2 && call.is_null(2))
         raise({.sqlstate = "22004", .message = "initial position must not be null"});
-    const Values found = positions(call, call.optional_integer(2).value_or(1));
+    const ArrayElements found = positions(call, call.optional_integer(2).value_or(1));
     return found.empty() ? Value() : found.front();
 }
 
 /// array_replace, or array_remove if there is no third argument.
-Value replace(Call& call) {
+Value array_replace(Call& call) {
     if (call.is_null(0)) return Value();
     const Value wanted = call.value(1);
     const std::size_t added_bytes = call.printed(2).value_or("").size();
-    Values kept;
+    ArrayElements kept;
     std::size_t bytes = 0;
-    for (Value& element : elements(call, 0)) {
+    for (Value& element : array_elements(call, 0)) {
         const bool is_wanted = Value::NotDistinctFrom(element, wanted);
         if (is_wanted) expect_room_for_value(bytes += added_bytes);
         if (!is_wanted || call.size() > 2) kept.push_back(is_wanted ? call.value(2) : element);
@@ -119,21 +114,21 @@ Value replace(Call& call) {
     return call.list(std::move(kept));
 }
 
-Value fill(Call& call) {
-    if (call.is_null(1) || std::ranges::any_of(elements(call, 1), &Value::IsNull))
+Value array_fill(Call& call) {
+    if (call.is_null(1) || std::ranges::any_of(array_elements(call, 1), &Value::IsNull))
         raise({.sqlstate = "22004", .message = "the dimensions of an array cannot be null"});
-    const Values sizes = elements(call, 1);
+    const ArrayElements sizes = array_elements(call, 1);
     if (sizes.size() > 1)
         refuse("array_fill() makes arrays of one dimension", "Put one call within another.");
     const std::int32_t size = sizes.empty() ? 0 : sizes[0].GetValue<std::int32_t>();
     if (size < 0) raise({.sqlstate = "54000", .message = "array size exceeds the maximum allowed"});
     const auto count = static_cast<std::size_t>(size);
     expect_room_for_value(count * (builtins::kElementBytes + call.printed(0).value_or("").size()));
-    return call.list(Values(count, call.value(0)));
+    return call.list(ArrayElements(count, call.value(0)));
 }
 
-Value trim(Call& call) {
-    Values kept = elements(call, 0);
+Value trim_array(Call& call) {
+    ArrayElements kept = array_elements(call, 0);
     if (call.integer(1) < 0 || call.integer(1) > std::ssize(kept))
         raise({.sqlstate = "2202E",
                .message = "number of elements to trim must be between 0 and " +
@@ -162,7 +157,7 @@ Value to_string(Call& call) {
 template <std::size_t whole, bool wants_all>
 Value has_elements(Call& call) {
     const auto hash = [](const Value& value) { return value.Hash(); };
-    const Values all = leaves(call, whole);
+    const ArrayElements all = leaves(call, whole);
     const std::unordered_set<Value, decltype(hash), decltype(&Value::NotDistinctFrom)> known(
         all.begin(), all.end(), all.size(), hash, &Value::NotDistinctFrom);
     for (const Value& element : leaves(call, 1 - whole))
@@ -172,8 +167,8 @@ Value has_elements(Call& call) {
 }
 
 /// Counts the thresholds that the operand has reached.
-Value bucket(Call& call) {
-    const Values thresholds = elements(call, 1);
+Value threshold_bucket(Call& call) {
+    const ArrayElements thresholds = array_elements(call, 1);
     if (std::ranges::any_of(thresholds, &Value::IsNull))
         raise({.sqlstate = "22004", .message = "thresholds array must not contain NULLs"});
     const Value operand = call.value(0);
@@ -181,7 +176,7 @@ Value bucket(Call& call) {
         std::ranges::count_if(thresholds, [&](const Value& each) { return each <= operand; })));
 }
 
-constexpr Builtin kBuiltins[] = {
+constexpr Builtin kArrayBuiltins[] = {
     {"array_length", "array int -> int4", length},
     {"array_upper", "array int -> int4", length},
     {"array_lower", "array int -> int4",
@@ -192,33 +187,33 @@ constexpr Builtin kBuiltins[] = {
     {"cardinality", "array -> int4",
      [](Call& call) { return count_value(leaves(call, 0).size()); }},
     {"generate_subscripts", "array int bool? -> int4[]", subscripts, kSet},
-    {"array_position", "array element int? -> int4", position, kTakesNull},
+    {"array_position", "array element int? -> int4", array_position, kTakesNull},
     {"array_positions", "array element -> int4[]",
      [](Call& call) { return call.is_null(0) ? Value() : call.list(positions(call, 1)); },
      kTakesNull},
-    {"array_remove", "array element -> array", replace, kTakesNull},
-    {"array_replace", "array element element -> array", replace, kTakesNull},
+    {"array_remove", "array element -> array", array_replace, kTakesNull},
+    {"array_replace", "array element element -> array", array_replace, kTakesNull},
     {"array_cat", "array array -> array",
      [](Call& call) {
          if (call.is_null(0) || call.is_null(1)) return call.value(call.is_null(0) ? 1 : 0);
-         Values all = elements(call, 0);
-         for (Value& element : elements(call, 1)) all.push_back(std::move(element));
+         ArrayElements all = array_elements(call, 0);
+         for (Value& element : array_elements(call, 1)) all.push_back(std::move(element));
          return call.list(std::move(all));
      },
      kTakesNull},
-    {"array_fill", "element int[] -> array", fill, kTakesNull},
-    {"trim_array", "array int -> array", trim},
+    {"array_fill", "element int[] -> array", array_fill, kTakesNull},
+    {"trim_array", "array int -> array", trim_array},
     {"array_to_string", "array text text? -> text", to_string, kTakesNull},
     {"@>", "array array -> bool", has_elements<0, true>},
     {"<@", "array array -> bool", has_elements<1, true>},
     {"&&", "array array -> bool", has_elements<0, false>},
-    {"width_bucket", "element array -> int4", bucket},
+    {"width_bucket", "element array -> int4", threshold_bucket},
 };
 
 }  // namespace
 
 std::span<const Builtin> array_builtins() {
-    return kBuiltins;
+    return kArrayBuiltins;
 }
 
 }  // namespace dlog::duck

@@ -22,7 +22,6 @@ using builtins::Step;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Value;
-using enum Builtin::Trait;
 
 [[noreturn]] void raise_invalid(std::string message) {
     raise({.sqlstate = "22023", .message = std::move(message)});
@@ -99,7 +98,7 @@ void append_key(std::string& to, duckdb::ClientContext& context, const Value& ke
     builtins::append_string(to, scalar_text(context, key));
 }
 
-Value result_of(const Call& call, std::string json) {
+Value json_result(const Call& call, std::string json) {
     if (is_jsonb(call.result_type())) return text_value(builtins::to_jsonb(json));
     return Value(std::move(json));
 }
@@ -107,7 +106,7 @@ Value result_of(const Call& call, std::string json) {
 Value to_json(Call& call) {
     std::string json;
     append_json(json, call.context(), call.value(0));
-    return result_of(call, std::move(json));
+    return json_result(call, std::move(json));
 }
 
 Value array_of(const Call& call, const duckdb::vector<Value>& elements, bool has_lines = false) {
@@ -116,7 +115,7 @@ Value array_of(const Call& call, const duckdb::vector<Value>& elements, bool has
         if (json.size() > 1) json += has_lines && element.type().IsNested() ? ", \n " : ", ";
         append_json(json, call.context(), element);
     }
-    return result_of(call, json + ']');
+    return json_result(call, json + ']');
 }
 
 /// `parts` are keys and values in turn. `margin` stands within the braces.
@@ -132,7 +131,7 @@ Value object_of(const Call& call, const duckdb::vector<Value>& parts, const char
         json += " : ";
         append_json(json, call.context(), parts[i + 1]);
     }
-    return result_of(call, json + margin + '}');
+    return json_result(call, json + margin + '}');
 }
 
 duckdb::vector<Value> all_arguments(const Call& call) {
@@ -198,7 +197,7 @@ Value member(Call& call) {
     return part_as(call.result_type(), builtins::member_of(call.text(0), call.text(1)));
 }
 
-Value element(Call& call) {
+Value json_element(Call& call) {
     const std::string_view json = call.text(0);
     // PostgreSQL keeps a scalar as an array of one.
     if (is_scalar(kind_of(json)) && (call.integer(1) == 0 || call.integer(1) == -1))
@@ -239,7 +238,7 @@ std::vector<builtins::JsonChild> children(const Call& call, JsonKind wanted) {
     return builtins::children_of(call.text(0));
 }
 
-Value elements(Call& call) {
+Value json_elements(Call& call) {
     duckdb::vector<Value> values;
     for (const auto& child : children(call, JsonKind::kArray))
         values.push_back(part_as(duckdb::ListType::GetChildType(call.result_type()), child.value));
@@ -271,7 +270,7 @@ Value array_length(Call& call) {
     return Value::INTEGER(static_cast<std::int32_t>(builtins::count_children(call.text(0))));
 }
 
-Value type_name(Call& call) {
+Value json_typeof(Call& call) {
     return Value(std::string(name_of(kind_of(call.text(0)))));
 }
 
@@ -300,7 +299,7 @@ Value edited(const Call& call, Edit edit, std::string_view value = {}) {
     return text_value(builtins::edited(call.text(0), call.texts(1), edit, value));
 }
 
-Value set(Call& call) {
+Value jsonb_set(Call& call) {
     return edited(call, call.truth_or(3, true) ? Edit::kReplaceOrAdd : Edit::kReplace,
                   call.text_or(2, "null"));
 }
@@ -308,7 +307,8 @@ Value set(Call& call) {
 Value set_lax(Call& call) {
     if (call.is_null(0) || call.is_null(1) || (call.size() > 3 && call.is_null(3))) return Value();
     const std::string_view treatment = call.size() > 4 ? call.text_or(4, "") : "use_json_null";
-    if (!treatment.empty() && (!call.is_null(2) || treatment == "use_json_null")) return set(call);
+    if (!treatment.empty() && (!call.is_null(2) || treatment == "use_json_null"))
+        return jsonb_set(call);
     if (treatment == "delete_key") return edited(call, Edit::kDelete);
     if (treatment == "return_target") return text_value(call.text(0));
     if (treatment == "raise_exception")
@@ -319,16 +319,16 @@ Value set_lax(Call& call) {
 }
 
 Value strip_nulls(Call& call) {
-    return result_of(call, builtins::without_nulls(call.text(0)));
+    return json_result(call, builtins::without_nulls(call.text(0)));
 }
 
-constexpr Builtin kBuiltins[] = {
+constexpr Builtin kJsonBuiltins[] = {
     {"->", "json any -> json", nullptr, 0, as_json},
     {"->", "jsonb text -> jsonb", member},
-    {"->", "jsonb int -> jsonb", element},
+    {"->", "jsonb int -> jsonb", json_element},
     {"->>", "json any -> text", nullptr, 0, as_json_text},
     {"->>", "jsonb text -> text", member},
-    {"->>", "jsonb int -> text", element},
+    {"->>", "jsonb int -> text", json_element},
     {"#>", "jsonb text[] -> jsonb", at_path},
     {"#>", "json text[] -> json", at_path},
     {"#>>", "jsonb text[] -> text", at_path},
@@ -359,7 +359,7 @@ constexpr Builtin kBuiltins[] = {
      },
      kOverload},
     {"#-", "jsonb text[] -> jsonb", [](Call& call) { return edited(call, Edit::kDelete); }},
-    {"jsonb_set", "jsonb text[] jsonb bool? -> jsonb", set},
+    {"jsonb_set", "jsonb text[] jsonb bool? -> jsonb", jsonb_set},
     {"jsonb_set_lax", "jsonb text[] jsonb bool? text? -> jsonb", set_lax, kTakesNull},
     {"jsonb_insert", "jsonb text[] jsonb bool? -> jsonb",
      [](Call& call) {
@@ -391,14 +391,14 @@ constexpr Builtin kBuiltins[] = {
     {"jsonb_extract_path_text", "jsonb text... -> text", at_steps},
     {"json_array_length", "json -> int4", array_length},
     {"jsonb_array_length", "jsonb -> int4", array_length},
-    {"json_typeof", "json -> text", type_name},
-    {"jsonb_typeof", "jsonb -> text", type_name},
+    {"json_typeof", "json -> text", json_typeof},
+    {"jsonb_typeof", "jsonb -> text", json_typeof},
     {"json_strip_nulls", "json -> json", strip_nulls},
     {"jsonb_strip_nulls", "jsonb -> jsonb", strip_nulls},
-    {"json_array_elements", "json -> json[]", elements, kSet},
-    {"jsonb_array_elements", "jsonb -> jsonb[]", elements, kSet},
-    {"json_array_elements_text", "json -> text[]", elements, kSet},
-    {"jsonb_array_elements_text", "jsonb -> text[]", elements, kSet},
+    {"json_array_elements", "json -> json[]", json_elements, kSet},
+    {"jsonb_array_elements", "jsonb -> jsonb[]", json_elements, kSet},
+    {"json_array_elements_text", "json -> text[]", json_elements, kSet},
+    {"jsonb_array_elements_text", "jsonb -> text[]", json_elements, kSet},
     {"json_object_keys", "json -> text[]", keys, kSet},
     {"jsonb_object_keys", "jsonb -> text[]", keys, kSet},
     {"json_each", "json -> json{}", members, kSet},
@@ -410,7 +410,7 @@ constexpr Builtin kBuiltins[] = {
 }  // namespace
 
 std::span<const Builtin> json_builtins() {
-    return kBuiltins;
+    return kJsonBuiltins;
 }
 
 }  // namespace dlog::duck

@@ -18,7 +18,6 @@ using builtins::Decimal;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Value;
-using enum Builtin::Trait;
 
 Decimal decimal_at(const Call& call, std::size_t i) {
     const auto number = Decimal::parse(*call.printed(i));
@@ -60,7 +59,7 @@ Value scale(Call& call) {
     return Value::INTEGER(static_cast<std::int32_t>(number.fraction.size()));
 }
 
-Value bucket(Call& call) {
+Value width_bucket(Call& call) {
     const auto expect = [](bool holds, const char* message) {
         if (!holds) raise({.sqlstate = "2201G", .message = message});
     };
@@ -118,13 +117,13 @@ Value count_arguments(Call& call) {
     return Value::INTEGER(count);
 }
 
-constexpr Builtin kBuiltins[] = {
+constexpr Builtin kNumberBuiltins[] = {
     {"to_char", "numeric text -> text", number_text},
     {"to_number", "text text -> numeric", to_number},
     {"div", "numeric numeric -> huge", whole_quotient},
     {"scale", "numeric -> int4", scale<false>},
     {"min_scale", "numeric -> int4", scale<true>},
-    {"width_bucket", "float float float int -> int4", bucket},
+    {"width_bucket", "float float float int -> int4", width_bucket},
     {"to_hex", "numeric -> text", to_hex, 0,
      [](BoundArguments& arguments) {
          return arguments[0]->return_type.IsIntegral() ? nullptr : "to_hex";
@@ -154,7 +153,7 @@ constexpr Builtin kBuiltins[] = {
 }  // namespace
 
 std::span<const Builtin> number_builtins() {
-    return kBuiltins;
+    return kNumberBuiltins;
 }
 
 }  // namespace dlog::duck

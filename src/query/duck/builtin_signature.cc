@@ -28,7 +28,7 @@ struct NamedType {
     std::string_view in_full;
 };
 
-constexpr NamedType kTypes[] = {
+constexpr NamedType kSignatureTypes[] = {
     {"text", Id::VARCHAR, "text"},
     {"bool", Id::BOOLEAN, "boolean"},
     {"int2", Id::SMALLINT, "smallint"},
@@ -54,8 +54,8 @@ LogicalType type_named(std::string_view name) {
     if (name == "json") return LogicalType::JSON();
     if (name == "jsonb") return jsonb_type();
     if (name == "numeric") return numeric_type();
-    const auto* const found = std::ranges::find(kTypes, name, &NamedType::name);
-    DLOG_ASSERT(found != std::end(kTypes), name);
+    const auto* const found = std::ranges::find(kSignatureTypes, name, &NamedType::name);
+    DLOG_ASSERT(found != std::end(kSignatureTypes), name);
     return found->id;
 }
 
@@ -84,7 +84,7 @@ std::optional<int> cost_as(std::string_view parameter, const duckdb::Expression&
     return cost_if(parameter == "timestamptz" && (id == Id::DATE || id == Id::TIMESTAMP), kNear);
 }
 
-const LogicalType& element_of(const LogicalType& list) {
+const LogicalType& element_type_of(const LogicalType& list) {
     return list.id() == Id::ARRAY ? duckdb::ArrayType::GetChildType(list)
                                   : duckdb::ListType::GetChildType(list);
 }
@@ -125,7 +125,7 @@ LogicalType Signature::element_type(duckdb::ClientContext& context,
         const bool is_array = parameter(i) == "array";
         if ((!is_array && parameter(i) != "element") || is_untyped(*arguments[i])) continue;
         const LogicalType& type = arguments[i]->return_type;
-        const LogicalType own = is_array ? element_of(type) : type;
+        const LogicalType own = is_array ? element_type_of(type) : type;
         if (!LogicalType::TryGetMaxLogicalType(context, LogicalType(common), own, common))
             raise({.sqlstate = "42883",
                    .message = "the elements of an array are of one type, and " +
@@ -170,13 +170,14 @@ LogicalType Signature::result_type() const {
 std::string postgres_name(const LogicalType& type) {
     if (type.HasAlias()) return lower_ascii(type.GetAlias());
     if (type.id() == Id::LIST) {
-        const std::string name = postgres_name(element_of(type));
+        const std::string name = postgres_name(element_type_of(type));
         return name.ends_with("[]") ? name : name + "[]";
     }
     if (type.id() == Id::DECIMAL) return "numeric";
     if (type.id() == Id::STRUCT) return "record";
-    const auto* const found = std::ranges::find(kTypes, type.id(), &NamedType::id);
-    return found == std::end(kTypes) ? lower_ascii(type.ToString()) : std::string(found->in_full);
+    const auto* const found = std::ranges::find(kSignatureTypes, type.id(), &NamedType::id);
+    return found == std::end(kSignatureTypes) ? lower_ascii(type.ToString())
+                                              : std::string(found->in_full);
 }
 
 }  // namespace dlog::duck

@@ -18,11 +18,6 @@ using builtins::Unit;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Value;
-using enum Builtin::Trait;
-
-Value count_value(std::size_t count) {
-    return Value::INTEGER(static_cast<std::int32_t>(count));
-}
 
 /// A text or bytes, as the function returns them.
 Value string_value(const Call& call, std::string_view string) {
@@ -31,7 +26,7 @@ Value string_value(const Call& call, std::string_view string) {
 }
 
 template <class Texts>
-Value list_of(const Call& call, const Texts& texts) {
+Value text_list(const Call& call, const Texts& texts) {
     duckdb::vector<Value> values;
     for (const auto& text : texts) values.emplace_back(std::string(text));
     return call.list(std::move(values));
@@ -46,7 +41,7 @@ Value format(Call& call) {
     return text_value(builtins::format(call.text(0), values, has_room_for_value));
 }
 
-Value joined(const Call& call, std::size_t first, std::string_view separator) {
+Value join_arguments(const Call& call, std::size_t first, std::string_view separator) {
     std::string text;
     bool is_first = true;
     for (std::size_t i = first; i < call.size(); ++i) {
@@ -64,14 +59,14 @@ bool are_plain(const BoundArguments& arguments) {
     });
 }
 
-Unit unit_of(const Call& call) {
+Unit string_unit_of(const Call& call) {
     return call.type(0).id() == LogicalTypeId::BLOB ? Unit::kByte : Unit::kCharacter;
 }
 
-Value substring(Call& call) {
+Value text_substring(Call& call) {
     return string_value(
-        call, value_or_raise(builtins::substring(call.text(0), unit_of(call), call.integer(1),
-                                                 call.optional_integer(2))));
+        call, value_or_raise(builtins::substring(call.text(0), string_unit_of(call),
+                                                 call.integer(1), call.optional_integer(2))));
 }
 
 /// DuckDB differs only for numbers below 1.
@@ -88,7 +83,7 @@ const char* if_positive(BoundArguments& arguments) {
 
 Value overlay(Call& call) {
     return string_value(
-        call, value_or_raise(builtins::overlay(call.text(0), unit_of(call), call.text(1),
+        call, value_or_raise(builtins::overlay(call.text(0), string_unit_of(call), call.text(1),
                                                call.integer(2), call.optional_integer(3))));
 }
 
@@ -154,7 +149,7 @@ const char* like(BoundArguments& arguments) {
 }
 
 template <bool ignores_case, bool is_negated>
-Value matches(Call& call) {
+Value matches_regexp(Call& call) {
     const Regexp& regexp = call.regexp(call.text(1), ignores_case ? "i" : "");
     return Value::BOOLEAN(regexp.is_in(call.text(0)) != is_negated);
 }
@@ -248,7 +243,7 @@ Value position_of_match(Call& call) {
         1 + count_characters({call.text(0).data(), wants_end == 1 ? group.end() : group.begin()}));
 }
 
-Value replace(Call& call) {
+Value regexp_replace(Call& call) {
     const bool has_flags =
         call.type(call.size() - 1).id() == LogicalTypeId::VARCHAR && call.size() > 3;
     const bool has_start = call.size() > (has_flags ? 4 : 3);
@@ -261,8 +256,8 @@ Value replace(Call& call) {
 }
 
 Value split_by_pattern(Call& call) {
-    return list_of(call,
-                   value_or_raise(single_regexp(call, 2).split(call.text(0), has_room_for_value)));
+    return text_list(
+        call, value_or_raise(single_regexp(call, 2).split(call.text(0), has_room_for_value)));
 }
 
 /// The first group, or the whole match if there is none.
@@ -278,12 +273,13 @@ std::string similar_at(const Call& call, std::size_t place) {
         builtins::similar_to_regexp(call.text(place), call.text_or(place + 1, "\\")));
 }
 
-constexpr Builtin kBuiltins[] = {
+constexpr Builtin kTextBuiltins[] = {
     {"format", "text any... -> text", format, kTakesNull},
-    {"concat", "any any... -> text", [](Call& call) { return joined(call, 0, ""); }, kTakesNull,
+    {"concat", "any any... -> text", [](Call& call) { return join_arguments(call, 0, ""); },
+     kTakesNull,
      [](BoundArguments& arguments) { return are_plain(arguments) ? "concat" : nullptr; }},
     {"concat_ws", "text any any... -> text",
-     [](Call& call) { return call.is_null(0) ? Value() : joined(call, 1, call.text(0)); },
+     [](Call& call) { return call.is_null(0) ? Value() : join_arguments(call, 1, call.text(0)); },
      kTakesNull,
      [](BoundArguments& arguments) { return are_plain(arguments) ? "concat_ws" : nullptr; }},
     {"quote_ident", "text -> text",
@@ -292,20 +288,20 @@ constexpr Builtin kBuiltins[] = {
     {"quote_nullable", "any -> text", quote_nullable, kTakesNull},
     {"parse_ident", "text bool? -> text[]",
      [](Call& call) {
-         return list_of(
+         return text_list(
              call, value_or_raise(builtins::parse_ident(call.text(0), call.truth_or(1, true))));
      }},
     // `postgres_sql` passes the text in capital and in small letters.
     {"initcap", "text text -> text",
      [](Call& call) { return Value(builtins::initcap(call.text(0), call.text(1))); }},
-    {"substring", "text int int? -> text", substring, 0, if_positive},
-    {"substring", "bytea int int? -> bytea", substring},
+    {"substring", "text int int? -> text", text_substring, 0, if_positive},
+    {"substring", "bytea int int? -> bytea", text_substring},
     {"substring", "text text -> text",
      [](Call& call) { return matching_part(call, call.text(1)); }},
     {"substring", "text text text -> text",
      [](Call& call) { return matching_part(call, similar_at(call, 1)); }},
-    {"substr", "text int int? -> text", substring, 0, if_positive},
-    {"substr", "bytea int int? -> bytea", substring},
+    {"substr", "text int int? -> text", text_substring, 0, if_positive},
+    {"substr", "bytea int int? -> bytea", text_substring},
     {"overlay", "text text int int? -> text", overlay},
     {"overlay", "bytea bytea int int? -> bytea", overlay},
     {"string_to_array", "text text text? -> text[]", split, kTakesNull},
@@ -338,10 +334,10 @@ constexpr Builtin kBuiltins[] = {
     {"!~~", "text text -> bool", nullptr, 0, like<1>},
     {"~~*", "text text -> bool", nullptr, 0, like<2>},
     {"!~~*", "text text -> bool", nullptr, 0, like<3>},
-    {"~", "text text -> bool", matches<false, false>},
-    {"!~", "text text -> bool", matches<false, true>},
-    {"~*", "text text -> bool", matches<true, false>},
-    {"!~*", "text text -> bool", matches<true, true>},
+    {"~", "text text -> bool", matches_regexp<false, false>},
+    {"!~", "text text -> bool", matches_regexp<false, true>},
+    {"~*", "text text -> bool", matches_regexp<true, false>},
+    {"!~*", "text text -> bool", matches_regexp<true, true>},
     {"similar_to_escape", "text text? -> text",
      [](Call& call) { return Value(similar_at(call, 0)); }},
     {"regexp_like", "text text text? -> bool",
@@ -352,8 +348,8 @@ constexpr Builtin kBuiltins[] = {
     {"regexp_substr", "text text int? int? text? int? -> text",
      [](Call& call) { return group_value(find_group(call, 4)); }},
     {"regexp_instr", "text text int? int? int? text? int? -> int4", position_of_match},
-    {"regexp_replace", "text text text text? -> text", replace},
-    {"regexp_replace", "text text text int int? text? -> text", replace},
+    {"regexp_replace", "text text text text? -> text", regexp_replace},
+    {"regexp_replace", "text text text int int? text? -> text", regexp_replace},
     {"regexp_split_to_array", "text text text? -> text[]", split_by_pattern},
     {"regexp_split_to_table", "text text text? -> text[]", split_by_pattern, kSet},
 };
@@ -361,7 +357,7 @@ constexpr Builtin kBuiltins[] = {
 }  // namespace
 
 std::span<const Builtin> text_builtins() {
-    return kBuiltins;
+    return kTextBuiltins;
 }
 
 }  // namespace dlog::duck

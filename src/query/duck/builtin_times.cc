@@ -15,7 +15,6 @@ namespace {
 using builtins::kDayMicros;
 using builtins::kSecondMicros;
 using duckdb::Value;
-using enum Builtin::Trait;
 
 Value interval_value(const engine::Result<builtins::Interval>& result) {
     const builtins::Interval interval = value_or_raise(result);
@@ -143,7 +142,7 @@ Value sleep_until(Call& call) {
                  (static_cast<double>(call.integer(0)) - static_cast<double>(now_micros())) / 1e6);
 }
 
-constexpr Builtin kBuiltins[] = {
+constexpr Builtin kTimeBuiltins[] = {
     {"to_char", "timestamptz text -> text", moment_text, kStable},
     {"to_char", "timestamp text -> text", moment_text},
     {"to_char", "interval text -> text",
@@ -177,7 +176,7 @@ constexpr Builtin kBuiltins[] = {
 }  // namespace
 
 std::span<const Builtin> time_builtins() {
-    return kBuiltins;
+    return kTimeBuiltins;
 }
 
 }  // namespace dlog::duck

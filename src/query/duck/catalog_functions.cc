@@ -137,8 +137,8 @@ void add_macro(duckdb::ClientContext& context, std::string_view definition, cons
 }
 
 /// Adds a function without arguments, whose value is the session's.
-void add_value(duckdb::ClientContext& context, const char* name, const LogicalType& type,
-               Value (*value_of)(duckdb::ClientContext&)) {
+void add_session_value(duckdb::ClientContext& context, const char* name, const LogicalType& type,
+                       Value (*value_of)(duckdb::ClientContext&)) {
     duckdb::ScalarFunction function(name, {}, type,
                                     [value_of](DataChunk&, ExpressionState& state, Vector& result) {
                                         result.Reference(value_of(state.GetContext()));
@@ -192,7 +192,7 @@ void call(const pgcatalog::Function& function, DataChunk& input, ExpressionState
     });
 }
 
-void add_function(duckdb::ClientContext& context, const pgcatalog::Function& function) {
+void add_catalog_function(duckdb::ClientContext& context, const pgcatalog::Function& function) {
     duckdb::ScalarFunctionSet forms{std::string(function.name)};
     for (const std::string_view letters : pgcatalog::parts_of(function.forms, ' ')) {
         duckdb::vector<LogicalType> arguments;
@@ -233,13 +233,14 @@ void add_age_of_transactions(duckdb::ClientContext& context) {
 }  // namespace
 
 void add_catalog_functions(duckdb::ClientContext& context) {
-    add_value(context, "dlog_user", LogicalType::VARCHAR, user_of);
-    add_value(context, "dlog_search_path", LogicalType::LIST(LogicalType::VARCHAR), path_of);
+    add_session_value(context, "dlog_user", LogicalType::VARCHAR, user_of);
+    add_session_value(context, "dlog_search_path", LogicalType::LIST(LogicalType::VARCHAR),
+                      path_of);
     add_age_of_transactions(context);
     for (const std::string_view macro : kMainMacros) add_macro(context, macro, DEFAULT_SCHEMA);
     for (const std::string_view macro : kMacros) add_macro(context, macro, kSchema);
     for (const pgcatalog::Function& function : pgcatalog::functions())
-        add_function(context, function);
+        add_catalog_function(context, function);
     for (const std::string_view name : pgcatalog::kObjectTypes) {
         const std::string type(name);
         add_macro(context, "to_" + type + "(name) AS TRY_CAST(name::VARCHAR AS " + type + ')',

@@ -35,15 +35,15 @@ using duckdb::ConstraintType;
 using pgcatalog::RelationSource;
 using schema::ConstraintKind;
 
-engine::Field field_of(const std::string& name, const duckdb::LogicalType& type) {
+engine::Field catalog_field(const std::string& name, const duckdb::LogicalType& type) {
     return {name, type == duckdb::LogicalType::VARCHAR ? "TEXT" : type.ToString()};
 }
 
-std::vector<engine::Field> fields_of(const duckdb::vector<std::string>& names,
-                                     const duckdb::vector<duckdb::LogicalType>& types) {
+std::vector<engine::Field> catalog_fields(const duckdb::vector<std::string>& names,
+                                          const duckdb::vector<duckdb::LogicalType>& types) {
     std::vector<engine::Field> fields;
     for (std::size_t i = 0; i < names.size(); ++i)
-        fields.push_back(field_of(names[i], types.at(i)));
+        fields.push_back(catalog_field(names[i], types.at(i)));
     return fields;
 }
 
@@ -90,7 +90,7 @@ engine::Topic topic_of(const duckdb::TableCatalogEntry& table,
     std::vector<schema::Comment> comments;
     if (!table.comment.IsNull()) comments.push_back({"table", "", table.comment.ToString()});
     for (const auto& column : table.GetColumns().Logical()) {
-        auto& field = topic.fields.emplace_back(field_of(column.Name(), column.Type()));
+        auto& field = topic.fields.emplace_back(catalog_field(column.Name(), column.Type()));
         if (column.HasDefaultValue()) field.default_value = column.DefaultValue().ToString();
         if (!column.Comment().IsNull())
             comments.push_back({"column", column.Name(), column.Comment().ToString()});
@@ -120,7 +120,7 @@ RelationSource source_of(const duckdb::ViewCatalogEntry& view) {
     source.qualified_view = source.topic->view;
     const auto columns = view.GetColumnInfo();
     auto& fields = source.view_columns.emplace();
-    if (columns) fields = fields_of(columns->names, columns->types);
+    if (columns) fields = catalog_fields(columns->names, columns->types);
     for (std::size_t i = 0; i < std::min(fields.size(), view.aliases.size()); ++i)
         fields[i].name = view.aliases[i];
     return source;
@@ -279,7 +279,7 @@ std::vector<engine::Field> columns_of(duckdb::ClientContext& context, const std:
                     duckdb::CreateViewInfo::ParseSelect("FROM public." + in_quotes(view, '"'));
                 const auto bound = duckdb::Binder::CreateBinder(context)->Bind(
                     static_cast<duckdb::SQLStatement&>(*select));
-                fields = fields_of(bound.names, bound.types);
+                fields = catalog_fields(bound.names, bound.types);
             });
             break;
         } catch (const std::exception& thrown) {

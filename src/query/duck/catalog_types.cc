@@ -32,19 +32,19 @@ constexpr std::array<std::string_view, 2> kVectorTypes = {"int2vector", "oidvect
 constexpr std::int64_t kNumberCost = 100;
 constexpr std::int64_t kTextCost = 150;
 
-LogicalType named(LogicalType type, std::string_view name) {
+LogicalType aliased_type(LogicalType type, std::string_view name) {
     type.SetAlias(std::string(name));
     return type;
 }
 
 /// Drivers have to be told that a column has oids, also in the answer that tells them of types.
 LogicalType oid_type() {
-    return named(LogicalType::BIGINT, "oid");
+    return aliased_type(LogicalType::BIGINT, "oid");
 }
 
 LogicalType vector_type(bool has_oids) {
-    return named(LogicalType::LIST(has_oids ? oid_type() : LogicalType::SMALLINT),
-                 kVectorTypes.at(has_oids ? 1 : 0));
+    return aliased_type(LogicalType::LIST(has_oids ? oid_type() : LogicalType::SMALLINT),
+                        kVectorTypes.at(has_oids ? 1 : 0));
 }
 
 // ---- Casts
@@ -149,8 +149,8 @@ bool text_to_vector(Vector& source, Vector& result, idx_t count, CastParameters&
         });
 }
 
-void add_type(duckdb::ClientContext& context, std::string_view name, const LogicalType& type,
-              const char* schema = DEFAULT_SCHEMA) {
+void add_catalog_type(duckdb::ClientContext& context, std::string_view name,
+                      const LogicalType& type, const char* schema = DEFAULT_SCHEMA) {
     duckdb::CreateTypeInfo info(std::string(name), type);
     info.schema = schema;
     info.temporary = true;
@@ -170,8 +170,8 @@ void add_catalog_types(duckdb::ClientContext& context) {
                                    cost);
     };
     for (const std::string_view name : kObjectTypes) {
-        const LogicalType type = named(LogicalType::INTEGER, name);
-        add_type(context, name, type);
+        const LogicalType type = aliased_type(LogicalType::INTEGER, name);
+        add_catalog_type(context, name, type);
         casts.RegisterCastFunction(type, LogicalType::VARCHAR, bind_object_cast, kTextCost);
         casts.RegisterCastFunction(LogicalType::VARCHAR, type, bind_object_cast, kTextCost);
         allow(type, LogicalType::INTEGER, kNumberCost);
@@ -184,22 +184,22 @@ void add_catalog_types(duckdb::ClientContext& context) {
     allow(oid_type(), LogicalType::INTEGER, kNumberCost + 1);
     for (const bool has_oids : {false, true}) {
         const LogicalType type = vector_type(has_oids);
-        add_type(context, type.GetAlias(), type);
+        add_catalog_type(context, type.GetAlias(), type);
         casts.RegisterCastFunction(type, LogicalType::VARCHAR, BoundCastInfo(vector_to_text));
         casts.RegisterCastFunction(LogicalType::VARCHAR, type, BoundCastInfo(text_to_vector));
         allow(type, LogicalType::LIST(LogicalType::ANY), kNumberCost);
     }
     for (const char* const name : {"name", "aclitem", "pg_node_tree", "pg_lsn"})
-        add_type(context, name, LogicalType::VARCHAR);
+        add_catalog_type(context, name, LogicalType::VARCHAR);
     for (const char* const name : {"xid", "xid8", "cid"})
-        add_type(context, name, LogicalType::BIGINT);
+        add_catalog_type(context, name, LogicalType::BIGINT);
     for (const char* const name : {"sql_identifier", "character_data", "yes_or_no"})
-        add_type(context, name, LogicalType::VARCHAR, "information_schema");
-    add_type(context, "cardinal_number", LogicalType::INTEGER, "information_schema");
+        add_catalog_type(context, name, LogicalType::VARCHAR, "information_schema");
+    add_catalog_type(context, "cardinal_number", LogicalType::INTEGER, "information_schema");
 }
 
 LogicalType object_type(ObjectKind kind) {
-    return named(LogicalType::INTEGER, kObjectTypes.at(std::to_underlying(kind)));
+    return aliased_type(LogicalType::INTEGER, kObjectTypes.at(std::to_underlying(kind)));
 }
 
 LogicalType column_type(pgcatalog::Oid type) {

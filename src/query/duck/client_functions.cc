@@ -208,7 +208,7 @@ void read_listed(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
 }
 
 /// A client may have sent bytes that are no UTF-8.
-Value text_of(const std::string& text) {
+Value client_text_value(const std::string& text) {
     return Value::StringIsValid(text) ? Value(text) : Value(Value::BLOB_RAW(text).ToString());
 }
 
@@ -219,7 +219,7 @@ Value text_or_null(const std::string& text) {
 Row setting_row(const engine::Setting& setting) {
     const duckdb::vector<Value> choices(setting.choices.begin(), setting.choices.end());
     return {{"name", setting.name},
-            {"setting", text_of(setting.value)},
+            {"setting", client_text_value(setting.value)},
             {"unit", text_or_null(setting.unit)},
             {"category", setting.category},
             {"short_desc", ""},
@@ -232,7 +232,7 @@ Row setting_row(const engine::Setting& setting) {
             {"enumvals", choices.empty() ? Value(LogicalType::LIST(LogicalType::VARCHAR))
                                          : Value::LIST(LogicalType::VARCHAR, choices)},
             {"boot_val", setting.boot_value},
-            {"reset_val", text_of(setting.reset_value)},
+            {"reset_val", client_text_value(setting.reset_value)},
             {"sourcefile", Value(LogicalType::VARCHAR)},
             {"sourceline", Value(LogicalType::INTEGER)},
             {"pending_restart", Value::BOOLEAN(false)}};
@@ -262,16 +262,16 @@ std::string standard_name(std::int32_t oid) {
 Row statement_row(const engine::HeldStatement& statement) {
     duckdb::vector<Value> types;
     for (const std::int32_t oid : statement.parameters) types.emplace_back(standard_name(oid));
-    return {{"name", text_of(statement.name)},
-            {"statement", text_of(statement.text)},
+    return {{"name", client_text_value(statement.name)},
+            {"statement", client_text_value(statement.text)},
             {"prepare_time", Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(statement.made_us))},
             {"parameter_types", Value::LIST(LogicalType::VARCHAR, std::move(types))},
             {"from_sql", Value::BOOLEAN(statement.is_from_sql)}};
 }
 
 Row cursor_row(const engine::HeldStatement& cursor) {
-    return {{"name", text_of(cursor.name)},
-            {"statement", text_of(cursor.text)},
+    return {{"name", client_text_value(cursor.name)},
+            {"statement", client_text_value(cursor.text)},
             {"is_holdable", Value::BOOLEAN(cursor.is_holdable)},
             {"is_binary", Value::BOOLEAN(cursor.is_binary)},
             {"is_scrollable", Value::BOOLEAN(cursor.is_scrollable)},
@@ -310,8 +310,8 @@ void add_table(ClientContext& context, const char* name, duckdb::table_function_
     duckdb::Catalog::GetSystemCatalog(context).CreateTableFunction(context, info);
 }
 
-void add_function(ClientContext& context, duckdb::ScalarFunctionSet functions,
-                  duckdb::FunctionStability stability) {
+void add_client_function(ClientContext& context, duckdb::ScalarFunctionSet functions,
+                         duckdb::FunctionStability stability) {
     for (duckdb::ScalarFunction& function : functions.functions) {
         function.SetStability(stability);
         function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
@@ -358,12 +358,12 @@ void add_client_functions(duckdb::DatabaseInstance& database) {
         ScalarFunctionSet reading("current_setting");
         reading.AddFunction(ScalarFunction({text}, text, current_setting));
         reading.AddFunction(ScalarFunction({text, LogicalType::BOOLEAN}, text, current_setting));
-        add_function(context, std::move(reading), CONSISTENT_WITHIN_QUERY);
+        add_client_function(context, std::move(reading), CONSISTENT_WITHIN_QUERY);
         const ScalarFunction setting("set_config", {text, text, LogicalType::BOOLEAN}, text,
                                      set_config);
-        add_function(context, ScalarFunctionSet(setting), VOLATILE);
+        add_client_function(context, ScalarFunctionSet(setting), VOLATILE);
         const ScalarFunction process("pg_backend_pid", {}, LogicalType::INTEGER, backend_pid);
-        add_function(context, ScalarFunctionSet(process), CONSISTENT_WITHIN_QUERY);
+        add_client_function(context, ScalarFunctionSet(process), CONSISTENT_WITHIN_QUERY);
         add_table(context, "pg_show_all_settings", bind_settings);
         add_table(context, "pg_prepared_statement", bind_held<false>);
         add_table(context, "pg_cursor", bind_held<true>);

@@ -18,20 +18,20 @@ using columnar::FileName;
 using columnar::Stretch;
 using Target = ColumnCopies::Target;
 
-constexpr std::size_t kPieceBytes = 1 << 20;
+constexpr std::size_t kColumnCopyPieceBytes = 1 << 20;
 /// After a gap had no copy, nobody is asked for it for so long.
 constexpr std::int64_t kMissPauseMs = 2'000;
 
 /// Holds its file, so that the file stays on disk.
-class FileCopy final : public engine::TableCopy {
+class ColumnFileCopy final : public engine::TableCopy {
   public:
-    explicit FileCopy(ColumnFilePtr file)
+    explicit ColumnFileCopy(ColumnFilePtr file)
         : file_(std::move(file)), stream_(file_->path(), std::ios::binary) {}
 
     engine::Result<std::optional<std::string_view>> next() override {
         if (!std::exchange(has_named_, true)) return piece_ = file_->name().text();
-        piece_.resize(kPieceBytes);
-        stream_.read(piece_.data(), kPieceBytes);
+        piece_.resize(kColumnCopyPieceBytes);
+        stream_.read(piece_.data(), kColumnCopyPieceBytes);
         piece_.resize(static_cast<std::size_t>(stream_.gcount()));
         // After an error it ends early, which the receiver finds by the checksum.
         if (piece_.empty()) return std::nullopt;
@@ -114,7 +114,7 @@ std::unique_ptr<engine::TableCopy> copy_requested(ColumnStore& store, const std:
                                                   const columnar::CopyRequest& request) {
     ColumnFilePtr file = find_requested(store, topic_id, request);
     if (!file || !store.check_bytes(file)) return nullptr;
-    return std::make_unique<FileCopy>(std::move(file));
+    return std::make_unique<ColumnFileCopy>(std::move(file));
 }
 
 bool ColumnCopies::fetch(const Target& target, std::int64_t offset) {

@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::int64_t kGroupRows = 100;
 constexpr std::int64_t kTurnMs = 500;
-using Names = std::vector<std::string>;
+using FileNames = std::vector<std::string>;
 using Pieces = std::deque<std::string>;
 
 class ListedCopy final : public TableCopy {
@@ -70,8 +70,8 @@ struct ClusterLog : TestingLog {
     const std::atomic<bool> is_unwanted = false;
 };
 
-struct Nodes {
-    Nodes(std::size_t count, ColumnPolicy policy) {
+struct CopyingNodes {
+    CopyingNodes(std::size_t count, ColumnPolicy policy) {
         REQUIRE(::mkdtemp(folder.data()) != nullptr);
         log->add_topic(
             {.name = "t", .fields = {{"n", "BIGINT"}}, .id = "topic", .columns = policy});
@@ -83,7 +83,7 @@ struct Nodes {
         }
         log->is_down.resize(count);
     }
-    ~Nodes() {
+    ~CopyingNodes() {
         log->engines.clear();
         std::filesystem::remove_all(folder);
     }
@@ -91,8 +91,8 @@ struct Nodes {
     [[nodiscard]] std::string folder_of(std::size_t node) const {
         return folder + '/' + std::to_string(node);
     }
-    [[nodiscard]] Names files(std::size_t node) const {
-        Names names;
+    [[nodiscard]] FileNames files(std::size_t node) const {
+        FileNames names;
         for (const auto& entry : std::filesystem::directory_iterator(folder_of(node)))
             if (columnar::parse_file_name(entry.path().filename().string()))
                 names.push_back(entry.path().filename());
@@ -144,7 +144,7 @@ struct Nodes {
 };
 
 TEST_CASE("the leader makes column files, the others copy them, and a new leader goes on") {
-    Nodes nodes(3, ColumnPolicy::kAlways);
+    CopyingNodes nodes(3, ColumnPolicy::kAlways);
     nodes.append(1000);
     nodes.run(15);
     CHECK(nodes.log->records_read() == 1000);
@@ -164,7 +164,7 @@ TEST_CASE("the leader makes column files, the others copy them, and a new leader
 }
 
 TEST_CASE("a node makes its own column files if the leader's do not come, and waits only once") {
-    Nodes nodes(2, ColumnPolicy::kAlways);
+    CopyingNodes nodes(2, ColumnPolicy::kAlways);
     nodes.log->is_down[0] = true;
     nodes.append(2000);
     nodes.run(50);
@@ -179,7 +179,7 @@ TEST_CASE("a node makes its own column files if the leader's do not come, and wa
 }
 
 TEST_CASE("with columns=auto, one statement is enough to get another node's column file") {
-    Nodes nodes(3, ColumnPolicy::kAuto);
+    CopyingNodes nodes(3, ColumnPolicy::kAuto);
     nodes.append(500);
     for (int i = 0; i < 3; ++i) nodes.ask(0);
     nodes.run(5);
@@ -191,7 +191,7 @@ TEST_CASE("with columns=auto, one statement is enough to get another node's colu
 }
 
 TEST_CASE("a copy of a column file that is not what it should be is refused") {
-    Nodes nodes(2, ColumnPolicy::kAlways);
+    CopyingNodes nodes(2, ColumnPolicy::kAlways);
     const auto rename = [&](void (*change)(columnar::FileName&)) {
         nodes.log->spoil = [change](Pieces& pieces) {
             columnar::FileName name = columnar::parse_file_name(pieces[1]).value();
@@ -236,7 +236,7 @@ TEST_CASE("a copy of a column file that is not what it should be is refused") {
 }
 
 TEST_CASE("a node whose column files end elsewhere than the leader's finds back to copies") {
-    Nodes nodes(2, ColumnPolicy::kAlways);
+    CopyingNodes nodes(2, ColumnPolicy::kAlways);
     nodes.append(200);
     nodes.log->is_down[1] = true;
     nodes.run(10);
@@ -261,7 +261,7 @@ TEST_CASE("column files stay right while leaders change, nodes fail and the log 
     for (std::uint32_t seed = 1; seed <= 3; ++seed) {
         CAPTURE(seed);
         std::mt19937 random(seed);
-        Nodes nodes(3, ColumnPolicy::kAlways);
+        CopyingNodes nodes(3, ColumnPolicy::kAlways);
         for (int step = 0; step < 25; ++step) {
             const std::size_t node = random() % 3;
             const auto event = random() % 6;

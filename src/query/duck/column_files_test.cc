@@ -19,9 +19,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// DuckDB's smallest row group.
-constexpr std::int64_t kGroup = 2048;
-
 /// A log whose partitions can drop their oldest records, as retention does.
 class ShrinkingLog : public TestingLog {
   public:
@@ -71,7 +68,7 @@ class Lake {
                               .threads = 2,
                               .columns_folder = folder,
                               .columns_bytes = bytes_most,
-                              .column_group_rows = kGroup})
+                              .column_group_rows = kRowGroup})
                      .value();
         session = std::make_unique<TestingSession>(log, *engine);
     }
@@ -149,7 +146,7 @@ class Lake {
 };
 
 const std::vector<Field> kNumbers{{"id", "BIGINT"}, {"word", "VARCHAR"}};
-constexpr const char* kSum = "SELECT count(*), sum(id), max(word) FROM t";
+constexpr const char* kSumOfIds = "SELECT count(*), sum(id), max(word) FROM t";
 
 void flip_bit(const fs::path& path, std::uint64_t bit) {
     std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
@@ -161,17 +158,17 @@ void flip_bit(const fs::path& path, std::uint64_t bit) {
 TEST_CASE("a statement reads column files for what they cover, and records for the rest") {
     Lake lake(kNumbers);
     lake.add_numbers(5000);
-    CHECK(lake.compare(kSum) == 5000);
+    CHECK(lake.compare(kSumOfIds) == 5000);
     lake.keep();
     CHECK(lake.stretches() == "0-5000");
-    CHECK(lake.compare(kSum) == 0);
+    CHECK(lake.compare(kSumOfIds) == 0);
     CHECK(lake.log->charged > 0);
     lake.add_numbers(30);
-    CHECK(lake.compare(kSum) == 30);
+    CHECK(lake.compare(kSumOfIds) == 30);
     CHECK(lake.compare("SELECT _offset, * FROM t") == 30);
     CHECK((*lake.session)("EXPLAIN ANALYZE SELECT sum(id) FROM t").contains("Column files: 1"));
     lake.restart();
-    CHECK(lake.compare(kSum) == 30);
+    CHECK(lake.compare(kSumOfIds) == 30);
 }
 
 TEST_CASE("with columns=auto a stretch gets its file when it was read three times") {
@@ -181,14 +178,14 @@ TEST_CASE("with columns=auto a stretch gets its file when it was read three time
         lake.compare("SELECT id FROM t ORDER BY _offset DESC LIMIT 3");
         lake.compare("SELECT max(_value) FROM t");
     }
-    lake.compare(kSum);
-    lake.compare(kSum);
+    lake.compare(kSumOfIds);
+    lake.compare(kSumOfIds);
     lake.keep();
     CHECK(lake.stretches() == "");
     lake.compare("SELECT sum(id) FROM t WHERE _offset >= 4000");
     lake.keep();
     CHECK(lake.stretches() == "4000-9000");
-    CHECK(lake.compare(kSum) == 4000);
+    CHECK(lake.compare(kSumOfIds) == 4000);
     lake.keep();
     CHECK(lake.stretches() == "0-4000 4000-9000");
 }
@@ -196,7 +193,7 @@ TEST_CASE("with columns=auto a stretch gets its file when it was read three time
 TEST_CASE("topics with columns=never get no files, and a dropped topic loses them") {
     Lake never(kNumbers, ColumnPolicy::kNever);
     never.add_numbers(3000);
-    for (int i = 0; i < 4; ++i) never.compare(kSum);
+    for (int i = 0; i < 4; ++i) never.compare(kSumOfIds);
     never.keep();
     CHECK(never.files().empty());
     CHECK(never.plain("CREATE INDEX ON t (id)").contains("has no column files"));
@@ -205,7 +202,7 @@ TEST_CASE("topics with columns=never get no files, and a dropped topic loses the
     lake.add_numbers(3000);
     lake.keep();
     lake.log->forbid("t");
-    CHECK((*lake.session)(kSum).starts_with("42501"));
+    CHECK((*lake.session)(kSumOfIds).starts_with("42501"));
     const std::string file = lake.files().at(0);
     CHECK(lake.session->run("SELECT * FROM '" + file + "'").error);
     CHECK(lake.session->run("SELECT * FROM parquet_scan('" + file + "')").error);
@@ -237,16 +234,16 @@ TEST_CASE("no record lives on in a file after the log has dropped or lost it") {
     lake.keep();
     CHECK(lake.stretches() == "0-16384 16384-20000");
     lake.log->first = 10'000;
-    CHECK(lake.compare(kSum) == 0);
+    CHECK(lake.compare(kSumOfIds) == 0);
     lake.keep();
     lake.restart();
     CHECK(lake.stretches() == "10000-16384 16384-20000");
 
     lake.log->lose_end("t", 0, 17'000);
     lake.add_numbers(5000);
-    CHECK(lake.compare(kSum) > 0);
+    CHECK(lake.compare(kSumOfIds) > 0);
     lake.keep();
-    CHECK(lake.compare(kSum) == 0);
+    CHECK(lake.compare(kSumOfIds) == 0);
     lake.log->first = 22'000;
     lake.keep();
     CHECK(lake.usage().file_count == 0);
@@ -260,7 +257,7 @@ TEST_CASE("each flipped bit of a file is found before its first use") {
         lake.keep();
         const fs::path file = lake.files().at(0);
         flip_bit(file, random.below(8 * fs::file_size(file)));
-        REQUIRE(lake.compare(kSum) == 300);
+        REQUIRE(lake.compare(kSumOfIds) == 300);
         REQUIRE(lake.usage().damaged_files == i);
     }
 }
@@ -285,7 +282,7 @@ TEST_CASE("a job that is given up leaves nothing, and a start tidies up after a 
     lake.restart();
     CHECK(lake.stretches() == "0-5000");
     CHECK(!fs::exists(whole.string() + "~"));
-    CHECK(lake.compare(kSum) == 0);
+    CHECK(lake.compare(kSumOfIds) == 0);
 }
 
 TEST_CASE("files stay within their bound") {
@@ -300,7 +297,7 @@ TEST_CASE("files stay within their bound") {
     CHECK(refused.error().sqlstate == "53100");
     CHECK(lake.usage().bytes <= bound);
     CHECK(lake.turn(1) == false);
-    lake.compare(kSum);
+    lake.compare(kSumOfIds);
 
     // While jobs fail, records that the log drops still leave the files.
     for (int i = 0; i < 5; ++i) CHECK(!lake.turn(600'000).has_value());
@@ -312,7 +309,7 @@ TEST_CASE("files stay within their bound") {
 TEST_CASE("files serve the columns that they have when the schema changes") {
     Lake lake(kNumbers, ColumnPolicy::kAuto);
     lake.add_numbers(3000);
-    for (int i = 0; i < 3; ++i) lake.compare(kSum);
+    for (int i = 0; i < 3; ++i) lake.compare(kSumOfIds);
     lake.keep();
     REQUIRE(lake.plain("ALTER TABLE t ADD COLUMN more INTEGER") == "");
     CHECK(lake.compare("SELECT sum(id), count(more) FROM t") == 0);
@@ -324,7 +321,7 @@ TEST_CASE("files serve the columns that they have when the schema changes") {
     CHECK(lake.compare("SELECT count(_error) FROM t") == 0);
     // The records have had this member all along.
     REQUIRE(lake.plain("ALTER TABLE t ADD COLUMN word VARCHAR") == "");
-    CHECK(lake.compare(kSum) == 3000);
+    CHECK(lake.compare(kSumOfIds) == 3000);
 }
 
 TEST_CASE("a filter finds the offsets in the file, and only their records are read") {
@@ -388,12 +385,12 @@ TEST_CASE("a topic of hundreds of columns gets its files in little memory") {
     lake.restart();
     lake.add_numbers(2100);
     lake.keep();
-    CHECK(lake.compare(kSum) == 0);
+    CHECK(lake.compare(kSumOfIds) == 0);
 }
 
 // ---- Random records and questions
 
-struct Kind {
+struct TypeSamples {
     const char* type;
     /// As JSON. Some do not fit.
     std::vector<const char*> values;
@@ -401,7 +398,7 @@ struct Kind {
     std::vector<const char*> constants;
 };
 
-const std::vector<Kind> kKinds{
+const std::vector<TypeSamples> kKinds{
     {"BIGINT",
      {"1", "-9223372036854775808", "9223372036854775807", "7", "1.5", "\"8\""},
      {"7", "0"}},
@@ -446,7 +443,7 @@ const std::vector<Kind> kKinds{
 
 TEST_CASE("a sorted copy finds the rows of each type") {
     std::vector<Field> fields;
-    for (const Kind& kind : kKinds)
+    for (const TypeSamples& kind : kKinds)
         fields.push_back({"c" + std::to_string(fields.size()), kind.type});
     Lake lake(fields);
     for (std::size_t i = 0; i < kKinds.size(); ++i)
@@ -589,7 +586,7 @@ class RandomLake {
     }
 
     Random random_;
-    std::array<const Kind*, kColumnCount> kinds_{};
+    std::array<const TypeSamples*, kColumnCount> kinds_{};
     Lake lake_;
     std::int64_t time_ = 0;
     int spared_ = 0;

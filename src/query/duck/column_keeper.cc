@@ -32,7 +32,7 @@ constexpr std::int64_t kLatestMs = 30'000;
 /// A gap that another engine should fill gets a file of this one after this time.
 constexpr std::int64_t kCopyWaitMs = 60'000;
 /// The pause between two visits of a topic doubles while they find nothing to do.
-constexpr std::int64_t kPauseLeastMs = 500;
+constexpr std::int64_t kVisitPauseMinMs = 500;
 constexpr std::int64_t kPauseMostMs = 4'000;
 constexpr std::int64_t kFailedPauseMostMs = 300'000;
 
@@ -42,9 +42,9 @@ bool asks_for_all(const engine::Topic& topic) {
 }
 
 /// The files that a topic's settings ask for.
-struct Wanted {
-    Wanted() = default;
-    explicit Wanted(const engine::Topic& topic)
+struct WantedFiles {
+    WantedFiles() = default;
+    explicit WantedFiles(const engine::Topic& topic)
         : columns(hash_of_columns(topic)),
           sorted(sorted_columns(topic)),
           is_all(asks_for_all(topic)) {
@@ -61,9 +61,9 @@ struct Wanted {
 struct Visits {
     TopicPtr topic;
     /// Follows from `topic`. Each file of each partition is compared with it at each visit.
-    Wanted wanted;
+    WantedFiles wanted;
     std::int64_t due_ms = 0;
-    std::int64_t pause_ms = kPauseLeastMs;
+    std::int64_t pause_ms = kVisitPauseMinMs;
     std::int64_t read_count = 0;  ///< of the store, when the last visit began
     /// The ranges of the visit that is under way; empty between visits. A visit does at most one
     /// job for each partition.
@@ -74,14 +74,14 @@ struct Visits {
     bool has_worked = false;
     /// After a failure, visits only remove files until then.
     std::int64_t jobs_due_ms = 0;
-    std::int64_t failed_pause_ms = kPauseLeastMs;
+    std::int64_t failed_pause_ms = kVisitPauseMinMs;
     /// By partition: since when it has had a gap that is too small for a file.
     std::map<std::int32_t, std::int64_t> waits_since_ms = {};
     std::map<std::int32_t, ColumnCopies> copies = {};  ///< by partition
 };
 
 /// One partition during a visit.
-struct Place {
+struct VisitedPartition {
     const engine::ColumnKeeper::Turn& turn;
     Visits& visits;
     std::int32_t partition = 0;
@@ -92,7 +92,7 @@ struct Place {
 };
 
 /// Returns the first current file that has no sorted copy of the column, or null.
-ColumnFilePtr find_unsorted(const std::vector<ColumnFilePtr>& files, const Wanted& wanted,
+ColumnFilePtr find_unsorted(const std::vector<ColumnFilePtr>& files, const WantedFiles& wanted,
                             std::int32_t column_id) {
     for (const ColumnFilePtr& file : files) {
         const auto is_its_copy = [&](const ColumnFilePtr& other) {
@@ -163,7 +163,7 @@ class Keeper final : public engine::ColumnKeeper {
             const auto known = topics_.find(topic->id);
             Visits visits = known == topics_.end() ? Visits() : std::move(known->second);
             visits.topic = topic;
-            visits.wanted = Wanted(*topic);
+            visits.wanted = WantedFiles(*topic);
             topics.emplace(topic->id, std::move(visits));
         }
         topics_ = std::move(topics);
@@ -205,12 +205,12 @@ class Keeper final : public engine::ColumnKeeper {
             if (!work({turn, visits, static_cast<std::int32_t>(number), visits.ranges[number]}))
                 continue;
             visits.has_worked = true;
-            visits.failed_pause_ms = kPauseLeastMs;
+            visits.failed_pause_ms = kVisitPauseMinMs;
             return true;
         }
         visits.ranges.clear();
         visits.pause_ms =
-            visits.has_worked ? kPauseLeastMs : std::min(2 * visits.pause_ms, kPauseMostMs);
+            visits.has_worked ? kVisitPauseMinMs : std::min(2 * visits.pause_ms, kPauseMostMs);
         if (visits.has_worked) return visit(turn, visits);
         visits.due_ms = turn.now_ms + visits.pause_ms;
         return false;
@@ -218,7 +218,7 @@ class Keeper final : public engine::ColumnKeeper {
 
     /// Removes the partition's files that the log or the topic has no use for any more, and returns
     /// the others.
-    std::vector<ColumnFilePtr> sweep(const Place& place) {
+    std::vector<ColumnFilePtr> sweep(const VisitedPartition& place) {
         const TopicPtr& topic = place.visits.topic;
         const std::vector<std::int32_t>& sorted_ids = place.visits.wanted.sorted_ids;
         for (const ColumnFilePtr& file : store_->files(topic->id, place.partition)) {
@@ -246,7 +246,8 @@ class Keeper final : public engine::ColumnKeeper {
         return {.group = std::max(group, sizes_.least())};
     }
 
-    std::optional<Job> choose_job(const Place& place, const std::vector<ColumnFilePtr>& files) {
+    std::optional<Job> choose_job(const VisitedPartition& place,
+                                  const std::vector<ColumnFilePtr>& files) {
         const engine::Topic& topic = *place.visits.topic;
         const bool wants_all = place.visits.wanted.is_all;
         const auto known = known_files(files, place.visits.wanted.columns);
@@ -276,13 +277,13 @@ class Keeper final : public engine::ColumnKeeper {
 
     /// Whether another engine is the first to make the partition's files: the leader's one for all
     /// rights.
-    [[nodiscard]] bool is_second(const Place& place) const {
+    [[nodiscard]] bool is_second(const VisitedPartition& place) const {
         return place.range.is_remote || !serves_always_;
     }
 
     /// Fetches another engine's file for the offset, or else for the first gap. Returns whether one
     /// came.
-    bool copy(const Place& place, std::optional<std::int64_t> offset) {
+    bool copy(const VisitedPartition& place, std::optional<std::int64_t> offset) {
         const ColumnCopies::Target target{.store = *store_,
                                           .log = place.turn.log,
                                           .topic = place.visits.topic,
@@ -300,7 +301,7 @@ class Keeper final : public engine::ColumnKeeper {
     }
 
     /// Returns whether the partition had a job.
-    bool work(const Place& place) {
+    bool work(const VisitedPartition& place) {
         // A leader that tells no epoch gives nothing to bind a file to.
         if (place.range.epoch == engine::kNoEpoch && !place.offsets().is_empty()) return false;
         std::vector<ColumnFilePtr> files = sweep(place);
@@ -308,7 +309,7 @@ class Keeper final : public engine::ColumnKeeper {
         if (is_second(place) && copy(place, std::nullopt)) return true;
         const std::optional<Job> job = choose_job(place, files);
         if (job && job->kind == Job::Kind::kMake && copy(place, job->offsets.first)) return true;
-        const Wanted& wanted = place.visits.wanted;
+        const WantedFiles& wanted = place.visits.wanted;
         const auto is_missing = [&](std::int32_t id) {
             return find_unsorted(files, wanted, id) != nullptr;
         };
@@ -341,7 +342,7 @@ class Keeper final : public engine::ColumnKeeper {
     }
 
     /// Makes one sorted copy that is missing. Returns false if none is.
-    bool sort_next(const ColumnMaker& maker, const Wanted& wanted,
+    bool sort_next(const ColumnMaker& maker, const WantedFiles& wanted,
                    const std::vector<ColumnFilePtr>& files) {
         for (const FileColumn& column : file_columns(maker.context, *maker.topic)) {
             if (!std::ranges::binary_search(wanted.sorted, column.source) ||

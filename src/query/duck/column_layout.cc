@@ -20,13 +20,13 @@ using duckdb::LogicalTypeId;
 using duckdb::Value;
 
 /// Changes when a record would give another row: older files then serve no declared column.
-constexpr std::string_view kFormat = "1";
+constexpr std::string_view kColumnFormat = "1";
 /// Lower ids are those of the columns that every topic has. Iceberg keeps the highest for itself.
 constexpr std::uint32_t kHashedLeast = 1 << 10;
 constexpr std::uint32_t kHashedCount = 1 << 30;
 
 /// The time that DuckDB takes to read a nested column doubles with each level.
-constexpr int kDepthMost = 8;
+constexpr int kColumnDepthMax = 8;
 /// DuckDB's writer takes memory for each column, however empty it is.
 constexpr std::int64_t kWidthMost = 1000;
 
@@ -34,8 +34,8 @@ std::int32_t hashed_id(const std::string& text) {
     return static_cast<std::int32_t>(kHashedLeast + codec::crc32c(as_bytes(text)) % kHashedCount);
 }
 
-std::string describe(const engine::Field& field) {
-    return std::string(kFormat) + '\t' + field.name + '\t' + field.type;
+std::string describe_field(const engine::Field& field) {
+    return std::string(kColumnFormat) + '\t' + field.name + '\t' + field.type;
 }
 
 /// Returns false if the column or a part of it has an id that is taken.
@@ -68,7 +68,8 @@ Value ids_of(const LogicalType& type, std::int32_t id) {
 }  // namespace
 
 std::int32_t field_id(const engine::Topic& topic, Source source) {
-    if (source >= Source::kField) return hashed_id(describe(topic.fields.at(field_index(source))));
+    if (source >= Source::kField)
+        return hashed_id(describe_field(topic.fields.at(field_index(source))));
     return source == Source::kRow ? 0 : static_cast<std::int32_t>(source) + 1;
 }
 
@@ -91,8 +92,8 @@ duckdb::child_list_t<LogicalType> children_of(const LogicalType& type) {
 }
 
 std::uint32_t hash_of_columns(const engine::Topic& topic) {
-    std::string all(kFormat);
-    for (const engine::Field& field : topic.fields) all += '\n' + describe(field);
+    std::string all(kColumnFormat);
+    for (const engine::Field& field : topic.fields) all += '\n' + describe_field(field);
     return codec::crc32c(as_bytes(all));
 }
 
@@ -146,7 +147,7 @@ bool fits_file(const LogicalType& type) {
         case LogicalTypeId::LIST:
         case LogicalTypeId::MAP:
         case LogicalTypeId::STRUCT:
-            return !is_deeper(type, kDepthMost) &&
+            return !is_deeper(type, kColumnDepthMax) &&
                    std::ranges::all_of(children_of(type), [](const auto& child) {
                        return !is_reserved(child.first) && fits_file(child.second);
                    });

@@ -22,7 +22,7 @@ constexpr std::size_t kGroupBytesMost = 24 << 20;
 /// topics get their turn.
 constexpr std::size_t kMadeBytesMost = 512 << 20;
 /// A sorted copy is written and synced in such pieces.
-constexpr std::size_t kPieceBytes = 2 << 20;
+constexpr std::size_t kSyncPieceBytes = 2 << 20;
 
 /// A row group's columns share these limits, because DuckDB reserves each dictionary beforehand.
 constexpr std::int64_t kDictionaryEntries = 24'576 * kUsualWidth;
@@ -181,8 +181,8 @@ std::int64_t ColumnMaker::sort(const ColumnFile& file, const FileColumn& column)
     read_rows(context, file, file.name().offsets, columns,
               [&](duckdb::DataChunk& rows) { builder.add(rows); });
     const std::string_view bytes = builder.finish();
-    for (std::size_t at = 0; at < bytes.size(); at += kPieceBytes)
-        value_or_raise(copy.append(bytes.substr(at, kPieceBytes)));
+    for (std::size_t at = 0; at < bytes.size(); at += kSyncPieceBytes)
+        value_or_raise(copy.append(bytes.substr(at, kSyncPieceBytes)));
     value_or_raise(copy.finish());
     return builder.row_count();
 }

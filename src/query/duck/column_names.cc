@@ -41,13 +41,13 @@ struct Name {
 using OptionalName = std::optional<Name>;
 
 /// Functions whose name here is not the one that the client wrote or that PostgreSQL gives.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kFunctions = {{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kFunctionColumnNames = {{
     {"count_star", "count"},
     {"list_value", "array"},
     {"trim", "btrim"},
 }};
 
-constexpr std::array<std::pair<LogicalTypeId, std::string_view>, 15> kTypes = {{
+constexpr std::array<std::pair<LogicalTypeId, std::string_view>, 15> kTypeColumnNames = {{
     {LogicalTypeId::BOOLEAN, "bool"},
     {LogicalTypeId::SMALLINT, "int2"},
     {LogicalTypeId::INTEGER, "int4"},
@@ -71,14 +71,14 @@ std::optional<std::string> look_up(const Table& table, const Key& key) {
     return found == table.end() ? std::nullopt : std::optional(std::string(found->second));
 }
 
-OptionalName name_of(const ParsedExpression& expression);
+OptionalName column_name_of(const ParsedExpression& expression);
 
 OptionalName name_of_function(const duckdb::FunctionExpression& function) {
     if (function.is_operator) return std::nullopt;
     const std::string name(plain_name(function.function_name));
     // The parser names the schema of what has a syntax of its own.
     if (name == "date_part" && !function.schema.empty()) return Name{"extract"};
-    return Name{look_up(kFunctions, name).value_or(name)};
+    return Name{look_up(kFunctionColumnNames, name).value_or(name)};
 }
 
 OptionalName name_of_operator(const duckdb::OperatorExpression& expression) {
@@ -91,7 +91,7 @@ OptionalName name_of_operator(const duckdb::OperatorExpression& expression) {
             return Name{"array"};
         case ExpressionType::ARRAY_EXTRACT:
         case ExpressionType::ARRAY_SLICE:
-            return name_of(*expression.children.at(0));
+            return column_name_of(*expression.children.at(0));
         case ExpressionType::STRUCT_EXTRACT:
             return Name{expression.children.at(1)->ToString()};
         default:
@@ -100,32 +100,32 @@ OptionalName name_of_operator(const duckdb::OperatorExpression& expression) {
 }
 
 OptionalName name_of_cast(const duckdb::CastExpression& expression) {
-    if (auto name = name_of(*expression.child); name && !name->is_weak) return name;
+    if (auto name = column_name_of(*expression.child); name && !name->is_weak) return name;
     // Not bound yet, many types are only a name, in quotes.
     std::string name = duckdb::StringUtil::Lower(expression.cast_type.ToString());
     std::erase(name, '"');
     name.resize(std::min(name.find('('), name.size()));  // DECIMAL(9, 2)
     auto type = expression.cast_type.id();
     if (type == LogicalTypeId::UNBOUND) type = duckdb::DefaultTypeGenerator::GetDefaultType(name);
-    return Name{look_up(kTypes, type).value_or(name), true};
+    return Name{look_up(kTypeColumnNames, type).value_or(name), true};
 }
 
-const duckdb::SelectNode* select_of(const duckdb::QueryNode& node) {
+const duckdb::SelectNode* leftmost_select(const duckdb::QueryNode& node) {
     if (node.type == duckdb::QueryNodeType::SELECT_NODE) return &node.Cast<duckdb::SelectNode>();
     if (node.type != duckdb::QueryNodeType::SET_OPERATION_NODE) return nullptr;
     const auto& operation = node.Cast<duckdb::SetOperationNode>();
-    return operation.children.empty() ? nullptr : select_of(*operation.children[0]);
+    return operation.children.empty() ? nullptr : leftmost_select(*operation.children[0]);
 }
 
 OptionalName name_of_subquery(const duckdb::SubqueryExpression& expression) {
     if (expression.subquery_type == duckdb::SubqueryType::EXISTS) return Name{"exists"};
-    const auto* const select = select_of(*expression.subquery->node);
+    const auto* const select = leftmost_select(*expression.subquery->node);
     const bool is_scalar = expression.subquery_type == duckdb::SubqueryType::SCALAR;
     if (!is_scalar || select == nullptr || select->select_list.empty()) return std::nullopt;
-    return name_of(*select->select_list[0]);
+    return column_name_of(*select->select_list[0]);
 }
 
-OptionalName name_of(const ParsedExpression& expression) {
+OptionalName column_name_of(const ParsedExpression& expression) {
     if (expression.HasAlias()) return Name{expression.GetAlias()};
     switch (expression.GetExpressionClass()) {
         case ExpressionClass::COLUMN_REF:
@@ -134,17 +134,17 @@ OptionalName name_of(const ParsedExpression& expression) {
             return name_of_function(expression.Cast<duckdb::FunctionExpression>());
         case ExpressionClass::WINDOW: {
             const auto& name = expression.Cast<duckdb::WindowExpression>().function_name;
-            return Name{look_up(kFunctions, name).value_or(name)};
+            return Name{look_up(kFunctionColumnNames, name).value_or(name)};
         }
         case ExpressionClass::OPERATOR:
             return name_of_operator(expression.Cast<duckdb::OperatorExpression>());
         case ExpressionClass::CAST:
             return name_of_cast(expression.Cast<duckdb::CastExpression>());
         case ExpressionClass::COLLATE:
-            return name_of(*expression.Cast<duckdb::CollateExpression>().child);
+            return column_name_of(*expression.Cast<duckdb::CollateExpression>().child);
         case ExpressionClass::CASE: {
             const auto& last = expression.Cast<duckdb::CaseExpression>().else_expr;
-            auto name = last ? name_of(*last) : std::nullopt;
+            auto name = last ? column_name_of(*last) : std::nullopt;
             return name && !name->is_weak ? name : Name{"case", true};
         }
         case ExpressionClass::SUBQUERY:
@@ -180,14 +180,14 @@ bool is_bare_alias(std::string_view text, const std::string& alias) {
 }  // namespace
 
 std::string column_name(const ParsedExpression& expression) {
-    return is_open(expression) ? "" : name_of(expression).value_or(Name()).text;
+    return is_open(expression) ? "" : column_name_of(expression).value_or(Name()).text;
 }
 
 std::vector<const ParsedExpression*> column_expressions(const duckdb::SQLStatement& statement,
                                                         std::size_t count) {
     std::vector<const ParsedExpression*> result(count);
     if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return result;
-    const auto* const select = select_of(*statement.Cast<duckdb::SelectStatement>().node);
+    const auto* const select = leftmost_select(*statement.Cast<duckdb::SelectStatement>().node);
     if (select == nullptr) return result;
     const auto& list = select->select_list;
     const bool has_open =
@@ -237,7 +237,7 @@ std::vector<std::string> column_names(const duckdb::SQLStatement& statement,
         }
         // DuckDB's name of a column is as the table spells it.
         if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF) continue;
-        const auto name = name_of(*expression);
+        const auto name = column_name_of(*expression);
         result[i] = name && !is_typed_parameter(statement, *expression) ? name->text : kNameless;
         if (!name || !name->is_weak || result[i] == kNameless) continue;
         if (const auto type = postgres_name(cast_type_text(statement, expression)); !type.empty())

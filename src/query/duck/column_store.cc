@@ -27,11 +27,11 @@ using columnar::Stretch;
 
 /// A file that was used within this time does not make room for a new one.
 constexpr std::chrono::minutes kIdleLeast(10);
-constexpr std::size_t kPieceBytes = 256 << 10;
+constexpr std::size_t kStorePieceBytes = 256 << 10;
 
 std::optional<std::uint32_t> checksum_of(const std::string& path) {
     std::ifstream file(path, std::ios::binary);
-    std::string piece(kPieceBytes, '\0');
+    std::string piece(kStorePieceBytes, '\0');
     std::uint32_t checksum = 0;
     while (file) {
         file.read(piece.data(), static_cast<std::streamsize>(piece.size()));

@@ -11,11 +11,13 @@ namespace {
 
 namespace fs = std::filesystem;
 
-struct Folder {
-    Folder() : path(fs::temp_directory_path() / "store-XXXXXX") { REQUIRE(::mkdtemp(path.data())); }
-    Folder(const Folder&) = delete;
-    Folder& operator=(const Folder&) = delete;
-    ~Folder() { fs::remove_all(path); }
+struct StoreDirectory {
+    StoreDirectory() : path(fs::temp_directory_path() / "store-XXXXXX") {
+        REQUIRE(::mkdtemp(path.data()));
+    }
+    StoreDirectory(const StoreDirectory&) = delete;
+    StoreDirectory& operator=(const StoreDirectory&) = delete;
+    ~StoreDirectory() { fs::remove_all(path); }
 
     std::string path;
 };
@@ -29,7 +31,7 @@ engine::Result<ColumnFilePtr> write(ColumnStore& store, columnar::Stretch offset
 }
 
 TEST_CASE("a file that is replaced stays on disk while a statement holds it") {
-    const Folder folder;
+    const StoreDirectory folder;
     ColumnStore store(folder.path, 1000);
     ColumnFilePtr held = write(store, {0, 10}).value();
     const std::string path = held->path();
@@ -44,7 +46,7 @@ TEST_CASE("a file that is replaced stays on disk while a statement holds it") {
 }
 
 TEST_CASE("the last holder of a removed file leaves a newer one of the same name") {
-    const Folder folder;
+    const StoreDirectory folder;
     ColumnStore store(folder.path, 1000);
     ColumnFilePtr held = write(store, {0, 10}).value();
     store.remove(held);
@@ -54,7 +56,7 @@ TEST_CASE("the last holder of a removed file leaves a newer one of the same name
 }
 
 TEST_CASE("when the disk fills, no file is finished, and the least recently used ones go") {
-    const Folder folder;
+    const StoreDirectory folder;
     ColumnStore::Disk disk{.capacity = 20'000, .free = 10'000};
     ColumnStore store(folder.path, 1000, [&](const std::string&) { return disk; });
     REQUIRE(write(store, {0, 10}));

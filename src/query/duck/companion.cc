@@ -40,12 +40,12 @@ struct Lane : duckdb::ClientContextState {
     unsigned number = 0;
 };
 
-digest::Bytes hash_of(const Key& key) {
+digest::Bytes key_digest(const Key& key) {
     return digest::hash_of(digest::Hash::kSha256, as_bytes(key_text(key)));
 }
 
 std::string bucket_entry(const std::string& constraint, const Key& key) {
-    const digest::Bytes hash = hash_of(key);
+    const digest::Bytes hash = key_digest(key);
     return constraint + ' ' + std::to_string((hash[0] * 256U + hash[1]) % kBuckets) + '.';
 }
 
@@ -93,7 +93,7 @@ void claim_keys(ClientContext& context, const std::string& table, const std::str
                 const Keys& added, const Keys& removed) {
     Entries entries;
     const auto entry_of = [&](const Key& key) {
-        const digest::Bytes hash = hash_of(key);
+        const digest::Bytes hash = key_digest(key);
         return constraint + ' ' + hex(ByteView(hash).first(kHashBytes));
     };
     for (const Key& key : removed) entries[entry_of(key)] = false;

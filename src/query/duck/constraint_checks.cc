@@ -31,7 +31,6 @@
 namespace dlog::duck {
 namespace {
 
-using ddl::quoted;
 using duckdb::ClientContext;
 using duckdb::StatementType;
 using schema::Constraint;
@@ -46,19 +45,19 @@ constexpr std::size_t kLookupsMost = 64;
 using Check = std::tuple<std::string, std::string, bool>;
 using Checks = std::map<Check, Keys>;
 
-std::string joined(const std::vector<std::string>& parts) {
+std::string comma_separated(const std::vector<std::string>& parts) {
     std::string text;
     for (const std::string& part : parts) text += (text.empty() ? "" : ", ") + part;
     return text;
 }
 
 std::vector<std::string> all_quoted(std::vector<std::string> names) {
-    for (std::string& name : names) name = quoted(name);
+    for (std::string& name : names) name = ddl::quoted(name);
     return names;
 }
 
 std::string table_sql(const std::string& name) {
-    return "public." + quoted(name);
+    return "public." + ddl::quoted(name);
 }
 
 engine::TopicPtr find_topic(ClientContext& context, const std::string& name) {
@@ -128,21 +127,21 @@ Keys find_missing(ClientContext& context, const Constraint& key, const Keys& key
     context.RunFunctionInTransaction([&] { missing = look_up_missing(context, key, keys); });
     if (missing) return *std::move(missing);
     const std::vector<std::string> columns = all_quoted(key.table_columns);
-    return surplus(keys,
-                   ask_rows(context, "SELECT " + joined(columns) + " FROM " + table_sql(key.table) +
-                                         " WHERE " + is_among(context, columns, keys)));
+    return surplus(keys, ask_rows(context, "SELECT " + comma_separated(columns) + " FROM " +
+                                               table_sql(key.table) + " WHERE " +
+                                               is_among(context, columns, keys)));
 }
 
 /// Returns one of the keys that a row of the table refers to; none if no row does.
 Keys find_referring(ClientContext& context, const std::string& table, const Constraint& key,
                     const Keys& keys) {
     const std::vector<std::string> columns = all_quoted(key.columns);
-    return ask_rows(context, "SELECT " + joined(columns) + " FROM " + table_sql(table) + " WHERE " +
-                                 is_among(context, columns, keys) + " LIMIT 1");
+    return ask_rows(context, "SELECT " + comma_separated(columns) + " FROM " + table_sql(table) +
+                                 " WHERE " + is_among(context, columns, keys) + " LIMIT 1");
 }
 
 /// Looks at the tables as they are now, so keys whose changes were taken back do no harm.
-void verify(ClientContext& context, const Check& check, const Keys& listed) {
+void verify_constraints(ClientContext& context, const Check& check, const Keys& listed) {
     const auto& [table, name, is_removal] = check;
     const auto constraint = find_constraint(context, table, name);
     if (!constraint) return;
@@ -154,9 +153,9 @@ void verify(ClientContext& context, const Check& check, const Keys& listed) {
         const std::vector<std::string> columns = unique_sql(context, *constraint);
         const std::string condition = checked_sql(context, constraint->condition);
         const Keys twice = ask_rows(
-            context, "SELECT " + joined(columns) + " FROM " + table_sql(table) + " WHERE " +
-                         condition + " AND " + is_among(context, columns, keys) + " GROUP BY " +
-                         joined(columns) + " HAVING count(*) > 1 LIMIT 1");
+            context, "SELECT " + comma_separated(columns) + " FROM " + table_sql(table) +
+                         " WHERE " + condition + " AND " + is_among(context, columns, keys) +
+                         " GROUP BY " + comma_separated(columns) + " HAVING count(*) > 1 LIMIT 1");
         if (!twice.empty()) raise(ddl::duplicate_key(*constraint, shown_key(twice[0])));
         return;
     }
@@ -203,7 +202,7 @@ class Deferred : public TransactionPart, public duckdb::ClientContextState {
                 return equal_ignoring_case(name, std::get<1>(check));
             };
             if (names.empty() || std::ranges::any_of(names, is_it))
-                verify(session.context(), check, keys);
+                verify_constraints(session.context(), check, keys);
         }
     }
 
@@ -239,7 +238,7 @@ class Checker {
     }
 
     void verify_all() const {
-        for (const auto& [check, keys] : checks_) verify(context_, check, keys);
+        for (const auto& [check, keys] : checks_) verify_constraints(context_, check, keys);
     }
 
   private:
@@ -252,7 +251,7 @@ class Checker {
     /// Returns what stands behind FROM to read the rows by their table's name.
     std::string offered(const WrittenRows& written, const RowsPtr& rows) const {
         offer_rows(context_, written.names, rows);
-        return std::string(kOfferedRows) + " AS " + quoted(written.topic->name);
+        return std::string(kOfferedRows) + " AS " + ddl::quoted(written.topic->name);
     }
 
     void check_condition(const WrittenRows& rows, const Constraint& check) const {
@@ -269,11 +268,11 @@ class Checker {
         if (!rows) return {};
         const bool is_plain =
             unique.condition.empty() && std::ranges::count(unique.columns, "") == 0;
-        Keys keys = is_plain
-                        ? keys_in(rows, written.names, unique.columns)
-                        : ask_rows(context_, "SELECT " + joined(unique_sql(context_, unique)) +
-                                                 " FROM " + offered(written, rows) + " WHERE " +
-                                                 checked_sql(context_, unique.condition));
+        Keys keys = is_plain ? keys_in(rows, written.names, unique.columns)
+                             : ask_rows(context_,
+                                        "SELECT " + comma_separated(unique_sql(context_, unique)) +
+                                            " FROM " + offered(written, rows) + " WHERE " +
+                                            checked_sql(context_, unique.condition));
         if (!unique.has_equal_nulls) std::erase_if(keys, has_null);
         return keys;
     }
@@ -300,8 +299,8 @@ class Checker {
             .name = key.name, .kind = ConstraintKind::kReferencedBy, .table = table};
         if (!lines || std::ranges::count(*lines, line) == 0)
             raise({.sqlstate = "55000",
-                   .message = "table " + quoted(key.table) + " does not know of the foreign key " +
-                              quoted(key.name),
+                   .message = "table " + ddl::quoted(key.table) +
+                              " does not know of the foreign key " + ddl::quoted(key.name),
                    .hint = "Drop the constraint, and add it again by ALTER TABLE."});
         for (std::size_t i = 0; i < key.table_columns.size(); ++i) {
             const engine::Field* const field = referenced->find_field(key.table_columns[i]);
@@ -371,7 +370,8 @@ class Checker {
             assignments.push_back(columns[i] + " = " + value);
             pairs += (i == 0 ? "" : " AND ") + columns[i] + " = dlog_" + std::to_string(i);
         }
-        const std::string update = "UPDATE " + table_sql(table) + " SET " + joined(assignments);
+        const std::string update =
+            "UPDATE " + table_sql(table) + " SET " + comma_separated(assignments);
         if (is_moved) {
             offer_keys(context_, moves);
             ask_rows(context_, update + " FROM " + kOfferedRows + " WHERE " + pairs);
@@ -421,7 +421,7 @@ void check_identities(const duckdb::SQLStatement& statement, const std::string& 
         // DuckDB's parser takes these words, and forgets them.
         for (SqlReader reader(text); !reader.is_at_end(); reader.skip())
             if (reader.take({"overriding", "system", "value"})) return;
-        const std::string column = quoted(line.columns[0]);
+        const std::string column = ddl::quoted(line.columns[0]);
         const bool is_insert = statement.type == StatementType::INSERT_STATEMENT;
         raise({.sqlstate = "428C9",
                .message = is_insert ? "cannot insert a non-DEFAULT value into column " + column
@@ -432,7 +432,7 @@ void check_identities(const duckdb::SQLStatement& statement, const std::string& 
 }
 
 /// The name of the table that the statement writes; empty if it is none that writes rows.
-std::string target_of(const duckdb::SQLStatement& statement) {
+std::string written_table_name(const duckdb::SQLStatement& statement) {
     const auto name_of = [](const duckdb::TableRef& table) {
         const bool is_named = table.type == duckdb::TableReferenceType::BASE_TABLE;
         return is_named ? table.Cast<duckdb::BaseTableRef>().table_name : "";
@@ -456,7 +456,7 @@ std::string target_of(const duckdb::SQLStatement& statement) {
 void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
                    const std::string& text, const std::function<void()>& write) {
     ClientContext& context = session.context();
-    const std::string target = target_of(statement);
+    const std::string target = written_table_name(statement);
     if (target.empty() || checking_of(context) == Checking::kWaived) return write();
     // Most tables have no constraints, and their statements need no BEGIN and COMMIT.
     if (session.transaction() == engine::TransactionState::kNone) {

@@ -27,16 +27,15 @@
 namespace dlog::duck {
 namespace {
 
-using cypher::Value;
 using duckdb::DataChunk;
 using duckdb::ExpressionState;
 using duckdb::FlatVector;
 using duckdb::LogicalType;
 using duckdb::Vector;
 
-Value value_at(const Texts& texts, std::size_t row) {
+cypher::Value value_at(const Texts& texts, std::size_t row) {
     const auto text = texts.at(row);
-    return text ? cypher_value_or_raise(cypher::decode(*text)) : Value();
+    return text ? cypher_value_or_raise(cypher::decode(*text)) : cypher::Value();
 }
 
 // ---- cypher_value(expression, values...), cypher_test(...)
@@ -97,7 +96,7 @@ void compute(DataChunk& input, ExpressionState& state, Vector& result, const Use
     std::vector<Texts> columns;
     for (std::size_t i = 1; i < input.ColumnCount(); ++i)
         columns.emplace_back(input.data[i], input.size());
-    std::vector<Value> values(columns.size());
+    std::vector<cypher::Value> values(columns.size());
     const auto write = [&](std::size_t row) {
         for (std::size_t i = 0; i < columns.size(); ++i) values[i] = value_at(columns[i], row);
         return use(row, cypher_value_or_raise(evaluator.evaluate(
@@ -107,7 +106,7 @@ void compute(DataChunk& input, ExpressionState& state, Vector& result, const Use
 }
 
 void compute_value(DataChunk& input, ExpressionState& state, Vector& result) {
-    compute(input, state, result, [&](std::size_t row, const Value& value) {
+    compute(input, state, result, [&](std::size_t row, const cypher::Value& value) {
         if (value.is_null()) return false;
         set_text(result, row, cypher::encode(value));
         return true;
@@ -115,7 +114,7 @@ void compute_value(DataChunk& input, ExpressionState& state, Vector& result) {
 }
 
 void compute_test(DataChunk& input, ExpressionState& state, Vector& result) {
-    compute(input, state, result, [&](std::size_t row, const Value& value) {
+    compute(input, state, result, [&](std::size_t row, const cypher::Value& value) {
         const auto truth = cypher_value_or_raise(cypher::truth_of(value));
         if (truth) FlatVector::GetData<bool>(result)[row] = *truth;
         return truth.has_value();
@@ -160,7 +159,7 @@ void find_property(DataChunk& input, ExpressionState& /*state*/, Vector& result)
 void compute_show(DataChunk& input, ExpressionState& /*state*/, Vector& result) {
     const Texts texts(input.data[0], input.size());
     fill(input, result, [&](std::size_t row) {
-        const Value value = value_at(texts, row);
+        const cypher::Value value = value_at(texts, row);
         if (!value.is_null()) set_text(result, row, cypher::show(value));
         return !value.is_null();
     });
@@ -178,7 +177,7 @@ void compute_text(DataChunk& input, ExpressionState& /*state*/, Vector& result) 
 void compute_number(DataChunk& input, ExpressionState& /*state*/, Vector& result) {
     const Texts texts(input.data[0], input.size());
     fill(input, result, [&](std::size_t row) {
-        const Value value = value_at(texts, row);
+        const cypher::Value value = value_at(texts, row);
         if (value.is_number()) FlatVector::GetData<double>(result)[row] = value.number();
         return value.is_number();
     });
@@ -189,14 +188,14 @@ void compute_elements(DataChunk& input, ExpressionState& /*state*/, Vector& resu
     const Texts texts(input.data[0], input.size());
     std::size_t size = 0;
     fill(input, result, [&](std::size_t row) {
-        const Value value = value_at(texts, row);
+        const cypher::Value value = value_at(texts, row);
         if (value.is_null()) return false;
         const bool is_list = value.kind() == cypher::Kind::kList;
         const std::size_t count = is_list ? value.list().size() : 1;
         duckdb::ListVector::Reserve(result, size + count);
         Vector& elements = duckdb::ListVector::GetEntry(result);
         for (std::size_t i = 0; i < count; ++i) {
-            const Value& each = is_list ? value.list()[i] : value;
+            const cypher::Value& each = is_list ? value.list()[i] : value;
             if (each.is_null())
                 FlatVector::SetNull(elements, size + i, true);
             else
@@ -222,7 +221,7 @@ void compute_aggregate(DataChunk& input, ExpressionState& /*state*/, Vector& res
                 if (!each.IsNull())
                     list.push_back(
                         cypher_value_or_raise(cypher::decode(duckdb::StringValue::Get(each))));
-        const Value value = cypher_value_or_raise(cypher::aggregate(
+        const cypher::Value value = cypher_value_or_raise(cypher::aggregate(
             names.at(row).value_or(""), input.data[1].GetValue(row).GetValue<bool>(),
             std::move(list), value_at(arguments, row)));
         if (!value.is_null()) set_text(result, row, cypher::encode(value));
@@ -269,7 +268,7 @@ void spend_budget(DataChunk& input, ExpressionState& state, Vector& result) {
 
 // ---- FROM cypher('graph', 'query')
 
-std::string time_of(const duckdb::named_parameter_map_t& named) {
+std::string time_travel_clause(const duckdb::named_parameter_map_t& named) {
     const auto at = named.find("at");
     if (at == named.end() || at->second.IsNull()) return "";
     return " AT (TIMESTAMP => TIMESTAMPTZ '" + at->second.ToString() + "')";
@@ -292,7 +291,7 @@ duckdb::unique_ptr<duckdb::TableRef> replace_call(duckdb::ClientContext& context
         refuse("Cypher: a query that changes the graph is called, and stands in no FROM",
                "CALL cypher('graph', 'query') runs it.");
     const GraphTables graph =
-        find_graph(context, input.inputs[0].ToString(), time_of(input.named_parameters));
+        find_graph(context, input.inputs[0].ToString(), time_travel_clause(input.named_parameters));
     const std::string sql =
         cypher_value_or_raise(cypher::translate(query, graph.sql, world.environment()), text);
     duckdb::Parser parser(context.GetParserOptions());
@@ -302,7 +301,7 @@ duckdb::unique_ptr<duckdb::TableRef> replace_call(duckdb::ClientContext& context
     return duckdb::make_uniq<duckdb::SubqueryRef>(std::move(select), "cypher");
 }
 
-void add_table_function(duckdb::ClientContext& context) {
+void add_cypher_table_function(duckdb::ClientContext& context) {
     duckdb::TableFunctionSet functions("cypher");
     for (const std::size_t count : {2, 3}) {
         duckdb::vector<LogicalType> arguments(count, LogicalType::VARCHAR);
@@ -317,7 +316,7 @@ void add_table_function(duckdb::ClientContext& context) {
     duckdb::Catalog::GetSystemCatalog(context).CreateTableFunction(context, info);
 }
 
-void add(duckdb::ClientContext& context, duckdb::ScalarFunction function) {
+void add_cypher_scalar(duckdb::ClientContext& context, duckdb::ScalarFunction function) {
     function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
     // Wrong types are errors, but the function is not marked as fallible: DuckDB would then filter
     // by it only after it has joined.
@@ -362,25 +361,29 @@ void add_cypher_functions(duckdb::DatabaseInstance& database) {
             ScalarFunction function(name, {text}, result, run, bind_call, nullptr, nullptr,
                                     make_world);
             function.varargs = text;
-            add(context, std::move(function));
+            add_cypher_scalar(context, std::move(function));
         }
-        add(context, ScalarFunction(cypher::kPropertyFunction, {text, text}, text, find_property));
-        add(context, ScalarFunction(cypher::kKeyFunction, {text}, LogicalType::BLOB, compute_key));
-        add(context,
-            ScalarFunction(cypher::kShowFunction, {text}, LogicalType::JSON(), compute_show));
-        add(context, ScalarFunction(cypher::kTextFunction, {text}, text, compute_text));
-        add(context,
-            ScalarFunction(cypher::kNumberFunction, {text}, LogicalType::DOUBLE, compute_number));
-        add(context, ScalarFunction(cypher::kElementsFunction, {text}, LogicalType::LIST(text),
-                                    compute_elements));
-        add(context, ScalarFunction(cypher::kAggregateFunction,
+        add_cypher_scalar(
+            context, ScalarFunction(cypher::kPropertyFunction, {text, text}, text, find_property));
+        add_cypher_scalar(
+            context, ScalarFunction(cypher::kKeyFunction, {text}, LogicalType::BLOB, compute_key));
+        add_cypher_scalar(context, ScalarFunction(cypher::kShowFunction, {text},
+                                                  LogicalType::JSON(), compute_show));
+        add_cypher_scalar(context,
+                          ScalarFunction(cypher::kTextFunction, {text}, text, compute_text));
+        add_cypher_scalar(context, ScalarFunction(cypher::kNumberFunction, {text},
+                                                  LogicalType::DOUBLE, compute_number));
+        add_cypher_scalar(context, ScalarFunction(cypher::kElementsFunction, {text},
+                                                  LogicalType::LIST(text), compute_elements));
+        add_cypher_scalar(
+            context, ScalarFunction(cypher::kAggregateFunction,
                                     {text, LogicalType::BOOLEAN, LogicalType::LIST(text), text},
                                     text, compute_aggregate));
         ScalarFunction budget(cypher::kBudgetFunction, {LogicalType::BIGINT}, LogicalType::BOOLEAN,
                               spend_budget, bind_budget);
         budget.SetVolatile();
-        add(context, std::move(budget));
-        add_table_function(context);
+        add_cypher_scalar(context, std::move(budget));
+        add_cypher_table_function(context);
     });
 }
 

@@ -41,7 +41,7 @@ constexpr std::int64_t kStepElements = 20;
 constexpr std::int64_t kScanLinks = 30;
 constexpr std::int64_t kAllElements = std::numeric_limits<std::int32_t>::max();
 
-std::string text_at(const duckdb::Value& value) {
+std::string text_or_empty(const duckdb::Value& value) {
     return value.IsNull() ? "" : value.ToString();
 }
 
@@ -53,7 +53,7 @@ std::optional<std::string> json_at(const duckdb::Value& value) {
     return value.IsNull() ? std::nullopt : std::optional(value.ToString());
 }
 
-cypher::Result<cypher::Map> properties_of(const std::optional<std::string>& json) {
+cypher::Result<cypher::Map> decode_stored_properties(const std::optional<std::string>& json) {
     if (!json) return cypher::Map();
     auto properties = cypher::decode_properties(*json);
     // The error's place is in the stored text, not in the query.
@@ -62,7 +62,8 @@ cypher::Result<cypher::Map> properties_of(const std::optional<std::string>& json
 }
 
 /// Ends a query that was cancelled, or that loads too much. To be called for each loaded element.
-cypher::Result<void> check(const duckdb::ClientContext& context, const cypher::Graph& graph) {
+cypher::Result<void> check_loading(const duckdb::ClientContext& context,
+                                   const cypher::Graph& graph) {
     if (context.IsInterrupted()) throw duckdb::InterruptException();
     return graph.check_size();
 }
@@ -151,13 +152,14 @@ std::vector<NodeRow> StoredGraph::read_nodes(std::span<const std::int64_t> ids,
 cypher::Result<void> StoredGraph::add_nodes(std::vector<NodeRow> rows, cypher::Parts parts,
                                             cypher::Graph& graph) {
     for (NodeRow& row : rows) {
-        DLOG_TRY_ASSIGN(cypher::Map properties, properties_of(std::exchange(row.properties, {})));
+        DLOG_TRY_ASSIGN(cypher::Map properties,
+                        decode_stored_properties(std::exchange(row.properties, {})));
         std::ranges::sort(row.labels);
         graph.add(
             cypher::Node{
                 .id = row.id, .labels = std::move(row.labels), .properties = std::move(properties)},
             parts);
-        DLOG_TRY(check(context_, graph));
+        DLOG_TRY(check_loading(context_, graph));
     }
     return {};
 }
@@ -228,7 +230,7 @@ std::vector<RelationshipRow> StoredGraph::select_relationships(const std::string
     for (const auto& row : rows->Collection().Rows()) {
         if (context_.IsInterrupted()) throw duckdb::InterruptException();
         all.push_back({.id = id_at(row, 0),
-                       .type = text_at(row.GetValue(1)),
+                       .type = text_or_empty(row.GetValue(1)),
                        .from = id_at(row, 2),
                        .to = id_at(row, 3),
                        .properties = json_at(row.GetValue(4))});
@@ -251,14 +253,15 @@ cypher::Result<void> StoredGraph::add_relationships(std::vector<RelationshipRow>
         cypher::NodePtr to = graph.find_node(row.to);
         // A relationship whose node has been deleted meanwhile is left out.
         if (!from || !to || graph.find_node(row.id)) continue;
-        DLOG_TRY_ASSIGN(cypher::Map properties, properties_of(std::exchange(row.properties, {})));
+        DLOG_TRY_ASSIGN(cypher::Map properties,
+                        decode_stored_properties(std::exchange(row.properties, {})));
         graph.add(cypher::Relationship{.id = row.id,
                                        .type = std::move(row.type),
                                        .from = std::move(from),
                                        .to = std::move(to),
                                        .properties = std::move(properties)},
                   hop.has_properties);
-        DLOG_TRY(check(context_, graph));
+        DLOG_TRY(check_loading(context_, graph));
     }
     return {};
 }
@@ -300,8 +303,9 @@ bool StoredGraph::write(std::vector<cypher::ElementChange> changes,
     const auto rows =
         ask("SELECT id, _offset, _rest FROM " + graph_.table + " WHERE id" + in_ids(ids));
     for (const auto& row : rows->Collection().Rows())
-        stored.emplace(row.GetValue(0).GetValue<std::int64_t>(),
-                       Stored{row.GetValue(1).GetValue<std::int64_t>(), text_at(row.GetValue(2))});
+        stored.emplace(
+            row.GetValue(0).GetValue<std::int64_t>(),
+            Stored{row.GetValue(1).GetValue<std::int64_t>(), text_or_empty(row.GetValue(2))});
     std::vector<RowChange> all;
     bool is_free = true;
     for (cypher::ElementChange& change : changes) {

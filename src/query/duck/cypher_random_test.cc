@@ -26,7 +26,7 @@ namespace dlog::engine {
 namespace {
 
 using cypher::Value;
-using Row = std::vector<Value>;
+using CypherRow = std::vector<Value>;
 
 /// All of a graph. The elements never change: `interpret` works on copies.
 struct Elements {
@@ -35,7 +35,7 @@ struct Elements {
 };
 
 /// Runs a query in memory. Afterwards, `elements` is what the query has left.
-std::vector<Row> interpret(const std::string& text, Elements& elements) {
+std::vector<CypherRow> interpret(const std::string& text, Elements& elements) {
     cypher::Graph graph;
     for (const auto& node : elements.nodes) graph.add(cypher::Node(*node));
     for (const auto& each : elements.relationships) graph.add(cypher::Relationship(*each));
@@ -68,7 +68,7 @@ class Matches {
     }
 
     /// The variables in order of name.
-    std::vector<Row> rows = {};
+    std::vector<CypherRow> rows = {};
 
   private:
     static bool has(const cypher::Map& properties, const cypher::ExpressionPtr& wanted) {
@@ -93,7 +93,7 @@ class Matches {
             for (const auto& node : elements_.nodes) visit(path, 0, node);
             return;
         }
-        Row& row = rows.emplace_back();
+        CypherRow& row = rows.emplace_back();
         for (const auto& [name, value] : row_)
             if (cypher::is_named(name)) row.push_back(value);
     }
@@ -402,9 +402,9 @@ class Queries {
 /// Rows in any order: texts by keys that are the same for equal values, as 1 and 1.0.
 using Bag = std::multimap<std::string, std::string>;
 
-Bag bag_of(const std::vector<Row>& rows, bool sorts_lists) {
+Bag bag_of(const std::vector<CypherRow>& rows, bool sorts_lists) {
     Bag bag;
-    for (const Row& row : rows) {
+    for (const CypherRow& row : rows) {
         std::string key;
         std::string text;
         for (const Value& each : row) {
@@ -434,10 +434,10 @@ std::string difference(const Bag& found, const Bag& wanted) {
            ", in order of their keys:\n  " + wrong + "\n  where there should be\n  " + right;
 }
 
-std::vector<Row> rows_of(const Answer& answer) {
-    std::vector<Row> rows;
+std::vector<CypherRow> cypher_rows(const Answer& answer) {
+    std::vector<CypherRow> rows;
     for (const auto& texts : answer.rows) {
-        Row& row = rows.emplace_back();
+        CypherRow& row = rows.emplace_back();
         for (std::size_t i = 0; i < texts.size(); ++i) {
             if (texts[i] == "NULL")
                 row.emplace_back();
@@ -449,12 +449,12 @@ std::vector<Row> rows_of(const Answer& answer) {
 }
 
 /// A graph in the engine, and the same one in memory.
-class Comparison {
+class GraphComparison {
   public:
     /// Larger answers would take most of the time, and show no more.
     static constexpr std::size_t kRowsMost = 500;
 
-    Comparison(unsigned seed, Engine& engine) : sql_(log_, engine), queries_(seed) {
+    GraphComparison(unsigned seed, Engine& engine) : sql_(log_, engine), queries_(seed) {
         REQUIRE(sql_("CREATE GRAPH g WITH (\"min.compaction.lag.ms\" = 3153600000000)") == "");
         interpret(queries_.graph(), now_);
         std::vector<NewRecord> records;
@@ -517,21 +517,22 @@ class Comparison {
 
     std::size_t compare(const std::string& query, Elements elements, const std::string& time,
                         const std::string& start = "SELECT * FROM") {
-        const std::vector<Row> rows = interpret(query, elements);
+        const std::vector<CypherRow> rows = interpret(query, elements);
         if (rows.size() > kRowsMost) return 0;
         const Answer answer =
             sql_.run(start + " cypher('g', " + cypher::sql_text(query) + time + ')');
         const bool sorts_lists = query.contains("collect(");
-        const std::string problem = answer.error ? answer.text()
-                                                 : difference(bag_of(rows_of(answer), sorts_lists),
-                                                              bag_of(rows, sorts_lists));
+        const std::string problem =
+            answer.error
+                ? answer.text()
+                : difference(bag_of(cypher_rows(answer), sorts_lists), bag_of(rows, sorts_lists));
         CHECK_MESSAGE(problem.empty(), query << time << "\n  gives " << problem);
         return rows.size();
     }
 
     std::size_t compare_pattern(const std::string& query) {
         Elements elements = now_;
-        const std::vector<Row> rows = interpret(query, elements);
+        const std::vector<CypherRow> rows = interpret(query, elements);
         if (rows.size() > kRowsMost) return 0;
         const auto parsed = cypher::parse(query);
         const auto& match = std::get<cypher::Match>(parsed->parts[0][0].what);
@@ -557,7 +558,7 @@ TEST_CASE("random queries of a graph give the same in SQL and in memory, now and
     std::size_t rows = 0;
     for (unsigned seed = 1; seed <= seeds; ++seed) {
         CAPTURE(seed);
-        rows += Comparison(seed, *engine).run();
+        rows += GraphComparison(seed, *engine).run();
     }
     // The test has tested something.
     CHECK(rows > seeds * 20);

@@ -17,32 +17,32 @@
 #include "duck/errors.h"
 #include "duck/retries.h"
 #include "duck/session.h"
+#include "duck/sql_trees.h"
 #include "duck/statement.h"
 #include "duck/values.h"
 
 namespace dlog::duck {
 namespace {
 
-using cypher::Type;
 using duckdb::LogicalType;
 
 /// Within these limits, the interpreter answers before DuckDB would have planned the query.
 constexpr std::int64_t kNarrowElements = 10'000;
 constexpr std::int64_t kNarrowSteps = 200'000;
 
-LogicalType sql_type(Type type) {
+LogicalType sql_type(cypher::Type type) {
     switch (type) {
-        case Type::kInteger:
+        case cypher::Type::kInteger:
             return LogicalType::BIGINT;
-        case Type::kBoolean:
+        case cypher::Type::kBoolean:
             return LogicalType::BOOLEAN;
-        case Type::kFloat:
+        case cypher::Type::kFloat:
             return LogicalType::DOUBLE;
-        case Type::kDate:
+        case cypher::Type::kDate:
             return LogicalType::DATE;
-        case Type::kString:
-        case Type::kTemporal:
-        case Type::kDuration:
+        case cypher::Type::kString:
+        case cypher::Type::kTemporal:
+        case cypher::Type::kDuration:
             return LogicalType::VARCHAR;
         default:
             return LogicalType::JSON();
@@ -98,11 +98,7 @@ class TableRows : public engine::Rows {
     std::size_t next_ = 0;
 };
 
-bool is_constant(const duckdb::ParsedExpression& expression) {
-    return expression.GetExpressionClass() == duckdb::ExpressionClass::CONSTANT;
-}
-
-std::string constant_in(const duckdb::ParsedExpression& expression) {
+std::string constant_text(const duckdb::ParsedExpression& expression) {
     if (!is_constant(expression)) refuse_unknown_query();
     return expression.Cast<duckdb::ConstantExpression>().value.ToString();
 }
@@ -138,7 +134,7 @@ std::unique_ptr<CypherStatement> CypherStatement::prepare(DuckSession& session,
     if (!duckdb::StringUtil::CIEquals(call.function_name, "cypher") || call.children.size() < 2)
         return nullptr;
     std::unique_ptr<CypherStatement> statement(new CypherStatement(session));
-    statement->text_ = constant_in(*call.children[1]);
+    statement->text_ = constant_text(*call.children[1]);
     auto query = cypher_value_or_raise(cypher::parse(statement->text_), statement->text_);
     const bool is_plain = is_constant(*call.children[0]) &&
                           has_plain_parameters(call, !parsed.named_param_map.empty());
@@ -151,11 +147,11 @@ std::unique_ptr<CypherStatement> CypherStatement::prepare(DuckSession& session,
                                       statement->text_);
         has_sql = is_translatable(query, world.environment(), statement->text_);
         is_narrow = has_sql && is_plain && cypher::begins_at_few(query) &&
-                    has_large_graph(session.context(), constant_in(*call.children[0]));
+                    has_large_graph(session.context(), constant_text(*call.children[0]));
     });
     if (has_sql && !is_narrow) return nullptr;
     if (has_sql) statement->sql_ = text;
-    statement->graph_ = constant_in(*call.children[0]);
+    statement->graph_ = constant_text(*call.children[0]);
     for (std::size_t i = 2; i < call.children.size(); ++i) {
         const auto& argument = *call.children[i];
         if (duckdb::StringUtil::CIEquals(argument.GetAlias(), "at"))

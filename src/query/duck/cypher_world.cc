@@ -13,7 +13,7 @@ namespace {
 using cypher::Reason;
 
 /// PostgreSQL 15, appendix A.
-std::string state_of(Reason reason) {
+std::string state_of_reason(Reason reason) {
     switch (reason) {
         case Reason::kUndefinedVariable:
             return "42703";
@@ -53,7 +53,7 @@ std::string state_of(Reason reason) {
 
 void raise_cypher(const cypher::Error& error, std::string_view text) {
     engine::Error told{
-        .sqlstate = state_of(error.reason),
+        .sqlstate = state_of_reason(error.reason),
         .message = "Cypher: " + error.message,
         .detail = "openCypher calls this " + std::string(name_of(error.reason)) + '.'};
     if (!text.empty()) raise_unreadable(std::move(told), text, error.at);

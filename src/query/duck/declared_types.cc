@@ -15,6 +15,7 @@
 
 #include "base/sql_lexer.h"
 #include "duck/column_names.h"
+#include "duck/plan_expressions.h"
 #include "duck/statement_walk.h"
 #include "duck/table.h"
 #include "forms/fields.h"
@@ -27,7 +28,6 @@ namespace {
 using duckdb::LogicalOperator;
 using engine::Type;
 using Expressions = duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>;
-using Operator = duckdb::LogicalOperatorType;
 
 /// PostgreSQL adds the size of a value's header to the lengths of texts and numbers.
 constexpr std::int32_t kHeaderBytes = 4;

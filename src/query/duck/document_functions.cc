@@ -115,7 +115,7 @@ duckdb::unique_ptr<duckdb::FunctionLocalState> make_paths(
 
 /// A constant path that is wrong is an error before any row is read.
 template <class Paths>
-duckdb::unique_ptr<duckdb::FunctionData> check_path(
+duckdb::unique_ptr<duckdb::FunctionData> check_constant_path(
     duckdb::ClientContext& context, duckdb::ScalarFunction& /*function*/,
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& arguments) {
     if (!arguments[1]->HasParameter() && arguments[1]->IsFoldable()) {
@@ -193,13 +193,13 @@ void tell_if_found(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vec
 }
 
 template <class Paths>
-void add(duckdb::ClientContext& context, const char* name, const LogicalType& result,
-         const duckdb::scalar_function_t& run) {
+void add_path_function(duckdb::ClientContext& context, const char* name, const LogicalType& result,
+                       const duckdb::scalar_function_t& run) {
     duckdb::ScalarFunctionSet functions(name);
     // Both types, so that a text is not checked to be JSON before it is read as JSON.
     for (const LogicalType& document : {LogicalType::JSON(), LogicalType(LogicalType::VARCHAR)})
         functions.AddFunction(duckdb::ScalarFunction({document, LogicalType::VARCHAR}, result, run,
-                                                     check_path<Paths>, nullptr, nullptr,
+                                                     check_constant_path<Paths>, nullptr, nullptr,
                                                      make_paths<Paths>));
     duckdb::CreateScalarFunctionInfo info(std::move(functions));
     info.internal = true;
@@ -213,10 +213,11 @@ void add_document_functions(duckdb::DatabaseInstance& database) {
     auto& context = *connection.context;
     context.RunFunctionInTransaction([&] {
         const auto values = LogicalType::LIST(LogicalType::JSON());
-        add<JsonPaths>(context, "jsonpath", values, list_found<JsonPaths>);
-        add<JsonPaths>(context, "jsonpath_exists", LogicalType::BOOLEAN, tell_if_found);
+        add_path_function<JsonPaths>(context, "jsonpath", values, list_found<JsonPaths>);
+        add_path_function<JsonPaths>(context, "jsonpath_exists", LogicalType::BOOLEAN,
+                                     tell_if_found);
         const auto texts = LogicalType::LIST(LogicalType::VARCHAR);
-        add<XmlPaths>(context, "xpath", texts, list_found<XmlPaths>);
+        add_path_function<XmlPaths>(context, "xpath", texts, list_found<XmlPaths>);
     });
 }
 

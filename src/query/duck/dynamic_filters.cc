@@ -125,10 +125,10 @@ void check_top(duckdb::LogicalTopN& top, const Scans& scans) {
 }
 
 /// Returns the scans below the operator and at it.
-Scans check(LogicalOperator& plan) {
+Scans check_scans(LogicalOperator& plan) {
     Scans scans;
     for (const auto& child : plan.children)
-        std::ranges::move(check(*child), std::back_inserter(scans));
+        std::ranges::move(check_scans(*child), std::back_inserter(scans));
     const auto leave_nulls = [&] {
         for (Scan& scan : scans) scan.leaves_nulls = true;
     };
@@ -171,7 +171,9 @@ Scans check(LogicalOperator& plan) {
 void register_dynamic_filters(duckdb::DBConfig& config) {
     duckdb::OptimizerExtension extension;
     extension.optimize_function = [](duckdb::OptimizerExtensionInput&,
-                                     duckdb::unique_ptr<LogicalOperator>& plan) { check(*plan); };
+                                     duckdb::unique_ptr<LogicalOperator>& plan) {
+        check_scans(*plan);
+    };
     duckdb::OptimizerExtension::Register(config, std::move(extension));
 }
 

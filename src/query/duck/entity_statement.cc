@@ -36,7 +36,7 @@ using duckdb::Value;
 
 /// A larger answer comes from a plan, whose memory DuckDB counts.
 constexpr std::size_t kRowsMost = STANDARD_VECTOR_SIZE;
-constexpr std::size_t kTextBytesMost = std::size_t{1} << 20;
+constexpr std::size_t kEntityBytesMax = std::size_t{1} << 20;
 
 /// Null if the name stands for anything but a table of facts.
 KeyedTable* find_facts(ClientContext& context, const std::string& name) {
@@ -59,7 +59,8 @@ std::string name_in(const ParsedExpression& expression) {
 }
 
 /// Null unless the expression is a plain call of that function.
-const duckdb::FunctionExpression* call_of(const ParsedExpression& expression, const char* name) {
+const duckdb::FunctionExpression* as_plain_call(const ParsedExpression& expression,
+                                                const char* name) {
     if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return nullptr;
     const auto& call = expression.Cast<duckdb::FunctionExpression>();
     const bool is_plain = call.function_name == name && call.schema.empty() &&
@@ -85,7 +86,8 @@ std::optional<Value> constant_of(ClientContext& context, const ParsedExpression&
 }
 
 /// Returns nothing unless the value has the unit's own type, so that no cast is needed.
-std::optional<PointInTime> time_of(ClientContext& context, const EntityStatement& statement) {
+std::optional<PointInTime> statement_time(ClientContext& context,
+                                          const EntityStatement& statement) {
     const auto value = constant_of(context, *statement.at);
     const bool fits = value && (StringUtil::CIEquals(statement.unit, "timestamp")
                                     ? value->type() == LogicalType::TIMESTAMP_TZ
@@ -96,9 +98,10 @@ std::optional<PointInTime> time_of(ClientContext& context, const EntityStatement
 }
 
 /// Reads DuckDB's tree of a statement. Its functions return false if that is something else.
-class Reader {
+class EntityStatementReader {
   public:
-    Reader(ClientContext& context, EntityStatement& to) : context_(context), to_(to) {}
+    EntityStatementReader(ClientContext& context, EntityStatement& to)
+        : context_(context), to_(to) {}
 
     bool read(const duckdb::SQLStatement& statement) {
         bool is_read = false;
@@ -107,7 +110,8 @@ class Reader {
         if (statement.type == duckdb::StatementType::SELECT_STATEMENT)
             is_read = read_select(*statement.Cast<duckdb::SelectStatement>().node);
         return is_read && statement.named_param_map.size() == parameter_count_ &&
-               (put_first("subject") || put_first("object")) && (!to_.at || time_of(context_, to_));
+               (put_first("subject") || put_first("object")) &&
+               (!to_.at || statement_time(context_, to_));
     }
 
   private:
@@ -176,7 +180,7 @@ class Reader {
         const std::string& alias = expression.GetAlias();
         // ORDER BY would mean the alias before a column of that name.
         if (!alias.empty() && !to_.order.empty()) return false;
-        const auto* const call = call_of(expression, "epoch_ms");
+        const auto* const call = as_plain_call(expression, "epoch_ms");
         if (call != nullptr)
             return call->children.size() == 1 && !call->children[0]->HasAlias() &&
                    add_output(name_in(*call->children[0]), "epoch_ms",
@@ -188,7 +192,7 @@ class Reader {
     }
 
     bool read_sparql(const ParsedExpression& expression) {
-        const auto* const call = call_of(expression, "sparql");
+        const auto* const call = as_plain_call(expression, "sparql");
         if (call == nullptr || call->children.size() < 2) return false;
         const auto name = text_in(*call->children[0]);
         const auto text = text_in(*call->children[1]);
@@ -328,7 +332,7 @@ bool find_rows(const EntityStatement& statement, RowLookup lookup, std::string_v
             if (text.data() == nullptr || text != value_of(condition)) return;
         }
         bytes += text_bytes_of(rows, row);
-        is_few = is_few && found.size() < kRowsMost && bytes <= kTextBytesMost;
+        is_few = is_few && found.size() < kRowsMost && bytes <= kEntityBytesMax;
         if (!is_few) return;
         for (idx_t i = 0; i < found.ColumnCount(); ++i)
             duckdb::VectorOperations::Copy(rows.data[i], found.data[i], row + 1, row, found.size());
@@ -367,7 +371,7 @@ bool sort_rows(ClientContext& context, const std::vector<std::size_t>& order, Da
 std::unique_ptr<EntityStatement> EntityStatement::recognize(ClientContext& context,
                                                             const duckdb::SQLStatement& statement) {
     auto entity = std::make_unique<EntityStatement>();
-    return Reader(context, *entity).read(statement) ? std::move(entity) : nullptr;
+    return EntityStatementReader(context, *entity).read(statement) ? std::move(entity) : nullptr;
 }
 
 duckdb::unique_ptr<DataChunk> EntityStatement::run(ClientContext& context,
@@ -375,7 +379,7 @@ duckdb::unique_ptr<DataChunk> EntityStatement::run(ClientContext& context,
     KeyedTable* const from = find_facts(context, table);
     if (from == nullptr || from->topic()->fields != fields) return nullptr;
     if (!parameters.empty() && parameters[0].IsNull()) return nullptr;
-    const auto time = at ? time_of(context, *this) : std::nullopt;
+    const auto time = at ? statement_time(context, *this) : std::nullopt;
     auto& transaction = LogTransaction::of(context, from->ParentCatalog());
     // The indexes do not have the transaction's own changes, which the past does not have either.
     if (at ? !time : !transaction.changes(from->topic()).all().empty()) return nullptr;

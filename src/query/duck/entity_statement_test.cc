@@ -6,9 +6,9 @@
 namespace dlog::engine {
 namespace {
 
-class Facts {
+class EntityFixture {
   public:
-    Facts() {
+    EntityFixture() {
         REQUIRE(sql("CREATE FACTS f") == "");
         REQUIRE(
             sql("INSERT INTO f (subject, predicate, object, graph, valid_from, valid_to) VALUES "
@@ -47,7 +47,7 @@ class Facts {
 };
 
 TEST_CASE("a SELECT of one entity has the columns, rows and order of its plan") {
-    Facts facts;
+    EntityFixture facts;
     const std::string all =
         "SELECT Predicate, object, epoch_ms(valid_from), epoch_ms(valid_to), source, "
         "epoch_ms(_timestamp), _offset FROM f WHERE subject = $1 ORDER BY predicate, object, graph";
@@ -69,7 +69,7 @@ TEST_CASE("a SELECT of one entity has the columns, rows and order of its plan") 
 }
 
 TEST_CASE("a single pattern of SPARQL has the columns and rows of its plan") {
-    Facts facts;
+    EntityFixture facts;
     CHECK(facts.sparql("SELECT ?p ?o { <a> ?p ?o }") == "knows|a\nknows|b\nname|A\"da\n");
     CHECK(facts.sparql("SELECT * { ?who <knows> <b> }", ", terms => true") == "<a>\n");
     CHECK(facts.sql("CALL sparql('f', 'SELECT ?o { <b> <knows> ?o }')") == "_:c\n");
@@ -86,7 +86,7 @@ TEST_CASE("a single pattern of SPARQL has the columns and rows of its plan") {
 
 TEST_CASE("a statement about one entity begins no query of DuckDB's") {
     const auto engine = *open_engine({.threads = 1});
-    const Facts facts;
+    const EntityFixture facts;
     TestingSession sql(facts.log, *engine);
     REQUIRE(sql("SELECT count(*) FROM f") == "5\n");
     const auto query_number = [&] { return std::stoll(sql("SELECT current_query_id()")); };
@@ -101,7 +101,7 @@ TEST_CASE("a statement about one entity begins no query of DuckDB's") {
 }
 
 TEST_CASE("one entity has the transaction's own facts, and any number of them") {
-    Facts facts;
+    EntityFixture facts;
     const std::string query = "SELECT ?o { <b> ?p ?o }";
     REQUIRE(facts.sql("BEGIN") == "");
     REQUIRE(facts.sql("DELETE FROM f WHERE subject = '<b>'") == "");
@@ -114,7 +114,7 @@ TEST_CASE("one entity has the transaction's own facts, and any number of them") 
 }
 
 TEST_CASE("one entity is read from the table that its name stands for, with the right to read it") {
-    Facts facts;
+    EntityFixture facts;
     const std::string query = "SELECT ?o { <b> ?p ?o }";
     REQUIRE(facts.sql("CREATE TEMP TABLE f AS SELECT '<b>' AS subject, '<p>' AS predicate, "
                       "'<own>' AS object, '' AS graph") == "");

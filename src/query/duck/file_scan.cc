@@ -81,8 +81,8 @@ duckdb::unique_ptr<TableFilter> groups_with(const Offsets& offsets) {
 }
 
 /// Where the file has the column as the table knows it now.
-std::optional<idx_t> find_column(const ParquetFile& file, const columnar::FileName& name,
-                                 const ScanRequest& request, std::size_t place) {
+std::optional<idx_t> find_file_column(const ParquetFile& file, const columnar::FileName& name,
+                                      const ScanRequest& request, std::size_t place) {
     const engine::Topic& topic = *request.data.table.topic();
     const Source source = request.sources[place];
     // Each declared column can be the reason of an error, also one that has been dropped.
@@ -171,7 +171,8 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
     bool has_all = true;
     bool has_filter = false;
     for (std::size_t place = 0; place < request.sources.size(); ++place) {
-        const auto& column = columns.emplace_back(find_column(file, stored.name(), request, place));
+        const auto& column =
+            columns.emplace_back(find_file_column(file, stored.name(), request, place));
         has_filter = has_filter || (column && request.filter_at(place) != nullptr);
         has_all = has_all && (column || request.is_unread(place) ||
                               is_null_throughout(context, file, request, place));

@@ -10,9 +10,6 @@
 namespace dlog::duck {
 namespace {
 
-/// To read past so many records costs as much as to ask the log again.
-constexpr std::int64_t kGapMost = 4096;
-
 /// Copies of some records. They do not hold the batches that they came in, of which a chunk could
 /// need thousands.
 class CopiedRecords : public engine::Records {
@@ -86,7 +83,7 @@ class FoundCursor : public engine::Cursor {
     void open_run() {
         run_end_ = next_ + 1;
         while (run_end_ < offsets_.size() &&
-               offsets_[run_end_] - offsets_[run_end_ - 1] <= kGapMost)
+               offsets_[run_end_] - offsets_[run_end_ - 1] <= kReadGapMax)
             ++run_end_;
         scan_.range = {.first = offsets_[next_], .end = offsets_[run_end_ - 1] + 1};
         run_ = log_.read(scan_);

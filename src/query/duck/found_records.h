@@ -12,6 +12,9 @@
 
 namespace dlog::duck {
 
+/// Skipping this many records costs as much as starting a new read of the log.
+inline constexpr std::int64_t kReadGapMax = 4096;
+
 /// `offsets` are in order. The range of `scan` is not used. The log outlives the cursor.
 [[nodiscard]] std::unique_ptr<engine::Cursor> read_found(engine::Log& log, engine::Scan scan,
                                                          std::vector<std::int64_t> offsets);

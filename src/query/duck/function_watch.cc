@@ -39,9 +39,9 @@ struct Cost {
 };
 
 /// The arguments of a function for some rows.
-class Arguments {
+class WatchedArguments {
   public:
-    explicit Arguments(DataChunk& input) : input_(input) {
+    explicit WatchedArguments(DataChunk& input) : input_(input) {
         for (Vector& column : input.data) texts_.emplace_back(column, input.size());
     }
 
@@ -65,20 +65,20 @@ class Arguments {
 };
 
 /// lpad(text, length, filling) and rpad().
-Cost cost_of_padding(const Arguments& given, std::size_t row) {
+Cost cost_of_padding(const WatchedArguments& given, std::size_t row) {
     constexpr std::size_t kCharacterBytesMost = 4;
     return {.bytes = given.number(1, row) * kCharacterBytesMost};
 }
 
 /// replace(text, old, new)
-Cost cost_of_replacing(const Arguments& given, std::size_t row) {
+Cost cost_of_replacing(const WatchedArguments& given, std::size_t row) {
     const std::size_t text = given.text(0, row).size();
     const std::size_t old = given.text(1, row).size();
     return {.bytes = old == 0 ? text : text + text / old * given.text(2, row).size()};
 }
 
 /// regexp_replace(text, pattern, new, options): each character may be a match, and \1 adds it.
-Cost cost_of_replacing_matches(const Arguments& given, std::size_t row) {
+Cost cost_of_replacing_matches(const WatchedArguments& given, std::size_t row) {
     const std::size_t text = given.text(0, row).size();
     const std::string_view replacement = given.text(2, row);
     const auto groups = static_cast<std::size_t>(std::ranges::count(replacement, '\\'));
@@ -88,7 +88,7 @@ Cost cost_of_replacing_matches(const Arguments& given, std::size_t row) {
 }
 
 /// printf(pattern, values...) and format(): the largest width or precision that the pattern names.
-Cost cost_of_printing(const Arguments& given, std::size_t row) {
+Cost cost_of_printing(const WatchedArguments& given, std::size_t row) {
     const std::string_view pattern = given.text(0, row);
     std::size_t largest = 0;
     for (const char* at = pattern.begin(); at < pattern.end(); ++at) {
@@ -107,12 +107,12 @@ Cost cost_of_printing(const Arguments& given, std::size_t row) {
 }
 
 /// levenshtein(left, right) and its like compare each character with each.
-Cost cost_of_comparing(const Arguments& given, std::size_t row) {
+Cost cost_of_comparing(const WatchedArguments& given, std::size_t row) {
     return {.steps = given.text(0, row).size() * given.text(1, row).size()};
 }
 
 /// damerau_levenshtein(left, right) has a table of all pairs.
-Cost cost_of_pairs(const Arguments& given, std::size_t row) {
+Cost cost_of_pairs(const WatchedArguments& given, std::size_t row) {
     return {.bytes = cost_of_comparing(given, row).steps * sizeof(std::uint64_t)};
 }
 
@@ -136,12 +136,12 @@ void expect_few_levels(std::string_view json) {
 }
 
 /// json_structure(json), json_contains(json, other) and json_merge_patch(json...)
-Cost cost_of_descending(const Arguments& given, std::size_t row) {
+Cost cost_of_descending(const WatchedArguments& given, std::size_t row) {
     for (std::size_t i = 0; i < given.count(); ++i) expect_few_levels(given.text(i, row));
     return {};
 }
 
-using Measure = Cost (*)(const Arguments&, std::size_t row);
+using Measure = Cost (*)(const WatchedArguments&, std::size_t row);
 
 constexpr std::pair<std::string_view, Measure> kMeasured[] = {
     {"lpad", cost_of_padding},
@@ -187,7 +187,7 @@ void look(ExpressionState& state) {
 
 /// Returns how many steps the rows take together. Throws if one of them takes too much.
 std::size_t measure_rows(Measure measure, DataChunk& input) {
-    const Arguments given(input);
+    const WatchedArguments given(input);
     std::size_t steps = 0;
     for (std::size_t row = 0; row < input.size(); ++row) {
         const Cost cost = measure(given, row);

@@ -14,8 +14,8 @@ using duckdb::FlatVector;
 using duckdb::idx_t;
 using duckdb::LogicalType;
 
-std::optional<idx_t> find_column(KeyedTable& table, const std::string& name,
-                                 const LogicalType& type) {
+std::optional<idx_t> find_typed_column(KeyedTable& table, const std::string& name,
+                                       const LogicalType& type) {
     if (!table.ColumnExists(name) || table.GetColumn(name).Type() != type) return std::nullopt;
     return table.GetColumn(name).Logical().index;
 }
@@ -24,7 +24,7 @@ std::int64_t number_at(const duckdb::Vector& vector, idx_t row) {
     return FlatVector::GetData<std::int64_t>(vector)[row];
 }
 
-std::optional<std::string> text_at(const duckdb::Vector& vector, idx_t row) {
+std::optional<std::string> optional_text_at(const duckdb::Vector& vector, idx_t row) {
     const std::string_view text = bytes_at(vector, row);
     return text.data() == nullptr ? std::nullopt : std::optional<std::string>(text);
 }
@@ -34,7 +34,7 @@ std::vector<std::string> labels_at(duckdb::Vector& lists, idx_t row) {
     if (FlatVector::IsNull(lists, row)) return labels;
     const auto [first, count] = FlatVector::GetData<duckdb::list_entry_t>(lists)[row];
     for (idx_t i = first; i < first + count; ++i)
-        labels.push_back(text_at(duckdb::ListVector::GetEntry(lists), i).value_or("NULL"));
+        labels.push_back(optional_text_at(duckdb::ListVector::GetEntry(lists), i).value_or("NULL"));
     return labels;
 }
 
@@ -51,11 +51,11 @@ void add_node(DataChunk& rows, idx_t row, cypher::Parts parts, std::vector<NodeR
     if (FlatVector::IsNull(rows.data[0], row) || !FlatVector::IsNull(rows.data[1], row)) return;
     NodeRow& node = all.emplace_back(NodeRow{.id = number_at(rows.data[0], row)});
     if (parts.labels) node.labels = labels_at(rows.data[2], row);
-    if (parts.properties) node.properties = text_at(rows.data[parts.labels ? 3 : 2], row);
+    if (parts.properties) node.properties = optional_text_at(rows.data[parts.labels ? 3 : 2], row);
 }
 
 /// The sort key of a property's value, which equal values share. Empty if there is no value.
-std::string key_of(JsonReader& reader, std::string_view properties, std::string_view name) {
+std::string property_key(JsonReader& reader, std::string_view properties, std::string_view name) {
     if (properties.empty()) return {};
     duckdb_yyjson::yyjson_read_err error{};
     const JsonDocument document = reader.read(properties, error);
@@ -80,12 +80,12 @@ const duckdb_yyjson::yyjson_val* stored_property(const JsonDocument& properties,
 
 std::unique_ptr<GraphElements> GraphElements::open(duckdb::ClientContext& context,
                                                    KeyedTable& table) {
-    const auto id = find_column(table, "id", LogicalType::BIGINT);
-    const auto labels = find_column(table, "labels", LogicalType::LIST(LogicalType::VARCHAR));
-    const auto type = find_column(table, "type", LogicalType::VARCHAR);
-    const auto from = find_column(table, "from", LogicalType::BIGINT);
-    const auto to = find_column(table, "to", LogicalType::BIGINT);
-    const auto properties = find_column(table, "props", LogicalType::JSON());
+    const auto id = find_typed_column(table, "id", LogicalType::BIGINT);
+    const auto labels = find_typed_column(table, "labels", LogicalType::LIST(LogicalType::VARCHAR));
+    const auto type = find_typed_column(table, "type", LogicalType::VARCHAR);
+    const auto from = find_typed_column(table, "from", LogicalType::BIGINT);
+    const auto to = find_typed_column(table, "to", LogicalType::BIGINT);
+    const auto properties = find_typed_column(table, "props", LogicalType::JSON());
     if (!id || !labels || !type || !from || !to || !properties) return nullptr;
     if (table.key_columns() != std::vector<std::size_t>{*id}) return nullptr;
     return std::unique_ptr<GraphElements>(
@@ -122,7 +122,7 @@ std::optional<std::vector<NodeRow>> GraphElements::nodes_with(std::string_view k
     std::string last;
     const auto at = [&](std::span<const duckdb::Vector* const> cells, idx_t row) {
         if (!FlatVector::IsNull(*cells[0], row)) return std::string_view();
-        last = key_of(reader, bytes_at(*cells[1], row), name);
+        last = property_key(reader, bytes_at(*cells[1], row), name);
         return last.empty() ? std::string_view() : std::string_view(last);
     };
     std::vector<std::string> keys;
@@ -152,7 +152,7 @@ bool GraphElements::add_relationships(idx_t column, std::span<const std::int64_t
                        .type = std::string(type),
                        .from = number_at(rows.data[1], row),
                        .to = number_at(rows.data[2], row)});
-        if (hop.has_properties) all.back().properties = text_at(rows.data[4], row);
+        if (hop.has_properties) all.back().properties = optional_text_at(rows.data[4], row);
     };
     return lookup_of(std::move(columns)).find_values(column, bytes_of(ids), most, add);
 }

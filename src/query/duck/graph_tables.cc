@@ -18,7 +18,7 @@ namespace {
 
 constexpr const char* kDefinition = "property_graph";
 
-std::string quoted(const std::string& name) {
+std::string quoted_identifier(const std::string& name) {
     return duckdb::KeywordHelper::WriteQuoted(name, '"');
 }
 
@@ -26,9 +26,10 @@ std::string quoted(const std::string& name) {
 /// not there.
 std::string names_columns(const std::string& table, const std::vector<std::string>& columns) {
     std::string list;
-    for (const std::string& column : columns) list += (list.empty() ? "" : ", ") + quoted(column);
+    for (const std::string& column : columns)
+        list += (list.empty() ? "" : ", ") + quoted_identifier(column);
     return " AND NOT EXISTS (SELECT " + (list.empty() ? "1" : list) + " FROM " +
-           quoted(DEFAULT_SCHEMA) + '.' + quoted(table) + " WHERE false)";
+           quoted_identifier(DEFAULT_SCHEMA) + '.' + quoted_identifier(table) + " WHERE false)";
 }
 
 /// How Cypher calls the times of a column; null if it has none.
@@ -70,11 +71,11 @@ std::string property_of(const std::string& value, const duckdb::LogicalType& typ
 }
 
 /// SQL for a row `t` as properties.
-std::string properties_of(const duckdb::TableCatalogEntry& table) {
+std::string properties_sql(const duckdb::TableCatalogEntry& table) {
     std::string members;
     for (const auto& column : table.GetColumns().Logical())
         members += (members.empty() ? "" : ", ") + cypher::sql_text(column.Name()) + ": " +
-                   property_of("t." + quoted(column.Name()), column.Type());
+                   property_of("t." + quoted_identifier(column.Name()), column.Type());
     return "to_json({" + members + "})::VARCHAR";
 }
 
@@ -104,7 +105,8 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
     const std::string& database = duckdb::DatabaseManager::GetDefaultDatabase(context);
     auto& transaction = LogTransaction::of(context, duckdb::Catalog::GetCatalog(context, database));
     const auto named = [&](const engine::Topic& topic) {
-        return quoted(database) + '.' + quoted(DEFAULT_SCHEMA) + '.' + quoted(topic.name);
+        return quoted_identifier(database) + '.' + quoted_identifier(DEFAULT_SCHEMA) + '.' +
+               quoted_identifier(topic.name);
     };
     const auto topic = transaction.find(name);
     if (!topic)
@@ -133,7 +135,7 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
             duckdb::Catalog::GetCatalog(context, database)
                 .GetEntry<duckdb::TableCatalogEntry>(context, DEFAULT_SCHEMA, source->name);
         cypher::TableSource found{
-            .sql = named(*source) + time, .key = {}, .properties = properties_of(entry)};
+            .sql = named(*source) + time, .key = {}, .properties = properties_sql(entry)};
         for (const engine::Field& field : source->fields)
             if (field.is_key) found.key.push_back(field.name);
         // A record of a log is known by its place.
@@ -145,7 +147,7 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
 
 std::string store_property_graph(const std::string& definition) {
     const auto graph = cypher_value_or_raise(cypher::parse_property_graph(definition), definition);
-    std::string sql = "CREATE TABLE " + quoted(graph.name) +
+    std::string sql = "CREATE TABLE " + quoted_identifier(graph.name) +
                       " WITH (\"retention.ms\" = '-1') AS SELECT " + cypher::sql_text(definition) +
                       " AS " + kDefinition + " WHERE true";
     for (const cypher::VertexTable& vertex : graph.vertices)

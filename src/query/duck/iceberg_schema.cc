@@ -14,7 +14,7 @@ using duckdb::LogicalType;
 
 /// Iceberg has no unsigned numbers. It has TIME, but Spark refuses a whole table with such a
 /// column.
-std::optional<std::string> type_name(const LogicalType& type) {
+std::optional<std::string> iceberg_type_name(const LogicalType& type) {
     using enum duckdb::LogicalTypeId;
     switch (type.id()) {
         case BOOLEAN:
@@ -55,12 +55,13 @@ std::optional<std::string> type_name(const LogicalType& type) {
     }
 }
 
-std::optional<iceberg::Field> field_of(std::string name, const LogicalType& type, std::int32_t id) {
-    auto named = type_name(type);
+std::optional<iceberg::Field> iceberg_field(std::string name, const LogicalType& type,
+                                            std::int32_t id) {
+    auto named = iceberg_type_name(type);
     if (!named) return std::nullopt;
     iceberg::Field field{.id = id, .name = std::move(name), .type = *std::move(named)};
     for (const auto& [part, part_type] : children_of(type)) {
-        auto child = field_of(part, part_type, child_field_id(id, part));
+        auto child = iceberg_field(part, part_type, child_field_id(id, part));
         if (!child) return std::nullopt;
         field.children.push_back(*std::move(child));
     }
@@ -70,14 +71,14 @@ std::optional<iceberg::Field> field_of(std::string name, const LogicalType& type
 }  // namespace
 
 bool fits_iceberg(const LogicalType& type) {
-    return field_of("", type, 0).has_value();
+    return iceberg_field("", type, 0).has_value();
 }
 
 iceberg::Schema iceberg_schema(const std::vector<FileColumn>& columns, std::uint32_t columns_hash) {
     iceberg::Schema schema{.id = static_cast<std::int32_t>(columns_hash >> 1), .fields = {}};
     std::set<std::string> names;
     for (const FileColumn& column : columns) {
-        auto field = field_of(iceberg::column_name(column.name), column.type, column.id);
+        auto field = iceberg_field(iceberg::column_name(column.name), column.type, column.id);
         if (field && names.insert(lower_ascii(field->name)).second)
             schema.fields.push_back(*std::move(field));
     }

@@ -18,7 +18,7 @@ using engine::TopicPtr;
 using Turn = engine::ColumnKeeper::Turn;
 
 /// The pause between two snapshots. It grows with the files and partitions that each has to name.
-constexpr std::int64_t kPauseLeastMs = 2'000;
+constexpr std::int64_t kSnapshotPauseMinMs = 2'000;
 constexpr std::int64_t kPausePerEntryMs = 10;
 /// How long an older snapshot may go on showing records that the log has dropped.
 constexpr std::int64_t kDroppedHoldMs = 60'000;
@@ -87,7 +87,7 @@ engine::Result<void> IcebergTables::publish(const Turn& turn) {
         table.snapshots.expire(turn.now_ms + (needs_room ? IcebergSnapshots::kHoldMs : 0));
         if (turn.now_ms < table.due_ms) continue;
         table.due_ms =
-            turn.now_ms + kPauseLeastMs + kPausePerEntryMs * table.topic->partition_count;
+            turn.now_ms + kSnapshotPauseMinMs + kPausePerEntryMs * table.topic->partition_count;
         try {
             visit(turn, table);
         } catch (const std::exception& thrown) {

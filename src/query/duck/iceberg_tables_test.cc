@@ -22,7 +22,6 @@ namespace {
 namespace fs = std::filesystem;
 using nlohmann::json;
 
-constexpr std::int64_t kGroup = 2048;
 constexpr std::int64_t kSecond = 1'000;
 constexpr std::int64_t kMinute = 60 * kSecond;
 
@@ -105,7 +104,7 @@ class Publisher {
     void restart(Options options = {}) {
         engine.reset();
         options.columns_folder = folder;
-        options.column_group_rows = kGroup;
+        options.column_group_rows = kRowGroup;
         engine = open_engine(options).value();
     }
     Result<bool> turn(std::int64_t later_ms) {
@@ -160,13 +159,13 @@ TEST_CASE("an Iceberg table ends where the files of each partition do") {
     Publisher lake(false, 3);
     lake.pass(kSecond);
     CHECK(lake.load().ends == R"({"0":0,"1":0,"2":0})");
-    lake.add(kGroup);
+    lake.add(kRowGroup);
     lake.add(5, 2);
     lake.pass(9 * kSecond);
     CHECK(lake.load().ends == R"({"0":2048,"1":0,"2":0})");
     lake.pass(kMinute);
     CHECK(lake.load().ends == R"({"0":2048,"1":0,"2":5})");
-    CHECK(lake.load().row_count == kGroup + 5);
+    CHECK(lake.load().row_count == kRowGroup + 5);
 
     const json settled = lake.entry();
     lake.pass(6 * kMinute);
@@ -178,15 +177,15 @@ TEST_CASE("an Iceberg table ends where the files of each partition do") {
 TEST_CASE("an Iceberg snapshot can be read for some minutes after its files were merged") {
     Publisher lake(false);
     for (int i = 0; i < 7; ++i) {
-        lake.add(kGroup);
+        lake.add(kRowGroup);
         lake.pass(9 * kSecond);
     }
     const Loaded before = lake.load();
     REQUIRE(before.data_files.size() == 7);
-    lake.add(kGroup);
+    lake.add(kRowGroup);
     lake.pass(4 * kMinute);
     CHECK(lake.load().data_files.size() == 1);
-    CHECK(lake.load().row_count == 8 * kGroup);
+    CHECK(lake.load().row_count == 8 * kRowGroup);
     CHECK(before.is_readable());
     lake.pass(2 * kMinute);
     CHECK(lake.file_count() == 5);
@@ -195,20 +194,20 @@ TEST_CASE("an Iceberg snapshot can be read for some minutes after its files were
 TEST_CASE("an Iceberg table stops before a damaged file, until that is made again") {
     Publisher lake(false);
     for (int i = 0; i < 3; ++i) {
-        lake.add(kGroup);
+        lake.add(kRowGroup);
         lake.pass(9 * kSecond);
     }
     std::ofstream(lake.load().data_files.at(1), std::ios::app) << 'x';
     REQUIRE(lake.turn(9 * kSecond));
     CHECK(lake.load().ends == R"({"0":2048})");
-    CHECK(lake.load().row_count == kGroup);
+    CHECK(lake.load().row_count == kRowGroup);
     lake.pass(9 * kSecond);
-    CHECK(lake.load().row_count == 3 * kGroup);
+    CHECK(lake.load().row_count == 3 * kRowGroup);
 }
 
 TEST_CASE("Iceberg snapshots let go of records that the log has dropped or lost") {
     Publisher lake(false);
-    lake.add(kGroup);
+    lake.add(kRowGroup);
     lake.pass(9 * kSecond);
     const Loaded whole = lake.load();
     lake.log->first = 48;
@@ -220,7 +219,7 @@ TEST_CASE("Iceberg snapshots let go of records that the log has dropped or lost"
 
     const Loaded trimmed = lake.load();
     lake.log->lose_end("t", 0, 100);
-    lake.add(kGroup);
+    lake.add(kRowGroup);
     REQUIRE(lake.turn(9 * kSecond));
     CHECK(lake.load().ends == R"({"0":48})");
     CHECK(!fs::exists(trimmed.metadata_files.at(0)));
@@ -229,20 +228,20 @@ TEST_CASE("Iceberg snapshots let go of records that the log has dropped or lost"
 
 TEST_CASE("an Iceberg table has no file that was made for other columns") {
     Publisher lake(false);
-    lake.add(kGroup);
+    lake.add(kRowGroup);
     lake.pass(9 * kSecond);
     lake.run("ALTER TABLE t ADD COLUMN more INTEGER");
     REQUIRE(lake.turn(0));
     CHECK(lake.load().ends == R"({"0":0})");
     CHECK(lake.entry()["metadata"]["snapshots"].size() == 1);
     lake.pass(9 * kSecond);
-    CHECK(lake.load().row_count == kGroup);
+    CHECK(lake.load().row_count == kRowGroup);
     CHECK(lake.entry()["metadata"]["schemas"][0]["fields"].back()["name"] == "more");
 }
 
 TEST_CASE("a new process publishes Iceberg tables anew, and removes old snapshots later") {
     Publisher lake(false);
-    lake.add(kGroup);
+    lake.add(kRowGroup);
     lake.pass(9 * kSecond);
     const Loaded before = lake.load();
     lake.restart();

@@ -25,7 +25,7 @@ namespace {
 using duckdb::ClientContext;
 using duckdb::LogicalType;
 
-constexpr const char* kFunction = "imported_rows";
+constexpr const char* kImportFunction = "imported_rows";
 
 /// The columns that the function returns. The session has this state while its import inserts.
 struct Import : duckdb::ClientContextState {
@@ -42,26 +42,27 @@ struct ImportScan : duckdb::GlobalTableFunctionState {
 };
 
 duckdb::shared_ptr<Import> import_of(ClientContext& context) {
-    if (auto import = context.registered_state->Get<Import>(kFunction)) return import;
+    if (auto import = context.registered_state->Get<Import>(kImportFunction)) return import;
     raise({.sqlstate = "42883",
-           .message = std::string("function ") + kFunction + "() does not exist"});
+           .message = std::string("function ") + kImportFunction + "() does not exist"});
 }
 
-duckdb::unique_ptr<duckdb::FunctionData> bind(ClientContext& context,
-                                              duckdb::TableFunctionBindInput& /*input*/,
-                                              duckdb::vector<LogicalType>& types,
-                                              duckdb::vector<std::string>& names) {
+duckdb::unique_ptr<duckdb::FunctionData> bind_import_scan(ClientContext& context,
+                                                          duckdb::TableFunctionBindInput& /*input*/,
+                                                          duckdb::vector<LogicalType>& types,
+                                                          duckdb::vector<std::string>& names) {
     types = import_of(context)->types;
     for (std::size_t i = 0; i < types.size(); ++i) names.push_back("c" + std::to_string(i));
     return duckdb::make_uniq<duckdb::TableFunctionData>();
 }
 
-duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start(
+duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_import_scan(
     ClientContext& context, duckdb::TableFunctionInitInput& /*input*/) {
     return duckdb::make_uniq<ImportScan>(context, *import_of(context));
 }
 
-void scan(ClientContext& /*context*/, duckdb::TableFunctionInput& input, duckdb::DataChunk& out) {
+void scan_import(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
+                 duckdb::DataChunk& out) {
     input.global_state->Cast<ImportScan>().rows.read(out);
 }
 
@@ -79,7 +80,7 @@ std::string table_text(const duckdb::CopyInfo& copy) {
     return text;
 }
 
-ImportTarget target_of(DuckSession& session, const duckdb::CopyInfo& copy) {
+ImportTarget import_target_of(DuckSession& session, const duckdb::CopyInfo& copy) {
     ImportTarget target{.table = copy.table, .declared = {}, .listed = copy.select_list};
     const auto all = DuckStatement::prepare(session, "SELECT * FROM " + table_text(copy));
     const auto topic = value_or_raise(log_of(session.context()).find(copy.table));
@@ -94,7 +95,7 @@ ImportTarget target_of(DuckSession& session, const duckdb::CopyInfo& copy) {
 class ImportStatement final : public engine::Statement {
   public:
     ImportStatement(DuckSession& session, const duckdb::CopyInfo& copy)
-        : session_(session), table_(table_text(copy)), target_(target_of(session, copy)) {}
+        : session_(session), table_(table_text(copy)), target_(import_target_of(session, copy)) {}
 
     std::string_view tag() const override { return "COPY"; }
     std::span<const engine::Column> parameters() const override { return kParameters; }
@@ -125,11 +126,11 @@ class ImportStatement final : public engine::Statement {
     class Offer {
       public:
         Offer(ClientContext& context, duckdb::shared_ptr<Import> import) : context_(context) {
-            context_.registered_state->Insert(kFunction, std::move(import));
+            context_.registered_state->Insert(kImportFunction, std::move(import));
         }
         Offer(const Offer&) = delete;
         Offer& operator=(const Offer&) = delete;
-        ~Offer() { context_.registered_state->Remove(kFunction); }
+        ~Offer() { context_.registered_state->Remove(kImportFunction); }
 
       private:
         ClientContext& context_;
@@ -149,7 +150,7 @@ class ImportStatement final : public engine::Statement {
         const Offer offer(session_.context(), std::move(import));
         const auto statement = DuckStatement::prepare(
             session_, "INSERT INTO " + table_ + " (" + names + ") OVERRIDING SYSTEM VALUE FROM " +
-                          kFunction + "()");
+                          kImportFunction + "()");
         return value_or_raise(statement->run({}));
     }
 
@@ -176,7 +177,8 @@ std::unique_ptr<engine::Statement> prepare_import(DuckSession& session, const st
 }
 
 void add_import_function(duckdb::DatabaseInstance& database) {
-    add_table_function(database, duckdb::TableFunction(kFunction, {}, scan, bind, start));
+    add_table_function(database, duckdb::TableFunction(kImportFunction, {}, scan_import,
+                                                       bind_import_scan, start_import_scan));
 }
 
 }  // namespace dlog::duck

@@ -18,7 +18,7 @@ using duckdb::Value;
 /// More values than these in IN lists are left to a scan.
 constexpr std::size_t kGroupsMost = 2000;
 
-std::string key_of(const Value& value, const SortColumn& column) {
+std::string index_key_of(const Value& value, const SortColumn& column) {
     duckdb::DataChunk row;
     row.InitializeEmpty({value.type()});
     row.data[0].Reference(value);
@@ -44,7 +44,7 @@ std::vector<std::string> fix_columns(const ScanConditions& conditions, IndexPlan
         if (choice == nullptr || prefixes.size() * choice->values.size() > kGroupsMost) break;
         std::vector<std::string> longer;
         for (const Value& value : choice->values) {
-            const std::string key = key_of(value, column);
+            const std::string key = index_key_of(value, column);
             for (const std::string& prefix : prefixes) longer.push_back(prefix + key);
         }
         sort_without_repeats(longer);
@@ -56,15 +56,15 @@ std::vector<std::string> fix_columns(const ScanConditions& conditions, IndexPlan
 
 /// Narrows a range of the keys of `columns` as far as the bound is about the first of them. Returns
 /// false if it is about none.
-bool narrow(KeyRange& range, const ScanConditions::Bound& bound,
-            std::span<const SortColumn> columns) {
+bool narrow_key_range(KeyRange& range, const ScanConditions::Bound& bound,
+                      std::span<const SortColumn> columns) {
     const bool is_descending = columns.front().is_descending;
     std::string key;
     std::size_t count = 0;
     for (; count < std::min(bound.columns.size(), columns.size()); ++count) {
         const SortColumn& column = columns[count];
         if (column.column != bound.columns[count] || column.is_descending != is_descending) break;
-        key += key_of(bound.values[count], column);
+        key += index_key_of(bound.values[count], column);
     }
     if (count == 0) return false;
     const bool is_inclusive = bound.is_inclusive || count < bound.columns.size();
@@ -108,10 +108,11 @@ std::vector<KeyRange> find_ranges(const KeyedTable& table, const ScanConditions&
     KeyRange all{.from = "", .to = after("")};
     const auto columns = std::span<const SortColumn>(plan.index.columns).subspan(plan.fixed_count);
     if (columns.empty()) return {all};
-    for (const auto& bound : conditions.bounds) plan.is_bounded |= narrow(all, bound, columns);
+    for (const auto& bound : conditions.bounds)
+        plan.is_bounded |= narrow_key_range(all, bound, columns);
     const SortColumn& first = columns.front();
     const std::string null =
-        key_of(Value(table.GetColumn(duckdb::LogicalIndex(first.column)).Type()), first);
+        index_key_of(Value(table.GetColumn(duckdb::LogicalIndex(first.column)).Type()), first);
     std::vector<KeyRange> ranges{all};
     if (first.is_descending)
         ranges[0].from = std::max(all.from, after(null));

@@ -16,10 +16,10 @@ using duckdb::ClientContext;
 using duckdb::ColumnDataCollection;
 using DataPtr = duckdb::unique_ptr<duckdb::FunctionData>;
 
-constexpr const char* kName = "index_scan";
+constexpr const char* kIndexScanName = "index_scan";
 
 /// The numbers of fields in the bytes of a plan.
-enum Field : duckdb::field_id_t { kTable = 100, kIndex, kRows };
+enum IndexScanField : duckdb::field_id_t { kIndexedTable = 100, kIndex, kRows };
 
 struct FoundData : duckdb::TableFunctionData {
     std::string table;
@@ -39,23 +39,26 @@ struct FoundState : duckdb::GlobalTableFunctionState {
 DataPtr refuse_call(ClientContext& /*context*/, duckdb::TableFunctionBindInput& /*input*/,
                     duckdb::vector<duckdb::LogicalType>& /*types*/,
                     duckdb::vector<std::string>& /*names*/) {
-    raise({.sqlstate = "42883", .message = std::string("function ") + kName + "() does not exist"});
+    raise({.sqlstate = "42883",
+           .message = std::string("function ") + kIndexScanName + "() does not exist"});
 }
 
-duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start(ClientContext& /*context*/,
-                                                           duckdb::TableFunctionInitInput& input) {
+duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_index_scan(
+    ClientContext& /*context*/, duckdb::TableFunctionInitInput& input) {
     auto state = duckdb::make_uniq<FoundState>();
     input.bind_data->Cast<FoundData>().rows->InitializeScan(
         state->scan, duckdb::ColumnDataScanProperties::DISALLOW_ZERO_COPY);
     return state;
 }
 
-void scan(ClientContext& /*context*/, duckdb::TableFunctionInput& input, duckdb::DataChunk& out) {
+void scan_found_rows(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
+                     duckdb::DataChunk& out) {
     input.bind_data->Cast<FoundData>().rows->Scan(input.global_state->Cast<FoundState>().scan, out);
 }
 
 duckdb::TableFunction index_scan_function() {
-    duckdb::TableFunction function(kName, {}, scan, refuse_call, start);
+    duckdb::TableFunction function(kIndexScanName, {}, scan_found_rows, refuse_call,
+                                   start_index_scan);
     function.cardinality = [](ClientContext&, const duckdb::FunctionData* data) {
         const duckdb::idx_t count = data->Cast<FoundData>().rows->Count();
         return duckdb::make_uniq<duckdb::NodeStatistics>(count, count);
@@ -70,13 +73,13 @@ duckdb::TableFunction index_scan_function() {
                             const duckdb::optional_ptr<duckdb::FunctionData> data,
                             const duckdb::TableFunction&) {
         const auto& found = data->Cast<FoundData>();
-        to.WriteProperty(kTable, "table", found.table);
+        to.WriteProperty(kIndexedTable, "table", found.table);
         to.WriteProperty(kIndex, "index", found.index);
         to.WriteProperty(kRows, "rows", found.rows.get());
     };
     function.deserialize = [](duckdb::Deserializer& from, duckdb::TableFunction&) -> DataPtr {
         auto found = duckdb::make_uniq<FoundData>();
-        found->table = from.ReadProperty<std::string>(kTable, "table");
+        found->table = from.ReadProperty<std::string>(kIndexedTable, "table");
         found->index = from.ReadProperty<std::string>(kIndex, "index");
         found->rows.reset(
             from.ReadProperty<duckdb::unique_ptr<ColumnDataCollection>>(kRows, "rows").release());

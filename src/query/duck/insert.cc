@@ -25,7 +25,7 @@ using duckdb::Value;
 constexpr std::size_t kRecordsAtOnce = 10000;
 constexpr std::size_t kBytesAtOnce = std::size_t{4} << 20;
 
-std::size_t size_of(const engine::NewRecord& record) {
+std::size_t payload_bytes(const engine::NewRecord& record) {
     return (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
 }
 
@@ -60,7 +60,7 @@ class AppendOperator : public duckdb::PhysicalOperator {
         state.collector.add_after(rows);
         for (idx_t row = 0; row < rows.size(); ++row) {
             state.records.push_back(state.rows.record(row));
-            state.bytes += size_of(state.records.back());
+            state.bytes += payload_bytes(state.records.back());
             ++state.count;
             if (state.records.size() >= kRecordsAtOnce || state.bytes >= kBytesAtOnce)
                 flush(context.client, state);

@@ -44,24 +44,24 @@ std::optional<std::string> whole_number(std::string_view text) {
 
 /// False if the text is no number of this type, or one that the type has no room for.
 template <class T>
-bool parse(std::string_view text, T& number) {
+bool parse_exact_number(std::string_view text, T& number) {
     const char* const end = text.data() + text.size();
     const auto read = std::from_chars(text.data(), end, number);
     return read.ec == std::errc() && read.ptr == end;
 }
 
 template <class T>
-bool store_integer(std::string_view text, Vector& vector, std::size_t row) {
+bool store_json_integer(std::string_view text, Vector& vector, std::size_t row) {
     T& to = FlatVector::GetData<T>(vector)[row];
-    if (parse(text, to)) return true;
+    if (parse_exact_number(text, to)) return true;
     const auto whole = whole_number(text);
-    return whole && parse(*whole, to);
+    return whole && parse_exact_number(*whole, to);
 }
 
 template <class T>
 bool store_float(std::string_view text, Vector& vector, std::size_t row) {
     T& to = FlatVector::GetData<T>(vector)[row];
-    return parse(text, to) && std::isfinite(to);
+    return parse_exact_number(text, to) && std::isfinite(to);
 }
 
 /// From 10^0 to 10^38, which is the first number that no DECIMAL has room for.
@@ -157,21 +157,21 @@ bool store_directly(std::string_view text, const LogicalType& type, Vector& vect
 bool store_number(std::string_view text, const LogicalType& type, Vector& vector, std::size_t row) {
     switch (type.id()) {
         case LogicalTypeId::TINYINT:
-            return store_integer<std::int8_t>(text, vector, row);
+            return store_json_integer<std::int8_t>(text, vector, row);
         case LogicalTypeId::SMALLINT:
-            return store_integer<std::int16_t>(text, vector, row);
+            return store_json_integer<std::int16_t>(text, vector, row);
         case LogicalTypeId::INTEGER:
-            return store_integer<std::int32_t>(text, vector, row);
+            return store_json_integer<std::int32_t>(text, vector, row);
         case LogicalTypeId::BIGINT:
-            return store_integer<std::int64_t>(text, vector, row);
+            return store_json_integer<std::int64_t>(text, vector, row);
         case LogicalTypeId::UTINYINT:
-            return store_integer<std::uint8_t>(text, vector, row);
+            return store_json_integer<std::uint8_t>(text, vector, row);
         case LogicalTypeId::USMALLINT:
-            return store_integer<std::uint16_t>(text, vector, row);
+            return store_json_integer<std::uint16_t>(text, vector, row);
         case LogicalTypeId::UINTEGER:
-            return store_integer<std::uint32_t>(text, vector, row);
+            return store_json_integer<std::uint32_t>(text, vector, row);
         case LogicalTypeId::UBIGINT:
-            return store_integer<std::uint64_t>(text, vector, row);
+            return store_json_integer<std::uint64_t>(text, vector, row);
         case LogicalTypeId::HUGEINT:
         case LogicalTypeId::UHUGEINT: {
             auto whole = whole_number(text);

@@ -104,7 +104,7 @@ bool JsonPathFinder::take(const jsonpath::Wildcard& /*all*/, Node* node, const R
 
 namespace {
 
-yyjson_val* element(yyjson_val* array, std::int64_t index) {
+yyjson_val* element_at(yyjson_val* array, std::int64_t index) {
     const auto size = static_cast<std::int64_t>(yyjson_arr_size(array));
     if (index < 0) index += size;
     return index < 0 || index >= size ? nullptr
@@ -114,7 +114,7 @@ yyjson_val* element(yyjson_val* array, std::int64_t index) {
 }  // namespace
 
 bool JsonPathFinder::take(const jsonpath::Index& index, Node* node, const Rest& rest) {
-    Node* const value = element(node, index.value);
+    Node* const value = element_at(node, index.value);
     return value == nullptr || select(rest, value);
 }
 
@@ -220,8 +220,9 @@ JsonPathFinder::Node* JsonPathFinder::find_single(const jsonpath::Query& query, 
     Node* at = query.is_relative ? node : root_;
     for (const jsonpath::Segment& segment : query.segments) {
         const auto* const name = std::get_if<jsonpath::Name>(&segment.selectors[0]);
-        at = name != nullptr ? yyjson_obj_getn(at, name->text.data(), name->text.size())
-                             : element(at, std::get<jsonpath::Index>(segment.selectors[0]).value);
+        at = name != nullptr
+                 ? yyjson_obj_getn(at, name->text.data(), name->text.size())
+                 : element_at(at, std::get<jsonpath::Index>(segment.selectors[0]).value);
         if (at == nullptr) return nullptr;
     }
     return at;

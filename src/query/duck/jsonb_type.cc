@@ -21,7 +21,7 @@ using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Vector;
 
-constexpr const char* kName = "JSONB";
+constexpr const char* kJsonbName = "JSONB";
 
 bool cast_text(Vector& source, Vector& result, duckdb::idx_t count,
                duckdb::CastParameters& parameters) {
@@ -110,12 +110,12 @@ bool compare_by_key(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::E
 
 LogicalType jsonb_type() {
     LogicalType type(LogicalTypeId::VARCHAR);
-    type.SetAlias(kName);
+    type.SetAlias(kJsonbName);
     return type;
 }
 
 bool is_jsonb(const LogicalType& type) {
-    return type.id() == LogicalTypeId::VARCHAR && type.HasAlias() && type.GetAlias() == kName;
+    return type.id() == LogicalTypeId::VARCHAR && type.HasAlias() && type.GetAlias() == kJsonbName;
 }
 
 LogicalType with_plain_json(const LogicalType& type) {
@@ -137,7 +137,7 @@ void read_as_jsonb(Vector& json, Vector& result, std::size_t count) {
 }
 
 void add_jsonb_type(duckdb::ClientContext& context) {
-    duckdb::CreateTypeInfo info(kName, jsonb_type());
+    duckdb::CreateTypeInfo info(kJsonbName, jsonb_type());
     info.temporary = true;
     info.internal = true;
     duckdb::Catalog::GetSystemCatalog(context).CreateType(context, info);

@@ -31,7 +31,7 @@ constexpr std::int64_t kQuietMostMs = 10'000;
 }
 
 /// A topic whose name differs in capitals may be a stranger's.
-TopicPtr find_topic(engine::Log& log, const std::string& name) {
+TopicPtr find_exact_topic(engine::Log& log, const std::string& name) {
     TopicPtr topic = value_or_raise(log.find(name));
     if (topic == nullptr || topic->name != name)
         raise(
@@ -170,7 +170,7 @@ class TopicStore final : public LiveStore {
 
     void write_to(const std::string& name, std::vector<NewRecord> records) {
         if (records.empty()) return;
-        const TopicPtr topic = find_topic(session_.log(), name);
+        const TopicPtr topic = find_exact_topic(session_.log(), name);
         if (plan_.is_continuous()) check_target(*topic, plan_);
         for (NewRecord& record : records) record.topic = topic;
         write(std::move(records));
@@ -256,7 +256,7 @@ KeptView::KeptView(DuckSession& outer, TopicPtr view)
 }
 
 void KeptView::follow_topics() {
-    const TopicPtr view = find_topic(session_.log(), view_->name);
+    const TopicPtr view = find_exact_topic(session_.log(), view_->name);
     if (view->id != view_->id) stop(ddl::quoted(view_->name) + " was dropped", "");
     const bool is_same = view->fields == view_->fields && view->view == view_->view;
     view_ = view;

@@ -62,7 +62,7 @@ bool is_about_key(const Expression& condition, const LogicalGet& scan,
 }
 
 /// The place where a scan of a view's table gives this column.
-duckdb::idx_t place_of(LogicalGet& scan, duckdb::idx_t column) {
+duckdb::idx_t scanned_column_place(LogicalGet& scan, duckdb::idx_t column) {
     const auto& ids = scan.GetColumnIds();
     const auto found = std::ranges::find(ids, column, &duckdb::ColumnIndex::GetPrimaryIndex);
     const auto place = static_cast<duckdb::idx_t>(found - ids.begin());
@@ -118,7 +118,8 @@ void KeyConditions::add_to(duckdb::unique_ptr<duckdb::LogicalOperator>& rows) co
         auto asked = condition->Copy();
         duckdb::ExpressionIterator::VisitExpressionMutable<BoundColumnRefExpression>(
             asked, [&](BoundColumnRefExpression& reference, duckdb::unique_ptr<Expression>&) {
-                reference.binding = {scan.table_index, place_of(scan, column_at(scan_, reference))};
+                reference.binding = {scan.table_index,
+                                     scanned_column_place(scan, column_at(scan_, reference))};
             });
         filter->expressions.push_back(std::move(asked));
     }

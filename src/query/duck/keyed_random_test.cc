@@ -12,28 +12,28 @@
 namespace dlog::engine {
 namespace {
 
-using Rows = std::map<int, int>;
+using ValuesByKey = std::map<int, int>;
 
-std::string text_of(const Rows& rows) {
+std::string rows_text(const ValuesByKey& rows) {
     std::string text;
     for (const auto& [id, n] : rows) text += std::to_string(id) + "|" + std::to_string(n) + "\n";
     return text;
 }
 
 /// An offset for each partition.
-using Ends = std::vector<std::int64_t>;
+using EndOffsets = std::vector<std::int64_t>;
 
-Ends ends_of(TestingLog& log) {
+EndOffsets ends_of(TestingLog& log) {
     const TopicPtr topic = *log.find("t");
-    Ends ends;
+    EndOffsets ends;
     const auto ranges = log.ranges({&topic, 1});
     for (const OffsetRange& range : ranges->at(0)) ends.push_back(range.end);
     return ends;
 }
 
 /// Reads the records before the `ends` one by one.
-Rows rows_before(TestingLog& log, Ends ends) {
-    Rows rows;
+ValuesByKey replay_before(TestingLog& log, EndOffsets ends) {
+    ValuesByKey rows;
     for (const NewRecord& record : log.records("t")) {
         if (ends.at(static_cast<std::size_t>(*record.partition))-- <= 0) continue;
         const int id = std::stoi(*record.key);
@@ -45,7 +45,7 @@ Rows rows_before(TestingLog& log, Ends ends) {
     return rows;
 }
 
-std::string select_before(const Ends& ends) {
+std::string select_before(const EndOffsets& ends) {
     const std::string list =
         joined(ends, ", ", [](std::int64_t end) { return std::to_string(end); });
     return "SELECT * FROM t AT (VERSION => " + (ends.size() == 1 ? list : '[' + list + ']') +
@@ -53,26 +53,26 @@ std::string select_before(const Ends& ends) {
 }
 
 /// Rows whose key is not below `first`, and whose other column is even.
-Rows even_from(const Rows& rows, int first) {
-    Rows chosen;
+ValuesByKey even_from(const ValuesByKey& rows, int first) {
+    ValuesByKey chosen;
     for (const auto& [id, n] : rows)
         if (id >= first && n % 2 == 0) chosen.emplace(id, n);
     return chosen;
 }
 
-class Statements {
+class KeyedStatements {
   public:
-    explicit Statements(unsigned seed) : random_(seed) {}
+    explicit KeyedStatements(unsigned seed) : random_(seed) {}
 
     int number(int end) { return static_cast<int>(random_() % static_cast<unsigned>(end)); }
 
-    Ends earlier(Ends ends) {
+    EndOffsets earlier(EndOffsets ends) {
         for (std::int64_t& end : ends) end = number(static_cast<int>(end) + 1);
         return ends;
     }
 
     /// One statement, and what it does to the rows.
-    std::string next(Rows& rows) {
+    std::string next(ValuesByKey& rows) {
         const int id = number(12);
         const int n = number(100);
         const auto values = "(" + std::to_string(id) + ", " + std::to_string(n) + ")";
@@ -117,8 +117,8 @@ class Statements {
 };
 
 /// Between two statements: the log may lose its end, and the engine may fold by itself.
-void disturb(Engine& engine, TestingLog& log, Statements& statements) {
-    const Ends ends = ends_of(log);
+void disturb(Engine& engine, TestingLog& log, KeyedStatements& statements) {
+    const EndOffsets ends = ends_of(log);
     const int partition = statements.number(static_cast<int>(ends.size()));
     const std::int64_t end = ends[static_cast<std::size_t>(partition)];
     if (statements.number(10) == 0)
@@ -129,7 +129,7 @@ void disturb(Engine& engine, TestingLog& log, Statements& statements) {
         REQUIRE(engine.fold_table(log, topic, is_unwanted).has_value());
 }
 
-void compare(unsigned seed, int partition_count) {
+void compare_with_replay(unsigned seed, int partition_count) {
     CAPTURE(seed);
     CAPTURE(partition_count);
     const auto log = std::make_shared<TestingLog>();
@@ -139,46 +139,47 @@ void compare(unsigned seed, int partition_count) {
     REQUIRE(sql("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER) "
                 "WITH (\"min.compaction.lag.ms\" = 3153600000000, partitions = " +
                 std::to_string(partition_count) + ")") == "");
-    Statements statements(seed);
-    Rows rows;
+    KeyedStatements statements(seed);
+    ValuesByKey rows;
     for (int step = 0; step < 40; ++step) {
         disturb(*engine, *log, statements);
-        rows = rows_before(*log, ends_of(*log));
+        rows = replay_before(*log, ends_of(*log));
         const bool is_transaction = statements.number(3) == 0;
         const bool is_kept = statements.number(4) > 0;
-        Rows changed = rows;
+        ValuesByKey changed = rows;
         if (is_transaction) REQUIRE(sql("BEGIN") == "");
         for (int i = 0; i < (is_transaction ? 4 : 1); ++i) {
             const std::string statement = statements.next(changed);
             CAPTURE(statement);
             REQUIRE(sql(statement) == "");
-            REQUIRE(sql("SELECT * FROM t ORDER BY id") == text_of(changed));
+            REQUIRE(sql("SELECT * FROM t ORDER BY id") == rows_text(changed));
             const int first = statements.number(12);
             REQUIRE(sql("SELECT * FROM t WHERE id >= $1 AND n % 2 = 0 ORDER BY id",
-                        {std::to_string(first)}) == text_of(even_from(changed, first)));
+                        {std::to_string(first)}) == rows_text(even_from(changed, first)));
             const auto row = changed.find(first);
             REQUIRE(sql("SELECT n FROM t WHERE id = $1", {std::to_string(first)}) ==
                     (row == changed.end() ? "" : std::to_string(row->second) + "\n"));
         }
         if (is_transaction) REQUIRE(sql(is_kept ? "COMMIT" : "ROLLBACK") == "");
         if (!is_transaction || is_kept) rows = changed;
-        REQUIRE(sql("SELECT * FROM t ORDER BY id") == text_of(rows));
-        REQUIRE(text_of(rows_before(*log, ends_of(*log))) == text_of(rows));
-        const Ends ends = statements.earlier(ends_of(*log));
-        REQUIRE(sql(select_before(ends)) == text_of(rows_before(*log, ends)));
+        REQUIRE(sql("SELECT * FROM t ORDER BY id") == rows_text(rows));
+        REQUIRE(rows_text(replay_before(*log, ends_of(*log))) == rows_text(rows));
+        const EndOffsets ends = statements.earlier(ends_of(*log));
+        REQUIRE(sql(select_before(ends)) == rows_text(replay_before(*log, ends)));
     }
     // Another engine reads all of it at once, with what each key was before.
     const auto other = *open_engine({.table_tail_records = 7, .threads = 2});
     TestingSession late(log, *other);
     for (int i = 0; i < 12; ++i) {
-        const Ends ends = statements.earlier(ends_of(*log));
-        REQUIRE(late(select_before(ends)) == text_of(rows_before(*log, ends)));
+        const EndOffsets ends = statements.earlier(ends_of(*log));
+        REQUIRE(late(select_before(ends)) == rows_text(replay_before(*log, ends)));
     }
 }
 
 TEST_CASE("random statements leave the rows that their records say, now and at any offset") {
     unsigned seed = 0;
-    for (const int partition_count : {1, 1, 1, 2, 5, 16}) compare(++seed, partition_count);
+    for (const int partition_count : {1, 1, 1, 2, 5, 16})
+        compare_with_replay(++seed, partition_count);
 }
 
 }  // namespace

@@ -46,9 +46,9 @@ using duckdb::LogicalOperator;
 
 constexpr const char* kChangesFunction = "dlog_changes";
 /// A scan reads so many rows in the time in which one is read by its place.
-constexpr std::int64_t kScanFactor = 200;
+constexpr std::int64_t kKeyedScanFactor = 200;
 /// So many rows are read by their places whatever the size of their table.
-constexpr std::int64_t kFewRows = 100;
+constexpr std::int64_t kKeyedFewRows = 100;
 
 // ---- The transaction's own changes, as a table function
 
@@ -106,7 +106,7 @@ void scan_changes(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
 // ---- What a statement sees
 
 /// The key of the record that the row with these values of its key's columns has.
-std::string key_text(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
+std::string record_key_of(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
     const auto columns = table.key_columns();
     DLOG_ASSERT(key.size() == columns.size(), key.size(), columns.size());
     if (key.size() == 1 && key[0].type().id() == duckdb::LogicalTypeId::VARCHAR)
@@ -128,7 +128,7 @@ std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::L
     if (count == 1 || filter == nullptr) return {};
     const auto key = find_whole_key(context, *filter, get, table);
     if (!key || key->empty()) return {};
-    return {home_of(key_text(table, *key), count)};
+    return {home_of(record_key_of(table, *key), count)};
 }
 
 std::string rows_for(ClientContext& context, const KeyedScanData& scan,
@@ -147,7 +147,7 @@ std::string rows_for(ClientContext& context, const KeyedScanData& scan,
 
 /// The place in `KeyedRows::types` of a column that a scan gives; nothing if all rows have the
 /// same.
-std::optional<duckdb::idx_t> place_of(const KeyedTable& table, duckdb::column_t column) {
+std::optional<duckdb::idx_t> keyed_column_place(const KeyedTable& table, duckdb::column_t column) {
     const std::size_t own = table.sources().size();
     if (column < own) return column;
     const auto part = [&](RowPart which) { return own + static_cast<std::size_t>(which); };
@@ -172,7 +172,8 @@ std::optional<duckdb::idx_t> place_of(const KeyedTable& table, duckdb::column_t 
 std::vector<duckdb::idx_t> places_of(const KeyedTable& table, const duckdb::LogicalGet& get) {
     std::vector<duckdb::idx_t> places;
     for (const auto& id : get.GetColumnIds())
-        if (const auto place = place_of(table, id.GetPrimaryIndex())) places.push_back(*place);
+        if (const auto place = keyed_column_place(table, id.GetPrimaryIndex()))
+            places.push_back(*place);
     return places;
 }
 
@@ -187,7 +188,7 @@ duckdb::unique_ptr<LogicalOperator> project(const duckdb::LogicalGet& get, const
         wanted.push_back(duckdb::make_uniq<duckdb::BoundConstantExpression>(value));
     };
     for (const auto& id : get.GetColumnIds()) {
-        if (const auto place = place_of(table, id.GetPrimaryIndex())) {
+        if (const auto place = keyed_column_place(table, id.GetPrimaryIndex())) {
             const auto i =
                 static_cast<std::size_t>(std::ranges::find(places, *place) - places.begin());
             DLOG_ASSERT(i < from.size(), i, from.size());
@@ -230,7 +231,7 @@ duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput&
         found->Append(chunk);
         chunk.Reset();
     };
-    const auto most = static_cast<std::size_t>(kFewRows + size_of(views) / kScanFactor);
+    const auto most = static_cast<std::size_t>(kKeyedFewRows + size_of(views) / kKeyedScanFactor);
     RowLookup lookup(input.context, scan.table, views, places);
     const auto finds = [&](const FixedValue& value) {
         return lookup.find_values(value.column, {value.bytes}, most, add);
@@ -443,7 +444,7 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::idx_t>& columns) {
     auto& transaction = LogTransaction::of(context, table.ParentCatalog());
     const engine::Topic& topic = *table.topic();
-    const std::string text = key_text(table, key);
+    const std::string text = record_key_of(table, key);
     const std::int32_t home = home_of(text, topic.partition_count);
     // The checks of constraints read other rows, which must be as of the same moment.
     if (topic.partition_count > 1 && context.transaction.IsAutoCommit() &&

@@ -24,9 +24,8 @@ namespace {
 using duckdb::ExpressionClass;
 using duckdb::LogicalTypeId;
 using duckdb::Value;
-using ExpressionPtr = duckdb::unique_ptr<duckdb::Expression>;
 
-constexpr std::string_view kHexDigits = "0123456789abcdefABCDEF";
+constexpr std::string_view kHexLiteralDigits = "0123456789abcdefABCDEF";
 
 /// Returns nothing for a text that is not PostgreSQL's, since DuckDB may know it.
 template <class T>
@@ -77,7 +76,7 @@ Value decimal_literal(const std::string& text, const duckdb::LogicalType& type) 
     return Value(std::move(number));
 }
 
-void read_literal(duckdb::ClientContext& context, ExpressionPtr& expression) {
+void read_literal(duckdb::ClientContext& context, BoundPtr& expression) {
     if (expression->GetExpressionClass() != ExpressionClass::BOUND_CAST) return;
     const auto& cast = expression->Cast<duckdb::BoundCastExpression>();
     if (cast.try_cast || cast.child->GetExpressionClass() != ExpressionClass::BOUND_CONSTANT)
@@ -107,7 +106,7 @@ Value literal_of(duckdb::ClientContext& context, const Value& text,
     // Anything else may be in DuckDB's own form, as '\x61\x62' and '\xFF.' are.
     if (type.id() == duckdb::LogicalTypeId::BLOB && characters.starts_with("\\x") &&
         characters.size() % 2 == 0 &&
-        characters.find_first_not_of(kHexDigits, 2) == std::string::npos)
+        characters.find_first_not_of(kHexLiteralDigits, 2) == std::string::npos)
         return Value::BLOB_RAW(*forms::parse_bytes(characters));
     switch (type.id()) {
         case LogicalTypeId::DECIMAL:
@@ -136,8 +135,7 @@ Value literal_of(duckdb::ClientContext& context, const Value& text,
 }
 
 void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
-    for_each_expression(plan,
-                        [&](ExpressionPtr& expression) { read_literal(context, expression); });
+    for_each_expression(plan, [&](BoundPtr& expression) { read_literal(context, expression); });
 }
 
 void refuse_long_numbers(const std::string& statement) {
@@ -176,7 +174,7 @@ std::string spell_bytes(const std::string& statement) {
     for (std::size_t at = statement.find(kOpening); at != std::string::npos;
          at = statement.find(kOpening, at + 1)) {
         const std::size_t first = at + kOpening.size();
-        const std::size_t end = statement.find_first_not_of(kHexDigits, first);
+        const std::size_t end = statement.find_first_not_of(kHexLiteralDigits, first);
         const bool is_bytes = end != std::string::npos && (end - first) % 2 == 0 &&
                               duckdb::StringUtil::CIEquals(statement.substr(end, kClosing.size()),
                                                            std::string(kClosing));

@@ -52,14 +52,14 @@ const Mergeable* find_mergeable(const ParsedExpression& expression) {
     return found == kMergeables.end() ? nullptr : found;
 }
 
-ExpressionTree column(const char* prefix, std::size_t number) {
+ExpressionTree merged_column(const char* prefix, std::size_t number) {
     return column_named("$merged", prefix + std::to_string(number));
 }
 
-class Planning {
+class MergePlanner {
   public:
-    Planning(const duckdb::SelectNode& select, const std::vector<std::string>& names,
-             bool subtracts)
+    MergePlanner(const duckdb::SelectNode& select, const std::vector<std::string>& names,
+                 bool subtracts)
         : select_(select),
           groups_(select.groups.group_expressions),
           names_(names),
@@ -80,7 +80,7 @@ class Planning {
         plan.partials = copy_of(select_);
         plan.partials->select_list.clear();
         for (std::size_t i = 0; i < groups_.size(); ++i) {
-            outputs.push_back(column("$k", i));
+            outputs.push_back(merged_column("$k", i));
             plan.partials->select_list.push_back(copy_of(*groups_[i]));
         }
         for (const ExpressionTree& state : states_) {
@@ -104,14 +104,14 @@ class Planning {
         select->select_list.clear();
         ExpressionTrees keys;
         for (std::size_t i = 0; i < groups_.size(); ++i) {
-            keys.push_back(column("$k", i));
-            select->select_list.push_back(column("$k", i));
+            keys.push_back(merged_column("$k", i));
+            select->select_list.push_back(merged_column("$k", i));
         }
         set_groups(*select, std::move(keys));
         for (std::size_t i = 0; i < states_.size(); ++i)
             select->select_list.push_back(duckdb::make_uniq<duckdb::CastExpression>(
-                state_types[i],
-                expression_of(find_mergeable(*states_[i])->many, {column("$new", i).get()})));
+                state_types[i], expression_of(find_mergeable(*states_[i])->many,
+                                              {merged_column("$new", i).get()})));
         return select;
     }
 
@@ -151,8 +151,9 @@ class Planning {
             std::ranges::find_if(states_, [&](const auto& each) { return each->Equals(call); });
         const auto place = static_cast<std::size_t>(known - states_.begin());
         if (known == states_.end()) states_.push_back(copy_of(call));
-        ExpressionTree both = expression_of(
-            find_mergeable(call)->pair, {column("$new", place).get(), column("$old", place).get()});
+        ExpressionTree both =
+            expression_of(find_mergeable(call)->pair,
+                          {merged_column("$new", place).get(), merged_column("$old", place).get()});
         if (!subtracts_ || plain_call(call) != "sum") return both;
         // The sum of no values is NULL, and not 0.
         return expression_of("CASE WHEN $1 > 0 THEN $2 END",
@@ -162,7 +163,7 @@ class Planning {
     /// Returns null for a part that stays as it is.
     ExpressionTree merged_value(const ParsedExpression& part) {
         for (std::size_t i = 0; i < groups_.size(); ++i)
-            if (is_same_value(*groups_[i], part)) return column("$k", i);
+            if (is_same_value(*groups_[i], part)) return merged_column("$k", i);
         if (find_mergeable(part) != nullptr) return merged_state(part);
         if (plain_call(part) != "avg") return nullptr;
         const ExpressionTree sum = merged_state(*renamed(part, "sum"));
@@ -190,7 +191,7 @@ std::optional<MergePlan> plan_merge(LiveSession& session, const duckdb::SelectNo
                                     const duckdb::vector<duckdb::LogicalType>& types,
                                     bool subtracts) {
     if (select.having || select.select_list.size() != names.size()) return std::nullopt;
-    Planning planning(select, names, subtracts);
+    MergePlanner planning(select, names, subtracts);
     MergePlan plan = planning.make();
     if (plan.partials->select_list.empty()) return std::nullopt;
     auto columns = session.types_of(*plan.partials);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "duck/errors.h"
+#include "duck/found_records.h"
 #include "duck/record_columns.h"
 
 namespace dlog::duck {
@@ -13,10 +14,7 @@ namespace {
 
 using engine::NewRecord;
 /// By partition and offset of their inputs.
-using Wanted = std::multimap<std::pair<std::int32_t, std::int64_t>, std::size_t>;
-
-/// Inputs that are further apart get a read each.
-constexpr std::int64_t kGapMost = 4096;
+using WantedOriginals = std::multimap<std::pair<std::int32_t, std::int64_t>, std::size_t>;
 
 template <class Visit>
 void for_each_text(NewRecord& record, Visit visit) {
@@ -52,12 +50,12 @@ void restore(NewRecord& record, const engine::Record& input) {
 }
 
 /// Takes the first inputs out that one read can cover.
-Wanted take_neighbours(Wanted& wanted) {
-    Wanted near;
+WantedOriginals take_neighbours(WantedOriginals& wanted) {
+    WantedOriginals near;
     const std::int32_t partition = wanted.begin()->first.first;
     for (std::int64_t last = wanted.begin()->first.second; !wanted.empty();) {
         const auto [its_partition, offset] = wanted.begin()->first;
-        if (its_partition != partition || offset > last + kGapMost) break;
+        if (its_partition != partition || offset > last + kReadGapMax) break;
         last = offset;
         near.insert(wanted.extract(wanted.begin()));
     }
@@ -65,7 +63,7 @@ Wanted take_neighbours(Wanted& wanted) {
 }
 
 /// Leaves those in `near` whose inputs have gone.
-void read_inputs(engine::Log& log, const engine::TopicPtr& topic, Wanted& near,
+void read_inputs(engine::Log& log, const engine::TopicPtr& topic, WantedOriginals& near,
                  std::vector<NewRecord>& records) {
     const auto [partition, first] = near.begin()->first;
     const engine::OffsetRange all =
@@ -85,7 +83,7 @@ void read_inputs(engine::Log& log, const engine::TopicPtr& topic, Wanted& near,
 
 void restore_bytes(engine::Log& log, const LivePlan& plan, duckdb::DataChunk& rows,
                    std::vector<NewRecord>& records) {
-    Wanted wanted;
+    WantedOriginals wanted;
     const duckdb::idx_t last = rows.ColumnCount() - 1;
     for (std::size_t row = 0; row < records.size(); ++row)
         if (has_escape(records[row]))
@@ -95,7 +93,7 @@ void restore_bytes(engine::Log& log, const LivePlan& plan, duckdb::DataChunk& ro
     const auto source = std::ranges::find_if(plan.sources, &LiveSource::is_log);
     std::vector<std::size_t> gone;
     while (!wanted.empty()) {
-        Wanted near = take_neighbours(wanted);
+        WantedOriginals near = take_neighbours(wanted);
         read_inputs(log, source->topic, near, records);
         for (const auto& [place, row] : near) gone.push_back(row);
     }

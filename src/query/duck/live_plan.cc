@@ -16,6 +16,7 @@
 #include "duck/errors.h"
 #include "duck/groups.h"
 #include "duck/keyed_table.h"
+#include "duck/plan_expressions.h"
 #include "duck/scan_plan.h"
 #include "duck/statement.h"
 #include "duck/statement_walk.h"
@@ -25,7 +26,6 @@ namespace {
 
 using duckdb::ExpressionClass;
 using duckdb::SelectNode;
-using Operator = duckdb::LogicalOperatorType;
 using Way = LivePlan::Way;
 
 constexpr std::int64_t kWindowMostUs = 31 * duckdb::Interval::MICROS_PER_DAY;
@@ -80,7 +80,7 @@ struct Contents {
     }
 };
 
-digest::Bytes hash_of(const std::string& text) {
+digest::Bytes sha256_of(const std::string& text) {
     return digest::hash_of(digest::Hash::kSha256, as_bytes(text));
 }
 
@@ -89,9 +89,9 @@ bool has_modifier(const duckdb::QueryNode& query, duckdb::ResultModifierType typ
                                [&](const auto& each) { return each->type == type; });
 }
 
-class Planning {
+class LivePlanner {
   public:
-    Planning(LiveSession& session, live::Definition definition) : session_(session) {
+    LivePlanner(LiveSession& session, live::Definition definition) : session_(session) {
         plan_.definition = std::move(definition);
     }
 
@@ -364,7 +364,7 @@ class Planning {
             if (topic->view.empty())
                 plan_.inputs.push_back(topic);
             else
-                plan_.named.back().view_hash = hex(hash_of(topic->view)).substr(0, 32);
+                plan_.named.back().view_hash = hex(sha256_of(topic->view)).substr(0, 32);
             described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
                          topic->secrecy + '\t' + topic->view;
             // Windows ignore unused columns, because a rebuild would lose their deleted records.
@@ -374,7 +374,7 @@ class Planning {
                     described +=
                         '\t' + field.name + ' ' + field.type + (field.is_key ? " key" : "");
         }
-        plan_.shape = 1 + std::stoll(hex(hash_of(described)).substr(0, 15), nullptr, 16);
+        plan_.shape = 1 + std::stoll(hex(sha256_of(described)).substr(0, 15), nullptr, 16);
     }
 
     LiveSession& session_;
@@ -390,7 +390,7 @@ std::string_view LivePlan::way_name() const {
 }
 
 LivePlan plan_live(LiveSession& session, live::Definition definition) {
-    return Planning(session, std::move(definition)).make();
+    return LivePlanner(session, std::move(definition)).make();
 }
 
 }  // namespace dlog::duck

@@ -18,8 +18,7 @@ namespace {
 
 using duckdb::DataChunk;
 using duckdb::SelectNode;
-using Keys = std::unordered_set<std::string>;
-using Way = LivePlan::Way;
+using KeySet = std::unordered_set<std::string>;
 
 /// If changes reach more keys, the whole query runs: these would have to lie in memory.
 constexpr duckdb::idx_t kReachedMost = 500'000;
@@ -57,7 +56,7 @@ class Refresh {
     void run(const RefreshOptions& options, Refreshed& refreshed) {
         const bool is_whole = !options.only_appends && !plan_.definition.is_final && needs_whole();
         if (is_whole) inputs_.begin_anew();
-        inputs_.pin(is_whole || plan_.way == Way::kWhole || options.skips_records
+        inputs_.pin(is_whole || plan_.way == LivePlan::Way::kWhole || options.skips_records
                         ? INT64_MAX
                         : options.records_most);
         progress_.shape = plan_.shape;
@@ -71,12 +70,12 @@ class Refresh {
         if (!refreshed.has_worked || options.skips_records) return;
         if (plan_.definition.closes_windows() && !is_whole) set_late_aside();
         if (plan_.definition.is_final) return write_closed();
-        if (is_whole || plan_.way == Way::kWhole || !write_changes()) write_whole();
+        if (is_whole || plan_.way == LivePlan::Way::kWhole || !write_changes()) write_whole();
     }
 
   private:
     /// Windows stay when retention deletes their records. All else follows its inputs.
-    bool keeps_windows() const { return plan_.window && plan_.way != Way::kWhole; }
+    bool keeps_windows() const { return plan_.window && plan_.way != LivePlan::Way::kWhole; }
 
     bool needs_whole() const {
         return progress_.shape != plan_.shape || inputs_.have_lost_end() ||
@@ -142,7 +141,7 @@ class Refresh {
     /// `old` from the column `first_key` on, and are not among `rows`.
     void exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnDataCollection* old,
                   std::size_t first_key = 0) {
-        Keys seen;
+        KeySet seen;
         replace(rows, [&](std::vector<engine::NewRecord>& records) {
             std::erase_if(records,
                           [&](const auto& record) { return !seen.insert(*record.key).second; });
@@ -405,8 +404,8 @@ engine::Pause Pace::after(const LivePlan& plan, const Refreshed& refreshed, std:
     if (!refreshed.has_worked || refreshed.is_behind) return pause;
     // One long refresh, such as the first, does not hold up the next.
     const std::int64_t usual_ms = std::min(took_ms, std::exchange(last_took_ms_, took_ms));
-    pause.least_ms = plan.way == Way::kWhole ? std::max(kWholeRestLeastMs, 4 * usual_ms)
-                                             : std::max(kRestLeastMs, usual_ms);
+    pause.least_ms = plan.way == LivePlan::Way::kWhole ? std::max(kWholeRestLeastMs, 4 * usual_ms)
+                                                       : std::max(kRestLeastMs, usual_ms);
     pause.least_ms = std::min(pause.least_ms, engine::kPauseLeastMostMs);
     return pause;
 }

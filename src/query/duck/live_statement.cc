@@ -25,8 +25,8 @@ namespace {
 
 using engine::Result;
 using engine::TopicPtr;
-using Values = std::span<const std::optional<std::string>>;
-using RowsPtr = std::unique_ptr<engine::Rows>;
+using ParameterValues = std::span<const std::optional<std::string>>;
+using ResultRowsPtr = std::unique_ptr<engine::Rows>;
 
 /// Views over a view find the rows as they were by its history.
 constexpr const char* kHistoryMs = "3600000";
@@ -40,7 +40,7 @@ void notice(DuckSession& session, std::string message) {
 }
 
 /// Returns when the view has all records that are there now.
-void catch_up(DuckSession& session, TopicPtr topic) {
+void refresh_until_current(DuckSession& session, TopicPtr topic) {
     KeptView view(session, std::move(topic));
     for (bool is_done = false; !is_done;) {
         try {
@@ -135,8 +135,8 @@ class RefreshStatement final : public engine::Statement {
         return is_endless_ ? std::span(Reports::kColumns) : std::span<const engine::Column>();
     }
 
-    Result<RowsPtr> run(Values /*values*/) override {
-        return guarded(session_, [&]() -> RowsPtr {
+    Result<ResultRowsPtr> run(ParameterValues /*values*/) override {
+        return guarded(session_, [&]() -> ResultRowsPtr {
             session_.expect_writable(std::string(tag_));
             engine::Log& log = *session_.state().log;
             TopicPtr topic = value_or_raise(log.find(name_));
@@ -154,7 +154,7 @@ class RefreshStatement final : public engine::Statement {
                 raise({.sqlstate = "42809",
                        .message = ddl::quoted(name_) + " is not a materialized view"});
             if (is_endless_) return std::make_unique<Reports>(session_, std::move(topic));
-            catch_up(session_, topic);
+            refresh_until_current(session_, topic);
             // Without the right to do this, the node does it at its next attempt.
             if (!topic->live.error.empty())
                 (void)log.alter(topic,
@@ -194,17 +194,17 @@ class CreateStatement final : public engine::Statement {
     std::span<const engine::Column> parameters() const override { return {}; }
     std::span<const engine::Column> columns() const override { return {}; }
 
-    Result<RowsPtr> run(Values /*values*/) override {
+    Result<ResultRowsPtr> run(ParameterValues /*values*/) override {
         const bool is_alone = session_.transaction() == engine::TransactionState::kNone;
         DLOG_TRY(run_ddl(session_, {.tag = tag()},
                          [&](ddl::Database& database) { return create(database); }));
         if (is_filled_ && !is_alone)
             notice(session_, ddl::quoted(name_) + " is filled after COMMIT");
         if (!is_filled_ || !is_alone) return std::make_unique<NoRows>(0);
-        auto filled = guarded(session_, [&]() -> RowsPtr {
+        auto filled = guarded(session_, [&]() -> ResultRowsPtr {
             session_.state().log->forget_topics();
             if (TopicPtr topic = value_or_raise(session_.state().log->find(name_)))
-                catch_up(session_, std::move(topic));
+                refresh_until_current(session_, std::move(topic));
             return std::make_unique<NoRows>(0);
         });
         // As in PostgreSQL, a view whose query fails is not made. If this fails too, it shows as

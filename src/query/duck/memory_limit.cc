@@ -30,7 +30,7 @@ std::atomic<std::size_t> large_bytes_used = 0;
            .hint = "Make smaller lists and texts, or raise sql.memory.bytes."});
 }
 
-void take(std::size_t bytes) {
+void reserve_large_bytes(std::size_t bytes) {
     if (bytes < kLargeBytes) return;
     const std::size_t most = large_bytes_most;
     if (large_bytes_used.fetch_add(bytes) + bytes <= most) return;
@@ -46,7 +46,7 @@ void give_back(std::size_t bytes) {
 template <bool is_value>
 data_ptr_t allocate(duckdb::PrivateAllocatorData* /*data*/, idx_t size) {
     if (is_value) expect_room_for_value(size);
-    take(size);
+    reserve_large_bytes(size);
     try {
         return duckdb::Allocator::DefaultAllocate(nullptr, size);
     } catch (...) {
@@ -64,7 +64,7 @@ template <bool is_value>
 data_ptr_t reallocate(duckdb::PrivateAllocatorData* /*data*/, data_ptr_t block, idx_t old_size,
                       idx_t size) {
     if (is_value) expect_room_for_value(size);
-    take(size);
+    reserve_large_bytes(size);
     const data_ptr_t moved = duckdb::Allocator::DefaultReallocate(nullptr, block, old_size, size);
     give_back(moved == nullptr ? size : old_size);
     return moved;

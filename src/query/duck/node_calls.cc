@@ -89,7 +89,7 @@ engine::Node& node_of(duckdb::ClientContext& context) {
     return *node;
 }
 
-Value text_value(std::string_view text) {
+Value valid_text_value(std::string_view text) {
     std::string valid;
     while (!text.empty()) {
         const char32_t code = take_character(text).code;

@@ -18,7 +18,7 @@ namespace dlog::duck {
 engine::Node& node_of(duckdb::ClientContext& context);
 
 /// A text from another process, with U+FFFD for bytes that are no UTF-8.
-duckdb::Value text_value(std::string_view text);
+duckdb::Value valid_text_value(std::string_view text);
 
 using NodeArguments = std::span<const duckdb::Value>;
 

@@ -13,6 +13,7 @@
 
 #include "duck/builtin.h"
 #include "duck/builtin_operators.h"
+#include "duck/sql_trees.h"
 
 namespace dlog::duck {
 namespace {
@@ -20,13 +21,12 @@ namespace {
 using duckdb::ExpressionClass;
 using duckdb::ParsedExpression;
 using duckdb::Value;
-using ExpressionPtr = duckdb::unique_ptr<ParsedExpression>;
 
 bool is_parameter(const ParsedExpression& expression) {
     return expression.GetExpressionClass() == ExpressionClass::PARAMETER;
 }
 
-const std::string& name_of(const ParsedExpression& parameter) {
+const std::string& parameter_name(const ParsedExpression& parameter) {
     return parameter.Cast<duckdb::ParameterExpression>().identifier;
 }
 
@@ -41,12 +41,12 @@ bool is_arithmetic(const duckdb::FunctionExpression& function) {
     return name == "+" || name == "-" || name == "*" || is_division(name);
 }
 
-ExpressionPtr text_model() {
+ExpressionTree text_model() {
     return duckdb::make_uniq<duckdb::ConstantExpression>(Value(""));
 }
 
 /// An expression of the operand's type that has no parameters; null if there is none.
-ExpressionPtr model_of(const ParsedExpression& operand) {
+ExpressionTree model_of(const ParsedExpression& operand) {
     if (!operand.HasParameter()) return operand.Copy();
     if (operand.GetExpressionClass() == ExpressionClass::CAST)
         return duckdb::make_uniq<duckdb::CastExpression>(
@@ -59,22 +59,15 @@ ExpressionPtr model_of(const ParsedExpression& operand) {
 }
 
 /// Returns null if the expression is no call of this function.
-duckdb::vector<ExpressionPtr>* arguments_of(ParsedExpression& expression, std::string_view name) {
+duckdb::vector<ExpressionTree>* arguments_of(ParsedExpression& expression, std::string_view name) {
     if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return nullptr;
     auto& function = expression.Cast<duckdb::FunctionExpression>();
     return function.function_name == name ? &function.children : nullptr;
 }
 
-template <class... Arguments>
-ExpressionPtr call_of(const char* name, Arguments... arguments) {
-    duckdb::vector<ExpressionPtr> children;
-    (children.push_back(std::move(arguments)), ...);
-    return duckdb::make_uniq<duckdb::FunctionExpression>(name, std::move(children));
-}
-
 /// If the expression compares rows, calls `each` with each field and the one it is compared with.
 void for_compared_fields(ParsedExpression& expression,
-                         const std::function<void(ExpressionPtr&, ParsedExpression&)>& each) {
+                         const std::function<void(ExpressionTree&, ParsedExpression&)>& each) {
     const auto compare = [&](ParsedExpression& left, ParsedExpression& right) {
         auto* const first = arguments_of(left, "row");
         auto* const second = arguments_of(right, "row");
@@ -95,19 +88,15 @@ void for_compared_fields(ParsedExpression& expression,
     }
 }
 
-bool is_constant(const ParsedExpression& expression) {
-    return expression.GetExpressionClass() == ExpressionClass::CONSTANT;
-}
-
-bool is_text_or_null(const ExpressionPtr& expression) {
+bool is_text_or_null(const ExpressionTree& expression) {
     if (!is_constant(*expression)) return false;
     const Value& value = expression->Cast<duckdb::ConstantExpression>().value;
     return value.IsNull() || value.type().id() == duckdb::LogicalTypeId::VARCHAR;
 }
 
 /// Writes `x IN ('5', '7')` for `x = ANY (['5', '7'])`: there DuckDB gives texts the type of `x`.
-void write_any_as_in(ExpressionPtr& expression) {
-    ExpressionPtr* const list = list_of_any(*expression);
+void write_any_as_in(ExpressionTree& expression) {
+    ExpressionTree* const list = list_of_any(*expression);
     auto* const elements = list == nullptr ? nullptr : arguments_of(**list, "list_value");
     if (elements == nullptr || elements->empty() ||
         !std::ranges::all_of(*elements, is_text_or_null))
@@ -124,7 +113,7 @@ void write_any_as_in(ExpressionPtr& expression) {
 /// Calls `change` with every expression of a statement, and after that with the parts of it.
 class Visitor {
   public:
-    explicit Visitor(std::function<void(ExpressionPtr&)> change) : change_(std::move(change)) {}
+    explicit Visitor(std::function<void(ExpressionTree&)> change) : change_(std::move(change)) {}
 
     void visit(duckdb::SQLStatement& statement) {
         switch (statement.type) {
@@ -156,51 +145,51 @@ class Visitor {
   private:
     void visit(duckdb::QueryNode& query) {
         duckdb::ParsedExpressionIterator::EnumerateQueryNodeChildren(
-            query, [this](ExpressionPtr& expression) { visit(expression); });
+            query, [this](ExpressionTree& expression) { visit(expression); });
     }
     void visit(duckdb::UpdateSetInfo* assigned) {
         if (assigned == nullptr) return;
         visit(assigned->expressions);
         if (assigned->condition) visit(assigned->condition);
     }
-    void visit(duckdb::vector<ExpressionPtr>& expressions) {
-        for (ExpressionPtr& expression : expressions) visit(expression);
+    void visit(duckdb::vector<ExpressionTree>& expressions) {
+        for (ExpressionTree& expression : expressions) visit(expression);
     }
-    void visit(ExpressionPtr& expression) {
+    void visit(ExpressionTree& expression) {
         change_(expression);
         if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
             visit(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
         duckdb::ParsedExpressionIterator::EnumerateChildren(
-            *expression, [this](ExpressionPtr& child) { visit(child); });
+            *expression, [this](ExpressionTree& child) { visit(child); });
     }
 
-    std::function<void(ExpressionPtr&)> change_;
+    std::function<void(ExpressionTree&)> change_;
 };
 
 class Operands {
   public:
     explicit Operands(const std::set<std::string>& texts) : texts_(texts) {}
 
-    void type(ExpressionPtr& expression) {
+    void type(ExpressionTree& expression) {
         if (is_parameter(*expression)) {
-            const std::string& name = name_of(*expression);
+            const std::string& name = parameter_name(*expression);
             if (texts_.contains(name) && !names.contains(name)) give_type(expression, text_model());
         } else if (expression->GetExpressionClass() == ExpressionClass::CAST) {
-            ExpressionPtr& child = expression->Cast<duckdb::CastExpression>().child;
+            ExpressionTree& child = expression->Cast<duckdb::CastExpression>().child;
             if (is_parameter(*child)) give_type(child, model_of(*expression));
         } else if (const auto* const function = operator_in(*expression)) {
             auto& operands = expression->Cast<duckdb::FunctionExpression>().children;
             if (function->function_name == "||") {
-                for (ExpressionPtr& operand : operands) give_type(operand, text_model());
+                for (ExpressionTree& operand : operands) give_type(operand, text_model());
             } else if (is_arithmetic(*function)) {
                 if (is_parameter(*operands[0])) give_type(operands[0], model_of(*operands[1]));
                 if (is_parameter(*operands[1])) give_type(operands[1], model_of(*operands[0]));
             }
-        } else if (ExpressionPtr* const list = list_of_any(*expression)) {
+        } else if (ExpressionTree* const list = list_of_any(*expression)) {
             if (auto element = model_of(*expression->Cast<duckdb::SubqueryExpression>().child))
                 give_type(*list, call_of("list_value", std::move(element)));
         } else {
-            for_compared_fields(*expression, [&](ExpressionPtr& field, ParsedExpression& other) {
+            for_compared_fields(*expression, [&](ExpressionTree& field, ParsedExpression& other) {
                 if (is_parameter(*field)) give_type(field, model_of(other));
             });
         }
@@ -209,9 +198,9 @@ class Operands {
     std::set<std::string> names;
 
   private:
-    void give_type(ExpressionPtr& operand, ExpressionPtr model) {
+    void give_type(ExpressionTree& operand, ExpressionTree model) {
         if (model == nullptr || !is_parameter(*operand)) return;
-        names.insert(name_of(*operand));
+        names.insert(parameter_name(*operand));
         auto choice = duckdb::make_uniq<duckdb::CaseExpression>();
         duckdb::CaseCheck check;
         check.when_expr = duckdb::make_uniq<duckdb::ConstantExpression>(Value::BOOLEAN(true));
@@ -226,7 +215,7 @@ class Operands {
 
 }  // namespace
 
-ExpressionPtr* list_of_any(ParsedExpression& expression) {
+ExpressionTree* list_of_any(ParsedExpression& expression) {
     if (expression.GetExpressionClass() != ExpressionClass::SUBQUERY) return nullptr;
     auto& any = expression.Cast<duckdb::SubqueryExpression>();
     duckdb::QueryNode& query = *any.subquery->node;
@@ -244,14 +233,14 @@ ExpressionPtr* list_of_any(ParsedExpression& expression) {
 std::set<std::string> give_parameters_types(duckdb::SQLStatement& statement,
                                             const std::set<std::string>& texts) {
     Operands operands(texts);
-    Visitor([&](ExpressionPtr& expression) { operands.type(expression); }).visit(statement);
+    Visitor([&](ExpressionTree& expression) { operands.type(expression); }).visit(statement);
     return std::move(operands.names);
 }
 
 void give_literals_types(duckdb::SQLStatement& statement) {
-    Visitor([](ExpressionPtr& expression) {
+    Visitor([](ExpressionTree& expression) {
         write_any_as_in(expression);
-        for_compared_fields(*expression, [](ExpressionPtr& field, ParsedExpression& other) {
+        for_compared_fields(*expression, [](ExpressionTree& field, ParsedExpression& other) {
             if (!is_text_or_null(field) || is_constant(other)) return;
             // DuckDB binds this as a cast of a constant, so an index can serve the comparison.
             if (auto model = model_of(other))
@@ -274,9 +263,9 @@ const ParsedExpression* numeric_parameter(const ParsedExpression& expression) {
 
 void keep_digits(duckdb::SQLStatement& statement, const std::set<std::string>& decimals) {
     if (decimals.empty()) return;
-    Visitor([&](ExpressionPtr& expression) {
+    Visitor([&](ExpressionTree& expression) {
         const auto* const parameter = numeric_parameter(*expression);
-        if (parameter == nullptr || !decimals.contains(name_of(*parameter))) return;
+        if (parameter == nullptr || !decimals.contains(parameter_name(*parameter))) return;
         auto bare = parameter->Copy();
         if (expression->HasAlias()) bare->SetAlias(expression->GetAlias());
         expression = std::move(bare);

@@ -10,7 +10,8 @@
 namespace dlog::duck {
 namespace {
 
-OrderedIndex index_of(const std::vector<std::string>& keys, const std::function<void()>& check) {
+OrderedIndex ordered_index_of(const std::vector<std::string>& keys,
+                              const std::function<void()>& check) {
     OrderedIndex::Builder builder;
     for (std::uint32_t place = 0; place < keys.size(); ++place) builder.add(keys[place], place);
     return std::move(builder).finish(check);
@@ -32,7 +33,7 @@ TEST_CASE("an ordered index has the order of a stable sort, and finds the rank o
         for (const std::string& beginning : {std::string(), std::string(37, 'a')}) {
             CAPTURE(count);
             const auto keys = random_keys(count, beginning);
-            const OrderedIndex index = index_of(keys, [] {});
+            const OrderedIndex index = ordered_index_of(keys, [] {});
             const auto key_at = [&](std::uint32_t place) -> const std::string& {
                 return keys[place];
             };
@@ -53,11 +54,13 @@ TEST_CASE("an ordered index has the order of a stable sort, and finds the rank o
 
 TEST_CASE("an ordered index takes less than six bytes a row, however long the keys are") {
     for (const std::size_t length : {4U, 500U})
-        CHECK(index_of(random_keys(10'000, std::string(length, 'a')), [] {}).bytes() < 60'000);
+        CHECK(ordered_index_of(random_keys(10'000, std::string(length, 'a')), [] {}).bytes() <
+              60'000);
 }
 
 TEST_CASE("a sort for an ordered index can be ended") {
-    CHECK_THROWS(index_of(random_keys(100, ""), [] { throw std::runtime_error("cancelled"); }));
+    CHECK_THROWS(
+        ordered_index_of(random_keys(100, ""), [] { throw std::runtime_error("cancelled"); }));
 }
 
 }  // namespace

@@ -18,9 +18,9 @@ using duckdb::idx_t;
 using Places = std::span<const std::uint32_t>;
 
 /// A scan reads so many rows in the time in which one is read by its place.
-constexpr std::int64_t kScanFactor = 100;
+constexpr std::int64_t kOrderedScanFactor = 100;
 /// So many rows are read by their places in the time that it takes to plan the scan of a partition.
-constexpr std::int64_t kFewRows = 500;
+constexpr std::int64_t kOrderedFewRows = 500;
 /// The search for both ends of a range takes as long as it takes to read so many rows.
 constexpr std::size_t kRowsOfSearch = 4;
 
@@ -35,8 +35,8 @@ class OrderedLookup {
           plan_(plan),
           columns_(columns),
           has_changes_(seen.changes != nullptr && !seen.changes->all().empty()),
-          room_(static_cast<std::size_t>(kFewRows * std::ssize(seen.views) +
-                                         size_of(seen.views) / kScanFactor)) {
+          room_(static_cast<std::size_t>(kOrderedFewRows * std::ssize(seen.views) +
+                                         size_of(seen.views) / kOrderedScanFactor)) {
         DLOG_ASSERT(!columns.empty());
         const auto all_types = KeyedRows::types(seen.table);
         duckdb::vector<duckdb::LogicalType> types;

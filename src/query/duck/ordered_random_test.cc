@@ -13,11 +13,11 @@ namespace dlog::engine {
 namespace {
 
 using Cell = std::optional<int>;
-using Row = std::array<Cell, 3>;
-using Rows = std::map<int, Row>;
+using IndexedRow = std::array<Cell, 3>;
+using IndexedRows = std::map<int, IndexedRow>;
 constexpr std::array kColumns = {"id", "a", "b"};
 
-std::string text_of(Cell cell) {
+std::string cell_text(Cell cell) {
     return cell ? std::to_string(*cell) : "NULL";
 }
 
@@ -26,7 +26,7 @@ struct Order {
     bool is_descending = false;
     bool has_nulls_first = false;
 
-    [[nodiscard]] std::pair<bool, int> key_of(const Row& row) const {
+    [[nodiscard]] std::pair<bool, int> key_of(const IndexedRow& row) const {
         return {row[column].has_value() == has_nulls_first,
                 row[column].value_or(0) * (is_descending ? -1 : 1)};
     }
@@ -35,7 +35,7 @@ struct Order {
 /// It selects the columns that it sorts by, so the order of rows that tie does not show.
 struct Question {
     std::string where = "true";
-    std::vector<std::function<bool(const Row&)>> conditions;
+    std::vector<std::function<bool(const IndexedRow&)>> conditions;
     std::vector<Order> orders;
     std::optional<std::size_t> limit;
     std::size_t offset = 0;
@@ -54,12 +54,12 @@ struct Question {
                std::to_string(offset);
     }
 
-    [[nodiscard]] std::string answer(const Rows& rows) const {
-        std::vector<Row> found;
+    [[nodiscard]] std::string answer(const IndexedRows& rows) const {
+        std::vector<IndexedRow> found;
         for (const auto& [id, row] : rows)
             if (std::ranges::all_of(conditions, [&](const auto& holds) { return holds(row); }))
                 found.push_back(row);
-        std::ranges::sort(found, [&](const Row& one, const Row& other) {
+        std::ranges::sort(found, [&](const IndexedRow& one, const IndexedRow& other) {
             for (const Order& order : orders)
                 if (order.key_of(one) != order.key_of(other))
                     return order.key_of(one) < order.key_of(other);
@@ -67,7 +67,7 @@ struct Question {
         });
         std::string text;
         for (auto i = offset; i < found.size() && i - offset < limit.value_or(SIZE_MAX); ++i) {
-            for (const Order& order : orders) text += text_of(found[i][order.column]) + '|';
+            for (const Order& order : orders) text += cell_text(found[i][order.column]) + '|';
             text.back() = '\n';
         }
         return text;
@@ -80,7 +80,7 @@ class Chance {
 
     int number(int end) { return static_cast<int>(random_() % static_cast<unsigned>(end)); }
     int value(std::size_t column) { return number(ends_[column]); }
-    Row row() {
+    IndexedRow row() {
         const auto cell = [&](std::size_t column) { return number(8) ? value(column) : Cell(); };
         return {value(0), cell(1), cell(2)};
     }
@@ -106,7 +106,7 @@ class Chance {
         const auto add = [&](const std::string& text, std::function<bool(int)> holds) {
             question.where += " AND " + name + text;
             question.conditions.emplace_back(
-                [=](const Row& row) { return row[at] && holds(*row[at]); });
+                [=](const IndexedRow& row) { return row[at] && holds(*row[at]); });
         };
         const std::string first = std::to_string(x);
         switch (number(9)) {
@@ -128,12 +128,13 @@ class Chance {
                 return add(" % 3 = 0", [](int v) { return v % 3 == 0; });
             case 7:
                 question.where += " AND " + name + " IS NULL";
-                return question.conditions.push_back([=](const Row& row) { return !row[at]; });
+                return question.conditions.push_back(
+                    [=](const IndexedRow& row) { return !row[at]; });
             default:
                 const std::pair bound(value(1), value(2));
                 question.where += " AND a IS NOT NULL AND b IS NOT NULL AND (a, b) > (" +
-                                  text_of(bound.first) + ", " + text_of(bound.second) + ")";
-                question.conditions.emplace_back([=](const Row& row) {
+                                  cell_text(bound.first) + ", " + cell_text(bound.second) + ")";
+                question.conditions.emplace_back([=](const IndexedRow& row) {
                     return row[1] && row[2] && std::pair(*row[1], *row[2]) > bound;
                 });
         }
@@ -143,9 +144,9 @@ class Chance {
     std::array<int, 3> ends_;
 };
 
-class Comparison {
+class IndexComparison {
   public:
-    Comparison(unsigned seed, int id_count, std::int64_t tail_records)
+    IndexComparison(unsigned seed, int id_count, std::int64_t tail_records)
         : chance_(seed, id_count),
           engine_(*open_engine(
               {.memory_bytes = kMemoryBytes, .table_tail_records = tail_records, .threads = 1})) {
@@ -158,7 +159,7 @@ class Comparison {
 
     /// In each step, another client first writes `record_count` records.
     void run(int step_count, int record_count) {
-        Rows old_rows;
+        IndexedRows old_rows;
         for (int step = 0; step < step_count; ++step) {
             for (int i = 0; i < record_count; ++i) produce();
             if (step % 7 == 0) {
@@ -181,17 +182,17 @@ class Comparison {
     static constexpr std::size_t kMemoryBytes = 48 << 20;
 
     void produce() {
-        const Row row = chance_.row();
-        NewRecord record{.topic = nullptr, .key = text_of(row[0])};
-        const auto json = [](Cell cell) { return cell ? text_of(cell) : "null"; };
+        const IndexedRow row = chance_.row();
+        NewRecord record{.topic = nullptr, .key = cell_text(row[0])};
+        const auto json = [](Cell cell) { return cell ? cell_text(cell) : "null"; };
         if (chance_.number(6) > 0)
             record.value = "{\"a\":" + json(row[1]) + ",\"b\":" + json(row[2]) + '}';
         records_.emplace_back(row, record.value.has_value());
         log_->append("t", 0, {std::move(record)});
     }
 
-    [[nodiscard]] Rows rows_before(std::size_t end) const {
-        Rows rows;
+    [[nodiscard]] IndexedRows rows_before(std::size_t end) const {
+        IndexedRows rows;
         for (const auto& [row, is_there] : std::span(records_).first(end)) {
             rows[*row[0]] = row;
             if (!is_there) rows.erase(*row[0]);
@@ -199,17 +200,17 @@ class Comparison {
         return rows;
     }
 
-    void change_in_transaction(Rows& rows) {
-        const Row row = chance_.row();
-        REQUIRE(old_("DELETE FROM t WHERE id = " + text_of(row[0])) == "");
+    void change_in_transaction(IndexedRows& rows) {
+        const IndexedRow row = chance_.row();
+        REQUIRE(old_("DELETE FROM t WHERE id = " + cell_text(row[0])) == "");
         rows.erase(*row[0]);
         if (chance_.number(3) == 0) return;
-        REQUIRE(old_("INSERT INTO t VALUES (" + text_of(row[0]) + ", " + text_of(row[1]) + ", " +
-                     text_of(row[2]) + ")") == "");
+        REQUIRE(old_("INSERT INTO t VALUES (" + cell_text(row[0]) + ", " + cell_text(row[1]) +
+                     ", " + cell_text(row[2]) + ")") == "");
         rows[*row[0]] = row;
     }
 
-    void ask(TestingSession& session, const std::string& table, const Rows& rows) {
+    void ask(TestingSession& session, const std::string& table, const IndexedRows& rows) {
         for (int i = 0; i < 4; ++i) {
             const Question question = chance_.question();
             const std::string statement = question.sql(table);
@@ -227,7 +228,7 @@ class Comparison {
 
     Chance chance_;
     /// Each has a row, or deletes that row's key.
-    std::vector<std::pair<Row, bool>> records_;
+    std::vector<std::pair<IndexedRow, bool>> records_;
     const std::shared_ptr<TestingLog> log_ = std::make_shared<TestingLog>();
     const std::unique_ptr<Engine> engine_;
     TestingSession sql_{log_, *engine_};
@@ -236,9 +237,9 @@ class Comparison {
 
 TEST_CASE("ordered indexes find the rows of a plain model: now, in the past, in a transaction") {
     // Few rows, which go from the tail to the file and to the history all the time.
-    Comparison(1, 60, 23).run(15, 9);
+    IndexComparison(1, 60, 23).run(15, 9);
     // So many that the order of the tail is kept, and that an index does not always pay.
-    Comparison(2, 4000, 5000).run(12, 1000);
+    IndexComparison(2, 4000, 5000).run(12, 1000);
 }
 
 }  // namespace

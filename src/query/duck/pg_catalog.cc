@@ -151,8 +151,8 @@ duckdb::virtual_column_map_t system_columns(duckdb::ClientContext& /*context*/,
     return columns;
 }
 
-duckdb::unique_ptr<duckdb::NodeStatistics> count_rows(duckdb::ClientContext& context,
-                                                      const duckdb::FunctionData* data) {
+duckdb::unique_ptr<duckdb::NodeStatistics> estimate_relation_rows(
+    duckdb::ClientContext& context, const duckdb::FunctionData* data) {
     const Relation& table = data->Cast<Scanned>().table;
     return duckdb::make_uniq<duckdb::NodeStatistics>(
         pgcatalog::fixed_rows(table.name).size() + SessionCatalog::of(context)->rows(table).size());
@@ -168,8 +168,8 @@ duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_scan(
     return state;
 }
 
-void scan(duckdb::ClientContext& /*context*/, duckdb::TableFunctionInput& input,
-          duckdb::DataChunk& out) {
+void scan_relation(duckdb::ClientContext& /*context*/, duckdb::TableFunctionInput& input,
+                   duckdb::DataChunk& out) {
     const Relation& table = input.bind_data->Cast<Scanned>().table;
     auto& state = input.global_state->Cast<ScanState>();
     for (; state.part < state.parts.size() && state.next == state.parts.at(state.part)->size();
@@ -251,11 +251,11 @@ class Views : public duckdb::DefaultGenerator {
 }  // namespace
 
 void add_pg_catalog(duckdb::DatabaseInstance& database) {
-    duckdb::TableFunction function(kScan, {LogicalType::VARCHAR, LogicalType::VARCHAR}, scan,
-                                   bind_scan, start_scan);
+    duckdb::TableFunction function(kScan, {LogicalType::VARCHAR, LogicalType::VARCHAR},
+                                   scan_relation, bind_scan, start_scan);
     function.projection_pushdown = true;
     function.get_virtual_columns = system_columns;
-    function.cardinality = count_rows;
+    function.cardinality = estimate_relation_rows;
     add_table_function(database, std::move(function));
 
     duckdb::Connection connection(database);

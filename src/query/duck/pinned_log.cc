@@ -32,9 +32,9 @@ class OnePiece final : public engine::Cursor {
 };
 
 /// A partition and an offset in it.
-using Place = std::pair<std::int32_t, std::int64_t>;
+using RecordPosition = std::pair<std::int32_t, std::int64_t>;
 
-Place place_of(const RowImage& row) {
+RecordPosition record_position(const RowImage& row) {
     return {row.partition, row.offset};
 }
 
@@ -54,9 +54,11 @@ class PinnedLog::Rows final : public engine::Records {
   public:
     Rows(std::shared_ptr<const std::vector<RowImage>> rows, const engine::Scan& scan)
         : rows_(std::move(rows)) {
-        auto row =
-            std::ranges::lower_bound(*rows_, Place(scan.partition, scan.range.first), {}, place_of);
-        for (; row != rows_->end() && place_of(*row) < Place(scan.partition, scan.range.end); ++row)
+        auto row = std::ranges::lower_bound(
+            *rows_, RecordPosition(scan.partition, scan.range.first), {}, record_position);
+        for (; row != rows_->end() &&
+               record_position(*row) < RecordPosition(scan.partition, scan.range.end);
+             ++row)
             list_.push_back({.offset = row->offset,
                              .timestamp_ms = row->timestamp_ms,
                              .key = row->key,
@@ -125,7 +127,7 @@ std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic, Rang
 
 std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic,
                             std::vector<RowImage> rows) {
-    std::ranges::sort(rows, {}, place_of);
+    std::ranges::sort(rows, {}, record_position);
     Ranges ranges(static_cast<std::size_t>(topic->partition_count));
     for (const RowImage& row : rows) {
         engine::OffsetRange& range = ranges.at(static_cast<std::size_t>(row.partition));

@@ -1,4 +1,4 @@
-/// All expressions of a plan.
+/// The operators and bound expressions of a logical plan.
 #pragma once
 
 #include <duckdb/planner/expression_iterator.hpp>
@@ -7,6 +7,9 @@
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
+
+using BoundPtr = duckdb::unique_ptr<duckdb::Expression>;
+using Operator = duckdb::LogicalOperatorType;
 
 /// Calls `each` with every expression of the plan and every part of it, which may be replaced.
 template <class Each>

@@ -13,25 +13,25 @@
 
 #include "duck/catalog.h"
 #include "duck/errors.h"
+#include "duck/plan_expressions.h"
 #include "duck/postgres_sql.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::CatalogType;
-using Operator = duckdb::LogicalOperatorType;
 using duckdb::StringUtil;
 
 /// The databases that statements may read. They may change the log and their own entries.
 constexpr std::array kDatabases = {LogCatalog::kDatabase, TEMP_CATALOG, SYSTEM_CATALOG};
 /// Other words that may stand before the name of a table.
-constexpr std::array kSchemas = {DEFAULT_SCHEMA, "public", "pg_catalog", "information_schema",
-                                 LogCatalog::kRecordsSchema};
+constexpr std::array kKnownSchemas = {DEFAULT_SCHEMA, "public", "pg_catalog", "information_schema",
+                                      LogCatalog::kRecordsSchema};
 /// The names that the log's schema has in a search path.
 constexpr std::array kPaths = {"main", "public", "dlog", "dlog.main", "dlog.public"};
 
 /// Operators that read, and those that change what `check_databases` and `check_kind` allow.
-constexpr std::array kOperators = {
+constexpr std::array kAllowedOperators = {
     Operator::LOGICAL_AGGREGATE_AND_GROUP_BY,
     Operator::LOGICAL_ANY_JOIN,
     Operator::LOGICAL_ASOF_JOIN,
@@ -80,13 +80,13 @@ constexpr std::array kOperators = {
 };
 
 template <class Names>
-bool is_one_of(const Names& names, const std::string& name) {
+bool is_name_among(const Names& names, const std::string& name) {
     return std::ranges::any_of(names,
                                [&](const char* each) { return StringUtil::CIEquals(each, name); });
 }
 
 void check_database(const std::string& name) {
-    if (!is_one_of(kDatabases, name))
+    if (!is_name_among(kDatabases, name))
         raise({.sqlstate = "3D000", .message = "database \"" + name + "\" does not exist"});
 }
 
@@ -105,16 +105,16 @@ void check_named_table(const duckdb::LogicalGet& get) {
         return;
     const auto table = duckdb::QualifiedName::Parse(get.parameters[0].ToString());
     for (const std::string& place : {table.catalog, table.schema})
-        if (!place.empty() && !is_one_of(kSchemas, place)) check_database(place);
+        if (!place.empty() && !is_name_among(kKnownSchemas, place)) check_database(place);
 }
 
 /// The engine finds the log by the path.
-void check_path(const duckdb::LogicalSet& set) {
+void check_search_path(const duckdb::LogicalSet& set) {
     const bool is_path = set.scope != duckdb::SetScope::VARIABLE &&
-                         is_one_of(std::array{"search_path", "schema"}, set.name);
+                         is_name_among(std::array{"search_path", "schema"}, set.name);
     if (!is_path) return;
     for (const auto& place : duckdb::CatalogSearchEntry::ParseList(set.value.ToString()))
-        if (!is_one_of(kPaths, place.ToString()))
+        if (!is_name_among(kPaths, place.ToString()))
             raise({.sqlstate = "3F000",
                    .message = "schema \"" + place.ToString() + "\" does not exist",
                    .hint = "All tables are in the schema \"public\"."});
@@ -150,7 +150,7 @@ void check_operator(duckdb::ClientContext& context, const duckdb::LogicalOperato
         case Operator::LOGICAL_GET:
             return check_named_table(plan.Cast<duckdb::LogicalGet>());
         case Operator::LOGICAL_SET:
-            return check_path(plan.Cast<duckdb::LogicalSet>());
+            return check_search_path(plan.Cast<duckdb::LogicalSet>());
         case Operator::LOGICAL_CREATE_TABLE:
             return check_new_name(context, plan.Cast<duckdb::LogicalCreateTable>().info->Base());
         case Operator::LOGICAL_CREATE_VIEW:
@@ -158,7 +158,7 @@ void check_operator(duckdb::ClientContext& context, const duckdb::LogicalOperato
         case Operator::LOGICAL_CREATE_TYPE:
             return check_new_name(context, *plan.Cast<duckdb::LogicalCreate>().info);
         default:
-            if (std::ranges::find(kOperators, plan.type) == kOperators.end())
+            if (std::ranges::find(kAllowedOperators, plan.type) == kAllowedOperators.end())
                 forbid(duckdb::LogicalOperatorToString(plan.type));
     }
 }

@@ -42,14 +42,15 @@ constexpr std::array kCastTypes = {
     LogicalTypeId::TIMESTAMP, LogicalTypeId::TIMESTAMP_TZ};
 
 template <class Types>
-bool is_one_of(const Types& types, const LogicalType& type) {
+bool is_type_among(const Types& types, const LogicalType& type) {
     return std::ranges::find(types, type.id()) != types.end();
 }
 
 /// Reads DuckDB's tree of a statement. Its functions return false if that is something else.
-class Reader {
+class PointStatementReader {
   public:
-    Reader(ClientContext& context, const duckdb::SQLStatement& statement, PointStatement& to)
+    PointStatementReader(ClientContext& context, const duckdb::SQLStatement& statement,
+                         PointStatement& to)
         : context_(context), statement_(statement), to_(to) {}
 
     bool read() {
@@ -165,7 +166,8 @@ class Reader {
         // DuckDB compares texts in the column's type, and integers in the greater one of the two.
         const bool is_text = other.GetExpressionClass() == ExpressionClass::CONSTANT &&
                              value->type.id() == LogicalTypeId::VARCHAR;
-        const bool are_integers = is_one_of(kIntegers, type) && is_one_of(kIntegers, value->type);
+        const bool are_integers =
+            is_type_among(kIntegers, type) && is_type_among(kIntegers, value->type);
         return (is_text || are_integers || value->type == type) &&
                to_.key.emplace(*column, *std::move(value)).second;
     }
@@ -196,7 +198,7 @@ class Reader {
         if (modifier.type != duckdb::ResultModifierType::LIMIT_MODIFIER) return false;
         const auto& limit = modifier.Cast<duckdb::LimitModifier>();
         if (limit.limit && !limit.offset) to_.limit = read_value(*limit.limit, LogicalType::BIGINT);
-        return to_.limit && is_one_of(kIntegers, to_.limit->type);
+        return to_.limit && is_type_among(kIntegers, to_.limit->type);
     }
 
     /// `wanted` is the type of a parameter that has none of its own.
@@ -215,7 +217,7 @@ class Reader {
             std::string name = cast.cast_type.ToString();
             std::erase(name, '"');
             given.type = duckdb::DefaultTypeGenerator::GetDefaultType(name);
-            if (cast.try_cast || !is_one_of(kCastTypes, given.type)) return std::nullopt;
+            if (cast.try_cast || !is_type_among(kCastTypes, given.type)) return std::nullopt;
             inner = cast.child.get();
         }
         if (inner->GetExpressionClass() == ExpressionClass::CONSTANT) {
@@ -242,10 +244,10 @@ class Reader {
         const auto& sum = expression.Cast<duckdb::FunctionExpression>();
         const bool is_sum = sum.function_name == "+" || sum.function_name == "-";
         if (!is_sum || sum.children.size() != 2 || column_in(*sum.children[0]) != column ||
-            !is_one_of(kIntegers, types_[column]))
+            !is_type_among(kIntegers, types_[column]))
             return std::nullopt;
         auto value = read_value(*sum.children[1], types_[column]);
-        if (!value || !is_one_of(kIntegers, value->type)) return std::nullopt;
+        if (!value || !is_type_among(kIntegers, value->type)) return std::nullopt;
         value->sign = sum.function_name == "+" ? 1 : -1;
         return value;
     }
@@ -279,7 +281,7 @@ std::optional<Value> cast(ClientContext& context, const Value& value, const Logi
     Value result(type);
     if (value.IsNull()) return result;
     // Most keys are BIGINT, which every other integer fits.
-    if (type == LogicalType::BIGINT && is_one_of(kIntegers, value.type()))
+    if (type == LogicalType::BIGINT && is_type_among(kIntegers, value.type()))
         return Value::BIGINT(value.GetValue<std::int64_t>());
     if (is_inexact_cast(value.type(), type)) return std::nullopt;
     std::string reason;
@@ -314,7 +316,7 @@ std::unique_ptr<PointStatement> PointStatement::recognize(ClientContext& context
                                                           const duckdb::SQLStatement& statement) {
     auto point = std::make_unique<PointStatement>();
     point->parameter_types.resize(statement.named_param_map.size());
-    const bool is_point = Reader(context, statement, *point).read() &&
+    const bool is_point = PointStatementReader(context, statement, *point).read() &&
                           std::ranges::all_of(point->parameter_types, &LogicalType::IsValid);
     return is_point ? std::move(point) : nullptr;
 }

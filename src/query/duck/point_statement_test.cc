@@ -15,9 +15,9 @@ struct Twins {
     std::vector<std::optional<std::string>> values = {};
 };
 
-class Statements {
+class TwinStatements {
   public:
-    explicit Statements(unsigned seed) : random_(seed) {}
+    explicit TwinStatements(unsigned seed) : random_(seed) {}
 
     std::string one_of(const std::vector<std::string>& texts) {
         return texts[random_() % texts.size()];
@@ -74,7 +74,7 @@ struct Side {
 TEST_CASE("random statements about one row answer and write what their plans do") {
     Side plain;
     Side planned;
-    Statements statements(1);
+    TwinStatements statements(1);
     for (int step = 0; step < 400; ++step) {
         Twins twins = statements.next();
         if (step % 10 == 0) twins = {"BEGIN", "BEGIN"};

@@ -21,6 +21,7 @@
 #include "duck/pg_catalog.h"
 #include "duck/row_places.h"
 #include "duck/session_catalog.h"
+#include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
 #include "pgcatalog/facts.h"
 
@@ -32,8 +33,6 @@ using duckdb::ExpressionType;
 using duckdb::FunctionExpression;
 using duckdb::ParsedExpression;
 using duckdb::TableReferenceType;
-using ExpressionPtr = StatementWalk::ExpressionPtr;
-using TablePtr = StatementWalk::TablePtr;
 
 // ---- Words
 
@@ -82,13 +81,6 @@ std::array<SqlToken, 2> tokens_at(std::string_view text, std::size_t place) {
 
 // ---- Parts of statements
 
-template <class... Arguments>
-ExpressionPtr call_of(const char* name, Arguments... arguments) {
-    duckdb::vector<ExpressionPtr> children;
-    (children.push_back(std::move(arguments)), ...);
-    return duckdb::make_uniq<FunctionExpression>(name, std::move(children));
-}
-
 bool is_schema(const std::string& name) {
     constexpr std::array<std::string_view, 5> kSchemas = {
         "public", "pg_catalog", "information_schema", "pg_temp", "pg_temp_1"};
@@ -111,8 +103,8 @@ void leave_out_schema(ParsedExpression& expression) {
 
 /// DuckDB makes a subquery of `x = ANY (list)`, which an outer join cannot have if it reads both
 /// sides.
-void write_any_as_call(ExpressionPtr& expression) {
-    ExpressionPtr* const list = list_of_any(*expression);
+void write_any_as_call(ExpressionTree& expression) {
+    ExpressionTree* const list = list_of_any(*expression);
     if (list == nullptr) return;
     auto& any = expression->Cast<duckdb::SubqueryExpression>();
     bool has_column = false;
@@ -126,7 +118,7 @@ void write_any_as_call(ExpressionPtr& expression) {
 }
 
 /// Returns 1 if the expression is a column with vectors, as an expression. Null if it is no column.
-ExpressionPtr vector_shift(const ParsedExpression& list) {
+ExpressionTree vector_shift(const ParsedExpression& list) {
     if (list.GetExpressionClass() == ExpressionClass::CAST)
         return vector_shift(*list.Cast<duckdb::CastExpression>().child);
     if (list.GetExpressionClass() != ExpressionClass::COLUMN_REF) return nullptr;
@@ -135,7 +127,7 @@ ExpressionPtr vector_shift(const ParsedExpression& list) {
 
 void shift_subscripts(duckdb::OperatorExpression& subscript) {
     for (std::size_t i = 1; i < std::min<std::size_t>(subscript.children.size(), 3); ++i) {
-        ExpressionPtr& place = subscript.children[i];
+        ExpressionTree& place = subscript.children[i];
         // The name of a member, or a bound of a slice that is left out.
         if (place->GetExpressionClass() == ExpressionClass::CONSTANT &&
             !place->Cast<duckdb::ConstantExpression>().value.type().IsIntegral())
@@ -145,15 +137,16 @@ void shift_subscripts(duckdb::OperatorExpression& subscript) {
     }
 }
 
-void count_vectors_from_zero(ExpressionPtr& expression) {
+void count_vectors_from_zero(ExpressionTree& expression) {
     const ExpressionType type = expression->GetExpressionType();
     if (type == ExpressionType::ARRAY_EXTRACT || type == ExpressionType::ARRAY_SLICE)
         return shift_subscripts(expression->Cast<duckdb::OperatorExpression>());
     if (expression->GetExpressionClass() != ExpressionClass::FUNCTION) return;
-    constexpr std::array<std::string_view, 4> kPlaces = {"array_lower", "array_upper",
-                                                         "array_position", "generate_subscripts"};
+    constexpr std::array<std::string_view, 4> kSubscriptFunctions = {
+        "array_lower", "array_upper", "array_position", "generate_subscripts"};
     const auto& function = expression->Cast<FunctionExpression>();
-    if (function.children.empty() || std::ranges::count(kPlaces, function.function_name) == 0)
+    if (function.children.empty() ||
+        std::ranges::count(kSubscriptFunctions, function.function_name) == 0)
         return;
     auto shift = vector_shift(*function.children[0]);
     if (!shift) return;
@@ -163,7 +156,7 @@ void count_vectors_from_zero(ExpressionPtr& expression) {
     expression->SetAlias(alias);
 }
 
-TablePtr table_of(duckdb::vector<ExpressionPtr> outputs, TablePtr from) {
+TableTree subquery_of(duckdb::vector<ExpressionTree> outputs, TableTree from) {
     auto select = duckdb::make_uniq<duckdb::SelectNode>();
     select->select_list = std::move(outputs);
     select->from_table = std::move(from);
@@ -173,30 +166,30 @@ TablePtr table_of(duckdb::vector<ExpressionPtr> outputs, TablePtr from) {
 }
 
 /// Puts `rows` in the place of a function, with its names, and its ordinality if it has one.
-TablePtr in_place_of(const duckdb::TableFunctionRef& function, TablePtr rows) {
+TableTree in_place_of(const duckdb::TableFunctionRef& function, TableTree rows) {
     if (function.with_ordinality == duckdb::OrdinalityType::WITH_ORDINALITY)
-        rows =
-            table_of(duckdb::Parser::ParseExpressionList("*, row_number() OVER () AS ordinality"),
-                     std::move(rows));
+        rows = subquery_of(
+            duckdb::Parser::ParseExpressionList("*, row_number() OVER () AS ordinality"),
+            std::move(rows));
     rows->alias = function.alias;
     rows->column_name_alias = function.column_name_alias;
     return rows;
 }
 
 /// Writes `(SELECT f(x))` for `f(x)`, and `(SELECT unnest(a), unnest(b))` for `unnest(a, b)`.
-TablePtr as_subquery(duckdb::TableFunctionRef& ref) {
+TableTree as_subquery(duckdb::TableFunctionRef& ref) {
     auto& function = ref.function->Cast<FunctionExpression>();
     const std::string name = function.function_name;
-    duckdb::vector<ExpressionPtr> outputs;
+    duckdb::vector<ExpressionTree> outputs;
     if (name == "unnest") {
-        for (ExpressionPtr& list : function.children)
+        for (ExpressionTree& list : function.children)
             outputs.push_back(call_of("unnest", std::move(list)));
     } else {
         outputs.push_back(std::move(ref.function));
     }
-    for (ExpressionPtr& output : outputs) output->SetAlias(outputs.size() == 1 ? ref.alias : name);
+    for (ExpressionTree& output : outputs) output->SetAlias(outputs.size() == 1 ? ref.alias : name);
     return in_place_of(ref,
-                       table_of(std::move(outputs), duckdb::make_uniq<duckdb::EmptyTableRef>()));
+                       subquery_of(std::move(outputs), duckdb::make_uniq<duckdb::EmptyTableRef>()));
 }
 
 /// `array_agg(attname)` is a `name[]`. Drivers for Node.js leave that a text, and Sequelize counts
@@ -208,7 +201,7 @@ void type_lists_of_names(duckdb::SQLStatement& statement,
     if (query.type != duckdb::QueryNodeType::SELECT_NODE) return;
     duckdb::LogicalType name = duckdb::LogicalType::VARCHAR;
     name.SetAlias("name");
-    for (ExpressionPtr& output : query.Cast<duckdb::SelectNode>().select_list) {
+    for (ExpressionTree& output : query.Cast<duckdb::SelectNode>().select_list) {
         if (output->GetExpressionClass() != ExpressionClass::FUNCTION) continue;
         const auto& call = output->Cast<FunctionExpression>();
         if (call.function_name != "array_agg" || call.children.size() != 1 ||
@@ -229,11 +222,11 @@ class Resolver {
     explicit Resolver(duckdb::ClientContext& context) : context_(context) {}
 
     void resolve(duckdb::SQLStatement& statement) {
-        walk_.at_expression = [this](ExpressionPtr& expression) {
+        walk_.at_expression = [this](ExpressionTree& expression) {
             leave_out_schema(*expression);
             has_row_places_ |= is_row_place(*expression);
         };
-        walk_.at_table = [this](TablePtr& table) {
+        walk_.at_table = [this](TableTree& table) {
             if (table->type == TableReferenceType::BASE_TABLE)
                 resolve_table(table);
             else if (table->type == TableReferenceType::TABLE_FUNCTION)
@@ -252,7 +245,7 @@ class Resolver {
     }
 
   private:
-    void resolve_table(TablePtr& ref) {
+    void resolve_table(TableTree& ref) {
         auto& table = ref->Cast<duckdb::BaseTableRef>();
         const std::string schema = lower_ascii(table.schema_name);
         if (schema.starts_with("pg_temp") && is_schema(schema)) table.schema_name = TEMP_CATALOG;
@@ -267,7 +260,7 @@ class Resolver {
         has_vectors_ = true;
         for (const pgcatalog::Attribute& column : relation->columns)
             if (column.type.oid == pgcatalog::kName) name_columns_.insert(column.name);
-        TablePtr scan = scan_of(*relation);
+        TableTree scan = scan_of(*relation);
         if (!scan) return;
         scan->alias = table.alias.empty() ? table.table_name : table.alias;
         scan->column_name_alias = table.column_name_alias;
@@ -287,7 +280,7 @@ class Resolver {
         return found;
     }
 
-    void resolve_function(TablePtr& table) {
+    void resolve_function(TableTree& table) {
         auto& ref = table->Cast<duckdb::TableFunctionRef>();
         if (ref.function->GetExpressionClass() != ExpressionClass::FUNCTION) return;
         leave_out_schema(*ref.function);

@@ -184,8 +184,8 @@ duckdb::ScalarFunctionSet range_functions(const PgType& type) {
     return functions;
 }
 
-void add_type(duckdb::ClientContext& context, std::string_view name, LogicalType type,
-              duckdb::bind_logical_type_function_t bind = nullptr) {
+void add_postgres_type(duckdb::ClientContext& context, std::string_view name, LogicalType type,
+                       duckdb::bind_logical_type_function_t bind = nullptr) {
     duckdb::CreateTypeInfo info(std::string(name), std::move(type), bind);
     info.internal = true;
     info.temporary = true;
@@ -207,10 +207,10 @@ void add_postgres_types(duckdb::DatabaseInstance& database) {
     duckdb::Connection connection(database);
     auto& context = *connection.context;
     context.RunFunctionInTransaction([&] {
-        add_type(context, "varbit", LogicalType::BIT, without_modifiers);
+        add_postgres_type(context, "varbit", LogicalType::BIT, without_modifiers);
         for (const PgType& type : forms::all_types()) {
             if (!type.is_kept_as_text()) continue;
-            add_type(context, type.name, text_named(type.name));
+            add_postgres_type(context, type.name, text_named(type.name));
             casts.RegisterCastFunction(LogicalType::VARCHAR, text_named(type.name), bind_kept,
                                        kCostFromText);
             if (type.form < forms::Form::kRange) continue;

@@ -25,7 +25,7 @@ constexpr std::string_view kExpectHeader = "dlog-expect";
            .hint = "Run the transaction again."});
 }
 
-engine::NewRecord copy_of(const TopicPtr& topic, const engine::Record& record) {
+engine::NewRecord locking_copy_of(const TopicPtr& topic, const engine::Record& record) {
     engine::NewRecord copy{.topic = topic,
                            .key = std::string(record.key),
                            .value = std::string(record.value),
@@ -128,7 +128,7 @@ std::vector<std::vector<engine::NewRecord>> ReadChecks::rewrite_locked_rows(
         std::vector<engine::NewRecord> records;
         const auto add = [&](const engine::Record& record) {
             if (!is_written(*use.topic, std::string(record.key)))
-                records.push_back(copy_of(use.topic, record));
+                records.push_back(locking_copy_of(use.topic, record));
         };
         for (std::int32_t i = 0; i < use.topic->partition_count; ++i)
             read_locked_rows(log, use, i, add);

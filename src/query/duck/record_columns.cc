@@ -15,7 +15,7 @@ using duckdb::FlatVector;
 using duckdb::string_t;
 using duckdb::StringVector;
 using duckdb::Vector;
-using Chosen = std::span<const engine::Record>;
+using RecordSpan = std::span<const engine::Record>;
 
 /// A chunk takes no more records once it has so many bytes of them.
 constexpr std::size_t kChunkBytes = 8 << 20;
@@ -29,7 +29,7 @@ struct Holder : duckdb::VectorBuffer {
 
 /// Text as it is, where it lies. A VARCHAR must be UTF-8: other bytes become what a BLOB looks
 /// like, `\xFF`.
-void fill_text(Vector& vector, Chosen chosen, std::string_view engine::Record::* text) {
+void fill_text(Vector& vector, RecordSpan chosen, std::string_view engine::Record::* text) {
     auto* const to = FlatVector::GetData<string_t>(vector);
     for (std::size_t i = 0; i < chosen.size(); ++i) {
         const std::string_view bytes = chosen[i].*text;
@@ -45,7 +45,7 @@ void fill_text(Vector& vector, Chosen chosen, std::string_view engine::Record::*
 }
 
 /// A MAP has each key once and headers may repeat: the last one counts, as for most readers.
-void fill_headers(Vector& vector, Chosen chosen) {
+void fill_headers(Vector& vector, RecordSpan chosen) {
     for (std::size_t i = 0; i < chosen.size(); ++i) {
         // Most records have none, and a `duckdb::Value` costs more than all else in their row.
         if (chosen[i].headers.empty()) {
@@ -73,7 +73,7 @@ void fill_headers(Vector& vector, Chosen chosen) {
 }
 
 template <class Number>
-void fill_numbers(Vector& vector, Chosen chosen, const Number& number_of) {
+void fill_numbers(Vector& vector, RecordSpan chosen, const Number& number_of) {
     std::ranges::transform(chosen, FlatVector::GetData<std::int64_t>(vector), number_of);
 }
 
@@ -105,7 +105,7 @@ void drop_empty_signs(Vector& vector, std::size_t count) {
 }
 
 /// An empty text is NULL. Does nothing without a vector.
-void set_text(Vector* vector, std::size_t row, const std::string& text) {
+void set_text_if_selected(Vector* vector, std::size_t row, const std::string& text) {
     if (vector == nullptr) return;
     if (text.empty())
         FlatVector::SetNull(*vector, row, true);
@@ -251,8 +251,8 @@ void RecordColumns::fill_fields(DataChunk& out) {
         error.clear();
         json_.read(chosen_[row].value, targets, row, errors == nullptr ? nullptr : &error,
                    rests == nullptr ? nullptr : &rest);
-        set_text(errors, row, error);
-        set_text(rests, row, rest);
+        set_text_if_selected(errors, row, error);
+        set_text_if_selected(rests, row, rest);
     }
     for (const JsonFields::Target& target : targets)
         drop_empty_signs(*target.vector, chosen_.size());

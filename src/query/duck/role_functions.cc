@@ -73,7 +73,7 @@ class KnownRights : public duckdb::ClientContextState {
 };
 
 /// Functions take objects by name or by oid.
-bool is_name(const Value& object) {
+bool is_given_by_name(const Value& object) {
     return object.type().id() == duckdb::LogicalTypeId::VARCHAR;
 }
 
@@ -81,11 +81,11 @@ bool is_name(const Value& object) {
 std::optional<Role> find_role(ClientContext& context, const Value& wanted) {
     const auto roles = KnownRights::of(context)->roles(context);
     const auto found = std::ranges::find_if(*roles, [&](const Role& role) {
-        return is_name(wanted) ? role.name == duckdb::StringValue::Get(wanted)
-                               : role.oid == wanted.GetValue<std::int64_t>();
+        return is_given_by_name(wanted) ? role.name == duckdb::StringValue::Get(wanted)
+                                        : role.oid == wanted.GetValue<std::int64_t>();
     });
     if (found != roles->end()) return *found;
-    if (is_name(wanted))
+    if (is_given_by_name(wanted))
         raise(
             {.sqlstate = "42704", .message = "role \"" + wanted.ToString() + "\" does not exist"});
     return std::nullopt;
@@ -118,8 +118,8 @@ struct Question {
     Question(ClientContext& session, NodeArguments all, std::size_t count)
         : context(session), arguments(all.last(count)) {
         if (all.size() == count) return;
-        const bool is_public =
-            is_name(all[0]) ? all[0].ToString() == "public" : all[0].GetValue<std::int64_t>() == 0;
+        const bool is_public = is_given_by_name(all[0]) ? all[0].ToString() == "public"
+                                                        : all[0].GetValue<std::int64_t>() == 0;
         const std::optional<Role> found = is_public ? std::nullopt : find_role(context, all[0]);
         role = found ? found->name : "public";
     }
@@ -150,13 +150,13 @@ struct Question {
 /// Throws for an unknown name.
 pgcatalog::Oid oid_in(const pgcatalog::Viewer& viewer, pgcatalog::ObjectKind kind,
                       const Value& object) {
-    if (!is_name(object)) return object.GetValue<std::int64_t>();
+    if (!is_given_by_name(object)) return object.GetValue<std::int64_t>();
     return value_or_raise(pgcatalog::find_object(viewer, kind, duckdb::StringValue::Get(object)));
 }
 
 /// Throws for an unknown name.
 bool has_column(const pgcatalog::Relation& table, const Value& column) {
-    if (!is_name(column)) return table.column(column.GetValue<std::int64_t>()) != nullptr;
+    if (!is_given_by_name(column)) return table.column(column.GetValue<std::int64_t>()) != nullptr;
     if (table.column_number(column.ToString()) != 0) return true;
     raise({.sqlstate = "42703",
            .message = "column \"" + column.ToString() + "\" of relation \"" + table.name +
@@ -227,9 +227,9 @@ Value has_role(ClientContext& context, NodeArguments all) {
 
 Value name_of_role(ClientContext& context, NodeArguments arguments) {
     if (arguments[0].GetValue<std::int64_t>() == engine::kOwnerOid)
-        return text_value(engine::kOwnerName);
+        return valid_text_value(engine::kOwnerName);
     const std::optional<Role> role = find_role(context, arguments[0]);
-    return text_value(role ? role->name : "unknown (OID=" + arguments[0].ToString() + ")");
+    return valid_text_value(role ? role->name : "unknown (OID=" + arguments[0].ToString() + ")");
 }
 
 NodeRows role_rows(engine::Node& node) {
@@ -237,7 +237,7 @@ NodeRows role_rows(engine::Node& node) {
     NodeRows rows;
     for (const Role& role : value_or_raise(node.roles())) {
         const Value is_super = Value::BOOLEAN(role.is_super);
-        rows.push_back({text_value(role.name), is_super, Value::BOOLEAN(true), is_super, no,
+        rows.push_back({valid_text_value(role.name), is_super, Value::BOOLEAN(true), is_super, no,
                         Value::BOOLEAN(role.can_login), no, Value::INTEGER(-1), "********", Value(),
                         no, Value(), Value::INTEGER(role.oid)});
     }
@@ -263,7 +263,8 @@ NodeRows grant_rows(engine::Node& node) {
                                                            {"TRUNCATE", grant.may_empty}};
         for (const auto& [name, is_given] : privileges)
             if (is_given)
-                rows.push_back({text_value(grant.grantee), text_value(grant.table), name});
+                rows.push_back(
+                    {valid_text_value(grant.grantee), valid_text_value(grant.table), name});
     }
     return rows;
 }

@@ -19,7 +19,6 @@ using duckdb::BoundFunctionExpression;
 using duckdb::ExpressionClass;
 using duckdb::LogicalType;
 using duckdb::StructType;
-using ExpressionPtr = duckdb::unique_ptr<duckdb::Expression>;
 
 /// Returns the call if the expression is `row(...)`, perhaps cast to another row without names.
 /// A statement whose parameters have no values yet is left alone: it is bound again when it runs.
@@ -40,10 +39,10 @@ BoundFunctionExpression* row_in(duckdb::Expression& expression) {
 }
 
 /// Makes a row of the type out of the fields of `row`, which it takes.
-ExpressionPtr cast_fields(duckdb::ClientContext& context, BoundFunctionExpression& row,
-                          const LogicalType& type) {
+BoundPtr cast_fields(duckdb::ClientContext& context, BoundFunctionExpression& row,
+                     const LogicalType& type) {
     DLOG_ASSERT(row.children.size() == StructType::GetChildCount(type), row.children.size());
-    duckdb::vector<ExpressionPtr> fields;
+    duckdb::vector<BoundPtr> fields;
     for (duckdb::idx_t i = 0; i < row.children.size(); ++i)
         fields.push_back(BoundCastExpression::AddCastToType(context, std::move(row.children[i]),
                                                             StructType::GetChildType(type, i)));
@@ -74,7 +73,7 @@ void compare_pairs(duckdb::ClientContext& context, BoundComparisonExpression& co
 }  // namespace
 
 void cast_row_fields(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
-    for_each_expression(plan, [&](ExpressionPtr& expression) {
+    for_each_expression(plan, [&](BoundPtr& expression) {
         if (expression->GetExpressionClass() == ExpressionClass::BOUND_COMPARISON)
             return compare_pairs(context, expression->Cast<BoundComparisonExpression>());
         // Rows are also compared in IN, in joins, and as fields of other rows.

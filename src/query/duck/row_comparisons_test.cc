@@ -10,7 +10,7 @@ namespace {
 using Pair = std::pair<std::string, std::string>;
 
 /// Fills `t`, which has indexes, and `plain`, which has none.
-void fill(TestingSession& sql) {
+void fill_tables(TestingSession& sql) {
     for (const char* const text : {
              "CREATE TABLE t (id BIGINT PRIMARY KEY, f REAL, g INT, d DATE, de DECIMAL(9,2), "
              "n NUMERIC)",
@@ -28,7 +28,8 @@ void fill(TestingSession& sql) {
 }
 
 /// Checks a comparison of rows against single comparisons that mean the same.
-void check(TestingSession& sql, const Pair& first, const Pair& second, const std::string& sign) {
+void check_row_comparison(TestingSession& sql, const Pair& first, const Pair& second,
+                          const std::string& sign) {
     const auto alone = [](const Pair& pair, const std::string& by) {
         return pair.first + ' ' + by + ' ' + pair.second;
     };
@@ -50,7 +51,7 @@ void check(TestingSession& sql, const Pair& first, const Pair& second, const std
 
 TEST_CASE("each pair of compared rows is compared as it is alone, whatever the index") {
     TestingSession sql(std::make_shared<TestingLog>());
-    fill(sql);
+    fill_tables(sql);
     const Pair id{"id", "200"};
     for (const auto& [first, second] : std::vector<std::pair<Pair, Pair>>{
              {{"f", "1.3::DOUBLE"}, id},
@@ -69,12 +70,13 @@ TEST_CASE("each pair of compared rows is compared as it is alone, whatever the i
              {{"de", "0.999"}, id},
              {{"n", "1.00000000000000000001"}, id},
          })
-        for (const char* const sign : {"<", "<=", "=", ">=", ">"}) check(sql, first, second, sign);
+        for (const char* const sign : {"<", "<=", "=", ">=", ">"})
+            check_row_comparison(sql, first, second, sign);
 }
 
 TEST_CASE("compared rows keep their constants in other forms too, and still use an index") {
     TestingSession sql(std::make_shared<TestingLog>());
-    fill(sql);
+    fill_tables(sql);
     const std::string count = "SELECT count(*) FROM t WHERE ";
     CHECK(sql(count + "(1.4, 200) > (g, id)") == "40\n");
     CHECK(sql(count + "((g, g), id) < ((1, 1.4), 200)") == "40\n");

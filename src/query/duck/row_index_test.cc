@@ -8,7 +8,7 @@
 namespace dlog::duck {
 namespace {
 
-RowIndex index_of(const std::vector<std::string>& values) {
+RowIndex row_index_of(const std::vector<std::string>& values) {
     std::vector<RowIndex::Entry> entries;
     for (const std::string& value : values)
         entries.push_back({.hash = static_cast<std::uint32_t>(hash_of(value)),
@@ -21,7 +21,7 @@ TEST_CASE("an index finds each row, and few others, in six bytes a row") {
     std::vector<std::string> keys;
     for (int i = 0; i < 100'000; ++i)
         keys.push_back("[\"<u" + std::to_string(i / 7) + ">\",\"" + std::to_string(i) + "\"]");
-    const RowIndex index = index_of(keys);
+    const RowIndex index = row_index_of(keys);
     std::size_t missed = 0;
     std::size_t named = 0;
     for (std::size_t i = 0; i < keys.size(); ++i) {
@@ -36,7 +36,7 @@ TEST_CASE("an index finds each row, and few others, in six bytes a row") {
 }
 
 TEST_CASE("a value that very many rows have is not looked up") {
-    const RowIndex index = index_of(std::vector<std::string>(100'000, "same"));
+    const RowIndex index = row_index_of(std::vector<std::string>(100'000, "same"));
     std::vector<std::int64_t> rows;
     CHECK_FALSE(index.find(hash_of("same"), 1000, rows));
     CHECK(rows.size() == 1000);
@@ -44,7 +44,7 @@ TEST_CASE("a value that very many rows have is not looked up") {
 
 TEST_CASE("an empty index finds nothing") {
     std::vector<std::int64_t> rows;
-    CHECK(index_of({}).find(hash_of(""), 0, rows));
+    CHECK(row_index_of({}).find(hash_of(""), 0, rows));
 }
 
 }  // namespace

@@ -22,6 +22,7 @@
 #include "duck/keyed_table.h"
 #include "duck/read_checks.h"
 #include "duck/row_places.h"
+#include "duck/sql_trees.h"
 #include "duck/transaction.h"
 #include "duck/transaction_block.h"
 
@@ -36,7 +37,6 @@ using duckdb::LogicalType;
 using duckdb::QueryNodeType;
 using duckdb::StatementType;
 using duckdb::TableReferenceType;
-using ExpressionPtr = duckdb::unique_ptr<duckdb::ParsedExpression>;
 
 /// dlog_lock_clause('FOR UPDATE', 'name behind OF', ...)
 constexpr const char* kClauseFunction = "dlog_lock_clause";
@@ -172,7 +172,7 @@ std::optional<Clause> clause_in(const duckdb::ParsedExpression& column) {
     return Clause{.strength = texts[0], .tables = {texts.begin() + 1, texts.end()}};
 }
 
-void add_sort_key(duckdb::SelectNode& select, ExpressionPtr key) {
+void add_sort_key(duckdb::SelectNode& select, ExpressionTree key) {
     auto& modifiers = select.modifiers;
     if (modifiers.empty() || modifiers[0]->type != duckdb::ResultModifierType::ORDER_MODIFIER)
         modifiers.insert(modifiers.begin(), duckdb::make_uniq<duckdb::OrderModifier>());
@@ -195,7 +195,7 @@ class ClauseReader {
             auto& update = statement.Cast<duckdb::UpdateStatement>();
             visit(update.cte_map);
             if (update.from_table) visit(*update.from_table);
-            for (const ExpressionPtr& value : update.set_info->expressions) visit(*value);
+            for (const ExpressionTree& value : update.set_info->expressions) visit(*value);
             if (update.set_info->condition) visit(*update.set_info->condition);
         } else if (statement.type == StatementType::DELETE_STATEMENT) {
             auto& remove = statement.Cast<duckdb::DeleteStatement>();
@@ -238,7 +238,7 @@ class ClauseReader {
         if (query.type == QueryNodeType::SELECT_NODE) {
             auto& select = query.Cast<duckdb::SelectNode>();
             visit(*select.from_table);
-            for (const ExpressionPtr& column : select.select_list) visit(*column);
+            for (const ExpressionTree& column : select.select_list) visit(*column);
             if (select.where_clause) visit(*select.where_clause);
             while (select.select_list.size() > 1) {
                 const auto clause = clause_in(*select.select_list[0]);
@@ -310,9 +310,9 @@ class ClauseReader {
             refuse(clause.strength +
                    " is not possible for a table that declares a column _offset or _partition");
         auto offset = duckdb::make_uniq<duckdb::ColumnRefExpression>("_offset", name);
-        duckdb::vector<ExpressionPtr> arguments;
+        duckdb::vector<ExpressionTree> arguments;
         arguments.push_back(has_partitions ? with_partition(*offset, kOffsetBits)
-                                           : ExpressionPtr(std::move(offset)));
+                                           : ExpressionTree(std::move(offset)));
         for (const std::string& text : {keyed->topic()->name, clause.strength})
             arguments.push_back(duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value(text)));
         add_sort_key(select, duckdb::make_uniq<duckdb::FunctionExpression>(kLockFunction,
@@ -327,8 +327,8 @@ class ClauseReader {
 // ---- The plan
 
 /// The call of `kLockFunction` that a sort key names in the projection below; null for other keys.
-duckdb::unique_ptr<duckdb::Expression>* lock_in(LogicalOperator& below,
-                                                const duckdb::BoundOrderByNode& key) {
+duckdb::unique_ptr<duckdb::Expression>* lock_call_in(LogicalOperator& below,
+                                                     const duckdb::BoundOrderByNode& key) {
     if (below.type != LogicalOperatorType::LOGICAL_PROJECTION ||
         key.expression->GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF)
         return nullptr;
@@ -393,10 +393,10 @@ void place_row_locks(duckdb::unique_ptr<LogicalOperator>& plan) {
     auto& sorted = plan->type == LogicalOperatorType::LOGICAL_LIMIT ? plan->children[0] : plan;
     if (sorted->type != LogicalOperatorType::LOGICAL_ORDER_BY) return;
     auto& keys = sorted->Cast<duckdb::LogicalOrder>().orders;
-    if (keys.empty() || lock_in(*sorted->children[0], keys.back()) == nullptr) return;
+    if (keys.empty() || lock_call_in(*sorted->children[0], keys.back()) == nullptr) return;
     auto filter = duckdb::make_uniq<duckdb::LogicalFilter>();
     for (; !keys.empty(); keys.pop_back()) {
-        auto* const column = lock_in(*sorted->children[0], keys.back());
+        auto* const column = lock_call_in(*sorted->children[0], keys.back());
         if (column == nullptr) break;
         // The projection gives the offset in the place of the call.
         auto call = std::move(*column);

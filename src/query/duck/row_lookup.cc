@@ -30,7 +30,7 @@ bool find_places(const RowIndex* index, std::span<const std::uint64_t> hashes, s
 }
 
 /// `values` are in order.
-bool is_among(std::span<const std::string_view> values, std::string_view bytes) {
+bool is_in_sorted(std::span<const std::string_view> values, std::string_view bytes) {
     return bytes.data() != nullptr && std::ranges::binary_search(values, bytes);
 }
 
@@ -164,7 +164,7 @@ void RowLookup::read(std::vector<Candidates> all, std::optional<idx_t> column,
     const std::size_t own_key = is_by_key ? add_column(columns, *key_column_) : 0;
     const auto use_wanted = [&](duckdb::DataChunk& rows, std::span<const idx_t> seen) {
         for (const idx_t row : seen) {
-            if (column && !is_among(values, bytes_at(rows.data[value], row))) continue;
+            if (column && !is_in_sorted(values, bytes_at(rows.data[value], row))) continue;
             if (is_by_key && FlatVector::IsNull(rows.data[own_key], row)) continue;
             use(rows, row);
         }

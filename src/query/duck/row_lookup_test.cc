@@ -14,8 +14,8 @@ namespace {
 constexpr std::string_view kByIndex = "COLUMN_DATA_SCAN";
 
 /// With `|| ''` behind the column, no index is used.
-void compare(TestingSession& sql, const std::string& from, const std::string& column,
-             const std::string& value) {
+void compare_with_scan(TestingSession& sql, const std::string& from, const std::string& column,
+                       const std::string& value) {
     const std::string select = "SELECT subject, predicate, object, source, _offset FROM " + from;
     const std::string order = "'" + value + "' ORDER BY _offset, subject, predicate, object";
     CAPTURE(from);
@@ -53,9 +53,10 @@ TEST_CASE("facts are found by subject and object: now, in the past, and in an ol
         const std::string end = std::to_string(random() % (log->records("f").size() + 1));
         const bool is_subject = step % 2 == 0;
         const std::string column = is_subject ? "subject" : "object";
-        compare(sql, "f", column, name(is_subject ? "s" : "o"));
-        compare(old, "f", column, name(is_subject ? "s" : "o"));
-        compare(sql, "f AT (VERSION => " + end + ")", column, name(is_subject ? "s" : "o"));
+        compare_with_scan(sql, "f", column, name(is_subject ? "s" : "o"));
+        compare_with_scan(old, "f", column, name(is_subject ? "s" : "o"));
+        compare_with_scan(sql, "f AT (VERSION => " + end + ")", column,
+                          name(is_subject ? "s" : "o"));
     }
     CHECK(sql("EXPLAIN SELECT * FROM f WHERE subject = '<urn:s1>'").contains(kByIndex));
     CHECK_FALSE(sql("EXPLAIN SELECT * FROM f WHERE subject || '' = '<urn:s1>'").contains(kByIndex));

@@ -13,7 +13,7 @@
 namespace dlog::duck {
 namespace {
 
-constexpr const char* kName = "ctid";
+constexpr const char* kCtidName = "ctid";
 /// `dlog_row_place` takes 47 bits, of which the partition takes the highest.
 constexpr int kTidOffsetBits = 40;
 
@@ -23,7 +23,7 @@ bool has_places(duckdb::ClientContext& context, const duckdb::TableRef& ref) {
                ref.type == duckdb::TableReferenceType::EMPTY_FROM;
     const auto& name = ref.Cast<duckdb::BaseTableRef>();
     const KeyedTable* const table = find_keyed_table(context, name.schema_name, name.table_name);
-    return table != nullptr && !table->ColumnExists(kName);
+    return table != nullptr && !table->ColumnExists(kCtidName);
 }
 
 }  // namespace
@@ -45,7 +45,7 @@ void write_row_places(duckdb::ClientContext& context, duckdb::SQLStatement& stat
     StatementWalk columns;
     columns.at_expression = [](StatementWalk::ExpressionPtr& expression) {
         if (!is_row_place(*expression)) return;
-        const std::string alias = expression->HasAlias() ? expression->GetAlias() : kName;
+        const std::string alias = expression->HasAlias() ? expression->GetAlias() : kCtidName;
         expression->ClearAlias();
         expression->Cast<duckdb::ColumnRefExpression>().column_names.back() = "_offset";
         duckdb::vector<StatementWalk::ExpressionPtr> offset;
@@ -69,7 +69,7 @@ duckdb::unique_ptr<duckdb::ParsedExpression> with_partition(
 bool is_row_place(const duckdb::ParsedExpression& expression) {
     return expression.GetExpressionClass() == duckdb::ExpressionClass::COLUMN_REF &&
            equal_ignoring_case(expression.Cast<duckdb::ColumnRefExpression>().GetColumnName(),
-                               kName);
+                               kCtidName);
 }
 
 }  // namespace dlog::duck

@@ -17,7 +17,7 @@ using duckdb::string_t;
 using duckdb::UnifiedVectorFormat;
 using duckdb::Value;
 
-std::string_view text_at(const UnifiedVectorFormat& cells, idx_t cell) {
+std::string_view unified_text_at(const UnifiedVectorFormat& cells, idx_t cell) {
     const string_t& text = UnifiedVectorFormat::GetData<string_t>(cells)[cell];
     return {text.GetData(), text.GetSize()};
 }
@@ -161,10 +161,10 @@ void RowRecords::set(engine::NewRecord& record, const Column& column, idx_t row)
             return;
         }
         case Source::kKey:
-            record.key = text_at(cells, cell);
+            record.key = unified_text_at(cells, cell);
             return;
         case Source::kValue:
-            record.value = text_at(cells, cell);
+            record.value = unified_text_at(cells, cell);
             return;
         case Source::kHeaders:
             add_headers(record, rows_->GetValue(column.index, row));

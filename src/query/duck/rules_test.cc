@@ -8,7 +8,7 @@
 namespace dlog::engine {
 namespace {
 
-using Texts = std::vector<std::string>;
+using SqlTexts = std::vector<std::string>;
 
 /// A log whose user may know nothing of some names, whether topics have them or not.
 class GuardedLog : public TestingLog {
@@ -63,18 +63,18 @@ TEST_CASE("no statement reaches the databases that the engine has for itself") {
         CHECK_MESSAGE(other.run(text).error.has_value(), text);
         CHECK_MESSAGE(other(text).find("4711") == std::string::npos, text);
     };
-    for (const std::string& end : Texts{" SET ALIAS TO loot", " RENAME TO loot"})
+    for (const std::string& end : SqlTexts{" SET ALIAS TO loot", " RENAME TO loot"})
         refused("ALTER DATABASE \"" + name + '"' + end);
     for (const std::string& verb :
-         Texts{"SELECT * FROM ", "DELETE FROM ", "DROP TABLE ", "TRUNCATE ", "DESCRIBE ",
-               "SUMMARIZE ", "CREATE INDEX i ON ", "ANALYZE ", "EXPLAIN SELECT * FROM ",
-               "PREPARE p AS SELECT * FROM "})
+         SqlTexts{"SELECT * FROM ", "DELETE FROM ", "DROP TABLE ", "TRUNCATE ", "DESCRIBE ",
+                  "SUMMARIZE ", "CREATE INDEX i ON ", "ANALYZE ", "EXPLAIN SELECT * FROM ",
+                  "PREPARE p AS SELECT * FROM "})
         refused(verb + table);
     for (const std::string& call :
-         Texts{"query('FROM " + table + "')", "query_table('" + table + "')",
-               "pragma_table_info('" + table + "')", "pragma_show('" + table + "')",
-               "pragma_storage_info('" + table + "')", "duckdb_table_sample('" + table + "')",
-               "pragma_database_size()", "duckdb_temporary_files()", "duckdb_settings()"})
+         SqlTexts{"query('FROM " + table + "')", "query_table('" + table + "')",
+                  "pragma_table_info('" + table + "')", "pragma_show('" + table + "')",
+                  "pragma_storage_info('" + table + "')", "duckdb_table_sample('" + table + "')",
+                  "pragma_database_size()", "duckdb_temporary_files()", "duckdb_settings()"})
         refused("SELECT * FROM " + call);
     refused("UPDATE " + table + " SET c1 = 'forged'");
     refused("INSERT INTO " + table + " (c1) VALUES ('forged')");
@@ -82,7 +82,7 @@ TEST_CASE("no statement reaches the databases that the engine has for itself") {
     refused("COMMENT ON TABLE " + table + " IS 'x'");
     refused("CREATE TABLE \"" + name + "\".main.mine (a INT)");
     refused("CREATE SCHEMA \"" + name + "\".mine");
-    for (const std::string& text : Texts{
+    for (const std::string& text : SqlTexts{
              "USE \"@\"", "SET schema = '\"@\"'", "SET search_path = '\"@\".main'", "DETACH \"@\"",
              "ATTACH ':memory:' AS \"@\"", "ATTACH IF NOT EXISTS ':memory:' AS \"@\"",
              "COPY FROM DATABASE \"@\" TO temp", "CHECKPOINT \"@\"", "FORCE CHECKPOINT \"@\"",
@@ -107,32 +107,33 @@ TEST_CASE("a table that the user may not know of is refused in every statement")
     log->hide("secret");
     log->hide("nothing");
     TestingSession sql(log);
-    for (const std::string& table : Texts{"secret", "nothing"}) {
-        for (const std::string& text : Texts{"SELECT * FROM @",
-                                             "SELECT 1 WHERE EXISTS (FROM @)",
-                                             "INSERT INTO @ VALUES (2, 'x')",
-                                             "UPDATE @ SET pin = 'x'",
-                                             "UPDATE @ SET pin = 'x' WHERE id = 1",
-                                             "DELETE FROM @",
-                                             "DELETE FROM @ WHERE id = 1",
-                                             "DROP TABLE @",
-                                             "ALTER TABLE @ ADD COLUMN a INT",
-                                             "CREATE INDEX i ON @ (id)",
-                                             "EXPLAIN SELECT * FROM @",
-                                             "DESCRIBE @",
-                                             "SUMMARIZE @",
-                                             "PREPARE p AS SELECT * FROM @",
-                                             "CREATE TEMP TABLE t AS SELECT * FROM @",
-                                             "CREATE TEMP VIEW v AS SELECT * FROM @",
-                                             "MERGE INTO @ USING open ON id = n WHEN "
-                                             "MATCHED THEN DELETE",
-                                             "SELECT * FROM query('FROM @')",
-                                             "SELECT * FROM query_table('@')",
-                                             "SELECT * FROM pragma_table_info('@')",
-                                             "SELECT * FROM pragma_show('@')",
-                                             "SELECT * FROM public.@",
-                                             "SELECT * FROM sparql('@', 'SELECT ?a { ?a ?b ?c }')",
-                                             "CALL cypher('@', 'MATCH (n) RETURN n')"}) {
+    for (const std::string& table : SqlTexts{"secret", "nothing"}) {
+        for (const std::string& text :
+             SqlTexts{"SELECT * FROM @",
+                      "SELECT 1 WHERE EXISTS (FROM @)",
+                      "INSERT INTO @ VALUES (2, 'x')",
+                      "UPDATE @ SET pin = 'x'",
+                      "UPDATE @ SET pin = 'x' WHERE id = 1",
+                      "DELETE FROM @",
+                      "DELETE FROM @ WHERE id = 1",
+                      "DROP TABLE @",
+                      "ALTER TABLE @ ADD COLUMN a INT",
+                      "CREATE INDEX i ON @ (id)",
+                      "EXPLAIN SELECT * FROM @",
+                      "DESCRIBE @",
+                      "SUMMARIZE @",
+                      "PREPARE p AS SELECT * FROM @",
+                      "CREATE TEMP TABLE t AS SELECT * FROM @",
+                      "CREATE TEMP VIEW v AS SELECT * FROM @",
+                      "MERGE INTO @ USING open ON id = n WHEN "
+                      "MATCHED THEN DELETE",
+                      "SELECT * FROM query('FROM @')",
+                      "SELECT * FROM query_table('@')",
+                      "SELECT * FROM pragma_table_info('@')",
+                      "SELECT * FROM pragma_show('@')",
+                      "SELECT * FROM public.@",
+                      "SELECT * FROM sparql('@', 'SELECT ?a { ?a ?b ?c }')",
+                      "CALL cypher('@', 'MATCH (n) RETURN n')"}) {
             std::string named = text;
             named.replace(named.find('@'), 1, table);
             const auto answer = sql.run(named);
@@ -175,12 +176,12 @@ TEST_CASE("the engine's own SQL means the same whatever a session has defined") 
     const auto log = log_with_secret();
     TestingSession sql(log);
     for (const std::string& text :
-         Texts{"CREATE TEMP MACRO max(a) AS 0", "CREATE TEMP MACRO \"+\"(a, b) AS 0",
-               "CREATE TEMP MACRO cypher_key(v) AS 'junk'::BLOB",
-               "CREATE TEMP MACRO dlog_changes() AS TABLE SELECT 1",
-               "CREATE TEMP MACRO format_type(a, b) AS 'x'", "CREATE TEMP TYPE json AS INTEGER",
-               "CREATE TEMP VIEW pg_class AS SELECT 1", "CREATE TEMP TABLE pg_proc (a INT)",
-               "CREATE TABLE pg_tables (a INT)"}) {
+         SqlTexts{"CREATE TEMP MACRO max(a) AS 0", "CREATE TEMP MACRO \"+\"(a, b) AS 0",
+                  "CREATE TEMP MACRO cypher_key(v) AS 'junk'::BLOB",
+                  "CREATE TEMP MACRO dlog_changes() AS TABLE SELECT 1",
+                  "CREATE TEMP MACRO format_type(a, b) AS 'x'", "CREATE TEMP TYPE json AS INTEGER",
+                  "CREATE TEMP VIEW pg_class AS SELECT 1", "CREATE TEMP TABLE pg_proc (a INT)",
+                  "CREATE TABLE pg_tables (a INT)"}) {
         const auto answer = sql.run(text);
         REQUIRE_MESSAGE(answer.error, text);
         CHECK_MESSAGE(answer.error->sqlstate.starts_with("42"), answer.text());

@@ -30,8 +30,8 @@ struct LocalState : duckdb::LocalTableFunctionState {
     std::vector<std::pair<idx_t, duckdb::unique_ptr<duckdb::TableFilterState>>> filters;
 };
 
-duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start(ClientContext& context,
-                                                           duckdb::TableFunctionInitInput& input) {
+duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_topic_scan(
+    ClientContext& context, duckdb::TableFunctionInitInput& input) {
     const auto& data = input.bind_data->Cast<ScanData>();
     ScanRequest request{.data = data, .sources = {}, .types = {}, .filters = input.filters};
     const auto hidden = data.table.GetVirtualColumns();
@@ -71,7 +71,7 @@ void apply_filters(const ScanRequest& request, LocalState& local, DataChunk& out
     if (left < count) out.Slice(chosen, left);
 }
 
-void scan(ClientContext& context, duckdb::TableFunctionInput& input, DataChunk& out) {
+void scan_topic(ClientContext& context, duckdb::TableFunctionInput& input, DataChunk& out) {
     const ScanRequest& request = input.global_state->Cast<GlobalState>().parts.request();
     auto& local = input.local_state->Cast<LocalState>();
     while (out.size() == 0) {  // An empty chunk would mean the end.
@@ -95,8 +95,8 @@ duckdb::unique_ptr<duckdb::NodeStatistics> estimate(ClientContext& context,
 
 /// DuckDB answers count(*) by these, if there are any: only where the log knows how many records
 /// there are, and none is left out for its time.
-duckdb::vector<duckdb::PartitionStatistics> count_rows(ClientContext& context,
-                                                       duckdb::GetPartitionStatsInput& input) {
+duckdb::vector<duckdb::PartitionStatistics> count_partition_rows(
+    ClientContext& context, duckdb::GetPartitionStatsInput& input) {
     const auto& data = input.bind_data->Cast<ScanData>();
     duckdb::vector<duckdb::PartitionStatistics> result;
     if (!data.timestamps.has_all()) return result;
@@ -111,12 +111,13 @@ duckdb::vector<duckdb::PartitionStatistics> count_rows(ClientContext& context,
 }
 
 duckdb::TableFunction make_scan_function() {
-    duckdb::TableFunction function(kScanName, {}, scan, nullptr, start, start_thread);
+    duckdb::TableFunction function(kScanName, {}, scan_topic, nullptr, start_topic_scan,
+                                   start_thread);
     function.projection_pushdown = true;
     function.filter_pushdown = true;
     function.pushdown_complex_filter = take_bounds;
     function.cardinality = estimate;
-    function.get_partition_stats = count_rows;
+    function.get_partition_stats = count_partition_rows;
     function.get_bind_info = [](const duckdb::optional_ptr<duckdb::FunctionData> data) {
         return duckdb::BindInfo(data->Cast<ScanData>().table);
     };

@@ -12,6 +12,7 @@
 #include <duckdb/planner/operator/logical_comparison_join.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
 
+#include "duck/plan_expressions.h"
 #include "duck/table_indexes.h"
 
 namespace dlog::duck {
@@ -26,8 +27,6 @@ using duckdb::JoinType;
 using duckdb::LogicalOperator;
 using duckdb::LogicalType;
 using duckdb::Value;
-using ExpressionPtr = duckdb::unique_ptr<Expression>;
-using Operator = duckdb::LogicalOperatorType;
 
 /// Whether the cast keeps different numbers different, and in their order.
 bool keeps_numbers(const LogicalType& from, const LogicalType& to) {
@@ -47,7 +46,8 @@ const Expression& without_cast(const Expression& expression) {
 }
 
 /// Returns null if the expression is no call of this function.
-const duckdb::BoundFunctionExpression* call_of(const Expression& expression, const char* name) {
+const duckdb::BoundFunctionExpression* as_bound_call(const Expression& expression,
+                                                     const char* name) {
     if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return nullptr;
     const auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
     return call.function.name == name ? &call : nullptr;
@@ -211,7 +211,7 @@ class ConditionReader {
                         keep(choice);
                 return;
             default:
-                if (const auto* const like = call_of(condition, "~~")) read_like(*like);
+                if (const auto* const like = as_bound_call(condition, "~~")) read_like(*like);
         }
     }
 
@@ -242,7 +242,7 @@ class ConditionReader {
             .is_inclusive = type == ExpressionType::COMPARE_LESSTHANOREQUALTO ||
                             type == ExpressionType::COMPARE_GREATERTHANOREQUALTO};
         const auto column = compared_column(side);
-        const auto* const row = call_of(side, "row");
+        const auto* const row = as_bound_call(side, "row");
         const auto value = column || row != nullptr ? value_of(other) : std::nullopt;
         if (!value || value->IsNull()) return;
         if (column) {
@@ -310,11 +310,11 @@ class ConditionReader {
             return;
         const auto all = value_of(*list);
         if (!all || all->IsNull() || all->type().id() != duckdb::LogicalTypeId::LIST) return;
-        std::vector<ExpressionPtr> owned;
+        std::vector<BoundPtr> owned;
         std::vector<const Expression*> values;
         for (const Value& element : duckdb::ListValue::GetChildren(*all)) {
             duckdb::ExpressionIterator::VisitExpressionMutable<BoundColumnRefExpression>(
-                owned.emplace_back(equal.right->Copy()), [&](auto&, ExpressionPtr& reference) {
+                owned.emplace_back(equal.right->Copy()), [&](auto&, BoundPtr& reference) {
                     reference = duckdb::make_uniq<duckdb::BoundConstantExpression>(element);
                 });
             values.push_back(owned.back().get());
@@ -329,7 +329,7 @@ class ConditionReader {
             can_count_rows_ = false;
         if (!can_count_rows_) return;
         duckdb::ExpressionIterator::VisitExpressionMutable<BoundColumnRefExpression>(
-            found_.filters.emplace_back(condition.Copy()), [&](auto&, ExpressionPtr& reference) {
+            found_.filters.emplace_back(condition.Copy()), [&](auto&, BoundPtr& reference) {
                 const auto column = column_of(*reference);
                 if (!column) can_count_rows_ = false;
                 if (!can_count_rows_) return;

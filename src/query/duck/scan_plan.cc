@@ -54,8 +54,8 @@ std::optional<std::int64_t> constant(duckdb::ClientContext& context, const Expre
 }
 
 /// Narrows the bounds by `column OP value`. False if it is of another form.
-bool narrow(duckdb::ClientContext& context, const duckdb::LogicalGet& get, ScanData& data,
-            const Expression& column, ExpressionType comparison, const Expression& value) {
+bool narrow_bounds(duckdb::ClientContext& context, const duckdb::LogicalGet& get, ScanData& data,
+                   const Expression& column, ExpressionType comparison, const Expression& value) {
     if (column.GetExpressionType() != ExpressionType::BOUND_COLUMN_REF) return false;
     const auto& binding = column.Cast<duckdb::BoundColumnRefExpression>().binding;
     if (binding.table_index != get.table_index) return false;
@@ -87,21 +87,21 @@ bool narrow(duckdb::ClientContext& context, const duckdb::LogicalGet& get, ScanD
     }
 }
 
-bool take(duckdb::ClientContext& context, const duckdb::LogicalGet& get, ScanData& data,
-          const Expression& filter) {
+bool take_filter(duckdb::ClientContext& context, const duckdb::LogicalGet& get, ScanData& data,
+                 const Expression& filter) {
     if (filter.GetExpressionClass() == ExpressionClass::BOUND_BETWEEN) {
         const auto& between = filter.Cast<duckdb::BoundBetweenExpression>();
-        return narrow(context, get, data, *between.input, between.LowerComparisonType(),
-                      *between.lower) &&
-               narrow(context, get, data, *between.input, between.UpperComparisonType(),
-                      *between.upper);
+        return narrow_bounds(context, get, data, *between.input, between.LowerComparisonType(),
+                             *between.lower) &&
+               narrow_bounds(context, get, data, *between.input, between.UpperComparisonType(),
+                             *between.upper);
     }
     if (filter.GetExpressionClass() != ExpressionClass::BOUND_COMPARISON) return false;
     const auto& comparison = filter.Cast<duckdb::BoundComparisonExpression>();
     const auto type = comparison.GetExpressionType();
-    return narrow(context, get, data, *comparison.left, type, *comparison.right) ||
-           narrow(context, get, data, *comparison.right, duckdb::FlipComparisonExpression(type),
-                  *comparison.left);
+    return narrow_bounds(context, get, data, *comparison.left, type, *comparison.right) ||
+           narrow_bounds(context, get, data, *comparison.right,
+                         duckdb::FlipComparisonExpression(type), *comparison.left);
 }
 
 /// Tells offsets without reading: each of the range has a record.
@@ -309,7 +309,8 @@ void take_bounds(duckdb::ClientContext& context, duckdb::LogicalGet& get,
                  duckdb::FunctionData* data,
                  duckdb::vector<duckdb::unique_ptr<Expression>>& filters) {
     auto& scan = data->Cast<ScanData>();
-    std::erase_if(filters, [&](const auto& filter) { return take(context, get, scan, *filter); });
+    std::erase_if(filters,
+                  [&](const auto& filter) { return take_filter(context, get, scan, *filter); });
 }
 
 std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const ScanData& data) {

@@ -56,8 +56,8 @@ void run_in_parallel(std::size_t count, std::size_t thread_count,
 }
 
 /// Only saves time: `see` reads whatever is left.
-void catch_up(ClientContext& context, const KeyedTable& table,
-              std::span<const std::int32_t> partitions) {
+void catch_up_partitions(ClientContext& context, const KeyedTable& table,
+                         std::span<const std::int32_t> partitions) {
     auto& transaction = LogTransaction::of(context, table.catalog);
     std::vector<std::pair<std::shared_ptr<TableView>, engine::OffsetRange>> behind;
     for (const std::int32_t partition : partitions) {
@@ -158,7 +158,7 @@ std::vector<ViewAt> see_views(ClientContext& context, KeyedTable& table,
         std::iota(all.begin(), all.end(), 0);
         partitions = all;
     }
-    if (partitions.size() > 1) catch_up(context, table, partitions);
+    if (partitions.size() > 1) catch_up_partitions(context, table, partitions);
     auto& transaction = LogTransaction::of(context, table.catalog);
     std::vector<ViewAt> views;
     for (const std::int32_t partition : partitions)

@@ -41,12 +41,12 @@ constexpr std::int64_t kPauseMs = 1000;
 /// The most sequences that an engine keeps ranges of, and that a session has or remembers.
 constexpr std::size_t kSequencesMost = 10'000;
 
-std::string text_of(SequenceValue value) {
+std::string sequence_json(SequenceValue value) {
     return R"({"last_value":)" + std::to_string(value.last) + R"(,"log_cnt":0,"is_called":)" +
            (value.is_called ? "true" : "false") + R"(,"id":1})";
 }
 
-SequenceValue value_in(std::string_view json, const engine::Topic& topic) {
+SequenceValue parse_sequence_value(std::string_view json, const engine::Topic& topic) {
     using namespace duckdb_yyjson;  // NOLINT(google-build-using-namespace)
     JsonReader reader;
     yyjson_read_err error;
@@ -114,14 +114,14 @@ struct Reservation {
     /// A sequence has no record if its node stopped in the middle of CREATE SEQUENCE.
     [[nodiscard]] SequenceValue value(const engine::Topic& topic, const Sequence& defined) const {
         return offset == engine::kNoRecord ? SequenceValue{.last = defined.start}
-                                           : value_in(record, topic);
+                                           : parse_sequence_value(record, topic);
     }
 
     /// Returns false if somebody else has written first.
     bool write(engine::Log& log, const TopicPtr& topic, SequenceValue next, bool is_reservation) {
         engine::NewRecord made{.topic = topic,
                                .key = std::string(ddl::kSequenceKey),
-                               .value = text_of(next),
+                               .value = sequence_json(next),
                                .expected = offset};
         if (is_reservation) made.headers.emplace_back(kReservedHeader, "");
         const auto writer = log.write();
@@ -133,7 +133,7 @@ struct Reservation {
         if (writer->appended().empty()) return true;
         offset = writer->appended()[0].first;
         end = offset + 1;
-        record = text_of(next);
+        record = sequence_json(next);
         return true;
     }
 };
@@ -397,7 +397,7 @@ void add_sequence_functions(duckdb::DatabaseInstance& database) {
 
 SequenceValue sequence_value(ClientContext& context, const TopicPtr& sequence) {
     if (const RowChange* const own = own_change(context, sequence))
-        return value_in(*own->value, *sequence);
+        return parse_sequence_value(*own->value, *sequence);
     Reservation seen;
     seen.catch_up(*SessionState::of(context)->log, sequence);
     return seen.value(*sequence, schema::parse_sequence(sequence->sequence).value_or(Sequence()));
@@ -411,7 +411,7 @@ void set_sequence_value(ClientContext& context, const TopicPtr& sequence, Sequen
         seen.catch_up(*SessionState::of(context)->log, sequence);
     transaction.changes(sequence).add({{.key = std::string(ddl::kSequenceKey),
                                         .expected = seen.offset,
-                                        .value = text_of(value)}});
+                                        .value = sequence_json(value)}});
 }
 
 const Sequence* temporary_sequence(ClientContext& context, const std::string& name) {

@@ -19,7 +19,7 @@ using CatalogPtr = std::shared_ptr<SessionCatalog>;
 using pgcatalog::RelationSource;
 
 /// What is known of a topic's view follows from the topics.
-bool is_same(const RelationSource& first, const RelationSource& second) {
+bool is_same_source(const RelationSource& first, const RelationSource& second) {
     const auto parts = [](const RelationSource& source) {
         const engine::Topic& topic = *source.topic;
         return std::tie(topic.name, topic.fields, topic.is_internal, topic.is_readable, topic.view,
@@ -86,7 +86,7 @@ class KeptCatalog : public duckdb::ClientContextState {
         const bool is_own = sources.size() > topic_count;
         if (!is_own) own_.reset();
         CatalogPtr last = is_own ? own_ : SharedCatalog::instance().get();
-        if (last && std::ranges::equal(sources, last->sources(), is_same)) return last;
+        if (last && std::ranges::equal(sources, last->sources(), is_same_source)) return last;
         describe_views(context, std::span(sources).first(topic_count));
         auto made = std::make_shared<SessionCatalog>(std::move(sources));
         if (is_own)

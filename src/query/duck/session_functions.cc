@@ -76,7 +76,7 @@ Value nothing() {
 
 // ---- locks ----
 
-Lock lock_in(NodeArguments arguments, bool is_shared) {
+Lock advisory_lock_in(NodeArguments arguments, bool is_shared) {
     if (arguments.size() == 1) return {arguments[0].GetValue<std::int64_t>(), false, is_shared};
     const auto bits = [&](std::size_t i) -> std::uint64_t {
         return static_cast<std::uint32_t>(arguments[i].GetValue<std::int32_t>());
@@ -106,7 +106,7 @@ struct LockForm {
 };
 
 Value take_lock(const LockForm& form, ClientContext& context, NodeArguments arguments) {
-    const Lock lock = lock_in(arguments, form.is_shared);
+    const Lock lock = advisory_lock_in(arguments, form.is_shared);
     const bool is_taken = value_or_raise(node_of(context).lock(
         lock, form.is_for_transaction, form.waits ? lock_timeout_ms(context) : 0));
     if (is_taken && !form.is_for_transaction) {
@@ -121,14 +121,15 @@ Value take_lock(const LockForm& form, ClientContext& context, NodeArguments argu
 }
 
 Value release_lock(bool is_shared, ClientContext& context, NodeArguments arguments) {
-    const bool had_lock = value_or_raise(node_of(context).unlock(lock_in(arguments, is_shared)));
+    const bool had_lock =
+        value_or_raise(node_of(context).unlock(advisory_lock_in(arguments, is_shared)));
     if (!had_lock)
         warn(context, std::string("you don't own a lock of type ") +
                           (is_shared ? "ShareLock" : "ExclusiveLock"));
     return Value::BOOLEAN(had_lock);
 }
 
-void add_lock_functions(ClientContext& context) {
+void add_advisory_lock_functions(ClientContext& context) {
     constexpr LockForm kForms[] = {{"pg_advisory_lock", true, false, false},
                                    {"pg_advisory_lock_shared", true, false, true},
                                    {"pg_advisory_xact_lock", true, true, false},
@@ -160,7 +161,7 @@ Value time_value(std::int64_t us) {
     return us == 0 ? Value() : Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(us));
 }
 
-NodeRows lock_rows(engine::Node& node) {
+NodeRows advisory_lock_rows(engine::Node& node) {
     NodeRows rows;
     for (const auto& [lock, process, waits_since_ms] : value_or_raise(node.locks())) {
         const auto key = static_cast<std::uint64_t>(lock.key);
@@ -234,14 +235,14 @@ Value notify(ClientContext& context, NodeArguments arguments) {
 Value channel_list(ClientContext& context, NodeArguments /*none*/) {
     duckdb::vector<Value> names;
     for (const std::string& channel : node_of(context).channels())
-        names.push_back(text_value(channel));
+        names.push_back(valid_text_value(channel));
     return Value::LIST(LogicalType::VARCHAR, std::move(names));
 }
 
 // ---- sessions ----
 
 Value optional_text(std::string_view text) {
-    return text.empty() ? Value() : text_value(text);
+    return text.empty() ? Value() : valid_text_value(text);
 }
 
 Value optional_number(std::int32_t number) {
@@ -268,7 +269,7 @@ std::vector<Value> activity_row(const SessionInfo& session) {
             Value(),
             session.user.empty() ? Value() : Value::INTEGER(session.user_oid),
             optional_text(session.user),
-            text_value(activity.application),
+            valid_text_value(activity.application),
             host_value(session.addresses.client_host),
             Value(),
             optional_number(session.addresses.client_port),
@@ -286,7 +287,7 @@ std::vector<Value> activity_row(const SessionInfo& session) {
             Value(),
             Value(),
             Value(),
-            text_value(session.is_hidden ? "<insufficient privilege>" : activity.statement),
+            valid_text_value(session.is_hidden ? "<insufficient privilege>" : activity.statement),
             session.is_hidden ? Value() : Value("client backend")};
 }
 
@@ -407,13 +408,13 @@ void add_session_tables(duckdb::DatabaseInstance& database) {
                                {"granted", LogicalType::BOOLEAN},
                                {"fastpath", LogicalType::BOOLEAN},
                                {"waitstart", time}},
-                              lock_rows});
+                              advisory_lock_rows});
     add_node_table(
         database,
         {"pg_listening_channels", {{"pg_listening_channels", text}}, [](engine::Node& node) {
              NodeRows rows;
              for (const std::string& channel : node.channels())
-                 rows.push_back({text_value(channel)});
+                 rows.push_back({valid_text_value(channel)});
              return rows;
          }});
 }
@@ -439,7 +440,7 @@ void add_session_functions(duckdb::DatabaseInstance& database) {
     context.RunFunctionInTransaction([&] {
         const LogicalType text = LogicalType::VARCHAR;
         const LogicalType process = LogicalType::INTEGER;
-        add_lock_functions(context);
+        add_advisory_lock_functions(context);
         add_address_functions(context);
         add_node_function(context, {"pg_notify", {{text, text}}, text, notify, true, true});
         add_node_function(context, {"dlog_channels", {{}}, LogicalType::LIST(text), channel_list});

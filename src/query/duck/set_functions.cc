@@ -13,6 +13,7 @@
 
 #include "builtins/spelling.h"
 #include "duck/builtin.h"
+#include "duck/sql_trees.h"
 
 namespace dlog::duck {
 namespace {
@@ -20,7 +21,6 @@ namespace {
 using duckdb::ExpressionClass;
 using duckdb::FunctionExpression;
 using duckdb::TableFunctionRef;
-using TablePtr = duckdb::unique_ptr<duckdb::TableRef>;
 
 constexpr const char* kSeries = "generate_series";
 constexpr const char* kRow = "dlog_row";
@@ -47,17 +47,17 @@ void rename(FunctionExpression& call, const std::string& name) {
     call.schema.clear();
 }
 
-ParsedPtr column(const char* name) {
+ParsedPtr column_reference(const char* name) {
     return duckdb::make_uniq<duckdb::ColumnRefExpression>(name);
 }
 
-ParsedPtr named(ParsedPtr expression, const std::string& name) {
+ParsedPtr with_alias(ParsedPtr expression, const std::string& name) {
     expression->SetAlias(name);
     return expression;
 }
 
 /// Puts `(SELECT outputs FROM source)` in the place of the table, under its names.
-void replace_by_select(TablePtr& table, ParsedArguments outputs, TablePtr source) {
+void replace_by_select(TableTree& table, ParsedArguments outputs, TableTree source) {
     auto select = duckdb::make_uniq<duckdb::SelectNode>();
     select->select_list = std::move(outputs);
     select->from_table = std::move(source);
@@ -70,7 +70,7 @@ void replace_by_select(TablePtr& table, ParsedArguments outputs, TablePtr source
 }
 
 /// The table's function returns a list. `outputs` make columns of each element, named `kRow`.
-void select_from_list(TablePtr& table, ParsedArguments outputs) {
+void select_from_list(TableTree& table, ParsedArguments outputs) {
     auto& given = table->Cast<TableFunctionRef>();
     auto rows = duckdb::make_uniq<TableFunctionRef>();
     rows->function = unnested(std::move(given.function));
@@ -78,18 +78,18 @@ void select_from_list(TablePtr& table, ParsedArguments outputs) {
     rows->column_name_alias = {kRow};
     rows->with_ordinality = given.with_ordinality;
     if (given.with_ordinality == duckdb::OrdinalityType::WITH_ORDINALITY)
-        outputs.push_back(column(kOrdinality));
+        outputs.push_back(column_reference(kOrdinality));
     replace_by_select(table, std::move(outputs), std::move(rows));
 }
 
-void select_from_list(TablePtr& table, ParsedPtr output) {
+void select_from_list(TableTree& table, ParsedPtr output) {
     ParsedArguments outputs;
     outputs.push_back(std::move(output));
     select_from_list(table, std::move(outputs));
 }
 
 /// jsonb_to_record(x) AS t(a int, b text), and its like.
-void select_records(TablePtr& table, std::string_view text) {
+void select_records(TableTree& table, std::string_view text) {
     ParsedPtr& function = table->Cast<TableFunctionRef>().function;
     auto& call = function->Cast<FunctionExpression>();
     const auto at = call.GetQueryLocation();
@@ -108,7 +108,7 @@ void select_records(TablePtr& table, std::string_view text) {
             raise({.sqlstate = "42601", .message = std::string(types[i]) + " is no type"}, at);
         ParsedPtr model = parsed[0]->Copy();
         parsed[0]->Cast<duckdb::CastExpression>().child = make_call(
-            builtin_name("json_record_field"), column(kRow),
+            builtin_name("json_record_field"), column_reference(kRow),
             ParsedPtr(duckdb::make_uniq<duckdb::ConstantExpression>(table->column_name_alias[i])),
             std::move(model));
         outputs.push_back(std::move(parsed[0]));
@@ -151,7 +151,7 @@ bool spread_set(ParsedPtr& expression, Place place, std::string_view text) {
     return true;
 }
 
-bool translate_table_function(TablePtr& table, std::string_view text) {
+bool translate_table_function(TableTree& table, std::string_view text) {
     ParsedPtr& function = table->Cast<TableFunctionRef>().function;
     FunctionExpression* const call = as_postgres_call(*function, text);
     if (call == nullptr) return false;
@@ -170,13 +170,14 @@ bool translate_table_function(TablePtr& table, std::string_view text) {
     } else if (is_scalar) {
         translate_expression(function, text);
         function = make_call("list_value", std::move(function));
-        select_from_list(table, named(column(kRow), table->alias));
+        select_from_list(table, with_alias(column_reference(kRow), table->alias));
     } else {
         const bool has_value = name.contains("array_elements");
         rename(*call, builtin_name(name));
-        select_from_list(table, find_set(name)->signature.ends_with("{}")
-                                    ? unnested(column(kRow))
-                                    : named(column(kRow), has_value ? "value" : table->alias));
+        select_from_list(
+            table, find_set(name)->signature.ends_with("{}")
+                       ? unnested(column_reference(kRow))
+                       : with_alias(column_reference(kRow), has_value ? "value" : table->alias));
         return has_value && is_unnamed;
     }
     return false;

@@ -29,7 +29,7 @@ bool has_filters(const duckdb::LogicalGet& get) {
 
 /// The column of a topic that the expression above `below` names, if nothing between them adds or
 /// removes rows.
-Column find_column(LogicalOperator& below, const duckdb::Expression& expression) {
+Column find_topic_column(LogicalOperator& below, const duckdb::Expression& expression) {
     if (expression.GetExpressionType() != ExpressionType::BOUND_COLUMN_REF) return {};
     auto binding = expression.Cast<duckdb::BoundColumnRefExpression>().binding;
     LogicalOperator* at = &below;
@@ -52,7 +52,7 @@ void shorten_order(LogicalOperator& below, const duckdb::vector<duckdb::BoundOrd
                    std::size_t count) {
     if (orders.empty() || orders[0].type != duckdb::OrderType::DESCENDING || count > kMostRecords)
         return;
-    const Column column = find_column(below, *orders[0].expression);
+    const Column column = find_topic_column(below, *orders[0].expression);
     if (column.source != Source::kTimestamp && column.source != Source::kOffset) return;
     column.scan->ends = Ends{.last = std::max<std::size_t>(count, 1), .by = column.source};
 }
@@ -80,7 +80,7 @@ void shorten_aggregate(duckdb::LogicalAggregate& aggregate) {
         const bool is_min = each.function.name == "min";
         if ((!is_min && each.function.name != "max") || each.filter || each.children.size() != 1)
             return;
-        const Column column = find_column(*aggregate.children[0], *each.children[0]);
+        const Column column = find_topic_column(*aggregate.children[0], *each.children[0]);
         if (i > 0 && column.source != ends.by) return;
         if (column.source != Source::kOffset && (column.source != Source::kTimestamp || is_min))
             return;

@@ -258,7 +258,7 @@ void join_lists(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*/, Ve
     });
 }
 
-void add(duckdb::ClientContext& context, duckdb::ScalarFunction function) {
+void add_sparql_scalar(duckdb::ClientContext& context, duckdb::ScalarFunction function) {
     duckdb::CreateScalarFunctionInfo info(std::move(function));
     info.internal = true;
     duckdb::Catalog::GetSystemCatalog(context).CreateFunction(context, info);
@@ -297,17 +297,19 @@ void add_sparql_functions(duckdb::DatabaseInstance& database) {
     const LogicalType texts = LogicalType::LIST(text);
     context.RunFunctionInTransaction([&] {
         using duckdb::FunctionStability;
-        add(context, evaluating("sparql_value", text, give_values, FunctionStability::CONSISTENT));
-        add(context,
-            evaluating("sparql_random_value", text, give_values, FunctionStability::VOLATILE));
-        add(context, evaluating("sparql_test", LogicalType::BOOLEAN, test_rows,
-                                FunctionStability::CONSISTENT));
-        add(context, {"sparql_order", {text}, text, change_terms<sparql::order_key>});
-        add(context, {"sparql_key", {text}, text, change_terms<sparql::equality_key>});
-        add(context, {"sparql_text", {text}, text, change_terms<plain_text>});
-        add(context, reducing("sparql_sum", {texts}, sum_lists));
-        add(context, reducing("sparql_average", {texts}, average_lists));
-        add(context, reducing("sparql_join", {texts, text}, join_lists));
+        add_sparql_scalar(
+            context, evaluating("sparql_value", text, give_values, FunctionStability::CONSISTENT));
+        add_sparql_scalar(context, evaluating("sparql_random_value", text, give_values,
+                                              FunctionStability::VOLATILE));
+        add_sparql_scalar(context, evaluating("sparql_test", LogicalType::BOOLEAN, test_rows,
+                                              FunctionStability::CONSISTENT));
+        add_sparql_scalar(context, {"sparql_order", {text}, text, change_terms<sparql::order_key>});
+        add_sparql_scalar(context,
+                          {"sparql_key", {text}, text, change_terms<sparql::equality_key>});
+        add_sparql_scalar(context, {"sparql_text", {text}, text, change_terms<plain_text>});
+        add_sparql_scalar(context, reducing("sparql_sum", {texts}, sum_lists));
+        add_sparql_scalar(context, reducing("sparql_average", {texts}, average_lists));
+        add_sparql_scalar(context, reducing("sparql_join", {texts, text}, join_lists));
     });
 }
 

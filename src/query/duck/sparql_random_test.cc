@@ -18,8 +18,8 @@
 namespace dlog::engine {
 namespace {
 
-using Solution = std::map<int, std::string>;
-using Solutions = std::vector<Solution>;
+using ModelSolution = std::map<int, std::string>;
+using Solutions = std::vector<ModelSolution>;
 
 class NoEnvironment final : public sparql::Environment {
     std::uint64_t random() override { return 0; }
@@ -40,18 +40,19 @@ class Algebra {
     explicit Algebra(std::vector<sparql::Fact> facts) : facts_(std::move(facts)) {}
 
     /// `outer` is put into the pattern, as EXISTS does (§18.6).
-    Solutions group(const sparql::Group& group, const Solution& outer, bool has_filters = true) {
+    Solutions group(const sparql::Group& group, const ModelSolution& outer,
+                    bool has_filters = true) {
         Solutions all{{}};
         for (const sparql::Part& part : group.parts)
             all = std::visit([&](const auto& each) { return add(all, each, outer); }, part);
         if (has_filters)
-            std::erase_if(all,
-                          [&](const Solution& row) { return !holds(group.filters, row, outer); });
+            std::erase_if(
+                all, [&](const ModelSolution& row) { return !holds(group.filters, row, outer); });
         return all;
     }
 
   private:
-    static bool are_compatible(const Solution& a, const Solution& b) {
+    static bool are_compatible(const ModelSolution& a, const ModelSolution& b) {
         return std::ranges::all_of(a, [&](const auto& entry) {
             const auto other = b.find(entry.first);
             return other == b.end() || other->second == entry.second;
@@ -59,8 +60,8 @@ class Algebra {
     }
     static Solutions join(const Solutions& left, const Solutions& right) {
         Solutions joined;
-        for (const Solution& l : left) {
-            for (const Solution& r : right) {
+        for (const ModelSolution& l : left) {
+            for (const ModelSolution& r : right) {
                 if (!are_compatible(l, r)) continue;
                 joined.push_back(l);
                 joined.back().insert(r.begin(), r.end());
@@ -69,9 +70,9 @@ class Algebra {
         return joined;
     }
 
-    bool holds(const std::vector<sparql::Expression>& filters, const Solution& row,
-               const Solution& outer) {
-        Solution known = row;
+    bool holds(const std::vector<sparql::Expression>& filters, const ModelSolution& row,
+               const ModelSolution& outer) {
+        ModelSolution known = row;
         known.insert(outer.begin(), outer.end());
         return std::ranges::all_of(filters, [&](const sparql::Expression& filter) {
             const bool is_exists = filter.op == sparql::Operator::kExists;
@@ -85,12 +86,12 @@ class Algebra {
         });
     }
 
-    Solutions add(const Solutions& all, const sparql::Triples& part, const Solution& outer) {
+    Solutions add(const Solutions& all, const sparql::Triples& part, const ModelSolution& outer) {
         Solutions found = all;
         for (const sparql::Triple& triple : part.triples) {
             Solutions matches;
             for (const sparql::Fact& fact : facts_) {
-                Solution row;
+                ModelSolution row;
                 const auto match = [&](const sparql::Node& node, const std::string& term) {
                     if (!node.is_variable()) return node.term == term;
                     const auto known = outer.find(node.variable);
@@ -105,21 +106,22 @@ class Algebra {
         }
         return found;
     }
-    Solutions add(const Solutions& all, const sparql::Subgroup& part, const Solution& outer) {
+    Solutions add(const Solutions& all, const sparql::Subgroup& part, const ModelSolution& outer) {
         return join(all, group(*part.group, outer));
     }
-    Solutions add(const Solutions& all, const sparql::Union& part, const Solution& outer) {
+    Solutions add(const Solutions& all, const sparql::Union& part, const ModelSolution& outer) {
         Solutions both;
         for (const auto& each : part.groups)
-            for (Solution& row : group(*each, outer)) both.push_back(std::move(row));
+            for (ModelSolution& row : group(*each, outer)) both.push_back(std::move(row));
         return join(all, both);
     }
-    Solutions add(const Solutions& all, const sparql::OptionalPart& part, const Solution& outer) {
+    Solutions add(const Solutions& all, const sparql::OptionalPart& part,
+                  const ModelSolution& outer) {
         const Solutions right = group(*part.group, outer, false);
         Solutions result;
-        for (const Solution& l : all) {
+        for (const ModelSolution& l : all) {
             Solutions pairs = join({l}, right);
-            std::erase_if(pairs, [&](const Solution& row) {
+            std::erase_if(pairs, [&](const ModelSolution& row) {
                 return !holds(part.group->filters, row, outer);
             });
             if (pairs.empty()) pairs.push_back(l);
@@ -127,10 +129,10 @@ class Algebra {
         }
         return result;
     }
-    Solutions add(Solutions all, const sparql::Minus& part, const Solution& outer) {
+    Solutions add(Solutions all, const sparql::Minus& part, const ModelSolution& outer) {
         const Solutions right = group(*part.group, outer);
-        std::erase_if(all, [&](const Solution& l) {
-            return std::ranges::any_of(right, [&](const Solution& r) {
+        std::erase_if(all, [&](const ModelSolution& l) {
+            return std::ranges::any_of(right, [&](const ModelSolution& r) {
                 const bool is_apart = std::ranges::none_of(
                     l, [&](const auto& entry) { return r.contains(entry.first); });
                 return !is_apart && are_compatible(l, r);
@@ -138,17 +140,18 @@ class Algebra {
         });
         return all;
     }
-    Solutions add(const Solutions& all, const sparql::Values& part, const Solution& /*outer*/) {
+    Solutions add(const Solutions& all, const sparql::Values& part,
+                  const ModelSolution& /*outer*/) {
         Solutions rows;
         for (const auto& row : part.rows) {
-            Solution& solution = rows.emplace_back();
+            ModelSolution& solution = rows.emplace_back();
             for (std::size_t i = 0; i < row.size(); ++i)
                 if (row[i]) solution[part.variables[i]] = *row[i];
         }
         return join(all, rows);
     }
     template <class Part>
-    Solutions add(const Solutions& /*all*/, const Part& /*part*/, const Solution& /*outer*/) {
+    Solutions add(const Solutions& /*all*/, const Part& /*part*/, const ModelSolution& /*outer*/) {
         FAIL("no such part is made");
         return {};
     }
@@ -223,7 +226,7 @@ class Patterns {
 
 std::multiset<std::string> texts_of(const Solutions& solutions) {
     std::multiset<std::string> texts;
-    for (const Solution& solution : solutions) {
+    for (const ModelSolution& solution : solutions) {
         std::string text;
         for (int variable = 0; variable < 4; ++variable) {
             const auto found = solution.find(variable);

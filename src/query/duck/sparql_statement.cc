@@ -25,9 +25,9 @@ namespace {
 using duckdb::LogicalType;
 using engine::Result;
 
-constexpr const char* kFunction = "sparql";
+constexpr const char* kSparqlFunction = "sparql";
 
-std::string quoted(const std::string& text, char quote) {
+std::string quoted_with(const std::string& text, char quote) {
     return duckdb::KeywordHelper::WriteQuoted(text, quote);
 }
 
@@ -62,9 +62,9 @@ std::optional<duckdb::Value> option(const Options& options, const char* name) {
 /// SQL for the facts that the query reads. They are those that the table has, or had at the time
 /// `at`. With `valid_at`, only those that were valid at that time are read.
 std::string quads_of(const std::string& table, const Options& options) {
-    std::string quads = quoted(table, '"');
+    std::string quads = quoted_with(table, '"');
     const auto time_of = [](const duckdb::Value& value) {
-        return quoted(value.ToString(), '\'') + "::TIMESTAMPTZ";
+        return quoted_with(value.ToString(), '\'') + "::TIMESTAMPTZ";
     };
     if (const auto at = option(options, "at")) quads += " AT (TIMESTAMP => " + time_of(*at) + ")";
     if (const auto at = option(options, "valid_at")) {
@@ -169,7 +169,7 @@ class SparqlUpdate : public engine::Statement {
     }
 
     std::vector<std::string> translate() const {
-        const std::string table = quoted(table_, '"');
+        const std::string table = quoted_with(table_, '"');
         auto statements = sparql::to_sql(update_, {.quads = table, .now = now_term()}, table);
         if (!statements) refuse_text(statements.error(), text_);
         return *std::move(statements);
@@ -200,7 +200,7 @@ std::unique_ptr<engine::Statement> prepare_sparql_update(DuckSession& session,
                                                          const duckdb::CallStatement& statement) {
     const auto& call = statement.function->Cast<duckdb::FunctionExpression>();
     const auto arguments = constants_of(call);
-    if (call.function_name != kFunction || arguments.size() != 2) return nullptr;
+    if (call.function_name != kSparqlFunction || arguments.size() != 2) return nullptr;
     auto request = read(arguments[1]);
     auto* const update = std::get_if<sparql::Update>(&request);
     if (update == nullptr) return nullptr;
@@ -212,8 +212,8 @@ std::unique_ptr<engine::Statement> prepare_sparql_update(DuckSession& session,
 }
 
 void add_sparql_function(duckdb::DatabaseInstance& database) {
-    duckdb::TableFunction function(kFunction, {LogicalType::VARCHAR, LogicalType::VARCHAR}, nullptr,
-                                   nullptr);
+    duckdb::TableFunction function(kSparqlFunction, {LogicalType::VARCHAR, LogicalType::VARCHAR},
+                                   nullptr, nullptr);
     function.bind_replace = put_query;
     function.named_parameters["at"] = LogicalType::TIMESTAMP_TZ;
     function.named_parameters["valid_at"] = LogicalType::TIMESTAMP_TZ;

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <filesystem>
 #include <map>
 #include <set>
@@ -12,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/testing_suites.h"
 #include "duck/testing_rdf.h"
 #include "duck/testing_session.h"
 #include "sparql/parser.h"
@@ -198,7 +198,7 @@ std::vector<Solution> solutions_of(const Answer& answer) {
     return solutions;
 }
 
-std::string text_of(const std::multiset<std::string>& rows) {
+std::string indented_rows(const std::multiset<std::string>& rows) {
     std::string text;
     for (const std::string& row : rows) text += "\n    " + row;
     return text;
@@ -232,11 +232,12 @@ std::string check_query(Store& store, Manifest& manifest, const std::string& tes
     if (expected.is_ordered && solutions.size() == wanted.size()) {
         for (std::size_t i = 0; i < wanted.size(); ++i)
             if (canonical({solutions[i]}) != canonical({wanted[i]}))
-                return "row " + std::to_string(i) + " is " + text_of(canonical({solutions[i]}));
+                return "row " + std::to_string(i) + " is " +
+                       indented_rows(canonical({solutions[i]}));
     }
     const auto got = canonical(solutions);
     const auto want = canonical(wanted);
-    return got == want ? "" : "got" + text_of(got) + "\n  not" + text_of(want);
+    return got == want ? "" : "got" + indented_rows(got) + "\n  not" + indented_rows(want);
 }
 
 /// The lines of a CSV file, whatever its blank nodes are called.
@@ -284,7 +285,7 @@ std::string check_update(Store& store, Manifest& manifest, const std::string& te
     const std::string result = manifest.one(test, kManifest + "result");
     const auto got = canonical(duck::testing::rows_of(store.facts()));
     const auto want = canonical(duck::testing::rows_of(read_store(manifest, result, kUpdate)));
-    return got == want ? "" : "got" + text_of(got) + "\n  not" + text_of(want);
+    return got == want ? "" : "got" + indented_rows(got) + "\n  not" + indented_rows(want);
 }
 
 std::string check_syntax(Manifest& manifest, const std::string& test, bool is_right) {
@@ -295,7 +296,7 @@ std::string check_syntax(Manifest& manifest, const std::string& test, bool is_ri
                     : "it was not refused";
 }
 
-std::string check(Store& store, Manifest& manifest, const std::string& test) {
+std::string check_manifest_entry(Store& store, Manifest& manifest, const std::string& test) {
     for (const std::string& term : manifest.all(test, std::string(sparql::kRdf) + "type")) {
         const std::string_view type = std::string_view(term).substr(1, term.size() - 2);
         if (!type.starts_with(kManifest)) continue;
@@ -309,13 +310,9 @@ std::string check(Store& store, Manifest& manifest, const std::string& test) {
     return "skipped";
 }
 
-TEST_CASE("the W3C's suites for queries and updates hold") {
-    const char* const suites = std::getenv("DLOG_SUITES");
-    if (suites == nullptr) {
-        MESSAGE("DLOG_SUITES names no folder: the public suite did not run");
-        return;
-    }
-    const std::string root = std::string(suites) + "/rdf-tests/sparql";
+TEST_CASE("the W3C's suites for queries and updates hold" *
+          doctest::skip(!has_public_suite("rdf-tests"))) {
+    const std::string root = public_suite_path("rdf-tests") / "sparql";
     std::vector<std::string> folders;
     for (const char* const name : kFolders11) folders.push_back(root + "/sparql11/" + name);
     for (const auto& entry : std::filesystem::directory_iterator(root + "/sparql10"))
@@ -326,7 +323,7 @@ TEST_CASE("the W3C's suites for queries and updates hold") {
     for (const std::string& folder : folders) {
         Manifest manifest(folder);
         for (const std::string& test : manifest.tests()) {
-            const std::string failure = check(store, manifest, test);
+            const std::string failure = check_manifest_entry(store, manifest, test);
             if (failure == "skipped") continue;
             const std::string name =
                 folder.substr(root.size() + 1) +

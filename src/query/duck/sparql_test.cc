@@ -9,8 +9,8 @@
 namespace dlog::engine {
 namespace {
 
-struct Facts {
-    Facts() : log(std::make_shared<TestingLog>()), sql(log) {
+struct SparqlFixture {
+    SparqlFixture() : log(std::make_shared<TestingLog>()), sql(log) {
         REQUIRE(sql("CREATE FACTS kb") == "");
     }
 
@@ -31,7 +31,7 @@ constexpr const char* kPeople =
     "<knows> <eve> . <eve> <name> 'Eve' }";
 
 TEST_CASE("facts are asked by SPARQL in any statement of SQL") {
-    Facts facts;
+    SparqlFixture facts;
     REQUIRE(facts.change(kPeople) == "");
     CHECK(facts.ask(
               "SELECT ?name ?age { ?x <name> ?name OPTIONAL { ?x <age> ?age } } ORDER BY ?name") ==
@@ -55,7 +55,7 @@ TEST_CASE("facts are asked by SPARQL in any statement of SQL") {
 }
 
 TEST_CASE("an update is one transaction") {
-    Facts facts;
+    SparqlFixture facts;
     REQUIRE(facts.change(kPeople) == "");
     const Answer changed = facts.sql.run(
         "CALL sparql('kb', 'DELETE { ?x <age> ?a } INSERT { ?x <age> ?b } WHERE { ?x <age> ?a "
@@ -77,7 +77,7 @@ TEST_CASE("an update is one transaction") {
 }
 
 TEST_CASE("an update that fails leaves no transaction open") {
-    Facts facts;
+    SparqlFixture facts;
     CHECK(
         facts.sql("CALL sparql('nowhere', 'INSERT DATA { <a> <p> 1 } ; DELETE DATA { <a> <p> 2 }')")
             .starts_with("42P01 "));
@@ -85,7 +85,7 @@ TEST_CASE("an update that fails leaves no transaction open") {
 }
 
 TEST_CASE("REPLACE puts a text in the place of each match") {
-    Facts facts;
+    SparqlFixture facts;
     const auto replaced = [&](const std::string& arguments) {
         return facts.ask("SELECT (REPLACE(" + arguments + ") AS ?text) {}");
     };
@@ -102,7 +102,7 @@ TEST_CASE("REPLACE puts a text in the place of each match") {
 }
 
 TEST_CASE("an update says who stated a fact, and gives blank nodes names of their own") {
-    Facts facts;
+    SparqlFixture facts;
     REQUIRE(facts.change("INSERT DATA { _:a <p> _:a, 1 }") == "");
     REQUIRE(facts.change("INSERT DATA { _:a <p> 1 }") == "");
     CHECK(facts.sql("SELECT count(DISTINCT subject), min(author) FROM kb") == "2|alice\n");
@@ -110,7 +110,7 @@ TEST_CASE("an update says who stated a fact, and gives blank nodes names of thei
 }
 
 TEST_CASE("the record that takes a fact back says who did") {
-    Facts facts;
+    SparqlFixture facts;
     REQUIRE(facts.change("INSERT DATA { <a> <p> 1, 2, 3 }") == "");
     REQUIRE(facts.change("DELETE DATA { <a> <p> 1 }") == "");
     REQUIRE(facts.sql("DELETE FROM kb WHERE object LIKE '\"2\"%'") == "");
@@ -132,7 +132,7 @@ TEST_CASE("the record that takes a fact back says who did") {
 }
 
 TEST_CASE("facts are known as of any time, since their topic forgets nothing") {
-    Facts facts;
+    SparqlFixture facts;
     CHECK(facts.log->settings("kb")["min.compaction.lag.ms"] == "9223372036854775807");
     REQUIRE(facts.change("INSERT DATA { <a> <p> 1 }") == "");  // at 2020-01-01T00:00:00Z
     REQUIRE(facts.change("DELETE DATA { <a> <p> 1 } ; INSERT DATA { <a> <p> 2 }") == "");
@@ -144,7 +144,7 @@ TEST_CASE("facts are known as of any time, since their topic forgets nothing") {
 }
 
 TEST_CASE("valid time is what a query filters by") {
-    Facts facts;
+    SparqlFixture facts;
     REQUIRE(
         facts.sql("INSERT INTO kb (subject, predicate, object, graph, valid_from, valid_to) VALUES "
                   "('<a>', '<job>', '\"cook\"', '', '2001-01-01', '2005-01-01'), "
@@ -159,7 +159,7 @@ TEST_CASE("valid time is what a query filters by") {
 }
 
 TEST_CASE("SQL writes only what SPARQL can find") {
-    Facts facts;
+    SparqlFixture facts;
     const auto insert = [&](const std::string& terms) {
         return facts.sql("INSERT INTO kb (subject, predicate, object, graph) VALUES (" + terms +
                          ")");
@@ -177,7 +177,7 @@ TEST_CASE("SQL writes only what SPARQL can find") {
 }
 
 TEST_CASE("a record of another client is the fact that SQL would have written") {
-    Facts facts;
+    SparqlFixture facts;
     const sparql::Fact fact{"<a>", "<p>", "\"x \\\"y\\\" \\n\tz é \x01\"", "<g>"};
     facts.log->append(
         "kb", 0, {{.key = sparql::record_key(fact), .value = sparql::record_value(fact, "", "")}});
@@ -187,7 +187,7 @@ TEST_CASE("a record of another client is the fact that SQL would have written") 
 }
 
 TEST_CASE("what is wrong is told with its place, and rights are those of the topic") {
-    Facts facts;
+    SparqlFixture facts;
     CHECK(facts.ask("SELECT ?x { ?x <p }") ==
           "42601 invalid SPARQL: expected an IRI, <http://...> or prefix:name, at <p }");
     CHECK(facts.ask("INSERT DATA { <a> <p> 1 }") == "42601 this text is an update, not a query");

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include <duckdb/parser/expression/function_expression.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
 
 #include "duck/duckdb.h"
@@ -16,6 +17,7 @@ using ExpressionTree = duckdb::unique_ptr<duckdb::ParsedExpression>;
 using ExpressionTrees = duckdb::vector<ExpressionTree>;
 using QueryTree = duckdb::unique_ptr<duckdb::QueryNode>;
 using SelectTree = duckdb::unique_ptr<duckdb::SelectNode>;
+using TableTree = duckdb::unique_ptr<duckdb::TableRef>;
 
 /// Parses an expression of the engine's own, in which `$1` stands for a copy of the first part.
 ExpressionTree expression_of(const std::string& sql,
@@ -27,6 +29,13 @@ SelectTree copy_of(const duckdb::SelectNode& select);
 /// A copy without its alias.
 ExpressionTree copy_of(const duckdb::ParsedExpression& expression);
 ExpressionTree column_named(const std::string& table, const std::string& column);
+
+template <class... Arguments>
+ExpressionTree call_of(const char* name, Arguments... arguments) {
+    ExpressionTrees children;
+    (children.push_back(std::move(arguments)), ...);
+    return duckdb::make_uniq<duckdb::FunctionExpression>(name, std::move(children));
+}
 
 /// `prefix0`, `prefix1` and so on.
 duckdb::vector<std::string> numbered_names(const std::string& prefix, std::size_t count);
@@ -54,5 +63,9 @@ bool has_part(const duckdb::ParsedExpression& expression,
               const std::function<bool(const duckdb::ParsedExpression&)>& is_it);
 /// Like `Equals`, but `t.a` is also `a`.
 bool is_same_value(const duckdb::ParsedExpression& one, const duckdb::ParsedExpression& other);
+
+inline bool is_constant(const duckdb::ParsedExpression& expression) {
+    return expression.GetExpressionClass() == duckdb::ExpressionClass::CONSTANT;
+}
 
 }  // namespace dlog::duck

@@ -14,13 +14,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/testing_suites.h"
 #include "duck/testing_session.h"
 
 namespace dlog::engine {
 namespace {
 
 /// One statement or query of a file.
-struct Record {
+struct ScriptRecord {
     std::string text;
     std::vector<std::string> words;  ///< of its first line, "query II rowsort"
     std::vector<std::string> expected;
@@ -32,11 +33,11 @@ class LogicFile {
     explicit LogicFile(const std::filesystem::path& path) : in_(path) { REQUIRE(in_.is_open()); }
 
     /// Returns nothing at the end, or at a `halt` that is meant for us.
-    std::optional<Record> next() {
+    std::optional<ScriptRecord> next() {
         std::string line;
         bool is_skipped = false;
         while (get(line)) {
-            Record record{.words = split(line), .line = line_};
+            ScriptRecord record{.words = split(line), .line = line_};
             if (record.words.empty() || line.starts_with('#')) continue;
             const std::string& kind = record.words[0];
             if (kind == "skipif" || kind == "onlyif") {
@@ -66,7 +67,7 @@ class LogicFile {
         return true;
     }
 
-    void read_rest(Record& record) {
+    void read_rest(ScriptRecord& record) {
         std::string line;
         while (get(line) && !line.empty() && line != "----")
             record.text += (record.text.empty() ? "" : "\n") + line;
@@ -90,7 +91,7 @@ std::string shown(const std::string& value, char type) {
 }
 
 /// One value a line, as the public files have it.
-std::vector<std::string> values_of(const Answer& answer, const Record& record) {
+std::vector<std::string> values_of(const Answer& answer, const ScriptRecord& record) {
     const std::string& types = record.words.at(1);
     const std::string sort = record.words.size() > 2 ? record.words[2] : "nosort";
     auto rows = answer.rows;
@@ -105,7 +106,7 @@ std::vector<std::string> values_of(const Answer& answer, const Record& record) {
 }
 
 /// Returns the fault, or an empty text.
-std::string judge(TestingSession& sql, const Record& record) {
+std::string judge(TestingSession& sql, const ScriptRecord& record) {
     const Answer answer = sql.run(record.text);
     if (record.words[0] == "statement") {
         if (record.words.at(1) == "ok") return answer.error ? answer.text() : "";
@@ -132,7 +133,7 @@ std::string judge(TestingSession& sql, const Record& record) {
 }
 
 /// Every statement, and every `stride`-th query.
-void run_file(const std::filesystem::path& path, std::size_t stride) {
+void run_file(const std::filesystem::path& path, std::size_t stride, std::size_t queries_min = 1) {
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);
     // As PostgreSQL divides, and as most files expect it.
@@ -150,7 +151,7 @@ void run_file(const std::filesystem::path& path, std::size_t stride) {
                                          << wrong);
         if (++failures == 10) return;
     }
-    CHECK(queries > 0);
+    CHECK_MESSAGE(queries >= queries_min, path);
 }
 
 TEST_CASE("queries answer as their files say") {
@@ -183,19 +184,15 @@ TEST_CASE("the statements of docs/sql.md do what it says") {
     CHECK(count > 10);
 }
 
-TEST_CASE("SQLite's logic tests hold for topics") {
-    const char* suites = std::getenv("DLOG_SUITES");
-    if (suites == nullptr) {
-        MESSAGE("DLOG_SUITES names no folder: the public suite did not run");
-        return;
-    }
+TEST_CASE("SQLite's logic tests hold for topics" *
+          doctest::skip(!has_public_suite("sqllogictest"))) {
     // Not those about keys and indexes, which topics do not have.
     for (const auto& [name, stride] :
          {std::pair("select1", 1), std::pair("select2", 1), std::pair("select3", 8),
           std::pair("random_aggregates_slt_good_0", 20), std::pair("random_expr_slt_good_0", 20),
           std::pair("random_groupby_slt_good_0", 20), std::pair("random_select_slt_good_0", 20)})
-        run_file(std::filesystem::path(suites) / "sqllogictest" / (std::string(name) + ".test"),
-                 static_cast<std::size_t>(stride));
+        run_file(public_suite_path("sqllogictest") / (std::string(name) + ".test"),
+                 static_cast<std::size_t>(stride), 1000);
 }
 
 }  // namespace

@@ -91,7 +91,7 @@ class OneChunk : public engine::Rows {
     const engine::Chunk* chunk_;
 };
 
-std::string_view kind_of(duckdb::CatalogType type) {
+std::string_view object_keyword(duckdb::CatalogType type) {
     switch (type) {
         case duckdb::CatalogType::VIEW_ENTRY:
             return "VIEW";
@@ -137,12 +137,12 @@ std::string tag_of(const duckdb::SQLStatement& statement) {
             if (info.type == duckdb::CatalogType::TABLE_ENTRY &&
                 info.Cast<duckdb::CreateTableInfo>().query)
                 return "SELECT";
-            return "CREATE " + std::string(kind_of(info.type));
+            return "CREATE " + std::string(object_keyword(info.type));
         }
         case StatementType::DROP_STATEMENT: {
             const auto& info = *statement.Cast<duckdb::DropStatement>().info;
             if (info.type == duckdb::CatalogType::PREPARED_STATEMENT) return "DEALLOCATE";
-            return "DROP " + std::string(kind_of(info.type));
+            return "DROP " + std::string(object_keyword(info.type));
         }
         case StatementType::TRANSACTION_STATEMENT:
             switch (statement.Cast<duckdb::TransactionStatement>().info->type) {
@@ -184,7 +184,7 @@ duckdb::Value some_value(const duckdb::LogicalType& type) {
     return fits ? value : duckdb::Value(type);
 }
 
-bool is_same(const engine::Column& first, const engine::Column& second) {
+bool is_same_column(const engine::Column& first, const engine::Column& second) {
     return first.name == second.name && first.type == second.type &&
            first.is_list == second.is_list;
 }
@@ -515,14 +515,15 @@ bool DuckStatement::is_as_described(const duckdb::BaseQueryResult& answer) const
     if (answer.types.size() != columns_.size()) return false;
     const auto names = column_names(*parsed_, answer.names);
     for (std::size_t i = 0; i < columns_.size(); ++i)
-        if (!is_same(column_for(session_, names[i], answer.types[i]), columns_[i])) return false;
+        if (!is_same_column(column_for(session_, names[i], answer.types[i]), columns_[i]))
+            return false;
     return true;
 }
 
 void DuckStatement::expect_same_columns() {
     // Ends what `execute` has bound and not run.
     session_.context().CancelTransaction();
-    if (!std::ranges::equal(prepare(session_, text_)->columns_, columns_, is_same))
+    if (!std::ranges::equal(prepare(session_, text_)->columns_, columns_, is_same_column))
         raise({.sqlstate = "0A000",
                // PostgreSQL's words: drivers know by them to prepare it anew.
                .message = "cached plan must not change result type",

@@ -22,8 +22,8 @@ namespace {
 using engine::Result;
 
 /// The rows of one subscription, and of all in this process.
-constexpr std::int64_t kBytesMost = std::int64_t{64} << 20;
-constexpr std::int64_t kAllBytesMost = std::int64_t{192} << 20;
+constexpr std::int64_t kSubscriptionBytesMax = std::int64_t{64} << 20;
+constexpr std::int64_t kAllSubscriptionsBytesMax = std::int64_t{192} << 20;
 /// About what a map takes for a row beside its texts.
 constexpr std::int64_t kRowBytes = 128;
 /// A subscription that only adds rows takes so many records at a time, unless they are large.
@@ -132,7 +132,7 @@ class MemoryStore final : public LiveStore {
     void count(std::int64_t more) {
         bytes_ += more;
         const std::int64_t all = all_bytes() += more;
-        if (more > 0 && (bytes_ > kBytesMost || all > kAllBytesMost))
+        if (more > 0 && (bytes_ > kSubscriptionBytesMax || all > kAllSubscriptionsBytesMax))
             raise({.sqlstate = "54000",
                    .message = "the rows of the subscription do not fit into its memory",
                    .hint =
@@ -160,10 +160,10 @@ duckdb::vector<duckdb::LogicalType> types_of(const LivePlan& plan) {
     return types;
 }
 
-class Changes final : public engine::Rows {
+class SubscriptionRows final : public engine::Rows {
   public:
-    Changes(DuckSession& outer, const Asked& asked,
-            const duckdb::vector<duckdb::LogicalType>& types, DeepLists deep_lists)
+    SubscriptionRows(DuckSession& outer, const Asked& asked,
+                     const duckdb::vector<duckdb::LogicalType>& types, DeepLists deep_lists)
         : session_(outer, outer.state().log),
           plan_(plan_live(session_, asked.definition)),
           types_(types),
@@ -293,7 +293,7 @@ class Subscription final : public engine::Statement {
     Result<std::unique_ptr<engine::Rows>> run(
         std::span<const std::optional<std::string>> /*values*/) override {
         return guarded(session_, [&] {
-            return std::make_unique<Changes>(session_, asked_, types_, deep_lists_);
+            return std::make_unique<SubscriptionRows>(session_, asked_, types_, deep_lists_);
         });
     }
 

@@ -53,8 +53,8 @@ bool acts(const std::string& name) {
     return builtin != nullptr && (builtin->traits & Builtin::kVolatile) != 0;
 }
 
-duckdb::optional_ptr<duckdb::CatalogEntry> find_function(duckdb::ClientContext& context,
-                                                         const std::string& name) {
+duckdb::optional_ptr<duckdb::CatalogEntry> find_system_function(duckdb::ClientContext& context,
+                                                                const std::string& name) {
     const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, name);
     auto& system = duckdb::Catalog::GetSystemCatalog(context);
     const auto entry =
@@ -131,7 +131,7 @@ class Judge {
             kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
         if (reads_catalog || acts(name) || macros > kMacrosMost)
             refuse_part("the function " + name);
-        const auto entry = find_function(context_, written);
+        const auto entry = find_system_function(context_, written);
         if (!entry) raise({.sqlstate = "42883", .message = "function " + name + " does not exist"});
         if (entry->type == duckdb::CatalogType::MACRO_ENTRY) {
             for (const auto& macro : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros)
@@ -185,7 +185,7 @@ std::string find_acting(duckdb::ClientContext& context, std::string_view sql, in
             std::ranges::any_of(kGenerators, is_name) || name == "error")
             continue;
         if (acts(name)) return name;
-        const auto entry = find_function(context, name);
+        const auto entry = find_system_function(context, name);
         if (entry && entry->type == duckdb::CatalogType::MACRO_ENTRY) {
             for (const auto& macro : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros) {
                 const std::string body =

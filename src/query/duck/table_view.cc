@@ -39,7 +39,7 @@ constexpr std::int64_t kCopyFactor = 3;
 /// Statements may still want what is just too old for others.
 constexpr std::int64_t kSpareMs = 600'000;
 
-std::string in_quotes(const std::string& name) {
+std::string sql_quoted(const std::string& name) {
     return KeywordHelper::WriteQuoted(name, '"');
 }
 
@@ -221,7 +221,7 @@ bool TableView::attach(duckdb::Connection& connection, const Reader& reader) {
     }
     if (is_readable && still_has(reader, state_)) return true;
     (void)connection.Query("ROLLBACK");
-    (void)connection.Query("DETACH DATABASE IF EXISTS " + in_quotes(state_.database));
+    (void)connection.Query("DETACH DATABASE IF EXISTS " + sql_quoted(state_.database));
     remove_file(options_.file);
     return false;
 }
@@ -233,7 +233,7 @@ void TableView::begin_anew(duckdb::Connection& connection, const Reader& reader)
 }
 
 void TableView::read_file(duckdb::Connection& connection) {
-    const std::string name = in_quotes(state_.database);
+    const std::string name = sql_quoted(state_.database);
     const std::string path = has_file_ ? options_.file : ":memory:";
     const std::string described = topic_id_ + "-" + options_.version;
     run(connection, "ATTACH IF NOT EXISTS " + KeywordHelper::WriteQuoted(path, '\'') + " AS " +
@@ -269,7 +269,7 @@ void TableView::take_copy(duckdb::Connection& connection, const Reader& reader,
     if (!copy) return;
     const SpareFile spare(options_.file);
     if (!write_copy(reader.context, *copy, spare.path())) return;
-    run(connection, "DETACH " + in_quotes(state_.database));
+    run(connection, "DETACH " + sql_quoted(state_.database));
     remove_file(options_.file);
     std::error_code failed;
     std::filesystem::rename(spare.path(), options_.file, failed);
@@ -494,7 +494,7 @@ void TableView::discard() {
     const std::lock_guard merging(merge_mutex_);
     const std::lock_guard lock(mutex_);
     duckdb::Connection connection(database_);
-    (void)connection.Query("DETACH DATABASE IF EXISTS " + in_quotes(database_name_));
+    (void)connection.Query("DETACH DATABASE IF EXISTS " + sql_quoted(database_name_));
     distrust();
     is_open_ = false;
     state_ = {};

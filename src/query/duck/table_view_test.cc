@@ -17,16 +17,16 @@ namespace dlog::engine {
 namespace {
 
 /// Gone with the object.
-class Folder {
+class TablesDirectory {
   public:
-    explicit Folder(const std::string& name = "own")
+    explicit TablesDirectory(const std::string& name = "own")
         : path_(std::filesystem::temp_directory_path() /
                 ("dlog-view-" + std::to_string(getpid()) + "-" + name)) {
         std::filesystem::remove_all(path_);
     }
-    Folder(const Folder&) = delete;
-    Folder& operator=(const Folder&) = delete;
-    ~Folder() { std::filesystem::remove_all(path_); }
+    TablesDirectory(const TablesDirectory&) = delete;
+    TablesDirectory& operator=(const TablesDirectory&) = delete;
+    ~TablesDirectory() { std::filesystem::remove_all(path_); }
 
     [[nodiscard]] const std::filesystem::path& path() const { return path_; }
     [[nodiscard]] std::vector<std::filesystem::path> files() const {
@@ -41,8 +41,8 @@ class Folder {
 };
 
 /// Asks a new engine, as a new process does.
-std::string ask(const std::shared_ptr<TestingLog>& log, const Folder& folder,
-                std::string_view text) {
+std::string query_new_engine(const std::shared_ptr<TestingLog>& log, const TablesDirectory& folder,
+                             std::string_view text) {
     const auto engine = *open_engine({.tables_folder = folder.path(), .table_tail_records = 10});
     TestingSession sql(log, *engine);
     return sql(text);
@@ -101,7 +101,7 @@ struct OtherEngine {
         return all;
     }
 
-    const Folder folder{"other"};
+    const TablesDirectory folder{"other"};
     const std::unique_ptr<Engine> engine =
         *open_engine({.tables_folder = folder.path(), .table_tail_records = 10});
     TestingSession sql;
@@ -131,7 +131,7 @@ class FullDisk {
 
 /// Damages one block of the table's file after another, and calls `ask_again` each time. Returns
 /// how often that read the topic anew.
-std::size_t damage_blocks(TestingLog& log, const Folder& folder,
+std::size_t damage_blocks(TestingLog& log, const TablesDirectory& folder,
                           const std::function<void()>& ask_again) {
     constexpr std::uintmax_t kHeaders = 3 * 4096;
     constexpr std::uintmax_t kBlock = 256 * 1024;
@@ -152,16 +152,18 @@ std::size_t damage_blocks(TestingLog& log, const Folder& folder,
 
 TEST_CASE("the next process reads only what is new, unless the file is damaged") {
     const auto log = std::make_shared<TestingLog>();
-    const Folder folder;
-    REQUIRE(ask(log, folder, "CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") == "");
-    REQUIRE(ask(log, folder, "INSERT INTO t SELECT range, range FROM range(5000)") == "");
+    const TablesDirectory folder;
+    REQUIRE(query_new_engine(log, folder, "CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") ==
+            "");
+    REQUIRE(query_new_engine(log, folder, "INSERT INTO t SELECT range, range FROM range(5000)") ==
+            "");
     const std::string sum = "SELECT count(*), sum(n) FROM t";
-    CHECK(ask(log, folder, sum) == "5000|12497500\n");
+    CHECK(query_new_engine(log, folder, sum) == "5000|12497500\n");
     REQUIRE(folder.files().size() == 1);
 
     const auto records_for = [&](std::string_view text, const std::string& answer) {
         const auto before = log->records_read();
-        CHECK(ask(log, folder, text) == answer);
+        CHECK(query_new_engine(log, folder, text) == answer);
         return log->records_read() - before;
     };
     CHECK(records_for(sum, "5000|12497500\n") == 0);
@@ -173,56 +175,62 @@ TEST_CASE("the next process reads only what is new, unless the file is damaged")
     file.close();
     CHECK(records_for(sum, "4999|12497493\n") == 5001);
 
-    CHECK(ask(log, folder, "ALTER TABLE t ADD COLUMN name VARCHAR") == "");
-    CHECK(ask(log, folder, "SELECT * FROM t WHERE id = 8") == "8|8|NULL\n");
-    CHECK(ask(log, folder, "DROP TABLE t") == "");
+    CHECK(query_new_engine(log, folder, "ALTER TABLE t ADD COLUMN name VARCHAR") == "");
+    CHECK(query_new_engine(log, folder, "SELECT * FROM t WHERE id = 8") == "8|8|NULL\n");
+    CHECK(query_new_engine(log, folder, "DROP TABLE t") == "");
 }
 
 TEST_CASE("facts go to the file as other rows do, and keep their past") {
     const auto log = std::make_shared<TestingLog>();
-    const Folder folder;
-    REQUIRE(ask(log, folder, "CREATE FACTS kb") == "");
-    REQUIRE(ask(log, folder,
+    const TablesDirectory folder;
+    REQUIRE(query_new_engine(log, folder, "CREATE FACTS kb") == "");
+    REQUIRE(query_new_engine(
+                log, folder,
                 "INSERT INTO kb (subject, predicate, object, graph) SELECT '<s' || range || '>', "
                 "'<p' || range % 3 || '>', '\"' || range || '\"', '' FROM range(300)") == "");
-    REQUIRE(ask(log, folder, "DELETE FROM kb WHERE subject = '<s4>'") == "");
+    REQUIRE(query_new_engine(log, folder, "DELETE FROM kb WHERE subject = '<s4>'") == "");
     const auto before = log->records_read();
-    CHECK(ask(log, folder, "SELECT count(*) FROM kb WHERE predicate = '<p1>'") == "99\n");
-    CHECK(ask(log, folder, "SELECT object FROM kb WHERE subject = '<s7>'") == "\"7\"\n");
-    CHECK(ask(log, folder, "SELECT count(*) FROM kb AT (VERSION => 300)") == "300\n");
+    CHECK(query_new_engine(log, folder, "SELECT count(*) FROM kb WHERE predicate = '<p1>'") ==
+          "99\n");
+    CHECK(query_new_engine(log, folder, "SELECT object FROM kb WHERE subject = '<s7>'") ==
+          "\"7\"\n");
+    CHECK(query_new_engine(log, folder, "SELECT count(*) FROM kb AT (VERSION => 300)") == "300\n");
     // The file has all but the last record, which is read each time.
     CHECK(log->records_read() - before == 3);
 }
 
 TEST_CASE("a damaged block anywhere in the file is answered with the log's rows") {
     const auto log = std::make_shared<TestingLog>();
-    const Folder folder;
-    REQUIRE(ask(log, folder, "CREATE TABLE t (id BIGINT PRIMARY KEY, name VARCHAR)") == "");
-    REQUIRE(ask(log, folder, "INSERT INTO t SELECT range, md5(range::TEXT) FROM range(40000)") ==
+    const TablesDirectory folder;
+    REQUIRE(query_new_engine(log, folder, "CREATE TABLE t (id BIGINT PRIMARY KEY, name VARCHAR)") ==
+            "");
+    REQUIRE(query_new_engine(log, folder,
+                             "INSERT INTO t SELECT range, md5(range::TEXT) FROM range(40000)") ==
             "");
     const std::string all = "SELECT count(*), sum(id), sum(length(name)) FROM t";
     const std::string answer = "40000|799980000|1280000\n";
-    REQUIRE(ask(log, folder, all) == answer);
+    REQUIRE(query_new_engine(log, folder, all) == answer);
     const auto read_anew =
-        damage_blocks(*log, folder, [&] { CHECK(ask(log, folder, all) == answer); });
+        damage_blocks(*log, folder, [&] { CHECK(query_new_engine(log, folder, all) == answer); });
     CHECK(read_anew > 1);
 }
 
 TEST_CASE("a SPARQL update of several operations runs again if it meets a damaged block") {
     const auto log = std::make_shared<TestingLog>();
-    const Folder folder;
-    REQUIRE(ask(log, folder, "CREATE FACTS kb") == "");
-    REQUIRE(ask(log, folder,
+    const TablesDirectory folder;
+    REQUIRE(query_new_engine(log, folder, "CREATE FACTS kb") == "");
+    REQUIRE(query_new_engine(
+                log, folder,
                 "INSERT INTO kb (subject, predicate, object, graph) SELECT '<s' || range || '>', "
                 "'<p>', '\"' || md5(range::TEXT) || '\"', '' FROM range(40000)") == "");
-    REQUIRE(ask(log, folder, "SELECT count(*) FROM kb") == "40000\n");
+    REQUIRE(query_new_engine(log, folder, "SELECT count(*) FROM kb") == "40000\n");
     // The first operation reads all texts, and finds none that is so short.
     const std::string update =
         "CALL sparql('kb', 'DELETE { ?s <p> ?o } WHERE { ?s <p> ?o FILTER(5 > STRLEN(?o)) } ; "
         "INSERT DATA { <a> <n> 1 }')";
     const auto read_anew = damage_blocks(*log, folder, [&] {
-        CHECK(ask(log, folder, update) == "");
-        CHECK(ask(log, folder, "SELECT count(*) FROM kb") == "40001\n");
+        CHECK(query_new_engine(log, folder, update) == "");
+        CHECK(query_new_engine(log, folder, "SELECT count(*) FROM kb") == "40001\n");
     });
     CHECK(read_anew > 1);
 }
@@ -243,11 +251,11 @@ TEST_CASE("a fresh engine begins with a copy of another's file") {
     });
     const auto before = log->records_read();
     {
-        const Folder folder;
-        CHECK(ask(log, folder, sum) == "4999|12497493\n");
+        const TablesDirectory folder;
+        CHECK(query_new_engine(log, folder, sum) == "4999|12497493\n");
         CHECK(log->records_read() - before == 1);
         log->set_answer({});
-        CHECK(ask(log, folder, sum) == "4999|12497493\n");
+        CHECK(query_new_engine(log, folder, sum) == "4999|12497493\n");
         CHECK(log->records_read() - before == 2);
         CHECK(folder.files().size() == 1);
     }
@@ -257,8 +265,8 @@ TEST_CASE("a fresh engine begins with a copy of another's file") {
     log->set_answer(
         [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
     log->set_fields(*log->find("t"), {{"id", "BIGINT", true}, {"n", "VARCHAR"}}).value();
-    const Folder folder;
-    CHECK(ask(log, folder, "SELECT max(n) FROM t") == "999\n");
+    const TablesDirectory folder;
+    CHECK(query_new_engine(log, folder, "SELECT max(n) FROM t") == "999\n");
     CHECK(log->records_read() - before == 2 + 5001);
 }
 
@@ -275,9 +283,9 @@ TEST_CASE("whatever is wrong with a copy, the rows are those of the topic") {
     const std::string answer = other.sql(all);
     const auto read_for = [&](const SharedLog::Answer& copy) {
         log->set_answer(copy);
-        const Folder folder;
+        const TablesDirectory folder;
         const auto before = log->records_read();
-        CHECK(ask(log, folder, all) == answer);
+        CHECK(query_new_engine(log, folder, all) == answer);
         CHECK(folder.files().size() == 1);
         return log->records_read() - before;
     };
@@ -320,8 +328,8 @@ TEST_CASE("whatever is wrong with a copy, the rows are those of the topic") {
     shorter->add_topic(**log->find("t"));
     for (int i = 0; i < 50; ++i) shorter->append("t", 0, {{.key = "1", .value = R"({"n":"a"})"}});
     shorter->set_answer(give_old);
-    const Folder folder;
-    CHECK(ask(shorter, folder, all) == "1|a|a\n");
+    const TablesDirectory folder;
+    CHECK(query_new_engine(shorter, folder, all) == "1|a|a\n");
 }
 
 TEST_CASE("a copy is of one moment, whatever is written meanwhile") {
@@ -340,8 +348,9 @@ TEST_CASE("a copy is of one moment, whatever is written meanwhile") {
         while (!is_done) CHECK(other.sql("UPDATE t SET n = n + 1") == "");
     });
     for (int i = 0; i < 8; ++i) {
-        const Folder folder;
-        CHECK(ask(log, folder, "SELECT count(*), max(n) - min(n) FROM t") == "1000|0\n");
+        const TablesDirectory folder;
+        CHECK(query_new_engine(log, folder, "SELECT count(*), max(n) - min(n) FROM t") ==
+              "1000|0\n");
     }
     is_done = true;
     writer.join();
@@ -353,7 +362,7 @@ TEST_CASE("a log that has lost its end and grown again is read anew") {
     OtherEngine other(log);
     REQUIRE(other.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") == "");
     REQUIRE(other.sql("INSERT INTO t SELECT range, 1 FROM range(100)") == "");
-    const Folder folder;
+    const TablesDirectory folder;
     const std::string all = "SELECT count(*), sum(n) FROM t";
     const auto replace_end = [&](std::int64_t left, int value) {
         log->lose_end("t", 0, left);
@@ -364,21 +373,21 @@ TEST_CASE("a log that has lost its end and grown again is read anew") {
         }
         log->append("t", 0, std::move(records));
     };
-    CHECK(ask(log, folder, all) == "100|100\n");
+    CHECK(query_new_engine(log, folder, all) == "100|100\n");
     CHECK(other.sql(all) == "100|100\n");
 
     // Neither the file, nor rows in memory, nor another node's copy may go on with the new records.
     replace_end(20, 2);
-    CHECK(ask(log, folder, all) == "50|100\n");
+    CHECK(query_new_engine(log, folder, all) == "50|100\n");
     log->set_answer(
         [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
-    const Folder fresh;
-    CHECK(ask(log, fresh, all) == "50|100\n");
+    const TablesDirectory fresh;
+    CHECK(query_new_engine(log, fresh, all) == "50|100\n");
     CHECK(other.sql(all) == "50|100\n");
 
     // An end that is only lost takes its rows along.
     log->lose_end("t", 0, 20);
-    CHECK(ask(log, folder, all) == "20|20\n");
+    CHECK(query_new_engine(log, folder, all) == "20|20\n");
     CHECK(other.sql(all) == "20|20\n");
     CHECK(other.sql("INSERT INTO t VALUES (1000, 5)") == "");
     CHECK(other.sql(all) == "21|25\n");
@@ -395,15 +404,15 @@ TEST_CASE("a disk that is full costs the file, not the answer") {
         [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
     for (const rlim_t bytes : {0, 5'000, 300'000, 600'000}) {
         CAPTURE(bytes);
-        const Folder folder;
+        const TablesDirectory folder;
         const auto before = log->records_read();
         {
             const FullDisk full(bytes);
-            CHECK(ask(log, folder, all) == answer);
+            CHECK(query_new_engine(log, folder, all) == answer);
             CHECK(log->records_read() - before == 20000);
         }
         // There is room again, and whatever was left is of no harm.
-        CHECK(ask(log, folder, all) == answer);
+        CHECK(query_new_engine(log, folder, all) == answer);
     }
 }
 

@@ -15,7 +15,7 @@ namespace dlog::duck {
 namespace {
 
 /// Changes with the tables of a view: older files are folded anew.
-constexpr const char* kFormat = "4";
+constexpr const char* kViewFormat = "4";
 /// All tails together should take no more than this part of the engine's memory.
 constexpr std::size_t kTailsPart = 8;
 /// A table's partitions share the records that may wait in `tail`, as if they were at most so many.
@@ -23,7 +23,7 @@ constexpr std::size_t kTailsPart = 8;
 constexpr std::int32_t kTailSharesMost = 8;
 
 std::string version_of(const engine::Topic& topic) {
-    std::string described = kFormat;
+    std::string described = kViewFormat;
     if (topic.is_document()) described += "\tdocument";
     described += topic.secrecy + '\t' + std::to_string(topic.partition_count);
     for (const auto& field : topic.fields)
@@ -36,7 +36,7 @@ std::string version_of(const engine::Topic& topic) {
 }
 
 /// As `ViewOptions::version`.
-std::string with_partition(const std::string& version, std::size_t partition) {
+std::string partition_version(const std::string& version, std::size_t partition) {
     return version + 'p' + std::to_string(partition);
 }
 
@@ -65,7 +65,7 @@ TableViews::TableViews(const engine::Options& options)
 ViewOptions TableViews::options_for(const engine::Topic& topic, std::int32_t partition) {
     const std::int32_t shares = std::min(topic.partition_count, kTailSharesMost);
     return {.partition = partition,
-            .version = with_partition(version_of(topic), static_cast<std::size_t>(partition)),
+            .version = partition_version(version_of(topic), static_cast<std::size_t>(partition)),
             .number = kSpareMark + std::to_string(++made_),
             .tail_most = (tail_most_ + shares - 1) / shares,
             .tails = tails_};
@@ -123,7 +123,7 @@ std::shared_ptr<TableView> TableViews::find(std::string_view topic_id, std::stri
     if (found == views_.end()) return nullptr;
     const Entry& entry = found->second;
     for (std::size_t i = 0; i < entry.views.size(); ++i)
-        if (with_partition(entry.version, i) == version) return entry.views[i];
+        if (partition_version(entry.version, i) == version) return entry.views[i];
     return nullptr;
 }
 

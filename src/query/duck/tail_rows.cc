@@ -30,12 +30,12 @@ class CachedPiece : public duckdb::ObjectCacheEntry {
     const std::shared_ptr<const DataChunk> rows;
 };
 
-std::uint64_t next_number() {
+std::uint64_t next_tail_number() {
     static std::atomic<std::uint64_t> last = 0;
     return ++last;
 }
 
-void add_value(std::string_view value, HashChains& chains) {
+void add_to_chains(std::string_view value, HashChains& chains) {
     value.data() == nullptr ? chains.skip() : chains.add(hash_of(value));
 }
 
@@ -60,7 +60,7 @@ TailRows::TailRows(duckdb::DatabaseInstance& database, std::shared_ptr<const Row
     : database_(database.shared_from_this()),
       shape_(std::move(shape)),
       tail_(std::move(tail)),
-      number_(next_number()) {}
+      number_(next_tail_number()) {}
 
 TailRows::~TailRows() {
     const auto database = database_.lock();
@@ -140,7 +140,7 @@ bool TailRows::find(duckdb::ClientContext& context, std::int64_t count, idx_t co
     HashChains& chains = values_[column];
     read_from(context, chains.size(), count, [&](const DataChunk& rows) {
         for (idx_t row = 0; row < rows.size(); ++row)
-            add_value(bytes_at(rows.data[column], row), chains);
+            add_to_chains(bytes_at(rows.data[column], row), chains);
     });
     return find_hashes(chains, count, hashes, most, places);
 }
@@ -154,7 +154,7 @@ bool TailRows::find(duckdb::ClientContext& context, std::int64_t count, const Co
     read_from(context, chains.size(), count, [&](const DataChunk& rows) {
         std::vector<const duckdb::Vector*> cells;
         for (const idx_t column : value.columns) cells.push_back(&rows.data[column]);
-        for (idx_t row = 0; row < rows.size(); ++row) add_value(value.at(cells, row), chains);
+        for (idx_t row = 0; row < rows.size(); ++row) add_to_chains(value.at(cells, row), chains);
     });
     return find_hashes(chains, count, hashes, most, places);
 }

@@ -23,10 +23,10 @@ using duckdb::idx_t;
 constexpr duckdb::field_id_t kArgumentsField = 110;
 
 /// The partition and the end of each tail, one after the other.
-using Arguments = duckdb::vector<std::int64_t>;
+using TailEnds = duckdb::vector<std::int64_t>;
 
 struct TailData : duckdb::TableFunctionData {
-    TailData(ClientContext& context, KeyedTable& of, Arguments given)
+    TailData(ClientContext& context, KeyedTable& of, TailEnds given)
         : table(of), arguments(std::move(given)) {
         const auto& transaction = LogTransaction::of(context, of.ParentCatalog());
         for (std::size_t i = 0; i + 1 < arguments.size(); i += 2) {
@@ -38,7 +38,7 @@ struct TailData : duckdb::TableFunctionData {
     }
 
     KeyedTable& table;
-    Arguments arguments;
+    TailEnds arguments;
     /// Each with its end.
     std::vector<std::pair<ViewState, std::int64_t>> tails;
 
@@ -64,7 +64,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_tail(ClientContext& context,
     KeyedTable& table = bound_table(context, kTailFunction);
     types = KeyedRows::types(table);
     names = KeyedRows::names(table);
-    Arguments arguments;
+    TailEnds arguments;
     for (const duckdb::Value& value : input.inputs)
         arguments.push_back(value.GetValue<std::int64_t>());
     return duckdb::make_uniq<TailData>(context, table, std::move(arguments));
@@ -127,7 +127,7 @@ void add_tail_function(duckdb::DatabaseInstance& database) {
     function.deserialize = [](duckdb::Deserializer& from,
                               duckdb::TableFunction&) -> duckdb::unique_ptr<duckdb::FunctionData> {
         auto& table = read_table(from).Cast<KeyedTable>();
-        auto arguments = from.ReadProperty<Arguments>(kArgumentsField, "arguments");
+        auto arguments = from.ReadProperty<TailEnds>(kArgumentsField, "arguments");
         return duckdb::make_uniq<TailData>(from.Get<ClientContext&>(), table, std::move(arguments));
     };
     add_table_function(database, std::move(function));

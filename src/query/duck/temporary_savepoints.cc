@@ -25,6 +25,7 @@
 #include <duckdb/transaction/duck_transaction.hpp>
 
 #include "duck/errors.h"
+#include "duck/plan_expressions.h"
 #include "duck/transaction_hooks.h"
 
 namespace dlog::duck {
@@ -33,12 +34,11 @@ namespace {
 using duckdb::CatalogEntry;
 using duckdb::CatalogType;
 using duckdb::ClientContext;
-using Operator = duckdb::LogicalOperatorType;
 
 /// A client that sets a savepoint for each statement has its tables copied as often.
 constexpr std::size_t kCopyBytesMost = std::size_t{8} << 20;
 /// Of all copies of a transaction. Beyond it the oldest ones go.
-constexpr std::size_t kAllBytesMost = std::size_t{64} << 20;
+constexpr std::size_t kAllCopiesBytesMax = std::size_t{64} << 20;
 constexpr std::size_t kEntryBytes = 4096;
 
 duckdb::Catalog& temporary_catalog(ClientContext& context) {
@@ -142,7 +142,7 @@ void create(ClientContext& context, const EntryCopy& copy) {
     }
 }
 
-void fill(ClientContext& context, const EntryCopy& copy) {
+void restore_rows(ClientContext& context, const EntryCopy& copy) {
     auto& table = temporary_catalog(context).GetEntry<duckdb::TableCatalogEntry>(
         context, DEFAULT_SCHEMA, copy.info->Cast<duckdb::CreateTableInfo>().table);
     const auto constraints = duckdb::Binder::CreateBinder(context)->BindConstraints(table);
@@ -150,7 +150,7 @@ void fill(ClientContext& context, const EntryCopy& copy) {
         table.GetStorage().LocalAppend(table, context, chunk, constraints);
 }
 
-void run(ClientContext& context, const std::string& sql) {
+void run_in_context(ClientContext& context, const std::string& sql) {
     const auto result = context.Query(sql, false);
     if (result->HasError()) result->GetErrorObject().Throw();
 }
@@ -233,7 +233,7 @@ class TemporaryEntries : public TransactionPart {
             // An earlier call has given up this one and all older ones.
             if (copy.bytes == 0) return;
             bytes += copy.bytes;
-            if (bytes <= kAllBytesMost) continue;
+            if (bytes <= kAllCopiesBytesMax) continue;
             if (!copy.is_as_at_begin) copy.give_up("temporary tables have changed too often since");
             copy.bytes = 0;
         }
@@ -249,14 +249,15 @@ class TemporaryEntries : public TransactionPart {
             if (!copy.is_as_at_begin) put_back(copy);
         });
         for (const EntryCopy& entry : copy.changed)
-            if (entry.info->type == CatalogType::INDEX_ENTRY) run(context_, entry.info->ToString());
+            if (entry.info->type == CatalogType::INDEX_ENTRY)
+                run_in_context(context_, entry.info->ToString());
         // An index would not know the rows that the transaction had inserted before it.
         context_.RunFunctionInTransaction([&] {
             for (const EntryCopy& entry : copy.changed)
-                if (entry.rows) fill(context_, entry);
+                if (entry.rows) restore_rows(context_, entry);
         });
         // Sessions remember which names are temporary until their next query.
-        run(context_, "SELECT 1");
+        run_in_context(context_, "SELECT 1");
     }
 
     /// As in PostgreSQL, a sequence does not hand out its numbers again.

@@ -15,6 +15,9 @@
 
 namespace dlog::engine {
 
+/// The number of rows in DuckDB's smallest row group.
+inline constexpr std::int64_t kRowGroup = 2048;
+
 /// One engine for the whole program, for as long as it runs: DuckDB's end needs data of the main
 /// thread, which is gone before the program's static objects are.
 inline Engine& testing_engine() {

@@ -19,7 +19,7 @@ namespace {
 
 using engine::TransactionCommand;
 using engine::TransactionState;
-using Kind = TransactionCommand::Kind;
+using CommandKind = TransactionCommand::Kind;
 
 /// JDBC's autosave sets one for each statement, and releases none.
 constexpr std::size_t kSavepointsMost = 1'000'000;
@@ -68,31 +68,31 @@ engine::Result<std::string_view> TransactionBlock::run(const TransactionCommand&
 }
 
 std::string_view TransactionBlock::dispatch(const TransactionCommand& command) {
-    if (command.kind == Kind::kCommit || command.kind == Kind::kRollback)
+    if (command.kind == CommandKind::kCommit || command.kind == CommandKind::kRollback)
         return finish(command) ? "COMMIT" : "ROLLBACK";
-    if (command.kind != Kind::kRollbackTo) session_.expect_no_failure();
+    if (command.kind != CommandKind::kRollbackTo) session_.expect_no_failure();
     // Ends a query whose rows were not all read.
     session_.context().CancelTransaction();
     switch (command.kind) {
-        case Kind::kBegin:
+        case CommandKind::kBegin:
             is_open_ ? set_modes(command.modes) : begin(command.modes);
             break;
-        case Kind::kSetModes:
+        case CommandKind::kSetModes:
             if (is_open_) set_modes(command.modes);
             break;
-        case Kind::kSavepoint:
+        case CommandKind::kSavepoint:
             expect_open("SAVEPOINT");
             set_savepoint(command.savepoint);
             break;
-        case Kind::kRelease:
+        case CommandKind::kRelease:
             expect_open("RELEASE SAVEPOINT");
             release(depth_of(command.savepoint));
             break;
-        case Kind::kRollbackTo:
+        case CommandKind::kRollbackTo:
             expect_open("ROLLBACK TO SAVEPOINT");
             roll_back_to(depth_of(command.savepoint));
             break;
-        case Kind::kLock:
+        case CommandKind::kLock:
             expect_open("LOCK TABLE");
             lock_tables(command);
             break;
@@ -174,7 +174,7 @@ void TransactionBlock::set_modes(const engine::TransactionModes& modes) {
 // ---- The end
 
 bool TransactionBlock::finish(const TransactionCommand& command) {
-    const bool wants_commit = command.kind == Kind::kCommit;
+    const bool wants_commit = command.kind == CommandKind::kCommit;
     if (command.is_chained) expect_open(wants_commit ? "COMMIT AND CHAIN" : "ROLLBACK AND CHAIN");
     if (!is_open_) return wants_commit;
     const engine::TransactionModes modes{.isolation = isolation_, .is_read_only = is_read_only_};

@@ -16,23 +16,23 @@ namespace {
 /// Only the last two are created and dropped.
 constexpr std::array kNames = {"k", "l", "x", "y"};
 
-struct Row {
+struct StampedRow {
     int n = 0;
     int stamp = 0;  ///< changes with each commit that writes the row
 };
 
 /// The rows of a log have a new id each.
-struct Table {
+struct ModelTable {
     int identity = 0;
     bool is_keyed = false;
     int definition = 0;
     int stamp = 0;
     int emptied = 0;  ///< changes with each commit that deletes rows of a log
-    std::map<int, Row> rows = {};
+    std::map<int, StampedRow> rows = {};
 
     int stamp_of(int id) const { return rows.contains(id) ? rows.at(id).stamp : 0; }
 };
-using Tables = std::map<std::string, Table>;
+using Tables = std::map<std::string, ModelTable>;
 
 /// All that a savepoint remembers.
 struct Work {
@@ -44,8 +44,8 @@ struct Work {
     bool has_changes = false;
 };
 
-struct Client {
-    explicit Client(const std::shared_ptr<Log>& log) : sql(log) {}
+struct ModelClient {
+    explicit ModelClient(const std::shared_ptr<Log>& log) : sql(log) {}
 
     TestingSession sql;
     bool is_open = false;
@@ -58,14 +58,14 @@ struct Client {
 class World {
   public:
     explicit World(unsigned seed) : random_(seed) {
-        for (int i = 0; i < 3; ++i) clients_.push_back(std::make_unique<Client>(log_));
+        for (int i = 0; i < 3; ++i) clients_.push_back(std::make_unique<ModelClient>(log_));
         run(*clients_[0], "CREATE TABLE k (id BIGINT PRIMARY KEY, n BIGINT)");
         run(*clients_[0], "CREATE TABLE l (id BIGINT, n BIGINT)");
         tables_ = {{"k", {.identity = fresh(), .is_keyed = true}}, {"l", {.identity = fresh()}}};
     }
 
     void step() {
-        Client& client = *clients_[static_cast<std::size_t>(number(3))];
+        ModelClient& client = *clients_[static_cast<std::size_t>(number(3))];
         if (!client.is_open) return begin(client);
         const int choice = number(20);
         if (choice < 4) return end(client);
@@ -91,15 +91,16 @@ class World {
     int number(int end) { return static_cast<int>(random_() % static_cast<unsigned>(end)); }
     int fresh() { return ++last_; }
 
-    void run(Client& client, const std::string& statement, const std::string& expected = "ok") {
-        const auto index = std::ranges::find(clients_, &client, &std::unique_ptr<Client>::get);
+    void run(ModelClient& client, const std::string& statement,
+             const std::string& expected = "ok") {
+        const auto index = std::ranges::find(clients_, &client, &std::unique_ptr<ModelClient>::get);
         history_ += std::to_string(index - clients_.begin()) + ": " + statement + '\n';
         const Answer answer = client.sql.run(statement);
         REQUIRE_MESSAGE((answer.error ? answer.error->sqlstate : "ok") == expected,
                         history_ << answer.text());
     }
 
-    void check(Client& client, const std::string& name, const Table& table) {
+    void check(ModelClient& client, const std::string& name, const ModelTable& table) {
         std::string rows;
         for (const auto& [id, row] : table.rows)
             rows += std::to_string(id) + '|' + std::to_string(row.n) + '\n';
@@ -112,13 +113,13 @@ class World {
     }
 
     /// Whether others have created, altered or dropped the table since the snapshot.
-    bool is_redefined(const Client& client, const std::string& name) const {
+    bool is_redefined(const ModelClient& client, const std::string& name) const {
         if (identity_in(tables_, name) != identity_in(client.snapshot, name)) return true;
         return tables_.contains(name) &&
                tables_.at(name).definition != client.snapshot.at(name).definition;
     }
 
-    void begin(Client& client) {
+    void begin(ModelClient& client) {
         client.is_open = true;
         client.is_serializable = number(4) == 0;
         run(client, client.is_serializable ? "BEGIN ISOLATION LEVEL SERIALIZABLE" : "BEGIN");
@@ -129,7 +130,7 @@ class World {
         for (const auto& [name, table] : tables_) check(client, name, table);
     }
 
-    void leave_savepoint(Client& client) {
+    void leave_savepoint(ModelClient& client) {
         const auto depth =
             static_cast<std::size_t>(number(static_cast<int>(client.savepoints.size())));
         const std::string name = " s" + std::to_string(depth);
@@ -143,7 +144,7 @@ class World {
         client.work = client.savepoints.back();
     }
 
-    void create(Client& client, const std::string& name) {
+    void create(ModelClient& client, const std::string& name) {
         const bool is_keyed = number(2) == 0;
         run(client, "CREATE TABLE " + name + " (id BIGINT" + (is_keyed ? " PRIMARY KEY" : "") +
                         ", n BIGINT)");
@@ -151,13 +152,13 @@ class World {
         client.work.has_changes = true;
     }
 
-    static void stage(Client& client, const std::string& name) {
+    static void stage(ModelClient& client, const std::string& name) {
         if (identity_in(client.work.tables, name) == identity_in(client.snapshot, name))
             client.work.staged.insert(name);
         client.work.has_changes = true;
     }
 
-    void redefine(Client& client, const std::string& name) {
+    void redefine(ModelClient& client, const std::string& name) {
         stage(client, name);
         if (number(2) == 0) {
             run(client, "DROP TABLE " + name);
@@ -170,9 +171,9 @@ class World {
             "ALTER TABLE " + name + " ADD COLUMN c" + std::to_string(definition) + " BIGINT");
     }
 
-    void write(Client& client, const std::string& name) {
+    void write(ModelClient& client, const std::string& name) {
         Work& work = client.work;
-        Table& table = work.tables.at(name);
+        ModelTable& table = work.tables.at(name);
         const int id = table.is_keyed ? number(4) : fresh();
         const int n = fresh();
         const std::string key = " WHERE id = " + std::to_string(id);
@@ -204,7 +205,7 @@ class World {
     }
 
     /// The rows of a committed table that the commit writes or has locked.
-    static std::set<int> touched_rows(Client& client, const std::string& name) {
+    static std::set<int> touched_rows(ModelClient& client, const std::string& name) {
         std::set<int> ids = client.work.written[name];
         ids.insert(client.work.locked[name].begin(), client.work.locked[name].end());
         std::erase_if(ids, [&](int id) {
@@ -214,21 +215,21 @@ class World {
         return ids;
     }
 
-    bool has_conflict(Client& client, const std::string& name) const {
+    bool has_conflict(ModelClient& client, const std::string& name) const {
         const int seen = identity_in(client.snapshot, name);
         const int own = identity_in(client.work.tables, name);
         if (seen == 0) return own != 0 && tables_.contains(name);
         if (client.work.staged.contains(name) && is_redefined(client, name)) return true;
         if (seen != identity_in(tables_, name)) return client.is_serializable;
-        const Table& before = client.snapshot.at(name);
-        const Table& now = tables_.at(name);
+        const ModelTable& before = client.snapshot.at(name);
+        const ModelTable& now = tables_.at(name);
         if (client.is_serializable || own != seen) return before.stamp != now.stamp;
         return before.is_keyed && std::ranges::any_of(touched_rows(client, name), [&](int id) {
                    return before.stamp_of(id) != now.stamp_of(id);
                });
     }
 
-    void apply(Client& client, const std::string& name) {
+    void apply(ModelClient& client, const std::string& name) {
         if (identity_in(client.work.tables, name) != identity_in(client.snapshot, name)) {
             tables_.erase(name);
             if (!client.work.tables.contains(name)) return;
@@ -239,8 +240,8 @@ class World {
         if (!client.snapshot.contains(name) ||
             identity_in(tables_, name) != identity_in(client.snapshot, name))
             return;
-        const Table& own = client.work.tables.at(name);
-        Table& table = tables_.at(name);
+        const ModelTable& own = client.work.tables.at(name);
+        ModelTable& table = tables_.at(name);
         if (client.work.staged.contains(name)) table.definition = own.definition;
         for (const auto& [id, row] : client.snapshot.at(name).rows)
             if (!own.rows.contains(id) && table.rows.erase(id) > 0 && !table.is_keyed)
@@ -251,7 +252,7 @@ class World {
         }
     }
 
-    void end(Client& client) {
+    void end(ModelClient& client) {
         client.is_open = false;
         // The log in memory does not tell a dropped topic from a later one when records come.
         const auto is_lost = [&](const std::string& name) {
@@ -273,7 +274,7 @@ class World {
     int last_ = 10;
     std::string history_;
     const std::shared_ptr<TestingLog> log_ = std::make_shared<TestingLog>();
-    std::vector<std::unique_ptr<Client>> clients_;
+    std::vector<std::unique_ptr<ModelClient>> clients_;
     Tables tables_;
 };
 

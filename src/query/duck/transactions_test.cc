@@ -15,7 +15,7 @@ void run_all(TestingSession& sql, std::initializer_list<std::string> statements)
     }
 }
 
-std::string state_of(TestingSession& sql, const std::string& statement) {
+std::string state_after(TestingSession& sql, const std::string& statement) {
     const Answer answer = sql.run(statement);
     return answer.error ? answer.error->sqlstate : "ok";
 }
@@ -41,13 +41,13 @@ TEST_CASE_FIXTURE(TwoSessions, "only the transaction sees its DDL before COMMIT"
         CHECK(ann("SELECT * FROM u JOIN t USING (id)") == "1|a|10|11\n");
         CHECK(bob("SELECT * FROM t WHERE id = 1") == "1|10\n");
         CHECK(ann("SELECT * FROM t WHERE id = 2") == "2|20|21\n");
-        CHECK(state_of(bob, "SELECT * FROM u") == "42P01");
+        CHECK(state_after(bob, "SELECT * FROM u") == "42P01");
         CHECK(bob("SELECT count(*) FROM l") == "2\n");
         run_all(ann, {end});
     }
     CHECK(bob("SELECT * FROM u JOIN t USING (id)") == "1|a|10|11\n");
     CHECK((*log->find("u"))->indexes == "by_s btree (s)");
-    CHECK(state_of(bob, "SELECT * FROM l") == "42P01");
+    CHECK(state_after(bob, "SELECT * FROM l") == "42P01");
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "a table is dropped and created again with rows of the old one") {
@@ -69,7 +69,7 @@ TEST_CASE_FIXTURE(TwoSessions, "COMMIT fails if another has changed the same def
              {"CREATE INDEX one ON t (n)", "CREATE INDEX two ON t (n)"}}) {
         run_all(ann, {"BEGIN", "CREATE TABLE first AS SELECT 1 AS n", own});
         run_all(bob, {other});
-        CHECK_MESSAGE(state_of(ann, "COMMIT") == "40001", own);
+        CHECK_MESSAGE(state_after(ann, "COMMIT") == "40001", own);
         CHECK(*log->find("first") == nullptr);
     }
 }
@@ -78,16 +78,16 @@ TEST_CASE_FIXTURE(TwoSessions, "a conflict of rows takes the DDL and temporary t
     run_all(ann, {"BEGIN", "UPDATE t SET n = 0", "ALTER TABLE l ADD COLUMN m BIGINT",
                   "CREATE TABLE u (n BIGINT)", "CREATE TEMP TABLE mine (n BIGINT)"});
     run_all(bob, {"UPDATE t SET n = 1 WHERE id = 1"});
-    CHECK(state_of(ann, "COMMIT") == "40001");
+    CHECK(state_after(ann, "COMMIT") == "40001");
     CHECK(ann("SELECT * FROM l ORDER BY 1") == "1\n2\n");
-    CHECK(state_of(ann, "SELECT * FROM u") == "42P01");
-    CHECK(state_of(ann, "SELECT * FROM mine") == "42P01");
+    CHECK(state_after(ann, "SELECT * FROM u") == "42P01");
+    CHECK(state_after(ann, "SELECT * FROM mine") == "42P01");
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "a table that was copied is not dropped with newer rows") {
     run_all(ann, {"BEGIN", "CREATE TABLE renamed AS FROM l", "DROP TABLE l"});
     run_all(bob, {"INSERT INTO l VALUES (3)"});
-    CHECK(state_of(ann, "COMMIT") == "40001");
+    CHECK(state_after(ann, "COMMIT") == "40001");
     CHECK(bob("SELECT count(*) FROM l") == "3\n");
 }
 
@@ -116,7 +116,7 @@ TEST_CASE_FIXTURE(TwoSessions, "DELETE without WHERE empties a log up to what it
     for (const std::string rest :
          {"WHERE n = 4", "WHERE _offset > 2", "WHERE _partition = 1", "WHERE n IN (SELECT 4)",
           "USING t WHERE t.id = l.n", "RETURNING n"})
-        CHECK_MESSAGE(state_of(ann, "DELETE FROM l " + rest) == "0A000", rest);
+        CHECK_MESSAGE(state_after(ann, "DELETE FROM l " + rest) == "0A000", rest);
     CHECK(bob("SELECT n FROM l ORDER BY 1") == "4\n5\n");
 }
 
@@ -127,9 +127,9 @@ TEST_CASE_FIXTURE(TwoSessions, "ROLLBACK TO undoes rows and DDL, also after an e
         run_all(ann, {"SAVEPOINT a", "DELETE FROM t WHERE id = 2", "UPDATE t SET n = 12",
                       "SAVEPOINT b", "DELETE FROM l", "ALTER TABLE t DROP COLUMN n",
                       "ALTER TABLE t ADD COLUMN m INT", "CREATE TABLE u (n BIGINT)", "RELEASE b"});
-        CHECK(state_of(ann, wrong) != "ok");
-        CHECK(state_of(ann, "SAVEPOINT c") == "25P02");
-        CHECK(state_of(ann, "ROLLBACK TO b") == "3B001");
+        CHECK(state_after(ann, wrong) != "ok");
+        CHECK(state_after(ann, "SAVEPOINT c") == "25P02");
+        CHECK(state_after(ann, "ROLLBACK TO b") == "3B001");
         run_all(ann, {"ROLLBACK TRANSACTION TO SAVEPOINT A"});
         CHECK(ann("SELECT * FROM t ORDER BY 1") == "1|11\n2|20\n3|30\n");
         CHECK(ann("SELECT sum(n) FROM l") == "6\n");
@@ -137,7 +137,7 @@ TEST_CASE_FIXTURE(TwoSessions, "ROLLBACK TO undoes rows and DDL, also after an e
     CHECK(ann.run("COMMIT").tag == "COMMIT");
     CHECK(bob("SELECT (SELECT sum(n) FROM t), sum(n) FROM l") == "61|6\n");
     CHECK(log->topics()->size() == 2);
-    CHECK(state_of(ann, "SAVEPOINT a") == "25P01");
+    CHECK(state_after(ann, "SAVEPOINT a") == "25P01");
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "temporary tables go back to a savepoint") {
@@ -151,24 +151,24 @@ TEST_CASE_FIXTURE(TwoSessions, "temporary tables go back to a savepoint") {
     for (int round = 0; round < 2; ++round) {
         run_all(ann, {"DELETE FROM p WHERE id = 1", "UPDATE kept SET n = 5", "DROP VIEW v",
                       "ALTER TABLE made ADD COLUMN m INTEGER", "CREATE TEMP TABLE t (n INTEGER)"});
-        CHECK(state_of(ann, "INSERT INTO p VALUES (3, 'c'), (4, 'b')").starts_with("23"));
+        CHECK(state_after(ann, "INSERT INTO p VALUES (3, 'c'), (4, 'b')").starts_with("23"));
         run_all(ann, {"ROLLBACK TO a"});
         CHECK(ann("SELECT * FROM p, kept, v ORDER BY 1") == "1|a|1|{1,2}\n2|b|1|{1,2}\n");
         CHECK(ann("SELECT twice(n) FROM t WHERE id = 1") == "20\n");
     }
-    CHECK(state_of(ann, "SELECT * FROM gone") == "42P01");
+    CHECK(state_after(ann, "SELECT * FROM gone") == "42P01");
     run_all(ann, {"ROLLBACK TO start"});
     CHECK(ann("SELECT * FROM p, gone") == "1|a|2\n");
     run_all(ann, {"INSERT INTO p (id) VALUES (7)", "SAVEPOINT b", "DELETE FROM p", "ROLLBACK TO b",
                   "COMMIT"});
     CHECK(ann("SELECT * FROM p ORDER BY 1") == "1|a\n7|d\n");
-    CHECK(state_of(ann, "INSERT INTO p (id) VALUES (8)").starts_with("23"));
+    CHECK(state_after(ann, "INSERT INTO p (id) VALUES (8)").starts_with("23"));
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "large temporary tables cannot go back") {
     run_all(ann, {"BEGIN", "CREATE TEMP TABLE big AS FROM range(2000000)", "SAVEPOINT a",
                   "DELETE FROM big WHERE range = 1"});
-    CHECK(state_of(ann, "ROLLBACK TO a") == "0A000");
+    CHECK(state_after(ann, "ROLLBACK TO a") == "0A000");
     CHECK(ann.run("COMMIT").tag == "ROLLBACK");
 }
 
@@ -192,7 +192,7 @@ TEST_CASE_FIXTURE(TwoSessions, "FOR UPDATE locks the rows that are returned, and
                 run_all(ann, {"BEGIN", write});
                 CHECK(ann(query) == "2\n");
                 run_all(bob, {"UPDATE t SET n = n WHERE " + changed});
-                CHECK(state_of(ann, "COMMIT") == (changed == "id = 2" ? "40001" : "ok"));
+                CHECK(state_after(ann, "COMMIT") == (changed == "id = 2" ? "40001" : "ok"));
             }
     CHECK(ann("SELECT * FROM t ORDER BY 1") == "1|10\n2|20\n3|30\n");
 }
@@ -201,8 +201,8 @@ TEST_CASE_FIXTURE(TwoSessions, "of two that lock a row and write elsewhere, one 
     for (TestingSession* const sql : {&ann, &bob})
         run_all(*sql,
                 {"BEGIN", "SELECT * FROM t WHERE id = 1 FOR UPDATE", "INSERT INTO l VALUES (9)"});
-    CHECK(state_of(ann, "COMMIT") == "ok");
-    CHECK(state_of(bob, "COMMIT") == "40001");
+    CHECK(state_after(ann, "COMMIT") == "ok");
+    CHECK(state_after(bob, "COMMIT") == "40001");
     CHECK(ann("UPDATE t SET n = 0 WHERE id = (SELECT id FROM t WHERE n > 10 ORDER BY id LIMIT 1 "
               "FOR UPDATE SKIP LOCKED) RETURNING id") == "2\n");
 }
@@ -212,11 +212,11 @@ TEST_CASE_FIXTURE(TwoSessions, "rows that cannot be locked are refused") {
     for (const std::string query : {"SELECT DISTINCT n FROM t", "SELECT n FROM t GROUP BY n",
                                     "SELECT 1 UNION SELECT n FROM t", "SELECT * FROM v",
                                     "CREATE TEMP VIEW w AS SELECT n FROM t"})
-        CHECK_MESSAGE(state_of(ann, query + " FOR UPDATE") == "0A000", query);
-    CHECK(state_of(ann, "SELECT n FROM t FOR UPDATE OF u") == "42P01");
+        CHECK_MESSAGE(state_after(ann, query + " FOR UPDATE") == "0A000", query);
+    CHECK(state_after(ann, "SELECT n FROM t FOR UPDATE OF u") == "42P01");
     CHECK(ann("SELECT substring('for update' FROM 1 FOR 3)") == "for\n");
     run_all(ann, {"BEGIN READ ONLY"});
-    CHECK(state_of(ann, "SELECT n FROM t FOR UPDATE") == "25006");
+    CHECK(state_after(ann, "SELECT n FROM t FOR UPDATE") == "25006");
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "SERIALIZABLE allows no write skew") {
@@ -227,43 +227,43 @@ TEST_CASE_FIXTURE(TwoSessions, "SERIALIZABLE allows no write skew") {
                                by_key ? std::string("SELECT n FROM t WHERE id = ") + other
                                       : "SELECT sum(n) FROM t",
                                std::string("UPDATE t SET n = n + 1 WHERE id = ") + own});
-            CHECK(state_of(ann, "COMMIT") == "ok");
-            CHECK(state_of(bob, "COMMIT") == (level == "SERIALIZABLE" ? "40001" : "ok"));
+            CHECK(state_after(ann, "COMMIT") == "ok");
+            CHECK(state_after(bob, "COMMIT") == (level == "SERIALIZABLE" ? "40001" : "ok"));
         }
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "SERIALIZABLE lets transactions insert other keys side by side") {
     run_all(ann, {"BEGIN ISOLATION LEVEL SERIALIZABLE", "INSERT INTO t VALUES (4, 0)"});
     run_all(bob, {"BEGIN ISOLATION LEVEL SERIALIZABLE", "INSERT INTO t VALUES (5, 0)", "COMMIT"});
-    CHECK(state_of(ann, "COMMIT") == "ok");
+    CHECK(state_after(ann, "COMMIT") == "ok");
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "LOCK TABLE fixes the rows, and may exclude writers") {
-    CHECK(state_of(ann, "LOCK TABLE t") == "25P01");
+    CHECK(state_after(ann, "LOCK TABLE t") == "25P01");
     for (const std::string mode :
          {"ACCESS SHARE", "SHARE UPDATE EXCLUSIVE", "SHARE", "EXCLUSIVE"}) {
         const std::string before = bob("SELECT count(*) FROM l");
         run_all(ann, {"BEGIN", "LOCK TABLE public.t, ONLY l IN " + mode + " MODE NOWAIT"});
         run_all(bob, {"INSERT INTO l VALUES (0)"});
         CHECK(ann("SELECT count(*) FROM l") == before);
-        CHECK(state_of(ann, "COMMIT") == (mode.contains(' ') ? "ok" : "40001"));
+        CHECK(state_after(ann, "COMMIT") == (mode.contains(' ') ? "ok" : "40001"));
     }
     run_all(ann, {"BEGIN"});
-    CHECK(state_of(ann, "LOCK nowhere") == "42P01");
+    CHECK(state_after(ann, "LOCK nowhere") == "42P01");
 }
 
 TEST_CASE_FIXTURE(TwoSessions, "AND CHAIN keeps the modes, which are fixed by the first query") {
-    CHECK(state_of(ann, "COMMIT AND CHAIN") == "25P01");
-    CHECK(state_of(ann, "EXPLAIN ANALYZE BEGIN") == "0A000");
+    CHECK(state_after(ann, "COMMIT AND CHAIN") == "25P01");
+    CHECK(state_after(ann, "EXPLAIN ANALYZE BEGIN") == "0A000");
     run_all(ann, {"START TRANSACTION READ ONLY, NOT DEFERRABLE", "COMMIT AND CHAIN"});
-    CHECK(state_of(ann, "INSERT INTO l VALUES (0)") == "25006");
+    CHECK(state_after(ann, "INSERT INTO l VALUES (0)") == "25006");
     run_all(ann, {"ABORT AND CHAIN", "SET TRANSACTION READ WRITE", "SELECT count(*) FROM l"});
-    CHECK(state_of(ann, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE") == "25001");
+    CHECK(state_after(ann, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE") == "25001");
     run_all(ann, {"END WORK AND NO CHAIN"});
     CHECK(ann.session().transaction() == TransactionState::kNone);
     for (const std::string wrong :
          {"BEGIN READ", "BEGIN READ ONLY,", "SAVEPOINT", "LOCK t IN ROW MODE"})
-        CHECK_MESSAGE(state_of(ann, wrong) == "42601", wrong);
+        CHECK_MESSAGE(state_after(ann, wrong) == "42601", wrong);
 }
 
 }  // namespace

@@ -102,7 +102,7 @@ Shape shape_of(const LogicalType& type) {
 }
 
 /// The type of the elements, if the type is shown as an array. Other lists are shown as JSON.
-const LogicalType* element_of(const LogicalType& type, DeepLists deep_lists) {
+const LogicalType* shown_element_type(const LogicalType& type, DeepLists deep_lists) {
     if (is_shown_as_text(type)) return nullptr;
     const LogicalType* element = &type;
     std::size_t depth = 0;
@@ -118,7 +118,7 @@ bool is_json_list(const LogicalType& type) {
 }
 
 /// DuckDB's cast of such a list writes NULL in capitals, which is no JSON.
-std::string json_array(const duckdb::Value& list) {
+std::string array_as_json(const duckdb::Value& list) {
     std::string text = "[";
     for (const duckdb::Value& element : duckdb::ListValue::GetChildren(list)) {
         if (text.size() > 1) text += ',';
@@ -163,8 +163,8 @@ bool cast_together(duckdb::ClientContext& context,
     return true;
 }
 
-duckdb::Value list_of(duckdb::ClientContext& context, const std::string& text,
-                      const LogicalType& type) {
+duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text,
+                         const LogicalType& type) {
     const LogicalType* element = &duckdb::ListType::GetChildType(type);
     const auto array = forms::parse_array(text, element->GetAlias() == "BOX" ? ';' : ',');
     if (!array) raise_malformed("array", text);
@@ -236,7 +236,7 @@ std::string_view corrected(std::string_view text, const LogicalType& type, std::
 }  // namespace
 
 engine::Column column_of(const std::string& name, const LogicalType& type, DeepLists deep_lists) {
-    const LogicalType* const element = element_of(type, deep_lists);
+    const LogicalType* const element = shown_element_type(type, deep_lists);
     const LogicalType& shown = element != nullptr ? *element : type;
     return {name, shape_of(shown).type, element != nullptr, oid_of(shown)};
 }
@@ -253,7 +253,7 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
     if (type.id() == LogicalTypeId::DECIMAL)
         if (auto number = decimal_of(*text)) return *std::move(number);
     if (type.id() == LogicalTypeId::LIST && is_array_text(*text))
-        return list_of(context, *text, type);
+        return parse_list(context, *text, type);
     duckdb::Value value;
     std::string reason;
     const bool fits = literal_of(context, duckdb::Value(*text), type)
@@ -278,7 +278,7 @@ ChunkView::ChunkView(duckdb::vector<LogicalType> types, DeepLists deep_lists)
     : types_(std::move(types)) {
     for (const LogicalType& type : types_) {
         auto column = std::make_unique<Column>();
-        column->is_list = element_of(type, deep_lists) != nullptr;
+        column->is_list = shown_element_type(type, deep_lists) != nullptr;
         const Shape shape = shape_of(type);
         column->stored = column->is_list || is_json_list(type) ? type : shape.stored;
         column->is_text = shape.type >= Type::kNumeric;
@@ -328,7 +328,7 @@ void ChunkView::show(duckdb::ClientContext& context, Column& column, duckdb::Vec
         if (is_written) {
             const duckdb::Value value = source->GetValue(row);
             const bool is_json = !column.is_list && is_json_list(column.stored);
-            column.written[row] = is_json ? json_array(value) : postgres_text(context, value);
+            column.written[row] = is_json ? array_as_json(value) : postgres_text(context, value);
             column.texts[row] = column.written[row];
         } else {
             const auto& text = duckdb::FlatVector::GetData<duckdb::string_t>(*source)[row];

@@ -24,7 +24,7 @@ using duckdb::KeywordHelper;
 
 /// The topics of files that nobody has asked for so long may be gone.
 constexpr std::chrono::hours kUnusedMost(30 * 24);
-constexpr std::size_t kPieceBytes = std::size_t{4} << 20;
+constexpr std::size_t kViewCopyPieceBytes = std::size_t{4} << 20;
 /// The tables of a view's file.
 constexpr std::array kTables{"base", "hist", "merged", "about"};
 
@@ -52,10 +52,10 @@ void run_while_wanted(duckdb::Connection& connection, const std::string& sql,
 }
 
 /// Reads a file whose name may be gone.
-class FileCopy : public engine::TableCopy {
+class ViewFileCopy : public engine::TableCopy {
   public:
-    explicit FileCopy(const std::string& file)
-        : file_(file, std::ios::binary), piece_(kPieceBytes) {
+    explicit ViewFileCopy(const std::string& file)
+        : file_(file, std::ios::binary), piece_(kViewCopyPieceBytes) {
         if (!file_) throw duckdb::IOException("the copy of a table cannot be read");
     }
 
@@ -162,7 +162,7 @@ std::unique_ptr<engine::TableCopy> copy_view(duckdb::DatabaseInstance& instance,
     run(connection, "DETACH " + to);
     if (std::filesystem::exists(spare.path() + ".wal"))
         throw duckdb::IOException("the copy of a table could not be finished");
-    return std::make_unique<FileCopy>(spare.path());
+    return std::make_unique<ViewFileCopy>(spare.path());
 }
 
 bool write_copy(duckdb::ClientContext& context, engine::TableCopy& copy, const std::string& file) {

@@ -65,7 +65,7 @@ bool fits(duckdb::ClientContext& context, std::size_t row_count) {
     return row_count <= UINT32_MAX && row_count * RowIndex::kMakingBytes <= memory_bytes / 2;
 }
 
-std::uint64_t next_number() {
+std::uint64_t next_indexes_number() {
     static std::atomic<std::uint64_t> last = 0;
     return ++last;
 }
@@ -73,7 +73,7 @@ std::uint64_t next_number() {
 }  // namespace
 
 ViewIndexes::ViewIndexes(duckdb::DatabaseInstance& database)
-    : database_(database.shared_from_this()), number_(next_number()) {}
+    : database_(database.shared_from_this()), number_(next_indexes_number()) {}
 
 ViewIndexes::~ViewIndexes() {
     const auto database = database_.lock();

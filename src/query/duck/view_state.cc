@@ -19,12 +19,12 @@ std::string tails_of(std::span<const ViewAt> views) {
 }
 
 /// DuckDB's parser counts each level of a UNION as depth, so the tree is balanced.
-std::string union_of(std::span<const std::string> selects) {
+std::string balanced_union(std::span<const std::string> selects) {
     DLOG_ASSERT(!selects.empty());
     if (selects.size() == 1) return selects.front();
     const std::size_t half = selects.size() / 2;
-    return '(' + union_of(selects.first(half)) + ") UNION ALL (" + union_of(selects.subspan(half)) +
-           ')';
+    return '(' + balanced_union(selects.first(half)) + ") UNION ALL (" +
+           balanced_union(selects.subspan(half)) + ')';
 }
 
 }  // namespace
@@ -65,7 +65,7 @@ std::string rows_before(std::span<const ViewAt> views, bool is_one_key) {
         if (view->base_count > 0) (view->has_tail_before(end) ? outdated : all).push_back(base);
     }
     if (with_tail.empty())
-        return all.empty() ? select + " FROM " + first.path_of("base") : union_of(all);
+        return all.empty() ? select + " FROM " + first.path_of("base") : balanced_union(all);
     const std::string tails = tails_of(with_tail);
     if (is_one_key && views.size() == 1 && !outdated.empty())
         return select + " FROM (" + select + ", gone FROM " + tails + " UNION ALL " + select +
@@ -73,10 +73,10 @@ std::string rows_before(std::span<const ViewAt> views, bool is_one_key) {
                " ORDER BY pos DESC LIMIT 1) WHERE NOT gone";
     // A stray may have the key of a row in another partition.
     if (!outdated.empty())
-        all.push_back("SELECT * FROM (" + union_of(outdated) + ") ANTI JOIN " + tails +
+        all.push_back("SELECT * FROM (" + balanced_union(outdated) + ") ANTI JOIN " + tails +
                       (with_tail.size() == 1 ? " USING (key)" : " USING (key, part)"));
     all.push_back(select + " FROM " + tails + " WHERE NOT gone");
-    return union_of(all);
+    return balanced_union(all);
 }
 
 }  // namespace dlog::duck

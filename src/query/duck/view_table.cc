@@ -21,7 +21,8 @@ struct StoredColumns {
     duckdb::vector<duckdb::StorageIndex> ids;
 };
 
-StoredColumns describe(const duckdb::TableCatalogEntry& table, const std::vector<idx_t>& columns) {
+StoredColumns describe_stored_columns(const duckdb::TableCatalogEntry& table,
+                                      const std::vector<idx_t>& columns) {
     StoredColumns all;
     for (const idx_t column : columns) {
         all.types.push_back(table.GetColumn(duckdb::LogicalIndex(column)).Type());
@@ -60,7 +61,7 @@ std::size_t ViewTable::place_count() const {
 
 void ViewTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& columns,
                       const Use& use) {
-    const auto [types, ids] = describe(table_, columns);
+    const auto [types, ids] = describe_stored_columns(table_, columns);
     auto& transaction = duckdb::DuckTransaction::Get(context_, table_.ParentCatalog());
     while (!places.empty()) {
         if (context_.IsInterrupted()) throw duckdb::InterruptException();
@@ -78,7 +79,7 @@ void ViewTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& 
 
 void ViewTable::scan(const std::vector<idx_t>& columns, const Use& use) {
     auto& transaction = duckdb::DuckTransaction::Get(context_, table_.ParentCatalog());
-    auto [types, ids] = describe(table_, columns);
+    auto [types, ids] = describe_stored_columns(table_, columns);
     types.push_back(LogicalType::ROW_TYPE);
     ids.emplace_back(duckdb::COLUMN_IDENTIFIER_ROW_ID);
     duckdb::DataChunk rows;

@@ -27,7 +27,6 @@ using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::ParsedExpression;
 using duckdb::SelectNode;
-using Kind = Window::Kind;
 
 /// About 70,000 years. Sums of such times and intervals do not overflow.
 constexpr std::int64_t kTimeMostUs = std::int64_t{1} << 61;
@@ -105,39 +104,40 @@ void write_bounds(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*/,
 
 // ---- Rewriting
 
-std::optional<Kind> kind_of(const ParsedExpression& expression) {
+std::optional<Window::Kind> window_kind_of(const ParsedExpression& expression) {
     if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return std::nullopt;
     const std::string name =
         lower_ascii(expression.Cast<duckdb::FunctionExpression>().function_name);
-    if (name == "tumble") return Kind::kTumble;
-    if (name == "hop") return Kind::kHop;
-    return name == "session" ? std::optional(Kind::kSession) : std::nullopt;
+    if (name == "tumble") return Window::Kind::kTumble;
+    if (name == "hop") return Window::Kind::kHop;
+    return name == "session" ? std::optional(Window::Kind::kSession) : std::nullopt;
 }
 
-bool is_name(const ParsedExpression& expression, std::string_view name) {
+bool is_column_named(const ParsedExpression& expression, std::string_view name) {
     if (expression.GetExpressionClass() != ExpressionClass::COLUMN_REF) return false;
     const auto& column = expression.Cast<duckdb::ColumnRefExpression>();
     return !column.IsQualified() && equal_ignoring_case(column.GetColumnName(), name);
 }
 
 Window read_window(ClientContext& context, const ParsedExpression& call) {
-    Window window{.kind = kind_of(call).value()};
+    Window window{.kind = window_kind_of(call).value()};
     const auto& arguments = call.Cast<duckdb::FunctionExpression>().children;
-    if (arguments.size() != (window.kind == Kind::kHop ? 3 : 2))
+    if (arguments.size() != (window.kind == Window::Kind::kHop ? 3 : 2))
         raise({.sqlstate = "42883",
                .message =
                    "a window is TUMBLE(time, size), HOP(time, slide, size) or SESSION(time, gap)",
                .hint = "For example: GROUP BY TUMBLE(timestamp, INTERVAL '1' MINUTE)"});
     window.time = copy_of(*arguments[0]);
     window.size_us = interval_us(context, *arguments.back());
-    window.slide_us = window.kind == Kind::kSession ? 1 : interval_us(context, *arguments[1]);
+    window.slide_us =
+        window.kind == Window::Kind::kSession ? 1 : interval_us(context, *arguments[1]);
     if (window.size_us <= 0 || window.slide_us <= 0)
         raise({.sqlstate = "22023", .message = "the intervals of a window are longer than 0"});
     if (window.slide_us > window.size_us)
         raise({.sqlstate = "22023",
                .message = "windows that hop further than their size would leave records out",
                .hint = "The slide comes first: HOP(time, slide, size)."});
-    if (window.kind == Kind::kHop && window.size_us / window.slide_us > kHopsMost)
+    if (window.kind == Window::Kind::kHop && window.size_us / window.slide_us > kHopsMost)
         raise({.sqlstate = "22023",
                .message = "each record would count in more than 1000 windows",
                .hint = "HOP(time, slide, size) needs a longer slide, or a smaller size."});
@@ -149,7 +149,7 @@ void expand_hops(SelectNode& select, Window& window) {
     const std::string slide = std::to_string(window.slide_us);
     const std::string size = std::to_string(window.size_us);
     std::string shift = "0";
-    if (window.kind == Kind::kHop) {
+    if (window.kind == Window::Kind::kHop) {
         const std::int64_t count = (window.size_us + window.slide_us - 1) / window.slide_us;
         auto hops =
             select_of("SELECT 1 FROM range(" + std::to_string(count) + R"() AS "$hop"("$hop"))");
@@ -202,13 +202,16 @@ void expand_sessions(SelectNode& select, Window& window, const ExpressionTrees& 
 void name_bounds(SelectNode& select, const Window& window, const ParsedExpression& call) {
     const auto replace = [&](ExpressionTree& expression) {
         replace_parts(expression, [&](const ParsedExpression& part) -> ExpressionTree {
-            if (is_name(part, "window_start") || part.Equals(call)) return window.start->Copy();
-            return is_name(part, "window_end") ? window.end->Copy() : nullptr;
+            if (is_column_named(part, "window_start") || part.Equals(call))
+                return window.start->Copy();
+            return is_column_named(part, "window_end") ? window.end->Copy() : nullptr;
         });
     };
     for (ExpressionTree& output : select.select_list) {
-        if (!output->HasAlias() && is_name(*output, "window_end")) output->SetAlias("window_end");
-        if (!output->HasAlias() && (is_name(*output, "window_start") || output->Equals(call)))
+        if (!output->HasAlias() && is_column_named(*output, "window_end"))
+            output->SetAlias("window_end");
+        if (!output->HasAlias() &&
+            (is_column_named(*output, "window_start") || output->Equals(call)))
             output->SetAlias("window_start");
         replace(output);
     }
@@ -218,7 +221,9 @@ void name_bounds(SelectNode& select, const Window& window, const ParsedExpressio
 }
 
 std::optional<Window> expand_window(ClientContext& context, SelectNode& select) {
-    const auto is_window = [](const ExpressionTree& each) { return kind_of(*each).has_value(); };
+    const auto is_window = [](const ExpressionTree& each) {
+        return window_kind_of(*each).has_value();
+    };
     if (std::ranges::none_of(select.groups.group_expressions, is_window) &&
         std::ranges::none_of(select.select_list, is_window))
         return std::nullopt;
@@ -232,7 +237,7 @@ std::optional<Window> expand_window(ClientContext& context, SelectNode& select) 
     for (ExpressionTree& group : all) {
         if (is_window(group))
             call = std::move(group);
-        else if (!is_name(*group, "window_start") && !is_name(*group, "window_end"))
+        else if (!is_column_named(*group, "window_start") && !is_column_named(*group, "window_end"))
             groups.push_back(std::move(group));
     }
     Window window = read_window(context, *call);
@@ -240,7 +245,7 @@ std::optional<Window> expand_window(ClientContext& context, SelectNode& select) 
     if (select.where_clause) window.records->where_clause = select.where_clause->Copy();
     add_condition(select.where_clause,
                   expression_of("dlog_micros($1) IS NOT NULL", {window.time.get()}));
-    if (window.kind == Kind::kSession)
+    if (window.kind == Window::Kind::kSession)
         expand_sessions(select, window, groups);
     else
         expand_hops(select, window);

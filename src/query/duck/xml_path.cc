@@ -23,7 +23,7 @@ class TextWriter : public pugi::xml_writer {
     std::string& text_;
 };
 
-std::string text_of(const pugi::xpath_node& found) {
+std::string node_text(const pugi::xpath_node& found) {
     if (found.attribute()) return found.attribute().value();
     const pugi::xml_node node = found.node();
     if (node.type() != pugi::node_element && node.type() != pugi::node_document)
@@ -64,7 +64,7 @@ std::size_t XmlPathFinder::find(std::string_view xml) {
 
 std::string XmlPathFinder::text(std::size_t index) {
     const auto* const nodes = std::get_if<xpath::Nodes>(&found_);
-    return nodes == nullptr ? evaluator_.text_of(found_) : text_of(nodes->at(index));
+    return nodes == nullptr ? evaluator_.text_of(found_) : node_text(nodes->at(index));
 }
 
 }  // namespace dlog::duck

@@ -6,10 +6,10 @@
 #include <optional>
 #include <utility>
 
+#include "duck/xpath_text.h"
+
 namespace dlog::duck::xpath {
 namespace {
-
-constexpr std::string_view kBlanks = " \t\r\n";
 
 struct AxisName {
     std::string_view name;
@@ -31,7 +31,7 @@ constexpr std::array<AxisName, 13> kAxes = {{
     {"self", Axis::kSelf},
 }};
 
-struct Signature {
+struct FunctionSignature {
     std::string_view name;
     Function function;
     std::size_t least;
@@ -40,7 +40,7 @@ struct Signature {
     bool takes_nodes = false;  ///< as its first argument
 };
 constexpr std::size_t kAnyCount = 1000;
-constexpr std::array<Signature, 27> kFunctions = {{
+constexpr std::array<FunctionSignature, 27> kSignatures = {{
     {"boolean", Function::kBoolean, 1, 1, Type::kBoolean},
     {"ceiling", Function::kCeiling, 1, 1, Type::kNumber},
     {"concat", Function::kConcat, 2, kAnyCount, Type::kText},
@@ -71,7 +71,7 @@ constexpr std::array<Signature, 27> kFunctions = {{
 }};
 
 /// Operators with two operands; those of one level bind equally, and later levels bind more.
-struct Operator {
+struct BinaryOperator {
     std::string_view sign;
     Kind kind;
     int level;
@@ -79,7 +79,7 @@ struct Operator {
 };
 constexpr int kLevels = 6;
 /// A sign stands before those that it begins with.
-constexpr std::array<Operator, 13> kOperators = {{
+constexpr std::array<BinaryOperator, 13> kBinaryOperators = {{
     {"or", Kind::kOr, 0, Type::kBoolean},
     {"and", Kind::kAnd, 1, Type::kBoolean},
     {"=", Kind::kEqual, 2, Type::kBoolean},
@@ -149,7 +149,7 @@ class Parser {
 
     /// The rest of the text.
     std::string_view skip_blanks() {
-        at_ = std::min(text_.find_first_not_of(kBlanks, at_), text_.size());
+        at_ = std::min(text_.find_first_not_of(kWhitespace, at_), text_.size());
         return text_.substr(at_);
     }
     bool take(std::string_view sign) {
@@ -176,9 +176,9 @@ class Parser {
     }
 
     /// Where an operator may stand, a name such as `div` is one (§3.7).
-    std::optional<Operator> take_operator(int level) {
+    std::optional<BinaryOperator> take_operator(int level) {
         const std::string_view rest = skip_blanks();
-        for (const Operator& each : kOperators) {
+        for (const BinaryOperator& each : kBinaryOperators) {
             if (!rest.starts_with(each.sign)) continue;
             const bool is_longer_name = begins_name(each.sign[0]) &&
                                         rest.size() > each.sign.size() &&
@@ -334,8 +334,8 @@ class Parser {
     Result<Expression> parse_call() {
         const std::size_t start = at_;
         const std::string_view name = take_name();
-        const auto* const known = std::ranges::find(kFunctions, name, &Signature::name);
-        if (known == kFunctions.end()) {
+        const auto* const known = std::ranges::find(kSignatures, name, &FunctionSignature::name);
+        if (known == kSignatures.end()) {
             at_ = start;
             return fail("a function of XPath");
         }

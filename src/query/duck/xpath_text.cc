@@ -10,17 +10,13 @@
 #include "base/utf8.h"
 
 namespace dlog::duck::xpath {
-namespace {
-
-constexpr std::string_view kBlanks = " \t\r\n";
-
-}  // namespace
+namespace {}  // namespace
 
 double parse_number(std::string_view text) {
     constexpr double kNone = std::numeric_limits<double>::quiet_NaN();
-    const std::size_t first = text.find_first_not_of(kBlanks);
+    const std::size_t first = text.find_first_not_of(kWhitespace);
     if (first == std::string_view::npos) return kNone;
-    text = text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
+    text = text.substr(first, text.find_last_not_of(kWhitespace) - first + 1);
     // No sign but a minus, no exponent, and none of the names that C++ reads.
     if (text.find_first_not_of("0123456789.", text.starts_with('-') ? 1 : 0) !=
         std::string_view::npos)
@@ -53,10 +49,10 @@ double round_half_up(double number) {
 std::string normalize_space(std::string_view text) {
     std::string result;
     while (true) {
-        const std::size_t begin = text.find_first_not_of(kBlanks);
+        const std::size_t begin = text.find_first_not_of(kWhitespace);
         if (begin == std::string_view::npos) return result;
         text.remove_prefix(begin);
-        const std::string_view word = text.substr(0, text.find_first_of(kBlanks));
+        const std::string_view word = text.substr(0, text.find_first_of(kWhitespace));
         if (!result.empty()) result += ' ';
         result += word;
         text.remove_prefix(word.size());

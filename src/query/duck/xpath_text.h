@@ -6,6 +6,8 @@
 
 namespace dlog::duck::xpath {
 
+inline constexpr std::string_view kWhitespace = " \t\r\n";
+
 /// NaN for what is no number.
 double parse_number(std::string_view text);
 std::string show_number(double number);
