@@ -41,6 +41,7 @@ void run_until_done(DuckSession& session,
                     const std::function<std::optional<duckdb::ErrorData>()>& once) {
     const bool is_alone = !is_in_transaction(session);
     session.state().read_views.clear();
+    const std::uint64_t interrupts = session.interrupt_count();
     for (int run = 1;; ++run) {
         session.state().is_rerun = run > 1;
         const std::uint64_t damages = session.damage_count();
@@ -50,11 +51,9 @@ void run_until_done(DuckSession& session,
         session.forget_damaged_views(error);
         const bool is_damage = session.damage_count() > damages && run == 1;
         if (!is_alone || run == kRunsMost || !(is_conflict(error) || is_damage)) error.Throw();
-        // DuckDB interrupts the other threads of a statement that fails while it runs.
-        if (is_damage) continue;
-        pause_after(run);
+        if (!is_damage) pause_after(run);
         // The next run would clear the interrupt.
-        if (session.context().IsInterrupted()) throw duckdb::InterruptException();
+        if (session.interrupt_count() != interrupts) throw duckdb::InterruptException();
     }
 }
 

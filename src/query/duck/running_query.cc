@@ -29,7 +29,7 @@ duckdb::unique_ptr<duckdb::QueryResult> result_of(duckdb::PendingQueryResult& pe
 
 RunningQuery::RunningQuery(DuckSession& session, duckdb::unique_ptr<duckdb::QueryResult> result,
                            std::string text)
-    : session_(session), result_(std::move(result)), text_(std::move(text)) {}
+    : session_(session), result_(std::in_place, std::move(result)), text_(std::move(text)) {}
 
 RunningQuery::~RunningQuery() {
     if (is_finished_) return;
@@ -39,16 +39,11 @@ RunningQuery::~RunningQuery() {
 
 engine::Result<duckdb::unique_ptr<duckdb::DataChunk>> RunningQuery::next() {
     if (is_finished_) return nullptr;
-    duckdb::unique_ptr<duckdb::DataChunk> rows;
     duckdb::ErrorData error;
     try {
-        if (result_->TryFetch(rows, error)) {
-            if (rows && rows->size() > 0) return rows;
-            is_finished_ = true;
-            return nullptr;
-        }
-        // It may have failed on another thread: then only the result knows why.
-        if (!error.HasError() && result_->HasError()) error = result_->GetErrorObject();
+        auto rows = result_->next();
+        is_finished_ = !rows;
+        return rows;
     } catch (const std::exception& thrown) {
         error = duckdb::ErrorData(thrown);
     }

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "duck/duckdb.h"
+#include "duck/result_reader.h"
 #include "engine/error.h"
 
 namespace dlog::duck {
@@ -35,7 +37,7 @@ class RunningQuery {
 
   private:
     DuckSession& session_;
-    duckdb::unique_ptr<duckdb::QueryResult> result_;
+    std::optional<ResultReader> result_;
     const std::string text_;
     bool is_finished_ = false;
 };

@@ -139,7 +139,7 @@ Result<std::string> DuckSession::run(const duckdb::TransactionStatement& stateme
 }
 
 void DuckSession::interrupt() {
-    was_ever_interrupted_ = true;
+    ++interrupt_count_;
     block_->interrupt();
     const std::lock_guard lock(inner_mutex_);
     for (const auto& weak : inner_)

@@ -32,7 +32,9 @@ class DuckSession : public engine::Session {
     /// own. An interrupt of this session interrupts it too.
     std::shared_ptr<DuckSession> open_inner(std::shared_ptr<engine::Log> log);
     /// Unlike DuckDB's own flag, the next statement does not clear this one.
-    bool was_ever_interrupted() const { return was_ever_interrupted_; }
+    bool was_ever_interrupted() const { return interrupt_count_ > 0; }
+    /// Counts calls of `interrupt`. DuckDB's own flag is also set by any task that fails.
+    std::uint64_t interrupt_count() const { return interrupt_count_; }
 
     duckdb::ClientContext& context() { return *connection_.context; }
     SessionState& state() { return *state_; }
@@ -62,7 +64,7 @@ class DuckSession : public engine::Session {
     duckdb::shared_ptr<SessionState> state_;
     std::uint64_t damage_count_ = 0;
     std::unique_ptr<TransactionBlock> block_;
-    std::atomic<bool> was_ever_interrupted_ = false;
+    std::atomic<std::uint64_t> interrupt_count_ = 0;
     std::mutex inner_mutex_;
     std::vector<std::weak_ptr<DuckSession>> inner_;
 };

@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/siphash.h"
 #include "duck/keyed_rows.h"
+#include "duck/result_reader.h"
 #include "duck/row_index.h"
 #include "duck/view_files.h"
 #include "duck/view_table.h"
@@ -36,16 +37,13 @@ void ViewRanks::load(duckdb::Connection& connection, const ViewState& view) {
     unmerged_.clear();
     run(connection,
         "CREATE TABLE IF NOT EXISTS " + view.path_of("ranks") + "(pos BIGINT, score UBIGINT)");
-    const auto rows = connection.SendQuery("SELECT key, score FROM " + view.path_of("base") +
-                                           " JOIN " + view.path_of("ranks") + " USING (pos)");
-    while (!rows->HasError()) {
-        const auto chunk = rows->Fetch();
-        if (!chunk || chunk->size() == 0) break;
+    ResultReader rows(connection.SendQuery("SELECT key, score FROM " + view.path_of("base") +
+                                           " JOIN " + view.path_of("ranks") + " USING (pos)"));
+    while (const auto chunk = rows.next()) {
         for (idx_t row = 0; row < chunk->size(); ++row)
             ranks_[key_of(bytes_at(chunk->data[0], row))] =
                 FlatVector::GetData<Rank>(chunk->data[1])[row];
     }
-    if (rows->HasError()) rows->GetErrorObject().Throw();
 }
 
 std::vector<engine::Record> ViewRanks::take(std::span<const engine::Record> records) {
