@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/testing_deadline.h"
 #include "peers/testing_nodes.h"
 #include "port/net.h"
 #include "reactor/reactor.h"
@@ -60,12 +61,12 @@ port::Task<void> talk(RealNode* node, const port::Ports* ports, std::string* ans
     }
     const auto result =
         co_await links.call(NodeId(2), testing::kEcho, Buffer::copy_of(as_bytes("over sockets")),
-                            ports->clock.now() + seconds(10));
+                            ports->clock.now() + milliseconds(kTestDeadlineMs));
     if (result) *answer = as_text(result->view());
 }
 
 port::Task<void> await_count(Noting* handler, const port::Ports* ports, std::size_t count) {
-    const Instant end = ports->clock.now() + seconds(20);
+    const Instant end = ports->clock.now() + milliseconds(kTestDeadlineMs);
     while (handler->heard.size() < count && ports->clock.now() < end) {
         co_await port::sleep_for(ports->clock, milliseconds(2));
     }
@@ -74,7 +75,8 @@ port::Task<void> await_count(Noting* handler, const port::Ports* ports, std::siz
 TEST_CASE("two nodes on two cores exchange messages, calls and heartbeats over real sockets") {
     reactor::Reactor reactor({.core_count = 2});
     std::uint16_t ports[2] = {};
-    Config config{.cluster_id = "c"};
+    Config config{.cluster_id = "c", .greeting_timeout = milliseconds(kTestDeadlineMs)};
+    config.failure_detector.support = milliseconds(kTestDeadlineMs);
     for (int at = 0; at < 2; ++at) {
         reactor.run_and_wait(CoreId(0),
                              [&](port::Ports& core) { return find_port(&core, &ports[at]); });

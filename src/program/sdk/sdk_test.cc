@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/testing_deadline.h"
 #include "client/fake_broker.h"
 #include "dlog/client.h"
 #include "dlog/future.h"
@@ -22,6 +23,8 @@ namespace dlog {
 namespace {
 
 using namespace std::chrono_literals;
+
+constexpr std::chrono::milliseconds kSdkTestDeadline(kTestDeadlineMs);
 
 struct Setup : RunningBroker {
     Setup() : RunningBroker(3) {}
@@ -111,7 +114,7 @@ TEST_CASE("what is sent is delivered in order and read back, headers and nulls t
     const Header headers[] = {{"a", "1"}, {"b", nullptr}, {"c", ""}};
     REQUIRE(producer->send({.topic = "orders", .value = "last", .headers = headers, .partition = 0})
                 .has_value());
-    REQUIRE(producer->flush(10s).has_value());
+    REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     CHECK(producer->undelivered_records() == 0);
 
     auto consumer = client->consumer();
@@ -120,7 +123,7 @@ TEST_CASE("what is sent is delivered in order and read back, headers and nulls t
     std::int64_t next = 0;
     bool has_seen_headers = false;
     while (next < 5001) {
-        auto records = consumer->poll(5s);
+        auto records = consumer->poll(kSdkTestDeadline);
         REQUIRE(records.has_value());
         REQUIRE(!records->empty());
         for (const Record& record : *records) {
@@ -167,7 +170,7 @@ TEST_CASE("a client signs in by a password, and says why it cannot") {
     auto producer = client->producer();
     REQUIRE(producer);
     REQUIRE(producer->send({.topic = "orders", .value = "paid", .partition = 0}));
-    REQUIRE(producer->flush(10s));
+    REQUIRE(producer->flush(kSdkTestDeadline));
     CHECK(setup.values() == std::vector<std::string>{"paid"});
 
     options.security.sasl_password = "Sesame";
@@ -204,7 +207,7 @@ TEST_CASE("records outlive further polls and their consumer") {
     for (const Compression compression : {Compression::kNone, Compression::kZstd}) {
         auto producer = client->producer({.compression = compression});
         send_all(*producer, numbered(100));
-        REQUIRE(producer->flush(10s).has_value());
+        REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     }
     std::vector<Records> kept;
     std::size_t count = 0;
@@ -212,7 +215,7 @@ TEST_CASE("records outlive further polls and their consumer") {
         auto consumer = client->consumer({.poll_records_max = 1});
         REQUIRE(consumer->assign({"orders", 0}, From::beginning()).has_value());
         while (count < 200) {
-            kept.push_back(consumer->poll(5s).value());
+            kept.push_back(consumer->poll(kSdkTestDeadline).value());
             count += kept.back().size();
         }
     }
@@ -233,7 +236,7 @@ TEST_CASE("a lost answer costs a repetition and doubles nothing") {
     setup.break_next({.appends_first = true, .drops_connection = true});
     setup.break_next({.code = protocol::ErrorCode::kNotLeaderOrFollower});
     send_all(*producer, numbered(10));
-    REQUIRE(producer->flush(20s).has_value());
+    REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     CHECK(setup.values() == numbered(10));
 }
 
@@ -244,17 +247,17 @@ TEST_CASE("a refusal reaches the observer; of a record that has none the next fl
     Told told;
     setup.break_next({.code = protocol::ErrorCode::kMessageTooLarge});
     REQUIRE(producer->send({.topic = "orders", .value = "a", .partition = 0}, told).has_value());
-    CHECK(producer->flush(10s).has_value());
+    CHECK(producer->flush(kSdkTestDeadline).has_value());
     CHECK(told.failed == 1);
     CHECK(told.last_kind == ErrorKind::kBroker);
 
     setup.break_next({.code = protocol::ErrorCode::kMessageTooLarge});
     send_all(*producer, {"b"});
-    const auto flushed = producer->flush(10s);
+    const auto flushed = producer->flush(kSdkTestDeadline);
     REQUIRE(!flushed.has_value());
     CHECK(flushed.error().code == 10);
     CHECK(flushed.error().text.view().find("MESSAGE_TOO_LARGE") != std::string_view::npos);
-    CHECK(producer->flush(10s).has_value());
+    CHECK(producer->flush(kSdkTestDeadline).has_value());
 }
 
 TEST_CASE("callbacks and futures tell where a record was written") {
@@ -321,7 +324,7 @@ TEST_CASE(
     auto client = setup.connect();
     auto producer = client->producer({.linger = 0ms, .buffer_bytes_max = 300});
     send_all(*producer, {"first"});
-    REQUIRE(producer->flush(10s).has_value());
+    REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     setup.set_answers(false);
     Told told;
     for (const std::string& value : numbered(20)) {
@@ -376,7 +379,7 @@ TEST_CASE("threads share a producer, and each one's records keep their order") {
         });
     }
     for (std::thread& thread : threads) thread.join();
-    REQUIRE(producer->flush(30s).has_value());
+    REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     std::map<char, std::vector<std::string>> by_thread;
     for (const std::string& value : setup.values()) by_thread[value[0]].push_back(value);
     for (int thread = 0; thread < kThreads; ++thread) {
@@ -401,7 +404,7 @@ TEST_CASE("a partitioner of one's own chooses, and may not choose what is not th
     const auto refused = producer->send({.topic = "orders", .key = "kkkk", .value = "four"});
     REQUIRE(!refused.has_value());
     CHECK(refused.error().text.view() == "the partitioner chose 4 of 3 partitions");
-    REQUIRE(producer->flush(10s).has_value());
+    REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     CHECK(setup.values(2) == std::vector<std::string>{"two"});
     CHECK(setup.values(1) == std::vector<std::string>{"one"});
     CHECK(partition_of_key(Partitioning::kMurmur2, "abc", 10) == 479470107 % 10);
@@ -447,11 +450,11 @@ TEST_CASE("damaged records are an error that names the offset, and the partition
     auto client = setup.connect();
     auto producer = client->producer();
     send_all(*producer, numbered(10));
-    REQUIRE(producer->flush(10s).has_value());
+    REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     setup.on_broker([&] { setup.broker.damages_fetches = true; });
     auto consumer = client->consumer();
     REQUIRE(consumer->assign({"orders", 0}, From::offset(0)).has_value());
-    const auto records = consumer->poll(5s);
+    const auto records = consumer->poll(kSdkTestDeadline);
     REQUIRE(!records.has_value());
     CHECK(records.error().kind == ErrorKind::kCorrupt);
     CHECK(records.error().text.view().find("orders partition 0 at offset 0") !=
@@ -459,7 +462,7 @@ TEST_CASE("damaged records are an error that names the offset, and the partition
     CHECK(consumer->poll(20ms).value().empty());
     setup.on_broker([&] { setup.broker.damages_fetches = false; });
     REQUIRE(consumer->seek({"orders", 0}, From::beginning()).has_value());
-    CHECK(consumer->poll(5s).value().size() == 10);
+    CHECK(consumer->poll(kSdkTestDeadline).value().size() == 10);
 }
 
 TEST_CASE("an offset that is not there fails, or reading goes on where the options say") {
@@ -467,13 +470,13 @@ TEST_CASE("an offset that is not there fails, or reading goes on where the optio
     auto client = setup.connect();
     auto producer = client->producer();
     send_all(*producer, numbered(10));
-    REQUIRE(producer->flush(10s).has_value());
+    REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     auto strict = client->consumer();
     REQUIRE(strict->assign({"orders", 0}, From::offset(999)).has_value());
-    CHECK(strict->poll(5s).error().code == 1);
+    CHECK(strict->poll(kSdkTestDeadline).error().code == 1);
     auto lenient = client->consumer({.on_missing_offset = MissingOffset::kBeginning});
     REQUIRE(lenient->assign({"orders", 0}, From::offset(999)).has_value());
-    CHECK(lenient->poll(5s).value().size() == 10);
+    CHECK(lenient->poll(kSdkTestDeadline).value().size() == 10);
 }
 
 TEST_CASE("while the broker is silent a poll says so, and goes on when it answers again") {
@@ -487,16 +490,17 @@ TEST_CASE("while the broker is silent a poll says so, and goes on when it answer
     CHECK(consumer->poll(0ms).value().empty());
     setup.set_answers(false);
     auto silent = consumer->poll(100ms);
-    for (int tries = 0; silent.has_value() && tries < 200; ++tries) silent = consumer->poll(100ms);
+    for (int tries = 0; silent.has_value() && tries < kTestDeadlineMs / 100; ++tries)
+        silent = consumer->poll(100ms);
     REQUIRE(!silent.has_value());
     CHECK(silent.error().is_retriable);
     setup.set_answers(true);
     auto other = setup.connect();
     auto producer = other->producer();
     send_all(*producer, numbered(10));
-    REQUIRE(producer->flush(30s).has_value());
+    REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     std::size_t count = 0;
-    for (int tries = 0; count < 10 && tries < 200; ++tries) {
+    for (int tries = 0; count < 10 && tries < kTestDeadlineMs / 100; ++tries) {
         const auto records = consumer->poll(100ms);
         if (records) count += records->size();
     }
@@ -508,17 +512,18 @@ TEST_CASE("a paused partition gives nothing and goes on where it was") {
     auto client = setup.connect();
     auto producer = client->producer({.batch_bytes_max = 500});
     send_all(*producer, numbered(200));
-    REQUIRE(producer->flush(10s).has_value());
+    REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     auto consumer = client->consumer({.poll_records_max = 1});
     const TopicPartition partition{"orders", 0};
     REQUIRE(consumer->assign(partition, From::beginning()).has_value());
-    const auto first = consumer->poll(5s);
+    const auto first = consumer->poll(kSdkTestDeadline);
     REQUIRE(first.has_value());
     REQUIRE(consumer->pause(partition).has_value());
     CHECK(consumer->poll(50ms).value().empty());
     CHECK(consumer->position(partition) == static_cast<std::int64_t>(first->size()));
     REQUIRE(consumer->resume(partition).has_value());
-    CHECK(consumer->poll(5s).value().begin()->offset == static_cast<std::int64_t>(first->size()));
+    CHECK(consumer->poll(kSdkTestDeadline).value().begin()->offset ==
+          static_cast<std::int64_t>(first->size()));
     consumer->wake_up();
     CHECK(!consumer->pause({"orders", 2}).has_value());
 }

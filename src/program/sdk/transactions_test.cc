@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "base/testing_deadline.h"
 #include "dlog/client.h"
 #include "port/clock.h"
 #include "sdk/testing_broker.h"
@@ -12,8 +13,8 @@ namespace {
 
 using Asked = std::vector<std::string>;
 
-struct Setup : RunningBroker {
-    Setup() : RunningBroker(1) {}
+struct TransactionSetup : RunningBroker {
+    TransactionSetup() : RunningBroker(1) {}
 
     Client connect() {
         auto client = RunningBroker::connect();
@@ -29,7 +30,7 @@ struct Setup : RunningBroker {
 };
 
 TEST_CASE("one call writes a record in a transaction of its own") {
-    Setup setup;
+    TransactionSetup setup;
     Client client = setup.connect();
     CHECK(client.produce_transactional("orders", "user:123", "User signed up"));
     CHECK(client.produce_transactional("orders", nullptr, "User left"));
@@ -37,7 +38,7 @@ TEST_CASE("one call writes a record in a transaction of its own") {
 }
 
 TEST_CASE("records are taken between begin and the end, and the refusal says so") {
-    Setup setup;
+    TransactionSetup setup;
     Client client = setup.connect();
     auto producer = client.transactional_producer("billing");
     REQUIRE(producer);
@@ -54,7 +55,7 @@ TEST_CASE("records are taken between begin and the end, and the refusal says so"
 }
 
 TEST_CASE("an error says that the transaction is to be aborted, and the next one succeeds") {
-    Setup setup;
+    TransactionSetup setup;
     Client client = setup.connect();
     auto producer = client.transactional_producer("billing");
     REQUIRE(producer);
@@ -76,20 +77,20 @@ TEST_CASE("an error says that the transaction is to be aborted, and the next one
 }
 
 TEST_CASE("a producer that is destroyed aborts its open transaction") {
-    Setup setup;
+    TransactionSetup setup;
     Client client = setup.connect();
     {
         auto producer = client.transactional_producer("billing");
         REQUIRE(producer);
         REQUIRE(producer->begin());
         CHECK(producer->send({.topic = "orders", .value = "forgotten"}));
-        CHECK(producer->flush(TimeSpan::seconds(10)));
+        CHECK(producer->flush(TimeSpan::milliseconds(kTestDeadlineMs)));
     }
     CHECK(setup.asked() == Asked{"init", "add orders 0", "abort"});
 }
 
 TEST_CASE("a producer whose name another has taken is closed for good") {
-    Setup setup;
+    TransactionSetup setup;
     Client client = setup.connect();
     auto producer = client.transactional_producer("billing");
     REQUIRE(producer);

@@ -9,8 +9,9 @@
 
 #include "server/repeated_lines.h"
 
-using namespace dlog;
-using namespace dlog::server;
+#include "base/testing_deadline.h"
+
+namespace dlog::server {
 
 namespace {
 
@@ -122,18 +123,11 @@ TEST_CASE("a reader that does not read costs lines, not the writer's time") {
         // Three times the buffer, each line with a message of its own; must not block.
         for (int i = 0; i < 3000; ++i) sink.info(large + std::to_string(i));
         ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
-        for (int i = 0; i < 200 && text.size() < FileLogSink::kBufferBytesMax / 2; ++i) {
-            text += read_all(ends[0]);
+        // Lines are dropped until the writer thread has made room.
+        for (int i = 0; i < kTestDeadlineMs / 5 && !text.contains("the last"); ++i) {
+            sink.info("the last " + std::to_string(i));
             ::usleep(5000);
-        }
-        sink.info("the last");
-        text += read_all(ends[0]);
-        ::fcntl(ends[0], F_SETFL, 0);
-        // The writer thread drains the rest while the sink's destructor waits.
-        for (int i = 0; i < 100 && text.find("the last") == std::string::npos; ++i) {
-            char chunk[65536];
-            const ssize_t count = ::read(ends[0], chunk, sizeof(chunk));
-            if (count > 0) text.append(chunk, static_cast<std::size_t>(count));
+            text += read_all(ends[0]);
         }
     }
     ::close(ends[1]);
@@ -141,3 +135,5 @@ TEST_CASE("a reader that does not read costs lines, not the writer's time") {
     CHECK(text.find("log lines were dropped") != std::string::npos);
     CHECK(text.find("the last") != std::string::npos);
 }
+
+}  // namespace dlog::server

@@ -1,7 +1,6 @@
 /// The public suites for BLAKE3, Merkle proofs and Ed25519, in the folder that DLOG_SUITES names.
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
@@ -9,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/testing_suites.h"
 #include "digest/base64.h"
 #include "digest/signature.h"
 #include "proof/blake3.h"
@@ -18,15 +18,6 @@ namespace dlog::proof {
 namespace {
 
 using nlohmann::json;
-
-std::optional<std::filesystem::path> suite(const char* name) {
-    const char* suites = std::getenv("DLOG_SUITES");
-    if (suites == nullptr) {
-        MESSAGE("DLOG_SUITES names no folder: the public suite did not run");
-        return std::nullopt;
-    }
-    return std::filesystem::path(suites) / name;
-}
 
 json read(const std::filesystem::path& path) {
     std::ifstream file(path);
@@ -49,10 +40,9 @@ Hash to_hash(const std::vector<std::uint8_t>& bytes) {
     return hash;
 }
 
-TEST_CASE("BLAKE3's own test vectors hold") {
-    const auto folder = suite("blake3");
-    if (!folder) return;
-    const json vectors = read(*folder / "test_vectors.json");
+TEST_CASE("BLAKE3's own test vectors hold" * doctest::skip(!has_public_suite("blake3"))) {
+    const auto folder = public_suite_path("blake3");
+    const json vectors = read(folder / "test_vectors.json");
     const std::string key_text = vectors["key"];
     const Hash key = to_hash({key_text.begin(), key_text.end()});
     CHECK(vectors["cases"].size() >= 35);
@@ -118,11 +108,11 @@ bool verifies(const json& one) {
         .has_value();
 }
 
-TEST_CASE("the Merkle proofs of transparency-dev are judged as they say") {
-    const auto folder = suite("merkle");
-    if (!folder) return;
+TEST_CASE("the Merkle proofs of transparency-dev are judged as they say" *
+          doctest::skip(!has_public_suite("merkle"))) {
+    const auto folder = public_suite_path("merkle");
     int count = 0;
-    for (const auto& entry : std::filesystem::recursive_directory_iterator(*folder)) {
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(folder)) {
         if (entry.path().extension() != ".json") continue;
         const json one = read(entry.path());
         CHECK_MESSAGE(verifies(one) != one["wantErr"].get<bool>(), entry.path());
@@ -131,10 +121,10 @@ TEST_CASE("the Merkle proofs of transparency-dev are judged as they say") {
     CHECK(count >= 518);
 }
 
-TEST_CASE("Ed25519 signatures are judged as Wycheproof says") {
-    const auto folder = suite("signatures");
-    if (!folder) return;
-    const json vectors = read(*folder / "ed25519_test.json");
+TEST_CASE("Ed25519 signatures are judged as Wycheproof says" *
+          doctest::skip(!has_public_suite("signatures"))) {
+    const auto folder = public_suite_path("signatures");
+    const json vectors = read(folder / "ed25519_test.json");
     int count = 0;
     for (const json& group : vectors["testGroups"]) {
         const auto key = digest::PublicKey::of_ed25519(from_hex(group["publicKey"]["pk"]));
@@ -146,6 +136,7 @@ TEST_CASE("Ed25519 signatures are judged as Wycheproof says") {
             ++count;
         }
     }
+    CHECK(count >= 150);
     CHECK(count == vectors["numberOfTests"]);
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/random.h"
 #include "base/result.h"
+#include "base/testing_suites.h"
 #include "cypher/binder.h"
 #include "cypher/parser.h"
 #include "cypher/testing_tck.h"
@@ -450,17 +451,14 @@ TEST_CASE("beside an aggregate, a pattern is refused") {
           "AmbiguousAggregationExpression");
 }
 
-TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.md lists") {
-    const char* suites = std::getenv("DLOG_SUITES");
-    if (suites == nullptr) {
-        MESSAGE("DLOG_SUITES names no folder: the public suite did not run");
-        return;
-    }
-    const auto folder = std::filesystem::path(suites) / "opencypher" / "tck";
+TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.md lists" *
+          doctest::skip(!has_public_suite("opencypher"))) {
+    const auto folder = public_suite_path("opencypher") / "tck";
     const auto scenarios = read_tck((folder / "features").string());
     const char* const filter = std::getenv("DLOG_TCK");
     MemorySubject subject;
     TckFailures failures("docs/graphs.md");
+    std::size_t checked = 0;
     for (const TckScenario& scenario : scenarios) {
         if (filter != nullptr && !scenario.name.contains(filter)) continue;
         const auto problem = run_tck(scenario, subject, (folder / "graphs").string());
@@ -468,7 +466,9 @@ TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.m
         if (problem && problem->contains("there is no time zone")) continue;
         const auto wrong = failures.check(scenario.name, problem);
         CHECK_MESSAGE(!wrong, scenario.name << ": " << wrong.value_or(""));
+        ++checked;
     }
+    CHECK(checked > 0);
     CHECK(scenarios.size() > 3800);
     if (filter == nullptr) CHECK(failures.unmet() == "");
 }

@@ -8,6 +8,7 @@
 #include <limits>
 #include <thread>
 
+#include "base/testing_suites.h"
 #include "cypher/json.h"
 #include "cypher/testing_tck.h"
 #include "cypher/translator_state.h"
@@ -610,18 +611,15 @@ class StoredSubject : public cypher::TckSubject {
     bool is_changed_ = false;
 };
 
-TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.md lists") {
-    const char* suites = std::getenv("DLOG_SUITES");
-    if (suites == nullptr) {
-        MESSAGE("DLOG_SUITES names no folder: the public suite did not run");
-        return;
-    }
-    const auto folder = std::filesystem::path(suites) / "opencypher" / "tck";
+TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.md lists" *
+          doctest::skip(!has_public_suite("opencypher"))) {
+    const auto folder = public_suite_path("opencypher") / "tck";
     const char* const filter = std::getenv("DLOG_TCK");
     // The interpreter runs all of them at each commit: the room cypher. DuckDB plans for longer
     // than these graphs are worth, so here it is one in 16, and all of them if DLOG_TCK is "".
     StoredSubject subject;
     cypher::TckFailures failures("docs/graphs.md");
+    std::size_t checked = 0;
     std::size_t number = 0;
     for (const auto& scenario : cypher::read_tck((folder / "features").string())) {
         if (filter == nullptr && number++ % 16 != 0) continue;
@@ -629,7 +627,9 @@ TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.m
         const auto problem = cypher::run_tck(scenario, subject, (folder / "graphs").string());
         const auto wrong = failures.check(scenario.name, problem);
         CHECK_MESSAGE(!wrong, scenario.name << ": " << wrong.value_or(""));
+        ++checked;
     }
+    CHECK(checked > 0);
     CHECK((filter != nullptr || number > 3800));
 }
 

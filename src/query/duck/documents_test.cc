@@ -3,12 +3,12 @@
 /// DLOG_SUITES names.
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <string>
 
+#include "base/testing_suites.h"
 #include "duck/testing_session.h"
 
 namespace dlog::engine {
@@ -67,13 +67,8 @@ TEST_CASE("a dataset may be called calls") {
     CHECK(sql("CREATE GRAPH callers") == "");
 }
 
-TEST_CASE("the compliance suite of RFC 9535 holds") {
-    const char* suites = std::getenv("DLOG_SUITES");
-    if (suites == nullptr) {
-        MESSAGE("DLOG_SUITES names no folder: the public suite did not run");
-        return;
-    }
-    std::ifstream file(std::filesystem::path(suites) / "jsonpath" / "cts.json");
+TEST_CASE("the compliance suite of RFC 9535 holds" * doctest::skip(!has_public_suite("jsonpath"))) {
+    std::ifstream file(public_suite_path("jsonpath") / "cts.json");
     REQUIRE(file.is_open());
     const std::string text(std::istreambuf_iterator<char>(file), {});
     TestingSession sql(std::make_shared<TestingLog>());

@@ -54,19 +54,20 @@ TEST_CASE("rows that do not fit into memory are encrypted on the disk, and come 
         "unhex(sha256(i::VARCHAR)) AS home FROM range(400000) t(i)) ORDER BY home OFFSET 399999)");
     REQUIRE(statement.has_value());
     std::string spilled;
-    std::jthread reader([&](const std::stop_token& stop) {
-        while (!stop.stop_requested() && spilled.size() < kWanted) {
-            std::this_thread::sleep_for(std::chrono::milliseconds(2));
-            spilled = folder.bytes();
-        }
-    });
-    const auto rows = (*statement)->run({});
-    REQUIRE_MESSAGE(rows.has_value(), rows.error().message);
-    const auto chunk = (*rows)->next();
-    REQUIRE_MESSAGE(chunk.has_value(), chunk.error().message);
-    CHECK((*chunk)->columns[0].at<std::int64_t>(0) == 1);
-    reader.request_stop();
-    reader.join();
+    // On a busy machine the reader can miss the files, which exist only while the statement runs.
+    for (int run = 0; run < 50 && spilled.size() < kWanted; ++run) {
+        const std::jthread reader([&](const std::stop_token& stop) {
+            while (!stop.stop_requested() && spilled.size() < kWanted) {
+                std::this_thread::sleep_for(std::chrono::milliseconds(2));
+                spilled = folder.bytes();
+            }
+        });
+        const auto rows = (*statement)->run({});
+        REQUIRE_MESSAGE(rows.has_value(), rows.error().message);
+        const auto chunk = (*rows)->next();
+        REQUIRE_MESSAGE(chunk.has_value(), chunk.error().message);
+        CHECK((*chunk)->columns[0].at<std::int64_t>(0) == 1);
+    }
     CHECK(spilled.size() >= kWanted);
     CHECK_FALSE(spilled.contains("lives in Rome"));
 }

@@ -338,13 +338,12 @@ TEST_CASE("our scripts pass") {
 }
 
 // tests/telemetry/promql_test.py gets the scripts, and checks the counts.
-TEST_CASE("Prometheus' scripts pass") {
+TEST_CASE("Prometheus' scripts pass" * doctest::test_suite("full")) {
     const char* const folder = std::getenv("DLOG_PROMQL_SCRIPTS");
-    if (folder == nullptr) {
-        MESSAGE("DLOG_PROMQL_SCRIPTS names no folder: the public suite did not run");
-        return;
-    }
-    for (const auto& [outcome, count] : run_scripts(folder))
+    REQUIRE_MESSAGE(folder != nullptr, "DLOG_PROMQL_SCRIPTS is not set");
+    const Counts counts = run_scripts(folder);
+    CHECK(counts.contains("passed"));
+    for (const auto& [outcome, count] : counts)
         std::cout << "cases " << outcome << " = " << count << '\n';
 }
 

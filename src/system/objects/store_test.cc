@@ -379,8 +379,10 @@ TEST_CASE("a real folder keeps the promises of a store, and a secret is its owne
 }
 
 // tests/copies/bucket_test.py starts a server and runs this case.
-TEST_CASE("a real bucket keeps the promises of a store" * doctest::skip()) {
-    run_on_real_store(process_environment()("DLOG_TEST_BUCKET"), 20 << 20);
+TEST_CASE("a real bucket keeps the promises of a store" * doctest::test_suite("full")) {
+    const std::string bucket = process_environment()("DLOG_TEST_BUCKET");
+    REQUIRE_MESSAGE(!bucket.empty(), "DLOG_TEST_BUCKET is not set");
+    run_on_real_store(bucket, 20 << 20);
 }
 
 }  // namespace

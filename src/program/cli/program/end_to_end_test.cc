@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/testing_deadline.h"
 #include "cli/exit_code.h"
 #include "cli/program/run.h"
 
@@ -23,7 +24,7 @@ namespace dlog::cli {
 namespace {
 
 namespace fs = std::filesystem;
-using Words = std::vector<std::string>;
+using CommandLine = std::vector<std::string>;
 
 std::string contents(const std::string& path) {
     std::ifstream file(path);
@@ -35,7 +36,7 @@ std::string contents(const std::string& path) {
 /// A process of its own that runs one command. The test program itself never starts a thread, so
 /// that forking is safe.
 struct Process {
-    Process(const Words& words, const std::string& input, const std::string& output,
+    Process(const CommandLine& words, const std::string& input, const std::string& output,
             const std::string& errors) {
         std::fflush(nullptr);
         pid = ::fork();
@@ -67,7 +68,7 @@ struct Process {
     pid_t pid = -1;
 };
 
-struct Outcome {
+struct CommandResult {
     int exit_code = 0;
     std::string output;
     std::string errors;
@@ -85,14 +86,14 @@ struct Fixture {
         fs::remove_all(folder);
     }
 
-    void start(Words more = {}) {
-        Words words = {"serve",  "--data-dir",  folder + "/data", "--listen", "127.0.0.1:0",
-                       "--http", "127.0.0.1:0", "--postgres",     "off",      "--cores",
-                       "2"};
+    void start(CommandLine more = {}) {
+        CommandLine words = {"serve",  "--data-dir",  folder + "/data", "--listen", "127.0.0.1:0",
+                             "--http", "127.0.0.1:0", "--postgres",     "off",      "--cores",
+                             "2"};
         words.insert(words.end(), more.begin(), more.end());
         fs::remove(folder + "/log");
         node = std::make_unique<Process>(words, "/dev/null", folder + "/out", folder + "/log");
-        for (int i = 0; i < 400; ++i) {
+        for (int i = 0; i < kTestDeadlineMs / 25; ++i) {
             const std::string log = contents(folder + "/log");
             const std::size_t ready = log.find("ready");
             if (ready != std::string::npos && log.find('\n', ready) != std::string::npos) {
@@ -109,7 +110,7 @@ struct Fixture {
         FAIL(contents(folder + "/log"));
     }
 
-    Outcome command(Words words, const std::string& input = "") {
+    CommandResult command(CommandLine words, const std::string& input = "") {
         const std::string prefix = folder + "/command";
         std::ofstream(prefix + ".in") << input;
         ::setenv("DLOG_BOOTSTRAP", address.c_str(), 1);
@@ -145,14 +146,14 @@ std::string sorted(const std::string& text) {
 TEST_CASE("a node serves the commands, survives kill -9 and stops in order") {
     Fixture fixture;
     fixture.start();
-    Outcome outcome = fixture.command({"topic", "create", "orders", "-p", "3", "-c",
-                                       "retention.ms=3600000", "-c", "segment.bytes=32MiB"});
+    CommandResult outcome = fixture.command({"topic", "create", "orders", "-p", "3", "-c",
+                                             "retention.ms=3600000", "-c", "segment.bytes=32MiB"});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
     CHECK(outcome.output == "created orders\n");
     CHECK(fixture.command({"topic", "list"}).output == "orders\n");
 
     const std::string lines = numbered_lines(2000);
-    for (const std::string& codec : Words{"none", "gzip", "snappy", "lz4", "zstd"}) {
+    for (const std::string& codec : CommandLine{"none", "gzip", "snappy", "lz4", "zstd"}) {
         CAPTURE(codec);
         outcome = fixture.command({"produce", "orders", "-K", ":", "-z", codec}, lines);
         CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
@@ -199,10 +200,10 @@ TEST_CASE("consume begins where it is told") {
                   {"consume", "log", "--from", "2000-01-01", "-p", "0", "--format", "%t/%p/%o/%h "})
               .output == "log/0/0/a=1 log/0/1/a=1 log/0/2/a=1 log/0/3/a=1 ");
     CHECK(fixture.command({"consume", "log", "--from", "2100-01-01"}).output.empty());
-    const Outcome wrong = fixture.command({"consume", "log", "--from", "whenever"});
+    const CommandResult wrong = fixture.command({"consume", "log", "--from", "whenever"});
     CHECK(wrong.exit_code == kUsage);
     CHECK(wrong.errors.find("cannot tell where to begin") != std::string::npos);
-    const Outcome absent = fixture.command({"consume", "nothing"});
+    const CommandResult absent = fixture.command({"consume", "nothing"});
     CHECK(absent.exit_code == kFailed);
     CHECK(absent.errors.find("`dlog topic list`") != std::string::npos);
 }
@@ -210,12 +211,12 @@ TEST_CASE("consume begins where it is told") {
 TEST_CASE("a second node on the same folder is refused and names the first one's process") {
     Fixture fixture;
     fixture.start();
-    const Outcome second =
+    const CommandResult second =
         fixture.command({"serve", "--data-dir", fixture.folder + "/data", "--listen", "127.0.0.1:0",
                          "--http", "off", "--postgres", "off"});
     CHECK(second.exit_code == kFailed);
     CHECK(second.errors.find("process " + std::to_string(fixture.node->pid)) != std::string::npos);
-    const Outcome check = fixture.command({"log", "check", fixture.folder + "/data"});
+    const CommandResult check = fixture.command({"log", "check", fixture.folder + "/data"});
     CHECK(check.exit_code == kFailed);
     CHECK(check.errors.find(std::to_string(fixture.node->pid)) != std::string::npos);
 }
@@ -224,7 +225,7 @@ TEST_CASE("a wrong configuration ends with exit code 2 before anything is done")
     Fixture fixture;
     const std::string file = fixture.folder + "/node.toml";
     std::ofstream(file) << "[log]\nretention.hurs = 3\n";
-    Outcome outcome = fixture.command({"serve", "--config", file});
+    CommandResult outcome = fixture.command({"serve", "--config", file});
     CHECK(outcome.exit_code == kUsage);
     CHECK(outcome.errors.find(file + ":2: unknown key \"log.retention.hurs\"; did you mean "
                                      "\"log.retention.hours\"?") != std::string::npos);
@@ -240,7 +241,7 @@ TEST_CASE("a topic is made with the node's defaults and deleted with its data") 
     Fixture fixture;
     fixture.start({"--num-partitions", "4", "--log-segment-bytes", "64MiB"});
     CHECK(fixture.command({"produce", "made"}, "x\n").exit_code == kOk);
-    const Outcome described = fixture.command({"topic", "describe", "made"});
+    const CommandResult described = fixture.command({"topic", "describe", "made"});
     CHECK(described.output.find("partitions=4") != std::string::npos);
     CHECK(described.output.find("segment.bytes = 67108864  (set for the whole node)") !=
           std::string::npos);
@@ -258,7 +259,7 @@ TEST_CASE("records are erased up to an offset, or by the key of one") {
     CHECK(fixture.command({"topic", "create", "c", "-c", "cleanup.policy=compact"}).exit_code ==
           kOk);
     CHECK(fixture.command({"produce", "c", "-K", ":"}, "a:1\nb:2\n").exit_code == kOk);
-    Outcome outcome = fixture.command({"topic", "erase", "c", "--record", "1"});
+    CommandResult outcome = fixture.command({"topic", "erase", "c", "--record", "1"});
     CHECK_MESSAGE(outcome.output == "erased c partition 0\n", outcome.errors);
     CHECK(fixture.command({"consume", "c", "--format", "%k=%V "}).output == "a=1 b=1 b=-1 ");
     outcome = fixture.command({"topic", "erase", "c", "--record", "7"});
@@ -277,7 +278,7 @@ TEST_CASE("the topic of groups is deleted only by a command that says so") {
     Fixture fixture;
     fixture.start();
     CHECK(fixture.command({"topic", "create", "__consumer_offsets"}).exit_code == kOk);
-    const Outcome outcome = fixture.command({"topic", "delete", "__consumer_offsets"});
+    const CommandResult outcome = fixture.command({"topic", "delete", "__consumer_offsets"});
     CHECK(outcome.exit_code == kFailed);
     CHECK(outcome.errors.find("--internal") != std::string::npos);
     CHECK(fixture.command({"topic", "delete", "__consumer_offsets", "--internal"}).exit_code ==
@@ -289,7 +290,7 @@ TEST_CASE("topics are altered while the node runs, and their settings outlast it
     fixture.start();
     CHECK(fixture.command({"topic", "create", "orders", "-c", "retention.ms=1000"}).exit_code ==
           kOk);
-    Outcome outcome = fixture.command(
+    CommandResult outcome = fixture.command(
         {"topic", "alter", "orders", "-c", "segment.bytes=2MiB", "-d", "retention.ms", "-p", "3"});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
     CHECK(outcome.output == "altered orders\n");
@@ -313,7 +314,7 @@ TEST_CASE("settings of a node are changed and shown with where they come from") 
     Fixture fixture;
     fixture.start({"--log-retention-hours", "24"});
     CHECK(fixture.command({"topic", "create", "t"}).exit_code == kOk);
-    const Outcome set = fixture.command(
+    const CommandResult set = fixture.command(
         {"config", "set", "--broker", "default", "message.max.bytes=2MiB", "log.retention.ms=5"});
     CHECK_MESSAGE(set.exit_code == kOk, set.errors);
     CHECK(set.output == "altered every node\n");
@@ -331,7 +332,7 @@ TEST_CASE("settings of a node are changed and shown with where they come from") 
               .exit_code == kOk);
     CHECK(fixture.command({"config", "get", "-t", "t", "retention.ms"}).output ==
           "retention.ms = 86400000  (start)\n");
-    const Outcome unset =
+    const CommandResult unset =
         fixture.command({"config", "get", "--broker", "default", "log.retention.ms"});
     CHECK(unset.exit_code == kOk);
     CHECK(unset.output.empty());
@@ -341,7 +342,7 @@ TEST_CASE("a change of settings that is refused says why, and a dry run changes 
     Fixture fixture;
     fixture.start();
     CHECK(fixture.command({"topic", "create", "t"}).exit_code == kOk);
-    Outcome outcome = fixture.command({"config", "set", "--broker", "1", "num.partitions=3"});
+    CommandResult outcome = fixture.command({"config", "set", "--broker", "1", "num.partitions=3"});
     CHECK(outcome.exit_code == kFailed);
     CHECK(outcome.errors.find("Cannot update these configs dynamically") != std::string::npos);
     CHECK(fixture.command({"config", "set", "-t", "t", "retention.ms=5", "--dry-run"}).exit_code ==
@@ -363,12 +364,12 @@ TEST_CASE("a group's offsets are set, shown, moved and deleted") {
     fixture.start();
     CHECK(fixture.command({"topic", "create", "orders", "-p", "2"}).exit_code == kOk);
     CHECK(fixture.command({"produce", "orders", "-p", "1"}, numbered_lines(10)).exit_code == kOk);
-    Outcome outcome = fixture.command({"group", "reset", "billing", "--to", "beginning"});
+    CommandResult outcome = fixture.command({"group", "reset", "billing", "--to", "beginning"});
     CHECK(outcome.exit_code == kFailed);
     CHECK(outcome.errors.find("--topic TOPIC") != std::string::npos);
 
-    const Words to_four = {"group", "reset", "billing", "--topic", "orders:1", "--to", "4"};
-    Words dry = to_four;
+    const CommandLine to_four = {"group", "reset", "billing", "--topic", "orders:1", "--to", "4"};
+    CommandLine dry = to_four;
     dry.emplace_back("--dry-run");
     outcome = fixture.command(dry);
     CHECK(outcome.output ==
@@ -410,7 +411,7 @@ TEST_CASE("a profile leads a command to its cluster, and nobody else can read it
     fixture.start();
     ::setenv("XDG_CONFIG_HOME", fixture.folder.c_str(), 1);
     const std::string address = std::exchange(fixture.address, "127.0.0.1:1");
-    Outcome outcome = fixture.command({"profile", "add", "prod", "--bootstrap", address});
+    CommandResult outcome = fixture.command({"profile", "add", "prod", "--bootstrap", address});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
     CHECK(fixture.command({"topic", "list"}).exit_code == kUnreachable);
     CHECK(fixture.command({"topic", "list", "--profile", "prod"}).exit_code == kOk);
@@ -436,7 +437,7 @@ TEST_CASE("a profile leads a command to its cluster, and nobody else can read it
 
 TEST_CASE("a password is not taken from the command line") {
     Fixture fixture;
-    const Outcome outcome =
+    const CommandResult outcome =
         fixture.command({"topic", "list", "-X", "sasl.username=ann", "-X", "sasl.password=sesame"});
     CHECK(outcome.exit_code == kUsage);
     CHECK(outcome.errors.contains("can be seen by every user"));
@@ -472,13 +473,13 @@ TEST_CASE("quotas are set, listed and deleted by entity") {
     fixture.start();
     CHECK(fixture.command({"quota", "list"}).output.empty());
     CHECK(fixture.command({"quota", "list", "--json"}).output == "[]\n");
-    Outcome outcome = fixture.command({"quota", "set", "--client-id", "loader",
-                                       "producer_byte_rate=10MB", "request_percentage=0.5"});
+    CommandResult outcome = fixture.command({"quota", "set", "--client-id", "loader",
+                                             "producer_byte_rate=10MB", "request_percentage=0.5"});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
     CHECK(outcome.output == "set client-id loader\n");
-    const Words set_for[] = {{"--user", "u", "--default-client-id"}, {"--default-user"}};
-    for (const Words& entity : set_for) {
-        Words words = {"quota", "set", "consumer_byte_rate=2000000"};
+    const CommandLine set_for[] = {{"--user", "u", "--default-client-id"}, {"--default-user"}};
+    for (const CommandLine& entity : set_for) {
+        CommandLine words = {"quota", "set", "consumer_byte_rate=2000000"};
         words.insert(words.end(), entity.begin(), entity.end());
         CHECK(fixture.command(words).exit_code == kOk);
     }
@@ -507,13 +508,13 @@ TEST_CASE("quotas are set, listed and deleted by entity") {
     outcome = fixture.command({"quota", "set", "--client-id", "c", "producer_byte_rate=0"});
     CHECK(outcome.exit_code == kFailed);
     CHECK(outcome.errors.find("must be greater than 0") != std::string::npos);
-    const Words wrong[] = {
+    const CommandLine wrong[] = {
         {"quota", "set", "producer_byte_rate=1"},
         {"quota", "set", "--user", "u", "producer_byte_rate"},
         {"quota", "set", "--user", "u", "request_percentage=1x"},
         {"quota", "set", "--user", "u", "--default-user", "consumer_byte_rate=1"},
         {"quota", "delete"}};
-    for (const Words& words : wrong) CHECK(fixture.command(words).exit_code == kUsage);
+    for (const CommandLine& words : wrong) CHECK(fixture.command(words).exit_code == kUsage);
 }
 
 /// The number behind `"name":` in JSON text.
@@ -526,7 +527,7 @@ double number_in(const std::string& json, const std::string& name) {
 TEST_CASE("what bench produce writes, bench consume reads") {
     Fixture fixture;
     fixture.start();
-    Outcome outcome =
+    CommandResult outcome =
         fixture.command({"bench", "produce", "load", "-n", "5000", "-s", "100", "--partitions", "3",
                          "--key-count", "50", "-z", "lz4", "--compressible", "50", "--json"});
     REQUIRE_MESSAGE(outcome.exit_code == kOk, outcome.errors);
@@ -551,7 +552,7 @@ TEST_CASE("bench produce writes the same records again, at the rate asked for") 
     Fixture fixture;
     fixture.start();
     for (const std::string topic : {"a", "b"}) {
-        const Outcome outcome = fixture.command(
+        const CommandResult outcome = fixture.command(
             {"bench", "produce", topic, "-n", "100", "-s", "20", "--rate", "1000", "--seed", "7"});
         REQUIRE_MESSAGE(outcome.exit_code == kOk, outcome.errors);
         CHECK(outcome.output.starts_with("100 records, "));
@@ -570,7 +571,7 @@ TEST_CASE("bench e2e receives every record that it sends, and no other") {
     fixture.start();
     CHECK(fixture.command({"bench", "produce", "e", "-n", "50", "-s", "64"}).exit_code == kOk);
     for (const std::string rate : {"0", "2000"}) {
-        const Outcome outcome =
+        const CommandResult outcome =
             fixture.command({"bench", "e2e", "e", "-n", "200", "--rate", rate, "--json"});
         REQUIRE_MESSAGE(outcome.exit_code == kOk, outcome.errors);
         CHECK(outcome.output.starts_with("{\"records\":200,\"latency_ms\":{"));
@@ -583,7 +584,7 @@ TEST_CASE("records go in and out as JSON") {
     Fixture fixture;
     fixture.start();
     CHECK(fixture.command({"topic", "create", "log"}).exit_code == kOk);
-    Outcome outcome =
+    CommandResult outcome =
         fixture.command({"produce", "log", "-K", ":", "-H", "a=1", "--json"}, "k:one\n\xff\n");
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
     CHECK(outcome.output == R"({"records":2,"failed":0,"unknown":0,"bytes_read":8})"
@@ -605,14 +606,14 @@ TEST_CASE("records go in and out as JSON") {
 TEST_CASE("a benchmark that is asked for wrongly does nothing") {
     Fixture fixture;
     fixture.start();
-    const Words wrong[] = {{"bench", "produce"},
-                           {"bench"},
-                           {"bench", "produce", "t", "--records", "0"},
-                           {"bench", "produce", "t", "--compressible", "101"},
-                           {"bench", "produce", "t", "--acks", "1", "--idempotent"},
-                           {"bench", "e2e", "t", "--size", "15"},
-                           {"bench", "consume", "t", "--records", "many"}};
-    for (const Words& words : wrong) CHECK(fixture.command(words).exit_code == kUsage);
+    const CommandLine wrong[] = {{"bench", "produce"},
+                                 {"bench"},
+                                 {"bench", "produce", "t", "--records", "0"},
+                                 {"bench", "produce", "t", "--compressible", "101"},
+                                 {"bench", "produce", "t", "--acks", "1", "--idempotent"},
+                                 {"bench", "e2e", "t", "--size", "15"},
+                                 {"bench", "consume", "t", "--records", "many"}};
+    for (const CommandLine& words : wrong) CHECK(fixture.command(words).exit_code == kUsage);
     CHECK(fixture.command({"topic", "list"}).output.empty());
     CHECK(fixture.command({"bench", "consume", "nowhere"}).exit_code == kFailed);
     CHECK(fixture.command({"bench", "produce", "t", "-n", "9", "-p", "1"}).exit_code == kFailed);
@@ -625,7 +626,7 @@ TEST_CASE("top shows topics, and groups with their lag") {
     CHECK(fixture.command({"produce", "orders", "-p", "1"}, numbered_lines(10)).exit_code == kOk);
     CHECK(fixture.command({"group", "reset", "billing", "--topic", "orders:1", "--to", "4"})
               .exit_code == kOk);
-    Outcome outcome = fixture.command({"top", "-n", "1", "--json", "--interval", "0.05"});
+    CommandResult outcome = fixture.command({"top", "-n", "1", "--json", "--interval", "0.05"});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
     const auto has = [&](const std::string& text) {
         return outcome.output.find(text) != std::string::npos;
@@ -658,7 +659,7 @@ TEST_CASE("top shows topics, and groups with their lag") {
 TEST_CASE("top has latencies of requests from a node's metrics, and goes on without them") {
     Fixture fixture;
     fixture.start();
-    Outcome outcome =
+    CommandResult outcome =
         fixture.command({"top", "-n", "1", "--json", "--interval", "0.05", "--http", fixture.http});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
     CHECK(number_in(outcome.output, "bytes_in_per_second") == 0);
@@ -678,11 +679,14 @@ TEST_CASE("top counts what is written between two looks") {
     const std::string out = fixture.folder + "/top";
     ::setenv("DLOG_BOOTSTRAP", fixture.address.c_str(), 1);
     Process top({"top", "--json", "--interval", "0.02"}, "/dev/null", out, "/dev/null");
-    for (int i = 0; i < 400 && contents(out).find("orders") == std::string::npos; ++i) {
+    for (int i = 0; i < kTestDeadlineMs / 25 && contents(out).find("orders") == std::string::npos;
+         ++i) {
         ::usleep(25'000);
     }
     CHECK(fixture.command({"produce", "orders"}, numbered_lines(1000)).exit_code == kOk);
-    for (int i = 0; i < 400 && contents(out).find("\"records\":1000") == std::string::npos; ++i) {
+    for (int i = 0;
+         i < kTestDeadlineMs / 25 && contents(out).find("\"records\":1000") == std::string::npos;
+         ++i) {
         ::usleep(25'000);
     }
     ::kill(top.pid, SIGTERM);
