@@ -80,6 +80,12 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
             .notes_bytes = page::kCoreNotesBytes * core_count};
 }
 
+bool is_engine_compiling() {
+    const std::string program = find_program();
+    return ::access((program + ".building").c_str(), F_OK) == 0 &&
+           ::access(program.c_str(), X_OK) != 0;
+}
+
 std::string iceberg_folder(const std::string& data_dir) {
     return node::engine_folder(data_dir, "") + node::kColumnsFolder;
 }

@@ -15,6 +15,10 @@ namespace dlog::server {
 [[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,
                                               const std::string& rights, std::size_t sharer_count);
 
+/// True if dlog-engine does not exist yet and the marker file dlog-engine.building does. `./run`
+/// creates the marker before it starts the node, and removes it after the build has ended.
+[[nodiscard]] bool is_engine_compiling();
+
 /// The folder of column files of the engine for all rights, which publishes Iceberg's tables there.
 [[nodiscard]] std::string iceberg_folder(const std::string& data_dir);
 

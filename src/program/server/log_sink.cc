@@ -116,9 +116,12 @@ struct FileLogSink::Shared {
             if (pending.empty() && is_stopping) break;
             std::string batch = std::move(pending);
             pending.clear();
+            is_writing = true;
             lock.unlock();
             write_out(batch);
             lock.lock();
+            is_writing = false;
+            drained.notify_all();
         }
         is_done = true;
         drained.notify_all();
@@ -169,6 +172,7 @@ struct FileLogSink::Shared {
     std::string pending;
     std::uint64_t dropped = 0;
     RepeatedLines repeated;
+    bool is_writing = false;
     bool is_stopping = false;
     bool is_done = false;
 };
@@ -193,6 +197,12 @@ FileLogSink::~FileLogSink() {
     shared_->is_stopping = true;
     shared_->filled.notify_all();
     shared_->drained.wait_for(lock, std::chrono::seconds(1), [this] { return shared_->is_done; });
+}
+
+void FileLogSink::flush() {
+    std::unique_lock lock(shared_->mutex);
+    shared_->drained.wait_for(lock, std::chrono::seconds(1),
+                              [this] { return shared_->pending.empty() && !shared_->is_writing; });
 }
 
 void FileLogSink::write(LogLevel level, std::string_view message,

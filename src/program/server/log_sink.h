@@ -36,6 +36,10 @@ class FileLogSink final : public LogSink {
     void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
     [[nodiscard]] bool is_enabled(LogLevel level) const override { return level >= least_level_; }
 
+    /// Waits until all buffered lines are written, for at most one second. Do not call it on a
+    /// core.
+    void flush();
+
   private:
     struct Shared;
     LogLevel least_level_;

@@ -67,6 +67,10 @@ std::string own_program() {
     return is_bundled() ? program_folder() + "/dlog" : kOwnFile;
 }
 
+std::string own_program_path() {
+    return is_bundled() ? own_program() : running_file();
+}
+
 void prepare_bundled_libraries() {
     if (!is_bundled()) return;
     // The C library has these two built in. Other modules of nsswitch.conf belong to the machine's.

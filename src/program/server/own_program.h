@@ -14,6 +14,9 @@ namespace dlog::server {
 /// A path that starts this program once more.
 [[nodiscard]] std::string own_program();
 
+/// Like `own_program`, but also valid in other processes.
+[[nodiscard]] std::string own_program_path();
+
 /// Keeps the tarball's libraries from looking for the modules and files of the machine's own, which
 /// may be of any version. Does nothing outside of the tarball. Call it before any thread starts.
 void prepare_bundled_libraries();

@@ -41,11 +41,13 @@
 #include "server/listeners.h"
 #include "server/log_sink.h"
 #include "server/node_config.h"
+#include "server/own_program.h"
 #include "server/own_telemetry.h"
 #include "server/peer_security.h"
 #include "server/process_metrics.h"
 #include "server/service_manager.h"
 #include "server/sign_in.h"
+#include "server/start_summary.h"
 #include "server/telemetry_settings.h"
 #include "sql/engine_service.h"
 #include "tls/credentials.h"
@@ -210,8 +212,7 @@ class Server {
         DLOG_CO_TRY(co_await start_http());
         DLOG_CO_TRY(co_await telemetry_.listen());
         DLOG_CO_TRY(co_await node_.start());
-        const auto postgres = co_await node_.serve_sql(&sql_, security_.postgres);
-        if (postgres) postgres_text_ = postgres->text();
+        postgres_ = co_await node_.serve_sql(&sql_, security_.postgres);
         cores_[0].spawn.spawn(sql_.clean_up());
         sql_.keep_topics();
         telemetry_.start();
@@ -242,7 +243,14 @@ class Server {
         return security_.http ? security_.http->listener.listen.text() : "off";
     }
     [[nodiscard]] const otlp::Service& telemetry() const { return telemetry_; }
-    [[nodiscard]] const std::string& postgres() const { return postgres_text_; }
+    [[nodiscard]] std::string postgres() const { return postgres_ ? postgres_->text() : "off"; }
+    [[nodiscard]] StartSummary summary() const {
+        return {.program = own_program_path(),
+                .kafka = listeners(),
+                .postgres = postgres_,
+                .http = security_.http ? std::optional(security_.http->listener) : std::nullopt,
+                .is_sql_compiling = sql_.is_compiling()};
+    }
 
   private:
     std::vector<web::Route> routes() {
@@ -296,7 +304,7 @@ class Server {
     }
 
     const std::vector<port::Ports> cores_;
-    std::string postgres_text_ = "off";
+    std::optional<port::Endpoint> postgres_;
     Security security_;
     port::StopSignal stopping_;
     port::Gate renewals_;
@@ -324,6 +332,7 @@ struct Running {
     std::shared_ptr<observe::LogTap> log_tap;  ///< has copies of the lines; may be null
     reactor::Reactor reactor;
     std::unique_ptr<Server> server;  // made and destroyed on core 0
+    std::string summary;             ///< Empty unless the start has succeeded.
     bool is_started = false;
     bool is_to_stop = false;  ///< by a signal, which may come during the start
     bool is_to_restart = false;
@@ -353,6 +362,7 @@ sql::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config)
     };
     return {.start = start,
             .clean_up = std::bind_front(clean_engine_folders, config.text("data.dir")),
+            .is_compiling = is_engine_compiling,
             .engines_most = static_cast<std::size_t>(config.integer("sql.engines.max")),
             .has_columns = config.integer("sql.columns.bytes") > 0};
 }
@@ -390,6 +400,7 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
         co_return;
     }
     running->is_started = true;
+    if (!running->is_to_stop) running->summary = running->server->summary().text();
     notify_service_manager("READY=1\nSTATUS=ready");
     const std::vector<node::Listener>& listeners = running->server->listeners();
     running->log.info("ready",
@@ -471,6 +482,12 @@ std::optional<ServeOutcome> serve_once(const Config& config) {
         return start_on_core(&running, *std::move(node_config), &config, *std::move(security),
                              began);
     });
+    // Collectors of JSON logs often merge standard output into them.
+    if (format == LogFormat::kText) {
+        log.flush();
+        std::fputs(running.summary.c_str(), stdout);
+        std::fflush(stdout);
+    }
     running.reactor.wait();
     running.reactor.run_and_wait(CoreId{0}, [&](port::Ports&) { return stop_on_core(&running); });
     running.reactor.stop();

@@ -18,7 +18,7 @@ constexpr Duration kGoodbyeMost = seconds(10);
 /// After so many starts within a minute that came to nothing, the next one waits, longer each time.
 constexpr std::size_t kFailuresMost = 3;
 constexpr Duration kFailureMemory = seconds(60);
-constexpr Duration kPauseMost = seconds(30);
+constexpr Duration kRestartPauseMax = seconds(30);
 /// The node checks an engine for sessions so many times within `idle_most`.
 constexpr std::int64_t kIdleChecks = 30;
 
@@ -80,8 +80,9 @@ port::Task<wire::Result<void>> EngineHost::start(std::string rights, std::string
     } else {
         first().ports.log.error("the SQL engine cannot start", {{"reason", started.error()}});
         result = std::unexpected(
-            unavailable("the SQL engine cannot start", started.error(),
-                        "dlog-engine and libduckdb.so have to lie beside the program dlog."));
+            unavailable("the SQL engine cannot start: " + started.error(), {},
+                        "Put dlog-engine and libduckdb.so in the same directory as dlog. "
+                        "In a source tree, ./run builds them."));
     }
     is_changing_ = false;
     changed_.notify_all();
@@ -115,7 +116,7 @@ Duration EngineHost::pause_before_start() {
     while (!failures_.empty() && now - failures_.front() > kFailureMemory) failures_.pop_front();
     if (failures_.size() < kFailuresMost) return {};
     const auto doubled = std::min<std::size_t>(failures_.size() - kFailuresMost, 5);
-    const Duration pause = std::min(seconds(std::int64_t{1} << doubled), kPauseMost);
+    const Duration pause = std::min(seconds(std::int64_t{1} << doubled), kRestartPauseMax);
     return std::max(failures_.back() + pause - now, Duration{});
 }
 

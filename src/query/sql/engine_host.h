@@ -38,6 +38,8 @@ struct EngineRunner {
     /// Removes the temporary files of the engine with these rights, or of all engines if none are
     /// given. The caller makes sure that these engines are not running. The call may block.
     std::function<void(const std::optional<std::string>& rights)> clean_up = [](const auto&) {};
+    /// Implements `Service::is_compiling`.
+    std::function<bool()> is_compiling = [] { return false; };
     /// Processes at a time.
     std::size_t engines_most = 1;
     /// An engine without sessions ends after this time.

@@ -124,6 +124,11 @@ port::Task<wire::Result<void>> EngineService::provide(std::string rights, std::s
             co_await same->settle();
             co_return wire::Result<void>();
         }
+        if (is_compiling()) {
+            co_return std::unexpected(wire::Error{
+                .sqlstate = "57P03",  // cannot_connect_now
+                .message = "the SQL engine is still compiling; try again in a few minutes"});
+        }
         const std::vector<EngineHost*> hosts = hosts_for(rights);
         const auto free = std::ranges::find(hosts, false, &EngineHost::has_process);
         if (free != hosts.end()) co_return co_await (*free)->start(rights, user);
@@ -219,7 +224,7 @@ port::Task<void> EngineService::keep_standing() {
         if (is_stopping_) break;
         // If the one place is taken by an engine for other rights, that engine ends when it is
         // idle.
-        if (!host.has_process() && clock.now() >= next_start) {
+        if (!host.has_process() && clock.now() >= next_start && !is_compiling()) {
             const bool has_lived = clock.now() - next_start > kRestartPauseMost;
             pause = has_lived ? kRestartPauseLeast : std::min(pause + pause, kRestartPauseMost);
             next_start = clock.now() + pause;

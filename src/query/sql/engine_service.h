@@ -30,6 +30,7 @@ class EngineService final : public Service {
         port::Spawn& home, access::Caller caller, wire::SessionKind kind) override;
     [[nodiscard]] port::Task<std::optional<Buffer>> answer(port::Spawn& home,
                                                            Buffer question) override;
+    [[nodiscard]] bool is_compiling() const override { return settings_.runner.is_compiling(); }
     void view_changed(CoreId core) override;
     void measure(CoreId core, node::MetricSums& sums) const override;
 

@@ -61,6 +61,9 @@ class Service {
     /// Opens the engine if nobody has asked before. `home` is of the calling core.
     [[nodiscard]] virtual port::Task<wire::Result<std::unique_ptr<Session>>> connect(
         port::Spawn& home, access::Caller caller, wire::SessionKind kind) = 0;
+    /// True while `./run` is still building the engine. `connect` then fails with 57P03, and
+    /// background work should wait instead of recording a failure. Any core may call it.
+    [[nodiscard]] virtual bool is_compiling() const { return false; }
     /// The calling core has a new view of the topics and rules.
     virtual void view_changed(CoreId /*core*/) {}
     /// Adds the numbers of the calling core.

@@ -27,7 +27,7 @@ constexpr Duration kLeadInterval = milliseconds(100);
 constexpr Duration kRetryLeast = milliseconds(100);
 constexpr Duration kRetryMost = seconds(30);
 /// An error that may pass by itself is shown after the view has stood still for so long.
-constexpr Duration kPatience = seconds(5);
+constexpr Duration kTransientErrorGrace = seconds(5);
 constexpr std::size_t kReasonBytesMost = 500;
 
 bool is_live(const node::TopicView* topic) {
@@ -129,6 +129,8 @@ port::Task<void> ViewKeeper::keep(KeptPtr kept) {
     const port::Gate::Hold hold = work_.enter();
     port::Clock& clock = core_.ports.clock;
     Duration pause = kRetryLeast;
+    while (kept->is_wanted && service_.is_compiling())
+        (void)co_await changed_.wait_until(clock, clock.now() + seconds(1));
     Instant stands_since = clock.now();
     while (kept->is_wanted) {
         const wire::Error error = co_await attempt(kept);
@@ -136,7 +138,7 @@ port::Task<void> ViewKeeper::keep(KeptPtr kept) {
         pause = kept->has_refreshed ? kRetryLeast : std::min(pause + pause, kRetryMost);
         if (!kept->is_wanted || !views_.contains(kept->id)) break;
         if (error.sqlstate == "55006") co_await end_transactions(kept->name);
-        if (!may_pass(error) || clock.now() - stands_since >= kPatience) {
+        if (!may_pass(error) || clock.now() - stands_since >= kTransientErrorGrace) {
             co_await show_error(kept, reason_of(error));
         } else {
             pause = std::min(pause, seconds(1));

@@ -110,6 +110,11 @@ void Evaluator::forget() {
 
 Task<void> Evaluator::begin(Signal halted) {
     const port::Gate::Hold hold = work_.enter();
+    // Without an engine, the state of earlier alerts would be lost and every rule would fail.
+    if (sql_.is_compiling()) ports_.log.info("alert rules wait until the SQL engine is compiled");
+    while (sql_.is_compiling()) {
+        if (!co_await halted->pause_for(ports_.clock, kRestorePause)) co_return;
+    }
     for (int attempt = 1; !knows_alerts_; ++attempt) {
         const Result<void> restored = co_await restore(halted);
         if (restored) break;

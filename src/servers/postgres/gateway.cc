@@ -45,9 +45,11 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
                              .cancel_key = cancel_key});
     if (!session) {
         self->keys_.remove(cancel_key);
-        core.ports.log.warn(
-            "a session of SQL could not be opened",
-            {{"peer", client->connection->peer()}, {"reason", session.error().message}});
+        if (!self->service_.is_compiling()) {
+            core.ports.log.warn(
+                "a session of SQL could not be opened",
+                {{"peer", client->connection->peer()}, {"reason", session.error().message}});
+        }
         wire::Output output;
         write_report(output, wire::Severity::kFatal, session.error());
         std::vector<port::OutPart> parts;

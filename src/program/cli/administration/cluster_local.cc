@@ -44,14 +44,14 @@ constexpr int kPortMost = 65'535 - kHttpPorts - kNodesMax;
 /// Between two ranges of ports that are looked at.
 constexpr int kPortStep = 1000;
 
-struct Plan {
+struct LocalClusterPlan {
     int nodes = 3;
     int port = 9092;
     std::string folder;
 };
 
-std::expected<Plan, std::string> plan_of(const Invocation& invocation) {
-    Plan plan{.folder = invocation.option("data-dir")};
+std::expected<LocalClusterPlan, std::string> local_cluster_plan(const Invocation& invocation) {
+    LocalClusterPlan plan{.folder = invocation.option("data-dir")};
     DLOG_TRY_ASSIGN(const std::int64_t nodes,
                     whole_number("nodes", invocation.option("nodes"), 1, kNodesMax));
     DLOG_TRY_ASSIGN(const std::int64_t port,
@@ -65,12 +65,12 @@ std::string local(int port) {
     return "127.0.0.1:" + std::to_string(port);
 }
 
-std::string secret_file(const Plan& plan) {
+std::string secret_file(const LocalClusterPlan& plan) {
     return plan.folder + "/secret";
 }
 
 /// Makes the nodes' secret, which stays for the next start. The error is a sentence.
-std::expected<void, std::string> make_secret(const Plan& plan) {
+std::expected<void, std::string> make_secret(const LocalClusterPlan& plan) {
     const std::string path = secret_file(plan);
     std::error_code error;
     std::filesystem::create_directories(plan.folder, error);
@@ -86,7 +86,7 @@ std::expected<void, std::string> make_secret(const Plan& plan) {
     return std::unexpected("cannot write " + path + ": " + std::strerror(reason));
 }
 
-std::vector<std::string> command_of(const Plan& plan, int node) {
+std::vector<std::string> command_of(const LocalClusterPlan& plan, int node) {
     std::string members;
     for (int other = 1; other <= plan.nodes; ++other) {
         members += (members.empty() ? "" : ",") + std::to_string(other) + "=" +
@@ -113,7 +113,7 @@ std::vector<std::string> command_of(const Plan& plan, int node) {
             "1"};
 }
 
-std::vector<int> ports_of(const Plan& plan) {
+std::vector<int> ports_of(const LocalClusterPlan& plan) {
     std::vector<int> ports;
     for (const int kind : {0, kClusterPorts, kPostgresPorts, kHttpPorts}) {
         for (int node = 0; node < plan.nodes; ++node) ports.push_back(plan.port + kind + node);
@@ -138,7 +138,7 @@ bool is_free(int port) {
 
 /// Why the nodes cannot start, and what can be done; empty if they can. A cluster whose nodes are
 /// not all there waits for the others and never forms.
-std::string fault_of(const Plan& plan) {
+std::string fault_of(const LocalClusterPlan& plan) {
     for (int node = 1; node <= plan.nodes; ++node) {
         const std::string folder = plan.folder + "/" + std::to_string(node);
         const std::string owner = server::pid_of_running_node(folder);
@@ -150,7 +150,7 @@ std::string fault_of(const Plan& plan) {
     const auto taken = std::ranges::find_if_not(ports, is_free);
     if (taken == ports.end()) return {};
     std::string fault = "port " + std::to_string(*taken) + " is taken, perhaps by another node";
-    for (Plan other = plan; other.port + kPortStep <= kPortMost;) {
+    for (LocalClusterPlan other = plan; other.port + kPortStep <= kPortMost;) {
         other.port += kPortStep;
         if (!std::ranges::all_of(ports_of(other), is_free)) continue;
         return fault + "\n  these are free: --port " + std::to_string(other.port);
@@ -176,10 +176,16 @@ class Starter {
         ::posix_spawnattr_setflags(&attributes_, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK);
         ::posix_spawnattr_setpgroup(&attributes_, 0);
         ::posix_spawnattr_setsigmask(&attributes_, &none);
+        // This command prints one summary for all nodes. Their logs go to standard error.
+        ::posix_spawn_file_actions_init(&actions_);
+        ::posix_spawn_file_actions_addopen(&actions_, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
     }
     Starter(const Starter&) = delete;
     Starter& operator=(const Starter&) = delete;
-    ~Starter() { ::posix_spawnattr_destroy(&attributes_); }
+    ~Starter() {
+        ::posix_spawn_file_actions_destroy(&actions_);
+        ::posix_spawnattr_destroy(&attributes_);
+    }
 
     /// The error number if the node cannot be started.
     std::expected<pid_t, int> start(std::vector<std::string> words) const {
@@ -187,25 +193,26 @@ class Starter {
         for (std::string& word : words) arguments.push_back(word.data());
         arguments.push_back(nullptr);
         pid_t pid = -1;
-        const int error = ::posix_spawn(&pid, server::own_program().c_str(), nullptr, &attributes_,
-                                        arguments.data(), environ);
+        const int error = ::posix_spawn(&pid, server::own_program().c_str(), &actions_,
+                                        &attributes_, arguments.data(), environ);
         if (error != 0) return std::unexpected(error);
         return pid;
     }
 
   private:
     posix_spawnattr_t attributes_;
+    posix_spawn_file_actions_t actions_;
 };
 
 /// The numbers of the nodes, by process.
-using Running = std::map<pid_t, int>;
+using NodeProcesses = std::map<pid_t, int>;
 
-void stop(const Running& nodes) {
+void stop(const NodeProcesses& nodes) {
     for (const auto& [pid, node] : nodes) ::kill(pid, SIGTERM);
 }
 
 /// Stops the nodes at the first signal; at the second they end at once.
-void await_end(Running& nodes, bool is_stopping) {
+void await_end(NodeProcesses& nodes, bool is_stopping) {
     const sigset_t signals = awaited_signals();
     while (!nodes.empty()) {
         const int signal = ::sigwaitinfo(&signals, nullptr);
@@ -229,14 +236,14 @@ int cluster_secret(const Invocation&) {
 }
 
 int cluster_local(const Invocation& invocation) {
-    const auto plan = plan_of(invocation);
+    const auto plan = local_cluster_plan(invocation);
     if (!plan) return tell(kUsage, plan.error());
     if (const std::string fault = fault_of(*plan); !fault.empty()) return tell(kFailed, fault);
     if (const auto made = make_secret(*plan); !made) return tell(kFailed, made.error());
     const sigset_t signals = awaited_signals();
     ::sigprocmask(SIG_BLOCK, &signals, nullptr);
     const Starter starter;
-    Running nodes;
+    NodeProcesses nodes;
     std::string bootstrap;
     for (int node = 1; node <= plan->nodes; ++node) {
         const auto pid = starter.start(command_of(*plan, node));
