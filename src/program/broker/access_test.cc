@@ -28,12 +28,12 @@ using testing::Wire;
 
 constexpr std::int8_t kAny = 1;
 constexpr std::int8_t kMatch = 2;
-constexpr std::int8_t kTopic = 2;
+constexpr std::int8_t kAclTopicType = 2;
 constexpr std::int8_t kAll = 2;
 constexpr std::int8_t kAllow = 3;
 
 protocol::CreateAclsRequest::AclCreation allow_all(std::string topic, std::string principal) {
-    return {.resource_type = kTopic,
+    return {.resource_type = kAclTopicType,
             .resource_name = std::move(topic),
             .principal = std::move(principal),
             .host = "*",

@@ -26,14 +26,13 @@ using testing::call;
 using testing::Cluster;
 using testing::create_topic;
 using testing::fetch_request;
+using testing::kBrokerResource;
+using testing::kGroupResource;
+using testing::kTopicResource;
 using testing::produce;
 using testing::Wire;
 
 // ---- settings ----
-
-constexpr std::int8_t kTopic = 2;
-constexpr std::int8_t kBroker = 4;
-constexpr std::int8_t kGroup = 32;
 
 Task<ErrorCode> set(Wire& wire, std::int8_t type, std::string name, std::string config,
                     std::string value) {
@@ -57,7 +56,8 @@ struct Described {
     bool operator==(const Described&) const = default;
 };
 
-Task<Described> describe(Wire& wire, std::int8_t type, std::string name, std::string config) {
+Task<Described> describe_setting(Wire& wire, std::int8_t type, std::string name,
+                                 std::string config) {
     protocol::DescribeConfigsRequest request;
     request.include_synonyms = true;
     auto& resource = request.resources.emplace_back();
@@ -78,38 +78,43 @@ Task<Described> describe(Wire& wire, std::int8_t type, std::string name, std::st
 
 Task<void> alter_settings(Wire& wire) {
     co_await create_topic(wire, "t", 3);
-    CHECK(co_await set(wire, kBroker, "", "message.max.bytes", "3000") == ErrorCode::kNone);
-    CHECK(co_await set(wire, kBroker, "1", "message.max.bytes", "2000") == ErrorCode::kNone);
-    CHECK(co_await set(wire, kTopic, "t", "max.message.bytes", "1000") == ErrorCode::kNone);
-    CHECK(co_await set(wire, kTopic, "gone", "max.message.bytes", "1000") ==
+    CHECK(co_await set(wire, kBrokerResource, "", "message.max.bytes", "3000") == ErrorCode::kNone);
+    CHECK(co_await set(wire, kBrokerResource, "1", "message.max.bytes", "2000") ==
+          ErrorCode::kNone);
+    CHECK(co_await set(wire, kTopicResource, "t", "max.message.bytes", "1000") == ErrorCode::kNone);
+    CHECK(co_await set(wire, kTopicResource, "gone", "max.message.bytes", "1000") ==
           ErrorCode::kUnknownTopicOrPartition);
-    CHECK(co_await set(wire, kBroker, "1", "num.partitions", "4") == ErrorCode::kInvalidRequest);
+    CHECK(co_await set(wire, kBrokerResource, "1", "num.partitions", "4") ==
+          ErrorCode::kInvalidRequest);
     constexpr const char* kSession = "consumer.session.timeout.ms";
-    CHECK(co_await set(wire, kGroup, "g", kSession, "50000") == ErrorCode::kNone);
-    CHECK(co_await set(wire, kGroup, "g", kSession, "44999") == ErrorCode::kInvalidConfig);
-    CHECK(co_await set(wire, kGroup, "", kSession, "50000") == ErrorCode::kInvalidRequest);
+    CHECK(co_await set(wire, kGroupResource, "g", kSession, "50000") == ErrorCode::kNone);
+    CHECK(co_await set(wire, kGroupResource, "g", kSession, "44999") == ErrorCode::kInvalidConfig);
+    CHECK(co_await set(wire, kGroupResource, "", kSession, "50000") == ErrorCode::kInvalidRequest);
 }
 
 Task<void> see_settings(Wire& wire) {
-    const Described own = co_await describe(wire, kTopic, "t", "max.message.bytes");
+    const Described own = co_await describe_setting(wire, kTopicResource, "t", "max.message.bytes");
     CHECK(own == Described{.value = "1000",
                            .source = 1,
                            .synonyms = {{"1000", 1}, {"2000", 2}, {"3000", 3}, {"1048588", 5}}});
-    const Described node = co_await describe(wire, kBroker, "1", "message.max.bytes");
+    const Described node =
+        co_await describe_setting(wire, kBrokerResource, "1", "message.max.bytes");
     CHECK(node == Described{.value = "2000",
                             .source = 2,
                             .synonyms = {{"2000", 2}, {"3000", 3}, {"1048588", 5}}});
-    const Described all = co_await describe(wire, kBroker, "", "message.max.bytes");
+    const Described all = co_await describe_setting(wire, kBrokerResource, "", "message.max.bytes");
     CHECK(all.value == "3000");
     CHECK(all.source == 3);
-    CHECK((co_await describe(wire, kBroker, "", "num.partitions")) == Described{});
-    const Described fixed = co_await describe(wire, kBroker, "1", "num.partitions");
+    CHECK((co_await describe_setting(wire, kBrokerResource, "", "num.partitions")) == Described{});
+    const Described fixed = co_await describe_setting(wire, kBrokerResource, "1", "num.partitions");
     CHECK(fixed ==
           Described{.value = "1", .source = 5, .is_read_only = true, .synonyms = {{"1", 5}}});
-    const Described group = co_await describe(wire, kGroup, "g", "consumer.session.timeout.ms");
+    const Described group =
+        co_await describe_setting(wire, kGroupResource, "g", "consumer.session.timeout.ms");
     CHECK(group ==
           Described{.value = "50000", .source = 8, .synonyms = {{"50000", 8}, {"45000", 5}}});
-    const Described other = co_await describe(wire, kGroup, "h", "consumer.session.timeout.ms");
+    const Described other =
+        co_await describe_setting(wire, kGroupResource, "h", "consumer.session.timeout.ms");
     CHECK(other == Described{.value = "45000", .source = 5, .synonyms = {{"45000", 5}}});
 }
 
@@ -139,11 +144,11 @@ Task<void> produce_everywhere(Wire& wire, ErrorCode expected) {
 
 Task<void> limit_all_cores(Wire& wire) {
     co_await create_topic(wire, "t", 4);
-    (void)co_await set(wire, kBroker, "", "message.max.bytes", "100");
+    (void)co_await set(wire, kBrokerResource, "", "message.max.bytes", "100");
     co_await produce_everywhere(wire, ErrorCode::kMessageTooLarge);
-    (void)co_await set(wire, kBroker, "", "message.max.bytes", "10000");
+    (void)co_await set(wire, kBrokerResource, "", "message.max.bytes", "10000");
     co_await produce_everywhere(wire, ErrorCode::kNone);
-    (void)co_await set(wire, kBroker, "1", "message.max.bytes", "200");
+    (void)co_await set(wire, kBrokerResource, "1", "message.max.bytes", "200");
     co_await produce_everywhere(wire, ErrorCode::kMessageTooLarge);
 }
 
@@ -159,11 +164,12 @@ Task<void> read_as_tools_do(Wire& wire) {
         {"broker.rack", "r1"},
         {"log.dirs", "data"}};
     for (const auto& [name, value] : told) {
-        const Described described = co_await describe(wire, kBroker, "1", name);
+        const Described described = co_await describe_setting(wire, kBrokerResource, "1", name);
         CHECK(described.value == value);
         CHECK(described.is_read_only);
     }
-    CHECK(co_await set(wire, kBroker, "1", "broker.rack", "r2") == ErrorCode::kInvalidRequest);
+    CHECK(co_await set(wire, kBrokerResource, "1", "broker.rack", "r2") ==
+          ErrorCode::kInvalidRequest);
 }
 
 TEST_CASE("a node's addresses, number, folder and rack can be read as its settings") {
@@ -172,8 +178,10 @@ TEST_CASE("a node's addresses, number, folder and rack can be read as its settin
 }
 
 Task<void> keep_a_secret(Wire& wire) {
-    CHECK(co_await set(wire, kBroker, "1", "some.plugin.password", "x") == ErrorCode::kNone);
-    const Described told = co_await describe(wire, kBroker, "1", "some.plugin.password");
+    CHECK(co_await set(wire, kBrokerResource, "1", "some.plugin.password", "x") ==
+          ErrorCode::kNone);
+    const Described told =
+        co_await describe_setting(wire, kBrokerResource, "1", "some.plugin.password");
     CHECK(told ==
           Described{
               .value = "(none)", .source = 2, .is_read_only = true, .synonyms = {{"(none)", 2}}});
@@ -200,10 +208,10 @@ Task<Resources> list_resources(Wire& wire, std::vector<std::int8_t> types) {
 
 Task<void> list_all_resources(Wire& wire) {
     co_await create_topic(wire, "t", 1);
-    (void)co_await set(wire, kGroup, "g", "consumer.session.timeout.ms", "50000");
+    (void)co_await set(wire, kGroupResource, "g", "consumer.session.timeout.ms", "50000");
     CHECK(co_await list_resources(wire, {}) ==
-          Resources{{"g", kGroup}, {"1", kBroker}, {"t", kTopic}});
-    CHECK(co_await list_resources(wire, {kTopic}) == Resources{{"t", kTopic}});
+          Resources{{"g", kGroupResource}, {"1", kBrokerResource}, {"t", kTopicResource}});
+    CHECK(co_await list_resources(wire, {kTopicResource}) == Resources{{"t", kTopicResource}});
     protocol::ListConfigResourcesRequest unknown;
     unknown.resource_types = {3};
     CHECK((co_await call(wire, 1, unknown)).message.error_code == ErrorCode::kUnsupportedVersion);

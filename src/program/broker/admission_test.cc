@@ -26,7 +26,7 @@ using testing::send;
 using testing::Wire;
 
 /// True when a new connection is served.
-Task<bool> is_served(Wire& wire) {
+Task<bool> is_admitted(Wire& wire) {
     CHECK(co_await connect(wire));
     co_await send(wire, 3, protocol::ApiVersionsRequest{});
     const auto reply =
@@ -36,12 +36,12 @@ Task<bool> is_served(Wire& wire) {
 
 Task<void> two_at_a_time(Wire& wire) {
     Wire second{.ports = wire.ports};
-    CHECK(co_await is_served(second));
+    CHECK(co_await is_admitted(second));
     Wire third{.ports = wire.ports};
-    CHECK(!co_await is_served(third));
+    CHECK(!co_await is_admitted(third));
     second.connection.reset();
     co_await port::sleep_for(wire.ports.clock, seconds(1));
-    CHECK(co_await is_served(third));
+    CHECK(co_await is_admitted(third));
 }
 
 TEST_CASE("an address has as many connections as it may have, and may come back") {
@@ -109,15 +109,15 @@ Task<void> connect_often(Wire& wire) {
     port::Clock& clock = wire.ports.clock;
     for (int i = 0; i < 5; ++i) {
         Wire other{.ports = wire.ports};
-        CHECK(co_await is_served(other));
+        CHECK(co_await is_admitted(other));
     }
     const Instant begin = clock.now();
     Wire other{.ports = wire.ports};
-    CHECK(!co_await is_served(other));
+    CHECK(!co_await is_admitted(other));
     CHECK(clock.now() >= begin + milliseconds(50));  // It is kept waiting before it is closed.
     CHECK(clock.now() <= begin + seconds(2));
     co_await port::sleep_for(clock, seconds(1));
-    CHECK(co_await is_served(other));
+    CHECK(co_await is_admitted(other));
 }
 
 TEST_CASE("an address that connects faster than its quota is kept waiting, then closed") {
@@ -133,7 +133,7 @@ Task<void> connect_in_a_row(Wire& wire) {
     const Instant begin = clock.now();
     for (int i = 0; i < 50; ++i) {
         Wire other{.ports = wire.ports};
-        CHECK(co_await is_served(other));
+        CHECK(co_await is_admitted(other));
     }
     // The first second's are free: 10. The other 40 come at 10 a second.
     CHECK(clock.now() >= begin + milliseconds(3'900));

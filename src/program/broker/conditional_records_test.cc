@@ -13,7 +13,7 @@
 namespace dlog::broker::testing {
 namespace {
 
-using Answer = protocol::ProduceResponse::PartitionProduceResponse;
+using ProduceResult = protocol::ProduceResponse::PartitionProduceResponse;
 
 /// A record; one without a value deletes its key, one without an expectation is taken in any case.
 struct Write {
@@ -36,12 +36,13 @@ Buffer batch_of_writes(const std::vector<Write>& writes, record::BatchSpec spec 
     return builder.build().value();
 }
 
-Task<Answer> put(Wire& wire, std::vector<Write> writes, record::BatchSpec spec = {}) {
+Task<ProduceResult> put_conditional(Wire& wire, std::vector<Write> writes,
+                                    record::BatchSpec spec = {}) {
     return produce(wire, "t", 0, batch_of_writes(writes, spec));
 }
 
 /// The conflict that the only wrong record is refused for.
-record::Conflict conflict_in(const Answer& answer) {
+record::Conflict conflict_in(const ProduceResult& answer) {
     CHECK(answer.error_code == ErrorCode::kInvalidRecord);
     CHECK(answer.base_offset == -1);
     CHECK(answer.record_errors.size() == 1);
@@ -60,20 +61,24 @@ TEST_CASE("a conditional record is accepted if its key has the offset, in any co
         cluster.run([codec](Wire& wire) -> Task<void> {
             co_await create_keyed(wire);
             const record::BatchSpec spec{.compression = codec};
-            CHECK((co_await put(wire, {{"a", "1"}}, spec)).base_offset == 0);
-            CHECK((co_await put(wire, {{"a", "2", "0"}}, spec)).base_offset == 1);
-            const Answer late = co_await put(wire, {{"b", "1"}, {"a", "3", "0"}}, spec);
+            CHECK((co_await put_conditional(wire, {{"a", "1"}}, spec)).base_offset == 0);
+            CHECK((co_await put_conditional(wire, {{"a", "2", "0"}}, spec)).base_offset == 1);
+            const ProduceResult late =
+                co_await put_conditional(wire, {{"b", "1"}, {"a", "3", "0"}}, spec);
             CHECK(conflict_in(late) ==
                   record::Conflict{.key = "a", .expected = Offset(0), .actual = Offset(1)});
             CHECK(late.record_errors.at(0).batch_index == 1);
             // The refused batch has left no record.
-            CHECK((co_await put(wire, {{"b", "2", "-1"}}, spec)).base_offset == 2);
-            CHECK(conflict_in(co_await put(wire, {{"b", "3", "-1"}}, spec)).actual == Offset(2));
-            CHECK((co_await put(wire, {{"b", std::nullopt, "2"}}, spec)).base_offset == 3);
-            CHECK(conflict_in(co_await put(wire, {{"b", "4", "2"}}, spec)).actual == kNoOffset);
+            CHECK((co_await put_conditional(wire, {{"b", "2", "-1"}}, spec)).base_offset == 2);
+            CHECK(conflict_in(co_await put_conditional(wire, {{"b", "3", "-1"}}, spec)).actual ==
+                  Offset(2));
+            CHECK((co_await put_conditional(wire, {{"b", std::nullopt, "2"}}, spec)).base_offset ==
+                  3);
+            CHECK(conflict_in(co_await put_conditional(wire, {{"b", "4", "2"}}, spec)).actual ==
+                  kNoOffset);
             // Both are judged by the log before them.
-            CHECK((co_await put(wire, {{"b", "5", "-1"}, {"b", "6", "-1"}}, spec)).base_offset ==
-                  4);
+            CHECK((co_await put_conditional(wire, {{"b", "5", "-1"}, {"b", "6", "-1"}}, spec))
+                      .base_offset == 4);
         });
     }
 }
@@ -82,12 +87,12 @@ TEST_CASE("a header that is no offset, or on a topic without keys, is refused wi
     Cluster cluster;
     cluster.run([](Wire& wire) -> Task<void> {
         co_await create_keyed(wire);
-        const Answer odd = co_await put(wire, {{"a", "1", "first"}});
+        const ProduceResult odd = co_await put_conditional(wire, {{"a", "1", "first"}});
         CHECK(odd.error_code == ErrorCode::kInvalidRecord);
         CHECK(odd.error_message.value_or("").contains("\"first\""));
         co_await create_topic(wire, "log", 1);
         const Buffer batch = batch_of_writes({{"a", "1"}, {"a", "1", "-1"}});
-        const Answer plain = co_await produce(wire, "log", 0, batch);
+        const ProduceResult plain = co_await produce(wire, "log", 0, batch);
         CHECK(plain.error_code == ErrorCode::kInvalidRecord);
         CHECK(plain.record_errors.at(0).batch_index == 1);
         CHECK(plain.error_message.value_or("").contains("cleanup.policy=compact"));
@@ -101,9 +106,9 @@ TEST_CASE("a batch that comes again gets its first answer, though its key has mo
         co_await create_keyed(wire);
         const record::BatchSpec spec{
             .producer_id = ProducerId(7), .producer_epoch = ProducerEpoch(0), .base_sequence = 0};
-        CHECK((co_await put(wire, {{"a", "1", "-1"}}, spec)).base_offset == 0);
-        CHECK((co_await put(wire, {{"a", "2"}})).base_offset == 1);
-        const Answer again = co_await put(wire, {{"a", "1", "-1"}}, spec);
+        CHECK((co_await put_conditional(wire, {{"a", "1", "-1"}}, spec)).base_offset == 0);
+        CHECK((co_await put_conditional(wire, {{"a", "2"}})).base_offset == 1);
+        const ProduceResult again = co_await put_conditional(wire, {{"a", "1", "-1"}}, spec);
         CHECK(again.error_code == ErrorCode::kNone);
         CHECK(again.base_offset == 0);
     });
@@ -115,21 +120,23 @@ TEST_CASE("the keys are known again after a restart, and what is cut off is not"
         cluster.run([](Wire& wire) -> Task<void> {
             co_await create_keyed(wire);
             for (int i = 0; i < 50; ++i) {
-                co_await put(
+                co_await put_conditional(
                     wire, {{std::to_string(i % 10), "v", i < 10 ? "-1" : std::to_string(i - 10)}});
             }
         });
         cluster.restart(ending);
         cluster.run([](Wire& wire) -> Task<void> {
-            CHECK(conflict_in(co_await put(wire, {{"3", "v", "33"}})).actual == Offset(43));
-            CHECK((co_await put(wire, {{"3", "v", "43"}, {"4", "v", "44"}})).base_offset == 50);
+            CHECK(conflict_in(co_await put_conditional(wire, {{"3", "v", "33"}})).actual ==
+                  Offset(43));
+            CHECK((co_await put_conditional(wire, {{"3", "v", "43"}, {"4", "v", "44"}}))
+                      .base_offset == 50);
         });
     }
 }
 
 /// Writes within the producer's transaction.
-Task<Answer> put_in(Wire& wire, Identity producer, std::int32_t sequence,
-                    std::vector<Write> writes) {
+Task<ProduceResult> put_in(Wire& wire, Identity producer, std::int32_t sequence,
+                           std::vector<Write> writes) {
     const Buffer batch = batch_of_writes(writes, {.producer_id = ProducerId(producer.id),
                                                   .producer_epoch = ProducerEpoch(producer.epoch),
                                                   .base_sequence = sequence,
@@ -141,9 +148,9 @@ Task<Answer> put_in(Wire& wire, Identity producer, std::int32_t sequence,
 }
 
 /// The key is refused until the marker is written; returns the first other answer.
-Task<Answer> put_after_end(Wire& wire, Write write) {
+Task<ProduceResult> put_after_end(Wire& wire, Write write) {
     while (true) {
-        Answer answer = co_await put(wire, {write});
+        ProduceResult answer = co_await put_conditional(wire, {write});
         const auto conflict = record::find_conflict(answer.error_message.value_or(""));
         if (!conflict || conflict->actual) co_return answer;
         co_await port::sleep_for(wire.ports.clock, kPause);
@@ -154,7 +161,7 @@ TEST_CASE("the keys of an open transaction are its own until it ends") {
     Cluster cluster;
     cluster.run([](Wire& wire) -> Task<void> {
         co_await create_keyed(wire);
-        CHECK((co_await put(wire, {{"a", "0", "-1"}})).base_offset == 0);
+        CHECK((co_await put_conditional(wire, {{"a", "0", "-1"}})).base_offset == 0);
         std::int32_t node = -1;
         co_await find_coordinator(wire, "id", node);
         Identity producer;
@@ -162,8 +169,9 @@ TEST_CASE("the keys of an open transaction are its own until it ends") {
 
         CHECK((co_await put_in(wire, producer, 0, {{"a", "1", "0"}})).base_offset == 1);
         CHECK((co_await put_in(wire, producer, 1, {{"a", "2", "1"}})).base_offset == 2);
-        CHECK(conflict_in(co_await put(wire, {{"a", "x", "0"}})).actual == std::nullopt);
-        CHECK((co_await put(wire, {{"b", "x", "-1"}})).base_offset == 3);
+        CHECK(conflict_in(co_await put_conditional(wire, {{"a", "x", "0"}})).actual ==
+              std::nullopt);
+        CHECK((co_await put_conditional(wire, {{"b", "x", "-1"}})).base_offset == 3);
         CHECK(co_await end(wire, "id", producer, false) == ErrorCode::kNone);
         // The marker is at 4.
         CHECK((co_await put_after_end(wire, {"a", "3", "0"})).base_offset == 5);
@@ -183,7 +191,7 @@ TEST_CASE("a producer's batches stay in order while the keys are read for the fi
             std::vector<Write> writes;
             for (int k = 0; k < 500; ++k)
                 writes.push_back({std::to_string(k), std::string(100, 'v')});
-            co_await put(wire, std::move(writes));
+            co_await put_conditional(wire, std::move(writes));
         }
         constexpr std::int32_t kBatches = 5;
         for (std::int32_t i = 0; i < kBatches; ++i) {
@@ -199,7 +207,7 @@ TEST_CASE("a producer's batches stay in order while the keys are read for the fi
             const auto reply = co_await receive<protocol::ProduceResponse>(
                 wire, 9, wire.correlation_id - kBatches + 1 + i);
             REQUIRE(reply.has_value());
-            const Answer& answer = reply->message.responses.at(0).partition_responses.at(0);
+            const ProduceResult& answer = reply->message.responses.at(0).partition_responses.at(0);
             CHECK(answer.error_code == ErrorCode::kNone);
             CHECK(answer.base_offset == 10'000 + i);
         }
@@ -220,19 +228,19 @@ TEST_CASE("the next leader of a partition knows the keys too") {
     });
     const std::int32_t first = leader_of(nodes, 1, "t");
     nodes.run(first, [](Wire& wire) -> Task<void> {
-        CHECK((co_await put(wire, {{"a", "1", "-1"}})).error_code == ErrorCode::kNone);
-        CHECK((co_await put(wire, {{"a", "2", "0"}})).error_code == ErrorCode::kNone);
+        CHECK((co_await put_conditional(wire, {{"a", "1", "-1"}})).error_code == ErrorCode::kNone);
+        CHECK((co_await put_conditional(wire, {{"a", "2", "0"}})).error_code == ErrorCode::kNone);
     });
     nodes.world.crash(nodes.host(first));
     const std::int32_t second = next_leader_of(nodes, first % 3 + 1, "t", first);
     REQUIRE(second > 0);
     nodes.run(second, [](Wire& wire) -> Task<void> {
-        Answer answer;
+        ProduceResult answer;
         do {
-            answer = co_await put(wire, {{"a", "3", "0"}});
+            answer = co_await put_conditional(wire, {{"a", "3", "0"}});
         } while (answer.error_code == ErrorCode::kNotLeaderOrFollower);
         CHECK(conflict_in(answer).actual == Offset(1));
-        CHECK((co_await put(wire, {{"a", "3", "1"}})).error_code == ErrorCode::kNone);
+        CHECK((co_await put_conditional(wire, {{"a", "3", "1"}})).error_code == ErrorCode::kNone);
     });
 }
 

@@ -19,7 +19,7 @@ using protocol::ErrorCode;
 using testing::call;
 using testing::Wire;
 
-Task<void> ask(Wire& wire, DescribeQuorumResponse& answer) {
+Task<void> describe_quorum(Wire& wire, DescribeQuorumResponse& answer) {
     protocol::DescribeQuorumRequest request;
     auto& topic = request.topics.emplace_back();
     topic.topic_name = "__cluster_metadata";
@@ -31,7 +31,7 @@ Task<void> ask(Wire& wire, DescribeQuorumResponse& answer) {
 TEST_CASE("a node that is alone leads its metadata") {
     testing::Cluster cluster;
     DescribeQuorumResponse answer;
-    cluster.run([&](Wire& wire) { return ask(wire, answer); });
+    cluster.run([&](Wire& wire) { return describe_quorum(wire, answer); });
     CHECK(answer.error_code == ErrorCode::kNone);
     const auto& partitions = answer.topics.at(0).partitions;
     CHECK(partitions.at(0).leader_id == 1);
@@ -48,7 +48,7 @@ TEST_CASE("any node of a cluster tells how far each voter has come") {
     nodes.world.run_for(seconds(1));
     for (std::int32_t node = 1; node <= 3; ++node) {
         DescribeQuorumResponse answer;
-        nodes.run(node, [&](Wire& wire) { return ask(wire, answer); });
+        nodes.run(node, [&](Wire& wire) { return describe_quorum(wire, answer); });
         CHECK(answer.error_code == ErrorCode::kNone);
         const auto& quorum = answer.topics.at(0).partitions.at(0);
         CHECK(quorum.observers.empty());

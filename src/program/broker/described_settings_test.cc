@@ -20,18 +20,14 @@ using protocol::ErrorCode;
 using testing::call;
 using testing::Wire;
 
-constexpr std::int8_t kTopic = 2;
-constexpr std::int8_t kBroker = 4;
-constexpr std::int8_t kGroup = 32;
-
 struct Resource {
-    std::int8_t type = kTopic;
+    std::int8_t type = testing::kTopicResource;
     std::string name;
 };
 using Settings = std::vector<std::pair<std::string, std::string>>;
 
 /// The settings with a value that may be altered.
-Task<Settings> describe(Wire& wire, Resource resource) {
+Task<Settings> alterable_settings(Wire& wire, Resource resource) {
     protocol::DescribeConfigsRequest request;
     request.resources.push_back({.resource_type = resource.type, .resource_name = resource.name});
     const auto reply = co_await call(wire, 4, std::move(request));
@@ -68,20 +64,20 @@ Task<void> set_all(Wire& wire, Resource resource, Settings settings) {
 
 Task<void> give_back(Wire& wire, Resource resource) {
     CAPTURE(resource.name);
-    const Settings told = co_await describe(wire, resource);
+    const Settings told = co_await alterable_settings(wire, resource);
     CHECK(!told.empty());
     for (const auto& [name, value] : told) co_await set_one(wire, resource, name, value);
-    CHECK(co_await describe(wire, resource) == told);
+    CHECK(co_await alterable_settings(wire, resource) == told);
     co_await set_all(wire, resource, told);
-    CHECK(co_await describe(wire, resource) == told);
+    CHECK(co_await alterable_settings(wire, resource) == told);
 }
 
 Task<void> give_all_back(Wire& wire, std::string node) {
-    co_await give_back(wire, {kTopic, "t"});
-    co_await give_back(wire, {kGroup, "g"});
-    co_await give_back(wire, {kBroker, node});
-    co_await set_one(wire, {kBroker, ""}, "log.retention.ms", "9000000");
-    co_await give_back(wire, {kBroker, ""});
+    co_await give_back(wire, {testing::kTopicResource, "t"});
+    co_await give_back(wire, {testing::kGroupResource, "g"});
+    co_await give_back(wire, {testing::kBrokerResource, node});
+    co_await set_one(wire, {testing::kBrokerResource, ""}, "log.retention.ms", "9000000");
+    co_await give_back(wire, {testing::kBrokerResource, ""});
 }
 
 TEST_CASE("a node that is alone takes back every setting that it describes") {

@@ -15,7 +15,7 @@
 namespace dlog::broker::testing {
 namespace {
 
-constexpr std::int32_t kPartitions = 6;
+constexpr std::int32_t kFetchedPartitions = 6;
 constexpr int kBatches = 4;
 
 Buffer any_batch() {
@@ -24,9 +24,9 @@ Buffer any_batch() {
 
 /// Each partition gets `kBatches` batches; returns the size of one.
 Task<std::size_t> fill(Wire& wire) {
-    co_await create_topic(wire, "t", kPartitions);
-    for (std::int32_t i = 0; i < kPartitions * kBatches; ++i) {
-        const auto answer = co_await produce(wire, "t", i % kPartitions, any_batch());
+    co_await create_topic(wire, "t", kFetchedPartitions);
+    for (std::int32_t i = 0; i < kFetchedPartitions * kBatches; ++i) {
+        const auto answer = co_await produce(wire, "t", i % kFetchedPartitions, any_batch());
         CHECK(answer.error_code == ErrorCode::kNone);
     }
     co_return any_batch().size();
@@ -70,12 +70,12 @@ std::vector<std::int32_t> take_served(const protocol::FetchResponse& answer,
 
 Task<void> fetch_in_turn(Wire& wire) {
     const std::size_t batch_bytes = co_await fill(wire);
-    std::vector<std::int64_t> offsets(kPartitions);
+    std::vector<std::int64_t> offsets(kFetchedPartitions);
     std::vector<std::int32_t> order{0, 1, 2, 3, 4, 5};
-    for (std::int32_t turn = 0; turn < kPartitions * kBatches; ++turn) {
+    for (std::int32_t turn = 0; turn < kFetchedPartitions * kBatches; ++turn) {
         const auto answer = co_await call(wire, 12, request_for(order, offsets, batch_bytes));
         const std::vector<std::int32_t> served = take_served(answer.message, offsets);
-        REQUIRE(served == std::vector<std::int32_t>{turn % kPartitions});
+        REQUIRE(served == std::vector<std::int32_t>{turn % kFetchedPartitions});
         // As clients do: the partition that was served goes last.
         std::ranges::rotate(order, order.begin() + 1);
     }
@@ -88,12 +88,12 @@ TEST_CASE("a full fetch serves partitions in the order of the request, on whiche
 
 Task<void> fetch_in_session(Wire& wire) {
     const std::size_t batch_bytes = co_await fill(wire);
-    std::vector<std::int64_t> offsets(kPartitions);
+    std::vector<std::int64_t> offsets(kFetchedPartitions);
     protocol::FetchRequest request =
         request_for({5, 4, 3, 2, 1, 0}, offsets, 2 * batch_bytes, batch_bytes);
     request.session_epoch = 0;
     std::vector<std::int32_t> all;
-    for (int turn = 0; turn < kPartitions * kBatches / 2; ++turn) {
+    for (int turn = 0; turn < kFetchedPartitions * kBatches / 2; ++turn) {
         const auto answer = co_await call(wire, 12, request);
         const std::vector<std::int32_t> served = take_served(answer.message, offsets);
         REQUIRE(served.size() == 2);
@@ -103,7 +103,7 @@ Task<void> fetch_in_session(Wire& wire) {
         request.session_epoch = turn + 1;
     }
     for (std::size_t i = 0; i < all.size(); ++i) {
-        CHECK(all[i] == 5 - static_cast<std::int32_t>(i % kPartitions));
+        CHECK(all[i] == 5 - static_cast<std::int32_t>(i % kFetchedPartitions));
     }
 }
 
@@ -114,7 +114,7 @@ TEST_CASE("in a session the partitions that were served go last (KIP-227)") {
 
 Task<void> fetch_what_is_left(Wire& wire) {
     const std::size_t batch_bytes = co_await fill(wire);
-    std::vector<std::int64_t> offsets(kPartitions);
+    std::vector<std::int64_t> offsets(kFetchedPartitions);
     offsets[0] = kBatches - 1;
     // One batch is left of partition 0; the next one gets the other two that fit, the rest nothing.
     const auto answer =

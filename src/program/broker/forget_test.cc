@@ -29,7 +29,7 @@ Buffer keyed_batch(const std::vector<Pair>& pairs, record::BatchSpec spec = {}) 
     return builder.build().value();
 }
 
-Task<ErrorCode> put(Wire& wire, std::vector<Pair> pairs, record::BatchSpec spec = {}) {
+Task<ErrorCode> put_pairs(Wire& wire, std::vector<Pair> pairs, record::BatchSpec spec = {}) {
     const auto answer = co_await produce(wire, "t", 0, keyed_batch(pairs, spec));
     co_return answer.error_code;
 }
@@ -104,12 +104,12 @@ TEST_CASE("clients know nothing of encryption, and the disk nothing of values") 
                                          .producer_id = ProducerId(7),
                                          .producer_epoch = ProducerEpoch(0),
                                          .base_sequence = 0};
-        CHECK(co_await put(wire, {{"ann", std::string(kSecret)}, {"bob", "1"}}, numbered) ==
+        CHECK(co_await put_pairs(wire, {{"ann", std::string(kSecret)}, {"bob", "1"}}, numbered) ==
               ErrorCode::kNone);
         // Sent again it is still the same batch, though it is encrypted otherwise.
-        CHECK(co_await put(wire, {{"ann", std::string(kSecret)}, {"bob", "1"}}, numbered) ==
+        CHECK(co_await put_pairs(wire, {{"ann", std::string(kSecret)}, {"bob", "1"}}, numbered) ==
               ErrorCode::kNone);
-        CHECK(co_await put(wire, {{"ann", std::nullopt}, {"bob", ""}}) == ErrorCode::kNone);
+        CHECK(co_await put_pairs(wire, {{"ann", std::nullopt}, {"bob", ""}}) == ErrorCode::kNone);
         CHECK(co_await read_all(wire) == "ann=" + std::string(kSecret) + " bob=1 ann=null bob= ");
         const auto refused = co_await produce(wire, "t", 0, batch_of({"no key"}));
         CHECK(refused.error_code == ErrorCode::kInvalidRecord);
@@ -124,12 +124,12 @@ TEST_CASE("a forgotten key stays forgotten however the node ends") {
         Cluster cluster;
         cluster.run([](Wire& wire) -> Task<void> {
             co_await create_topic(wire, "t", 1, kEncrypted);
-            co_await put(wire, {{"ann", std::string(kSecret)}, {"bob", "1"}});
+            co_await put_pairs(wire, {{"ann", std::string(kSecret)}, {"bob", "1"}});
         });
         const std::string secret = root_secret(cluster.host);
         cluster.run([](Wire& wire) -> Task<void> {
             co_await forget(wire, "ann");
-            co_await put(wire, {{"ann", "2"}});
+            co_await put_pairs(wire, {{"ann", "2"}});
         });
         CHECK_FALSE(has_anywhere(cluster.host, secret));
         cluster.restart(ending);
@@ -147,7 +147,7 @@ TEST_CASE("a compacted topic is told that the key is gone, and takes it anew") {
     cluster.run([](Wire& wire) -> Task<void> {
         co_await create_topic(wire, "t", 1,
                               {{"encryption", "per-key"}, {"cleanup.policy", "compact"}});
-        co_await put(wire, {{"ann", "1"}, {"bob", "1"}});
+        co_await put_pairs(wire, {{"ann", "1"}, {"bob", "1"}});
         co_await forget(wire, "ann");
         CHECK(co_await read_all(wire) == "ann=null bob=1 ann=null ");
     });
@@ -169,7 +169,7 @@ TEST_CASE("the keys of a deleted topic go with it") {
     Cluster cluster;
     cluster.run([](Wire& wire) -> Task<void> {
         co_await create_topic(wire, "t", 1, kEncrypted);
-        co_await put(wire, {{"ann", "1"}});
+        co_await put_pairs(wire, {{"ann", "1"}});
     });
     const std::string secret = root_secret(cluster.host);
     CHECK(has_anywhere(cluster.host, secret));
@@ -197,7 +197,7 @@ std::string values_at_leader(Nodes& nodes, std::int32_t asked) {
 
 void put_at_leader(Nodes& nodes, std::int32_t asked, std::vector<Pair> pairs) {
     at_leader(nodes, asked, [&](Wire& wire) -> Task<bool> {
-        co_return co_await put(wire, pairs) == ErrorCode::kNone;
+        co_return co_await put_pairs(wire, pairs) == ErrorCode::kNone;
     });
 }
 
@@ -351,7 +351,8 @@ TEST_CASE("a leader that is cut off takes no value whose key the others have des
               [&](Wire& wire) -> Task<void> { forgotten = co_await forget(wire, "ann"); });
     CHECK(forgotten.pending_nodes == std::vector<std::int32_t>{leader});
     ErrorCode code = ErrorCode::kNone;
-    nodes.run(leader, [&](Wire& wire) -> Task<void> { code = co_await put(wire, {{"ann", "2"}}); });
+    nodes.run(leader,
+              [&](Wire& wire) -> Task<void> { code = co_await put_pairs(wire, {{"ann", "2"}}); });
     CHECK(code != ErrorCode::kNone);
 
     nodes.world.network().open_all_links();

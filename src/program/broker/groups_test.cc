@@ -49,7 +49,7 @@ protocol::JoinGroupRequest join_request(std::string group, std::string member = 
     return request;
 }
 
-Task<ErrorCode> find_coordinator(Wire& wire, std::string group) {
+Task<ErrorCode> find_group_coordinator(Wire& wire, std::string group) {
     protocol::FindCoordinatorRequest request;
     request.coordinator_keys = {std::move(group)};
     const auto reply = co_await call(wire, 6, std::move(request));
@@ -113,8 +113,8 @@ protocol::OffsetCommitRequest commit_request(std::string group, std::string topi
     return request;
 }
 
-Task<std::int64_t> committed(Wire& wire, std::string group, std::string topic,
-                             std::int32_t partition) {
+Task<std::int64_t> committed_offset(Wire& wire, std::string group, std::string topic,
+                                    std::int32_t partition) {
     for (int attempt = 0; attempt < 100; ++attempt) {
         protocol::OffsetFetchRequest request;
         auto& asked = request.groups.emplace_back();
@@ -150,7 +150,7 @@ Task<void> commit_as(Wire& wire, std::string group, std::string member, std::int
 }
 
 Task<void> run_group(Wire& wire, std::string group, std::int64_t offset) {
-    CHECK(co_await find_coordinator(wire, group) == ErrorCode::kNone);
+    CHECK(co_await find_group_coordinator(wire, group) == ErrorCode::kNone);
     const protocol::JoinGroupResponse joined = co_await join(wire, group);
     CHECK(joined.error_code == ErrorCode::kNone);
     CHECK(joined.generation_id == 1);
@@ -160,8 +160,8 @@ Task<void> run_group(Wire& wire, std::string group, std::int64_t offset) {
     CHECK(co_await beat(wire, group, joined.member_id, 2) == ErrorCode::kIllegalGeneration);
     CHECK(co_await beat(wire, group, "nobody", 1) == ErrorCode::kUnknownMemberId);
     co_await commit_as(wire, group, joined.member_id, offset);
-    CHECK(co_await committed(wire, group, "t", 2) == offset);
-    CHECK(co_await committed(wire, group, "t", 1) == -1);
+    CHECK(co_await committed_offset(wire, group, "t", 2) == offset);
+    CHECK(co_await committed_offset(wire, group, "t", 1) == -1);
 }
 
 Task<void> run_groups(Wire& wire) {
@@ -196,7 +196,7 @@ TEST_CASE("members join, sync, beat and commit on every core") {
 
 Task<void> find_everything_again(Wire& wire) {
     for (int i = 0; i < 6; ++i) {
-        CHECK(co_await committed(wire, "group-" + std::to_string(i), "t", 2) == 40 + i);
+        CHECK(co_await committed_offset(wire, "group-" + std::to_string(i), "t", 2) == 40 + i);
     }
     // The member is still one: who joins now waits until it has had its time to join again.
     const Instant before = wire.ports.clock.now();
@@ -206,7 +206,7 @@ Task<void> find_everything_again(Wire& wire) {
     CHECK(wire.ports.clock.now() - before >= seconds(5));
 }
 
-Task<void> name_often(Wire& wire) {
+Task<void> repeat_group_names(Wire& wire) {
     co_await create_topic(wire, "t", 3);
     co_await run_group(wire, "g", 40);
     protocol::OffsetFetchRequest offsets;
@@ -233,7 +233,7 @@ Task<void> name_often(Wire& wire) {
 
 TEST_CASE("a group that a request names many times is described once") {
     Cluster cluster(2, quick_groups());
-    cluster.run(name_often);
+    cluster.run(repeat_group_names);
 }
 
 TEST_CASE("groups and their offsets are there after a stop, a kill and a loss of power") {
@@ -248,7 +248,7 @@ TEST_CASE("groups and their offsets are there after a stop, a kill and a loss of
 }
 
 Task<void> leave_a_join_waiting(Wire& wire) {
-    CHECK(co_await find_coordinator(wire, "g") == ErrorCode::kNone);
+    CHECK(co_await find_group_coordinator(wire, "g") == ErrorCode::kNone);
     const protocol::JoinGroupResponse first = co_await join(wire, "g");
     CHECK(co_await sync(wire, "g", first.member_id, 1) == ErrorCode::kNone);
     // The second waits for the first to join again, which it does not.
@@ -267,8 +267,8 @@ TEST_CASE("a node stops while members wait to join") {
 Task<void> delete_a_topic(Wire& wire) {
     co_await create_topic(wire, "t", 1);
     co_await create_topic(wire, "u", 1);
-    CHECK(co_await find_coordinator(wire, "g") == ErrorCode::kNone);
-    CHECK(co_await committed(wire, "g", "t", 0) == -1);
+    CHECK(co_await find_group_coordinator(wire, "g") == ErrorCode::kNone);
+    CHECK(co_await committed_offset(wire, "g", "t", 0) == -1);
     for (const char* topic : {"t", "u"}) {
         const auto reply = co_await call(wire, 9, commit_request("g", topic, 0, 7));
         CHECK(reply.message.topics.at(0).partitions.at(0).error_code == ErrorCode::kNone);
@@ -276,8 +276,8 @@ Task<void> delete_a_topic(Wire& wire) {
     protocol::DeleteTopicsRequest deletion;
     deletion.topics.push_back({.name = "t"});
     (void)co_await call(wire, 6, std::move(deletion));
-    CHECK(co_await committed(wire, "g", "t", 0) == -1);
-    CHECK(co_await committed(wire, "g", "u", 0) == 7);
+    CHECK(co_await committed_offset(wire, "g", "t", 0) == -1);
+    CHECK(co_await committed_offset(wire, "g", "u", 0) == 7);
 }
 
 TEST_CASE("what was committed for a deleted topic goes with it") {
@@ -287,8 +287,8 @@ TEST_CASE("what was committed for a deleted topic goes with it") {
 
 Task<void> commit_by_unknown_ids(Wire& wire) {
     co_await create_topic(wire, "t", 1);
-    CHECK(co_await find_coordinator(wire, "g") == ErrorCode::kNone);
-    CHECK(co_await committed(wire, "g", "t", 0) == -1);
+    CHECK(co_await find_group_coordinator(wire, "g") == ErrorCode::kNone);
+    CHECK(co_await committed_offset(wire, "g", "t", 0) == -1);
     auto commit = commit_request("g", "", 0, 7);
     commit.topics.at(0).topic_id = TopicId{1, 2};
     const auto reply = co_await call(wire, 10, std::move(commit));
@@ -316,8 +316,8 @@ Task<void> delete_a_group_of_large_records(Wire& wire) {
     constexpr std::int32_t kPartitions = 50;
     const std::string group(30'000, 'g');
     co_await create_topic(wire, "t", kPartitions);
-    CHECK(co_await find_coordinator(wire, group) == ErrorCode::kNone);
-    CHECK(co_await committed(wire, group, "t", 0) == -1);
+    CHECK(co_await find_group_coordinator(wire, group) == ErrorCode::kNone);
+    CHECK(co_await committed_offset(wire, group, "t", 0) == -1);
     for (std::int32_t partition = 0; partition < kPartitions; ++partition) {
         const auto reply = co_await call(wire, 9, commit_request(group, "t", partition, 7));
         CHECK(reply.message.topics.at(0).partitions.at(0).error_code == ErrorCode::kNone);
@@ -326,11 +326,11 @@ Task<void> delete_a_group_of_large_records(Wire& wire) {
     deletion.groups_names = {group};
     const auto reply = co_await call(wire, 2, std::move(deletion));
     CHECK(reply.message.results.at(0).error_code == ErrorCode::kNone);
-    CHECK(co_await committed(wire, group, "t", kPartitions - 1) == -1);
+    CHECK(co_await committed_offset(wire, group, "t", kPartitions - 1) == -1);
 }
 
 Task<void> find_no_group(Wire& wire) {
-    CHECK(co_await committed(wire, std::string(30'000, 'g'), "t", 0) == -1);
+    CHECK(co_await committed_offset(wire, std::string(30'000, 'g'), "t", 0) == -1);
     const auto listed = co_await call(wire, 5, protocol::ListGroupsRequest{});
     CHECK(listed.message.groups.empty());
 }
@@ -377,7 +377,7 @@ Task<void> commit_many_at_once(Wire& wire) {
     co_await create_topic(wire, "t", kCommittedAtOnce);
     co_await create_topic(wire, "__consumer_offsets", 1,
                           {{"cleanup.policy", "compact"}, {"internal.segment.bytes", "1000"}});
-    CHECK(co_await committed(wire, "g", "t", 0) == -1);
+    CHECK(co_await committed_offset(wire, "g", "t", 0) == -1);
     int acknowledged = 0;
     for (int i = 0; i < kGroups; ++i) {
         wire.ports.spawn.spawn(

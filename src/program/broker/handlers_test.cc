@@ -108,7 +108,7 @@ TEST_CASE("ApiVersions before version 4 tells no feature that begins at 0 (KAFKA
 
 // ---- metadata and administration ----
 
-Task<void> ask_metadata(Wire& wire) {
+Task<void> check_metadata(Wire& wire) {
     protocol::MetadataRequest request;
     request.topics.emplace();
     request.topics->push_back({.name = "auto"});
@@ -145,10 +145,10 @@ Task<void> ask_metadata(Wire& wire) {
 
 TEST_CASE("metadata makes missing topics when the request and the node allow it") {
     Cluster cluster;
-    cluster.run(ask_metadata);
+    cluster.run(check_metadata);
 }
 
-Task<void> name_often(Wire& wire) {
+Task<void> repeat_topic_names(Wire& wire) {
     co_await create_topic(wire, "t", 2);
     protocol::MetadataRequest topics;
     topics.topics.emplace();
@@ -172,7 +172,7 @@ Task<void> name_often(Wire& wire) {
 
 TEST_CASE("what a request names many times is described once") {
     Cluster cluster;
-    cluster.run(name_often);
+    cluster.run(repeat_topic_names);
 }
 
 Task<void> administrate(Wire& wire) {

@@ -28,12 +28,12 @@ using testing::Cluster;
 using testing::create_topic;
 using testing::Wire;
 
-constexpr std::int32_t kPartitions = 4;
+constexpr std::int32_t kInternalPartitions = 4;
 const std::string kOffsets(coordinators::kOffsetsTopicName);
 
 node::NodeConfig few_partitions() {
     node::NodeConfig config;
-    config.offsets_topic_partitions = kPartitions;
+    config.offsets_topic_partitions = kInternalPartitions;
     return config;
 }
 
@@ -68,7 +68,7 @@ Task<void> commit_first(Wire& wire) {
 
 Task<void> write_records(Wire& wire) {
     co_await commit_first(wire);
-    const std::int32_t own = coordinators::partition_of("g", kPartitions);
+    const std::int32_t own = coordinators::partition_of("g", kInternalPartitions);
     const auto offset = coordination::make_record(
         coordination::OffsetCommitKey{.group = "g", .topic = "t", .partition = 1},
         coordination::OffsetCommitValue{.offset = 7});
@@ -84,7 +84,7 @@ Task<void> write_records(Wire& wire) {
     CHECK(co_await write_record(wire, own, damaged) ==
           "INVALID_RECORD: The record is none of this topic: the key has no "
           "record type.");
-    CHECK(co_await write_record(wire, (own + 1) % kPartitions, offset) ==
+    CHECK(co_await write_record(wire, (own + 1) % kInternalPartitions, offset) ==
           "INVALID_RECORD: The record is none of this topic: its group belongs "
           "to partition " +
               std::to_string(own) + ".");
@@ -99,7 +99,7 @@ TEST_CASE("a record that the coordinator of groups could not read is refused") {
     Cluster(1, few_partitions()).run(write_records);
 }
 
-Task<ErrorCode> delete_topic(Wire& wire, std::string name, TopicId id) {
+Task<ErrorCode> try_delete_topic(Wire& wire, std::string name, TopicId id) {
     protocol::DeleteTopicsRequest request;
     auto& topic = request.topics.emplace_back();
     if (!name.empty()) topic.name = std::move(name);
@@ -128,14 +128,14 @@ Task<void> change_offsets_topic(Wire& wire) {
     co_await commit_first(wire);
     const auto fetched = co_await call(wire, 12, testing::fetch_request(kOffsets, 0, 0));
     CHECK(fetched.message.responses.at(0).partitions.at(0).error_code == ErrorCode::kNone);
-    CHECK(co_await delete_topic(wire, kOffsets, {}) == ErrorCode::kInvalidTopicException);
+    CHECK(co_await try_delete_topic(wire, kOffsets, {}) == ErrorCode::kInvalidTopicException);
     CHECK(co_await add_partitions(wire) == ErrorCode::kInvalidTopicException);
     CHECK(co_await delete_records(wire) == ErrorCode::kInvalidTopicException);
 
     wire.client_id = "__admin_client";
     CHECK(co_await delete_records(wire) == ErrorCode::kNone);
     CHECK(co_await add_partitions(wire) == ErrorCode::kNone);
-    CHECK(co_await delete_topic(wire, kOffsets, {}) == ErrorCode::kNone);
+    CHECK(co_await try_delete_topic(wire, kOffsets, {}) == ErrorCode::kNone);
 }
 
 TEST_CASE("only a client that says it means it changes the topic of groups") {

@@ -125,7 +125,7 @@ ErrorCode refusal_in(const Part& part) {
 }
 
 template <class Request>
-Task<ErrorCode> ask(Wire* wire, Request request) {
+Task<ErrorCode> request_error(Wire* wire, Request request) {
     const std::int16_t version =
         kafka::find_api(static_cast<std::int16_t>(Request::kKey))->version_max;
     const auto reply = co_await call(*wire, version, std::move(request));
@@ -164,14 +164,14 @@ const Case kCases[] = {
      [](Wire* wire) {
          protocol::ListOffsetsRequest request;
          request.topics.push_back({.name = kTopic, .partitions = {{.timestamp = -1}}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"Metadata",
      [](Wire* wire) {
          protocol::MetadataRequest request;
          request.topics.emplace().emplace_back().name = kTopic;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"OffsetCommit",
@@ -187,14 +187,14 @@ const Case kCases[] = {
      [](Wire* wire) {
          protocol::OffsetFetchRequest request;
          request.groups.emplace_back().group_id = kGroup;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"FindCoordinator",
      [](Wire* wire) {
          protocol::FindCoordinatorRequest request;
          request.coordinator_keys.emplace_back(kGroup);
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"JoinGroup",
@@ -203,35 +203,35 @@ const Case kCases[] = {
          request.group_id = kGroup;
          request.session_timeout_ms = 10'000;
          request.protocol_type = "consumer";
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"Heartbeat",
      [](Wire* wire) {
          protocol::HeartbeatRequest request;
          request.group_id = kGroup;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"LeaveGroup",
      [](Wire* wire) {
          protocol::LeaveGroupRequest request;
          request.group_id = kGroup;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"SyncGroup",
      [](Wire* wire) {
          protocol::SyncGroupRequest request;
          request.group_id = kGroup;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"DescribeGroups",
      [](Wire* wire) {
          protocol::DescribeGroupsRequest request;
          request.groups.emplace_back(kGroup);
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"CreateTopics",
@@ -241,70 +241,74 @@ const Case kCases[] = {
          topic.name = "new";
          topic.num_partitions = 1;
          topic.replication_factor = 1;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"DeleteRecords",
      [](Wire* wire) {
          protocol::DeleteRecordsRequest request;
          request.topics.push_back({.name = kTopic, .partitions = {{.offset = 0}}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"InitProducerId",
      [](Wire* wire) {
          protocol::InitProducerIdRequest request;
          request.transactional_id = std::nullopt;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoCluster},
     {"AddPartitionsToTxn",
-     [](Wire* wire) { return ask(wire, protocol::AddPartitionsToTxnRequest{}); }, kNoCluster},
+     [](Wire* wire) { return request_error(wire, protocol::AddPartitionsToTxnRequest{}); },
+     kNoCluster},
     {"AddOffsetsToTxn",
      [](Wire* wire) {
-         return ask(wire,
-                    protocol::AddOffsetsToTxnRequest{.transactional_id = "id", .group_id = kGroup});
+         return request_error(
+             wire, protocol::AddOffsetsToTxnRequest{.transactional_id = "id", .group_id = kGroup});
      },
      kNoTransactionalId},
     {"EndTxn",
-     [](Wire* wire) { return ask(wire, protocol::EndTxnRequest{.transactional_id = "id"}); },
+     [](Wire* wire) {
+         return request_error(wire, protocol::EndTxnRequest{.transactional_id = "id"});
+     },
      kNoTransactionalId},
     {"WriteTxnMarkers",
      [](Wire* wire) {
          protocol::WriteTxnMarkersRequest request;
          request.markers.emplace_back().topics.push_back(
              {.name = "none", .partition_indexes = {0}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoCluster},
     {"ListRanges",
      [](Wire* wire) {
          protocol::ListRangesRequest request;
          request.topics.push_back({.name = kTopic, .partitions = {{.partition_index = 0}}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"ProveRecord",
      [](Wire* wire) {
-         return ask(wire, protocol::ProveRecordRequest{.topic = kTopic, .partition = 0});
+         return request_error(wire, protocol::ProveRecordRequest{.topic = kTopic, .partition = 0});
      },
      kNoTopic},
     {"ProveLeaves",
      [](Wire* wire) {
-         return ask(wire, protocol::ProveLeavesRequest{.topic = kTopic, .partition = 0});
+         return request_error(wire, protocol::ProveLeavesRequest{.topic = kTopic, .partition = 0});
      },
      kNoTopic},
     {"ForgetKeys",
-     [](Wire* wire) { return ask(wire, protocol::ForgetKeysRequest{.topic = kTopic}); }, kNoTopic},
+     [](Wire* wire) { return request_error(wire, protocol::ForgetKeysRequest{.topic = kTopic}); },
+     kNoTopic},
     {"AppendCopy",
      [](Wire* wire) {
          protocol::AppendCopyRequest request;
          request.topics.push_back({.name = kTopic, .source = "other", .partitions = {{}}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"AppendLeaves",
-     [](Wire* wire) { return ask(wire, protocol::AppendLeavesRequest{.topic = kTopic}); },
+     [](Wire* wire) { return request_error(wire, protocol::AppendLeavesRequest{.topic = kTopic}); },
      kNoTopic},
     {"TxnOffsetCommit",
      [](Wire* wire) {
@@ -312,151 +316,162 @@ const Case kCases[] = {
          request.transactional_id = "id";
          request.group_id = kGroup;
          request.topics.push_back({.name = kTopic, .partitions = {{.committed_metadata = ""}}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTransactionalId},
     {"DescribeTransactions",
      [](Wire* wire) {
-         return ask(wire, protocol::DescribeTransactionsRequest{.transactional_ids = {"id"}});
+         return request_error(wire,
+                              protocol::DescribeTransactionsRequest{.transactional_ids = {"id"}});
      },
      kNoTransactionalId},
     {"OffsetForLeaderEpoch",
      [](Wire* wire) {
          protocol::OffsetForLeaderEpochRequest request;
          request.topics.push_back({.topic = kTopic, .partitions = {{.leader_epoch = 0}}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"DescribeConfigs",
      [](Wire* wire) {
          protocol::DescribeConfigsRequest request;
          request.resources.push_back({.resource_type = 2, .resource_name = kTopic});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"AlterReplicaLogDirs",
      [](Wire* wire) {
          protocol::AlterReplicaLogDirsRequest request;
          request.dirs.push_back({.path = "data", .topics = {{.name = kTopic, .partitions = {0}}}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoCluster},
-    {"DescribeLogDirs", [](Wire* wire) { return ask(wire, protocol::DescribeLogDirsRequest{}); },
+    {"DescribeLogDirs",
+     [](Wire* wire) { return request_error(wire, protocol::DescribeLogDirsRequest{}); },
      kNoCluster},
     {"CreatePartitions",
      [](Wire* wire) {
          protocol::CreatePartitionsRequest request;
          request.topics.push_back({.name = kTopic, .count = 2, .assignments = std::nullopt});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"DeleteGroups",
      [](Wire* wire) {
          protocol::DeleteGroupsRequest request;
          request.groups_names.emplace_back(kGroup);
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
-    {"ElectLeaders", [](Wire* wire) { return ask(wire, protocol::ElectLeadersRequest{}); },
-     kNoCluster},
+    {"ElectLeaders",
+     [](Wire* wire) { return request_error(wire, protocol::ElectLeadersRequest{}); }, kNoCluster},
     {"IncrementalAlterConfigs",
      [](Wire* wire) {
          protocol::IncrementalAlterConfigsRequest request;
          request.resources.push_back({.resource_type = 32, .resource_name = kGroup});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"AlterPartitionReassignments",
-     [](Wire* wire) { return ask(wire, protocol::AlterPartitionReassignmentsRequest{}); },
+     [](Wire* wire) { return request_error(wire, protocol::AlterPartitionReassignmentsRequest{}); },
      kNoCluster},
     {"ListPartitionReassignments",
-     [](Wire* wire) { return ask(wire, protocol::ListPartitionReassignmentsRequest{}); },
+     [](Wire* wire) { return request_error(wire, protocol::ListPartitionReassignmentsRequest{}); },
      kNoCluster},
     {"OffsetDelete",
      [](Wire* wire) {
          protocol::OffsetDeleteRequest request;
          request.group_id = kGroup;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"DescribeClientQuotas",
-     [](Wire* wire) { return ask(wire, protocol::DescribeClientQuotasRequest{}); }, kNoCluster},
+     [](Wire* wire) { return request_error(wire, protocol::DescribeClientQuotasRequest{}); },
+     kNoCluster},
     {"AlterClientQuotas",
      [](Wire* wire) {
          protocol::AlterClientQuotasRequest request;
          request.entries.push_back({.entity = {{.entity_type = "user", .entity_name = "ann"}}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoCluster},
     {"DescribeAcls",
-     [](Wire* wire) { return ask(wire, protocol::DescribeAclsRequest{.resource_type_filter = 1}); },
+     [](Wire* wire) {
+         return request_error(wire, protocol::DescribeAclsRequest{.resource_type_filter = 1});
+     },
      kNoCluster},
     // Neither names a rule that can be: the first real one would refuse the rest to everybody.
     {"CreateAcls",
      [](Wire* wire) {
          protocol::CreateAclsRequest request;
          request.creations.emplace_back();
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoCluster},
     {"DeleteAcls",
      [](Wire* wire) {
          protocol::DeleteAclsRequest request;
          request.filters.emplace_back();
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoCluster},
     {"DescribeUserScramCredentials",
-     [](Wire* wire) { return ask(wire, protocol::DescribeUserScramCredentialsRequest{}); },
+     [](Wire* wire) {
+         return request_error(wire, protocol::DescribeUserScramCredentialsRequest{});
+     },
      kNoCluster},
     {"AlterUserScramCredentials",
      [](Wire* wire) {
          protocol::AlterUserScramCredentialsRequest request;
          request.deletions.push_back({.name = "ann", .mechanism = 1});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoCluster},
-    {"DescribeQuorum", [](Wire* wire) { return ask(wire, protocol::DescribeQuorumRequest{}); },
+    {"DescribeQuorum",
+     [](Wire* wire) { return request_error(wire, protocol::DescribeQuorumRequest{}); }, kNoCluster},
+    {"UpdateFeatures",
+     [](Wire* wire) { return request_error(wire, protocol::UpdateFeaturesRequest{}); }, kNoCluster},
+    {"RescuePartitions",
+     [](Wire* wire) { return request_error(wire, protocol::RescuePartitionsRequest{}); },
      kNoCluster},
-    {"UpdateFeatures", [](Wire* wire) { return ask(wire, protocol::UpdateFeaturesRequest{}); },
-     kNoCluster},
-    {"RescuePartitions", [](Wire* wire) { return ask(wire, protocol::RescuePartitionsRequest{}); },
-     kNoCluster},
-    {"RotateLogKey", [](Wire* wire) { return ask(wire, protocol::RotateLogKeyRequest{}); },
-     kNoCluster},
+    {"RotateLogKey",
+     [](Wire* wire) { return request_error(wire, protocol::RotateLogKeyRequest{}); }, kNoCluster},
     {"DescribeProducers",
      [](Wire* wire) {
          protocol::DescribeProducersRequest request;
          request.topics.push_back({.name = kTopic, .partition_indexes = {0}});
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     {"UnregisterBroker",
-     [](Wire* wire) { return ask(wire, protocol::UnregisterBrokerRequest{.broker_id = 9}); },
+     [](Wire* wire) {
+         return request_error(wire, protocol::UnregisterBrokerRequest{.broker_id = 9});
+     },
      kNoCluster},
     {"ConsumerGroupHeartbeat",
      [](Wire* wire) {
          protocol::ConsumerGroupHeartbeatRequest request;
          request.group_id = kGroup;
          request.member_id = "m";
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"ConsumerGroupDescribe",
      [](Wire* wire) {
          protocol::ConsumerGroupDescribeRequest request;
          request.group_ids.emplace_back(kGroup);
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoGroup},
     {"ListConfigResources",
-     [](Wire* wire) { return ask(wire, protocol::ListConfigResourcesRequest{}); }, kNoCluster},
+     [](Wire* wire) { return request_error(wire, protocol::ListConfigResourcesRequest{}); },
+     kNoCluster},
     {"DescribeTopicPartitions",
      [](Wire* wire) {
          protocol::DescribeTopicPartitionsRequest request;
          request.topics.emplace_back().name = kTopic;
          request.response_partition_limit = 10;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
     // Last: the topic is gone afterwards where that is allowed.
@@ -465,7 +480,7 @@ const Case kCases[] = {
          protocol::DeleteTopicsRequest request;
          request.topics.emplace_back().name = kTopic;
          request.timeout_ms = 1'000;
-         return ask(wire, std::move(request));
+         return request_error(wire, std::move(request));
      },
      kNoTopic},
 };

@@ -49,14 +49,15 @@ Task<void> listen_to(port::Connection* connection, Heard* heard) {
 }
 
 /// The connection is there until the world ends.
-Task<void> connect(port::Ports* ports, port::Connection** connection, port::Notifier* never) {
+Task<void> connect_postgres(port::Ports* ports, port::Connection** connection,
+                            port::Notifier* never) {
     const auto connected = co_await ports->net.connect({"node", 5432});
     REQUIRE(connected.has_value());
     *connection = connected->get();
     (void)co_await never->wait();
 }
 
-Task<void> write(port::Connection* connection, Buffer bytes) {
+Task<void> write_buffer(port::Connection* connection, Buffer bytes) {
     std::vector<port::OutPart> parts;
     parts.emplace_back(std::move(bytes));
     (void)co_await connection->write(std::move(parts));
@@ -68,12 +69,12 @@ struct Talk {
         cluster.host.ports().spawn.spawn(open(cluster.program().node.get(), &service, &endpoint));
         REQUIRE(cluster.world.run_until([&] { return endpoint.has_value(); }, seconds(5)));
         port::Ports& ports = cluster.client.ports();
-        ports.spawn.spawn(connect(&ports, &connection, &never));
+        ports.spawn.spawn(connect_postgres(&ports, &connection, &never));
         REQUIRE(cluster.world.run_until([&] { return connection != nullptr; }, seconds(5)));
     }
     void listen() { cluster.client.ports().spawn.spawn(listen_to(connection, &heard)); }
     void say(Buffer bytes) {
-        cluster.client.ports().spawn.spawn(write(connection, std::move(bytes)));
+        cluster.client.ports().spawn.spawn(write_buffer(connection, std::move(bytes)));
         cluster.world.run_for(seconds(1));
     }
     void come_in(std::int32_t version = 3 << 16) {
@@ -94,7 +95,7 @@ struct Talk {
     Cluster cluster;
 };
 
-bool has(const Lines& lines, const std::string& line) {
+bool has_message(const Lines& lines, const std::string& line) {
     return std::ranges::find(lines, line) != lines.end();
 }
 
@@ -104,7 +105,7 @@ TEST_CASE("a client of PostgreSQL comes in, asks and goes") {
     talk.come_in();
     const Lines greeting = talk.heard.lines();
     CHECK(greeting.front() == "R");
-    CHECK(has(greeting, "S application_name=test"));
+    CHECK(has_message(greeting, "S application_name=test"));
     CHECK(greeting.back() == "Z I");
     CHECK(talk.service.last_caller.principal.is_anonymous());
     talk.heard.bytes.clear();

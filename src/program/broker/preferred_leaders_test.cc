@@ -9,7 +9,7 @@ namespace dlog::broker::testing {
 
 namespace {
 
-constexpr std::int32_t kPartitions = 12;
+constexpr std::int32_t kBalancedPartitions = 12;
 
 Task<void> find_leaders(Wire& wire, std::multiset<std::int32_t>& leaders, std::size_t& displaced) {
     const MetadataResponse answer = co_await ask_metadata(wire, "t");
@@ -45,7 +45,7 @@ bool await_preferred(Nodes& nodes, Duration within) {
 
 void make_cluster(Nodes& nodes) {
     nodes.wait_for_all();
-    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", kPartitions); });
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", kBalancedPartitions); });
     REQUIRE_MESSAGE(await_preferred(nodes, seconds(5)), nodes.world.last_lines(40));
 }
 
@@ -90,7 +90,7 @@ TEST_CASE("a node that has just come back leaves the partitions of the next one 
     nodes.world.run_for(seconds(2));
     nodes.world.crash(nodes.host(3));
     nodes.world.run_for(seconds(2));
-    CHECK(leaders_as_seen_by(nodes, 2).nodes.count(1) == kPartitions);
+    CHECK(leaders_as_seen_by(nodes, 2).nodes.count(1) == kBalancedPartitions);
 }
 
 TEST_CASE("a node that is lost again and again leads nothing until it stays") {
@@ -112,8 +112,8 @@ TEST_CASE("a node that stops is not called lost, and different nodes take over f
     REQUIRE(nodes.world.run_until([&] { return nodes.program(1).has_stopped; }, seconds(20)));
     nodes.world.run_for(seconds(2));
     const Leaders leaders = leaders_as_seen_by(nodes, 2);
-    CHECK(leaders.nodes.count(2) > kPartitions / 3);
-    CHECK(leaders.nodes.count(3) > kPartitions / 3);
+    CHECK(leaders.nodes.count(2) > kBalancedPartitions / 3);
+    CHECK(leaders.nodes.count(3) > kBalancedPartitions / 3);
     const std::string log = nodes.world.last_lines(1'000'000);
     CHECK(log.contains("a node has stopped"));
     CHECK(!log.contains("it counts as lost"));

@@ -301,7 +301,7 @@ TEST_CASE("a replica with a changed record begins anew, though its tree is as it
     check_renewal(true, false);
 }
 
-Task<void> delete_before(Wire& wire, std::int64_t offset) {
+Task<void> advance_log_start(Wire& wire, std::int64_t offset) {
     protocol::DeleteRecordsRequest request;
     request.topics.push_back(
         {.name = "t", .partitions = {{.partition_index = 0, .offset = offset}}});
@@ -322,7 +322,7 @@ TEST_CASE("a replica that never had the deleted records takes their hashes from 
     // Its disk is lost, and what it had been told is deleted before it is back.
     nodes.world.crash(nodes.host(late));
     nodes.host(late).disk().replace();
-    nodes.run(leader, [](Wire& wire) { return delete_before(wire, 3); });
+    nodes.run(leader, [](Wire& wire) { return advance_log_start(wire, 3); });
     nodes.run(leader, [](Wire& wire) { return append_values(wire, "t", {"f"}); });
     nodes.world.restart(nodes.host(late));
     nodes.wait_for_all();
@@ -333,7 +333,7 @@ TEST_CASE("a replica that never had the deleted records takes their hashes from 
     (void)checked(receipt, 4);
 }
 
-Task<void> write_and_prove(Wire& wire) {
+Task<void> fill_verified_topic(Wire& wire) {
     co_await create_topic(wire, "t", 1, {{"verification", "true"}});
     for (std::int64_t offset = 0; offset < 2; ++offset) {
         std::string receipt;
@@ -342,7 +342,7 @@ Task<void> write_and_prove(Wire& wire) {
     }
 }
 
-Task<void> delete_topic(Wire& wire) {
+Task<void> delete_verified_topic(Wire& wire) {
     protocol::DeleteTopicsRequest request;
     request.topic_names.emplace_back("t");
     const auto reply = co_await call(wire, 1, std::move(request));
@@ -363,10 +363,10 @@ TEST_CASE("the log of checkpoints forgets a deleted topic") {
     for (const std::int64_t pause : {0, 30}) {
         CAPTURE(pause);
         Cluster cluster;
-        cluster.run(write_and_prove);
+        cluster.run(fill_verified_topic);
         cluster.world.run_for(seconds(pause));
         CHECK(remembered_logs(cluster.program()) == 1);
-        cluster.run(delete_topic);
+        cluster.run(delete_verified_topic);
         const auto is_forgotten = [&] { return remembered_logs(cluster.program()) == 0; };
         CHECK(cluster.world.run_until(is_forgotten, seconds(30)));
     }

@@ -62,30 +62,30 @@ Task<ErrorCode> greet(Wire& wire, std::string mechanism) {
     co_return reply.message.error_code;
 }
 
-struct Answer {
+struct SaslResult {
     ErrorCode error = ErrorCode::kNone;
     std::string text;
     std::int64_t lifetime_ms = 0;
 };
 
-Task<Answer> say(Wire& wire, std::string message) {
+Task<SaslResult> say(Wire& wire, std::string message) {
     protocol::SaslAuthenticateRequest request;
     request.auth_bytes = as_bytes(message);
     const auto reply = co_await call(wire, 2, request);
-    co_return Answer{.error = reply.message.error_code,
-                     .text = reply.message.error_message.value_or(
-                         std::string(as_text(reply.message.auth_bytes))),
-                     .lifetime_ms = reply.message.session_lifetime_ms};
+    co_return SaslResult{.error = reply.message.error_code,
+                         .text = reply.message.error_message.value_or(
+                             std::string(as_text(reply.message.auth_bytes))),
+                         .lifetime_ms = reply.message.session_lifetime_ms};
 }
 
-Task<Answer> sign_in(Wire& wire, std::string user) {
+Task<SaslResult> sign_in(Wire& wire, std::string user) {
     const ErrorCode greeted = co_await greet(wire, "OAUTHBEARER");
-    if (greeted != ErrorCode::kNone) co_return Answer{.error = greeted};
+    if (greeted != ErrorCode::kNone) co_return SaslResult{.error = greeted};
     co_return co_await say(wire, sasl::BearerClient(token_of(user)).begin());
 }
 
 /// Whether the node answers it; otherwise the connection has ended.
-Task<bool> is_served(Wire& wire) {
+Task<bool> is_metadata_served(Wire& wire) {
     protocol::MetadataRequest request;
     co_await testing::send(wire, 12, std::move(request));
     const auto reply =
@@ -102,9 +102,9 @@ TEST_CASE("a client is served once it has signed in, and not before") {
                                                        .client_software_version = "1"});
         CHECK(versions.message.error_code == ErrorCode::kNone);
         CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
-        CHECK(co_await is_served(wire));
+        CHECK(co_await is_metadata_served(wire));
     });
-    cluster.run([](Wire& wire) -> Task<void> { CHECK_FALSE(co_await is_served(wire)); });
+    cluster.run([](Wire& wire) -> Task<void> { CHECK_FALSE(co_await is_metadata_served(wire)); });
     CHECK(cluster.metrics().contains("dlog_sign_ins_total 1\n"));
     CHECK(cluster.metrics().contains("dlog_connections_not_signed_in_total 1\n"));
     cluster.stop();
@@ -114,10 +114,10 @@ TEST_CASE("a sign-in that fails is answered in words and ends the connection") {
     Cluster cluster(1, asking_config());
     cluster.run([](Wire& wire) -> Task<void> {
         CHECK(co_await greet(wire, "PLAIN") == ErrorCode::kNone);
-        const Answer answer = co_await say(wire, sasl::PlainClient("ann", "sesame").begin());
+        const SaslResult answer = co_await say(wire, sasl::PlainClient("ann", "sesame").begin());
         CHECK(answer.error == ErrorCode::kSaslAuthenticationFailed);
         CHECK(answer.text == "The user name or the password is wrong.");
-        CHECK_FALSE(co_await is_served(wire));
+        CHECK_FALSE(co_await is_metadata_served(wire));
     });
     cluster.run([](Wire& wire) -> Task<void> {
         CHECK(co_await greet(wire, "GSSAPI") == ErrorCode::kUnsupportedSaslMechanism);
@@ -147,14 +147,14 @@ TEST_CASE("a client signs in again before its session ends, as the same user") {
         co_await port::sleep_for(wire.ports.clock, seconds(50));
         CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
         co_await port::sleep_for(wire.ports.clock, seconds(50));
-        CHECK(co_await is_served(wire));
+        CHECK(co_await is_metadata_served(wire));
         CHECK((co_await sign_in(wire, "bob")).error == ErrorCode::kSaslAuthenticationFailed);
-        CHECK_FALSE(co_await is_served(wire));
+        CHECK_FALSE(co_await is_metadata_served(wire));
     });
     cluster.run([](Wire& wire) -> Task<void> {
         CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
         co_await port::sleep_for(wire.ports.clock, seconds(61));
-        CHECK_FALSE(co_await is_served(wire));
+        CHECK_FALSE(co_await is_metadata_served(wire));
     });
     cluster.stop();
 }
@@ -222,13 +222,14 @@ TEST_CASE("a session of SQL on Kafka's port ends with the sign-in before it") {
 }
 
 /// With a password, or with a delegation token.
-Task<Answer> sign_in_by_scram(Wire& wire, std::string name, std::string password, bool is_token) {
+Task<SaslResult> sign_in_by_scram(Wire& wire, std::string name, std::string password,
+                                  bool is_token) {
     sasl::ScramClient client(sasl::ScramMechanism::kSha256, std::move(name), std::move(password),
                              "0123456789abcdef", is_token);
     const ErrorCode greeted = co_await greet(wire, "SCRAM-SHA-256");
-    if (greeted != ErrorCode::kNone) co_return Answer{.error = greeted};
+    if (greeted != ErrorCode::kNone) co_return SaslResult{.error = greeted};
     std::optional<std::string> message = client.begin();
-    Answer answer;
+    SaslResult answer;
     while (message) {
         answer = co_await say(wire, *message);
         if (answer.error != ErrorCode::kNone) break;
@@ -323,7 +324,7 @@ TEST_CASE("a program that was given a delegation token acts for its owner, and m
               ErrorCode::kDelegationTokenAuthorizationFailed);
     });
     cluster.run([&token](Wire& wire) -> Task<void> {
-        const Answer answer = co_await sign_in_by_scram(wire, token.id, token.password, true);
+        const SaslResult answer = co_await sign_in_by_scram(wire, token.id, token.password, true);
         CHECK(answer.error == ErrorCode::kNone);
         CHECK(answer.lifetime_ms > 0);
         const auto self = co_await ask_who(wire);
@@ -367,7 +368,7 @@ TEST_CASE("what an unknown user is shown cannot be told by who knows the cluster
     for (int round = 0; round < 2; ++round) {
         cluster.run([&salt, round](Wire& wire) -> Task<void> {
             CHECK(co_await greet(wire, "SCRAM-SHA-256") == ErrorCode::kNone);
-            const Answer first = co_await say(wire, "n,,n=nobody,r=abc");
+            const SaslResult first = co_await say(wire, "n,,n=nobody,r=abc");
             const std::size_t at = first.text.find(",s=");
             REQUIRE(at != first.text.npos);
             const std::string shown = first.text.substr(at + 3, first.text.find(",i=") - at - 3);
@@ -396,7 +397,7 @@ TEST_CASE("a node that asks for no sign-in says so") {
     cluster.run([](Wire& wire) -> Task<void> {
         CHECK(co_await greet(wire, "PLAIN") == ErrorCode::kIllegalSaslState);
         CHECK((co_await say(wire, "")).error == ErrorCode::kIllegalSaslState);
-        CHECK(co_await is_served(wire));
+        CHECK(co_await is_metadata_served(wire));
     });
     cluster.stop();
 }

@@ -32,7 +32,7 @@ std::string value_of(int number) {
 }
 
 /// Reads [0, count) from the node that the wire leads to, as a consumer in its rack does.
-Task<void> read_all(Wire& wire, std::string rack, int count, int& found) {
+Task<void> read_from_rack(Wire& wire, std::string rack, int count, int& found) {
     for (found = 0; found < count;) {
         auto request = fetch_request("t", 0, found);
         request.rack_id = rack;
@@ -64,8 +64,9 @@ void append_some(Nodes& nodes, std::int32_t leader, int from, int to) {
 
 void check_read(Nodes& nodes, std::int32_t node, int count) {
     int found = 0;
-    nodes.run(node,
-              [&](Wire& wire) { return read_all(wire, "r" + std::to_string(node), count, found); });
+    nodes.run(node, [&](Wire& wire) {
+        return read_from_rack(wire, "r" + std::to_string(node), count, found);
+    });
     CHECK_MESSAGE(found == count, nodes.world.last_lines(20));
 }
 

@@ -26,6 +26,11 @@ namespace dlog::broker::testing {
 using port::Task;
 using protocol::ErrorCode;
 
+// The resource types of DescribeConfigs and AlterConfigs.
+inline constexpr std::int8_t kTopicResource = 2;
+inline constexpr std::int8_t kBrokerResource = 4;
+inline constexpr std::int8_t kGroupResource = 32;
+
 struct NodeProgram final : sim::Program {
     explicit NodeProgram(sim::Host& host, node::NodeConfig config) : host_(host) {
         std::vector<port::Ports> cores;

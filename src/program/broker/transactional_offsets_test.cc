@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/testing_nodes.h"
+#include "broker/testing_transactions.h"
 #include "protocol/messages/add_offsets_to_txn.h"
 #include "protocol/messages/end_txn.h"
 #include "protocol/messages/find_coordinator.h"
@@ -15,14 +16,12 @@
 namespace dlog::broker::testing {
 namespace {
 
-constexpr Duration kPause = milliseconds(20);
-
 struct Producer {
     std::int64_t id = -1;
     std::int16_t epoch = -1;
 };
 
-bool is_passing(ErrorCode error) {
+bool needs_retry(ErrorCode error) {
     return error == ErrorCode::kConcurrentTransactions || error == ErrorCode::kNotCoordinator ||
            error == ErrorCode::kCoordinatorNotAvailable ||
            error == ErrorCode::kCoordinatorLoadInProgress ||
@@ -30,31 +29,31 @@ bool is_passing(ErrorCode error) {
 }
 
 /// Makes the coordinator's topic, as with every client.
-Task<void> find_coordinator(Wire& wire, std::int8_t key_type, std::string key) {
+Task<void> await_coordinator(Wire& wire, std::int8_t key_type, std::string key) {
     protocol::FindCoordinatorRequest request;
     request.key_type = key_type;
     request.coordinator_keys = {std::move(key)};
     ErrorCode error = ErrorCode::kCoordinatorNotAvailable;
-    while (is_passing(error)) {
+    while (needs_retry(error)) {
         const auto reply = co_await call(wire, 4, request);
         error = reply.message.coordinators.at(0).error_code;
-        if (is_passing(error)) co_await port::sleep_for(wire.ports.clock, kPause);
+        if (needs_retry(error)) co_await port::sleep_for(wire.ports.clock, kPause);
     }
     CHECK(error == ErrorCode::kNone);
 }
 
-Task<void> init(Wire& wire, Producer& producer) {
-    co_await find_coordinator(wire, 0, "g");
-    co_await find_coordinator(wire, 1, "id");
+Task<void> init_offset_producer(Wire& wire, Producer& producer) {
+    co_await await_coordinator(wire, 0, "g");
+    co_await await_coordinator(wire, 1, "id");
     protocol::InitProducerIdRequest request;
     request.transactional_id = "id";
     request.transaction_timeout_ms = 60'000;
     ErrorCode error = ErrorCode::kNotCoordinator;
-    while (is_passing(error)) {
+    while (needs_retry(error)) {
         const auto reply = co_await call(wire, 5, request);
         error = reply.message.error_code;
         producer = {.id = reply.message.producer_id, .epoch = reply.message.producer_epoch};
-        if (is_passing(error)) co_await port::sleep_for(wire.ports.clock, kPause);
+        if (needs_retry(error)) co_await port::sleep_for(wire.ports.clock, kPause);
     }
     CHECK(error == ErrorCode::kNone);
 }
@@ -78,7 +77,7 @@ Task<ErrorCode> ask_to_commit(Wire& wire, protocol::TxnOffsetCommitRequest reque
     while (true) {
         const auto reply = co_await call(wire, version, request);
         const ErrorCode error = reply.message.topics.at(0).partitions.at(0).error_code;
-        if (!is_passing(error)) co_return error;
+        if (!needs_retry(error)) co_return error;
         co_await port::sleep_for(wire.ports.clock, kPause);
     }
 }
@@ -88,7 +87,7 @@ Task<ErrorCode> commit(Wire& wire, Producer producer, std::int64_t offset,
     return ask_to_commit(wire, request_of(producer, offset), version);
 }
 
-Task<void> end(Wire& wire, Producer& producer, bool is_commit) {
+Task<void> end_transaction(Wire& wire, Producer& producer, bool is_commit) {
     protocol::EndTxnRequest request;
     request.transactional_id = "id";
     request.producer_id = producer.id;
@@ -127,14 +126,14 @@ TEST_CASE("offsets of a transaction count when it is committed, and never if it 
     cluster.run([](Wire& wire) -> Task<void> {
         co_await create_topic(wire, "t", 1);
         Producer producer;
-        co_await init(wire, producer);
+        co_await init_offset_producer(wire, producer);
         CHECK(co_await commit(wire, producer, 10) == ErrorCode::kNone);
         CHECK(co_await committed(wire, false) == -1);
         CHECK(co_await committed(wire, true) == -2);
-        co_await end(wire, producer, true);
+        co_await end_transaction(wire, producer, true);
         co_await await_committed(wire, 10);
         CHECK(co_await commit(wire, producer, 20) == ErrorCode::kNone);
-        co_await end(wire, producer, false);
+        co_await end_transaction(wire, producer, false);
         co_await await_committed(wire, 10);
     });
 }
@@ -144,7 +143,7 @@ TEST_CASE("a producer of old names the group first") {
     cluster.run([](Wire& wire) -> Task<void> {
         co_await create_topic(wire, "t", 1);
         Producer producer;
-        co_await init(wire, producer);
+        co_await init_offset_producer(wire, producer);
         CHECK(co_await commit(wire, producer, 10, 3) != ErrorCode::kNone);
         protocol::AddOffsetsToTxnRequest add{.transactional_id = "id",
                                              .producer_id = producer.id,
@@ -153,7 +152,7 @@ TEST_CASE("a producer of old names the group first") {
         const auto added = co_await call(wire, 3, std::move(add));
         CHECK(added.message.error_code == ErrorCode::kNone);
         CHECK(co_await commit(wire, producer, 10, 3) == ErrorCode::kNone);
-        co_await end(wire, producer, true);
+        co_await end_transaction(wire, producer, true);
         co_await await_committed(wire, 10);
     });
 }
@@ -163,13 +162,13 @@ TEST_CASE("a fenced producer commits no offsets, and harms no others'") {
     cluster.run([](Wire& wire) -> Task<void> {
         co_await create_topic(wire, "t", 1);
         Producer zombie;
-        co_await init(wire, zombie);
+        co_await init_offset_producer(wire, zombie);
         CHECK(co_await commit(wire, zombie, 10) == ErrorCode::kNone);
         Producer producer;
-        co_await init(wire, producer);
+        co_await init_offset_producer(wire, producer);
         CHECK(co_await commit(wire, zombie, 11) == ErrorCode::kInvalidProducerEpoch);
         CHECK(co_await commit(wire, producer, 12) == ErrorCode::kNone);
-        co_await end(wire, producer, true);
+        co_await end_transaction(wire, producer, true);
         co_await await_committed(wire, 12);
     });
 }
@@ -179,7 +178,7 @@ TEST_CASE("offsets that are not the producer's to commit get Kafka's error each"
     cluster.run([](Wire& wire) -> Task<void> {
         co_await create_topic(wire, "t", 1);
         Producer producer;
-        co_await init(wire, producer);
+        co_await init_offset_producer(wire, producer);
         const auto refusal = [&](auto change) {
             protocol::TxnOffsetCommitRequest request = request_of(producer, 10);
             change(request);
@@ -196,7 +195,7 @@ TEST_CASE("offsets that are not the producer's to commit get Kafka's error each"
         CHECK(co_await refusal([](auto& request) { request.generation_id_or_member_epoch = 7; }) ==
               ErrorCode::kIllegalGeneration);
         CHECK(co_await commit(wire, producer, 11) == ErrorCode::kNone);
-        co_await end(wire, producer, true);
+        co_await end_transaction(wire, producer, true);
         co_await await_committed(wire, 11);
     });
 }

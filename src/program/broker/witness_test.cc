@@ -77,7 +77,7 @@ Proven write_and_prove(Nodes& nodes, std::int32_t asked) {
     return proven;
 }
 
-Task<void> rotate_key(Wire& wire) {
+Task<void> rotate_witnessed_key(Wire& wire) {
     const auto reply = co_await call(wire, 0, protocol::RotateLogKeyRequest());
     CHECK(reply.message.error_code == ErrorCode::kNone);
 }
@@ -107,7 +107,7 @@ TEST_CASE(
         REQUIRE(receipt);
         const auto verified = proof::verify_receipt(*receipt, trust);
         REQUIRE_MESSAGE(verified.has_value(), verified.error().reason);
-        if (round == 2) nodes.run(1, rotate_key);
+        if (round == 2) nodes.run(1, rotate_witnessed_key);
         const std::int32_t leader = leader_of(nodes, 1, "t");
         REQUIRE(leader > 0);
         nodes.world.crash(nodes.host(leader));
