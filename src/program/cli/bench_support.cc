@@ -18,7 +18,7 @@ namespace dlog::cli {
 
 namespace {
 
-constexpr Duration kInterval = seconds(1);
+constexpr Duration kBenchReportInterval = seconds(1);
 
 }  // namespace
 
@@ -29,7 +29,8 @@ std::expected<std::int64_t, std::string> number_of(const Invocation& invocation,
 
 namespace {
 
-std::expected<client::ProducerConfig, std::string> producer_config(const Invocation& invocation) {
+std::expected<client::ProducerConfig, std::string> bench_producer_config(
+    const Invocation& invocation) {
     client::ProducerConfig config;
     config.acks = acks_of(invocation.option("acks"));
     config.is_idempotent = invocation.is_on("idempotent") && config.acks == client::Acks::kAll;
@@ -56,7 +57,7 @@ std::expected<Load, std::string> load_of(const Invocation& invocation, std::int6
     Load load{.topic = invocation.arguments.front(),
               .is_json = invocation.is_on("json"),
               .is_quiet = invocation.is_on("quiet")};
-    DLOG_TRY_ASSIGN(load.producer, producer_config(invocation));
+    DLOG_TRY_ASSIGN(load.producer, bench_producer_config(invocation));
     DLOG_TRY_ASSIGN(const std::int64_t records, number_of(invocation, "records", 1, records_max));
     load.records = static_cast<std::uint64_t>(records);
     DLOG_TRY_ASSIGN(const std::int64_t size, number_of(invocation, "size", size_min, 16 << 20));
@@ -132,7 +133,7 @@ std::string latency_json(const Histogram& latencies) {
 }
 
 void BenchProgress::tick(Instant now) {
-    if (!is_shown_ || now - last_ < kInterval) return;
+    if (!is_shown_ || now - last_ < kBenchReportInterval) return;
     interval_.elapsed = now - last_;
     std::string line = decimal((now - start_).seconds(), 0) + " s: " + interval_.text();
     if (latencies_.count() > 0) line += ", " + latency_text(latencies_);

@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
+#include "cli/read_text.h"
 #include "cli/session.h"
 #include "cli/table.h"
 #include "cli/target.h"
@@ -53,10 +54,6 @@ std::string_view trimmed(std::string_view text) {
         text.remove_suffix(1);
     }
     return text;
-}
-
-std::string failed(std::string_view what, const std::string& path) {
-    return "cannot " + std::string(what) + " " + path + ": " + std::strerror(errno);
 }
 
 std::string value_of(const Settings& settings, const std::string& name) {
@@ -130,13 +127,13 @@ std::expected<void, std::string> write_profile(std::string_view name, const Sett
     const std::string draft = path + ".new";
     ::unlink(draft.c_str());
     const int file = ::open(draft.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (file < 0) return unexpected(failed("write", draft));
+    if (file < 0) return unexpected(file_error("write", draft));
     const bool is_written =
         ::write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
         ::fsync(file) == 0;
     ::close(file);
     if (!is_written || ::rename(draft.c_str(), path.c_str()) != 0) {
-        std::string problem = failed("write", path);
+        std::string problem = file_error("write", path);
         ::unlink(draft.c_str());
         return unexpected(std::move(problem));
     }
@@ -215,7 +212,7 @@ int profile_remove(const Invocation& invocation) {
     if (!path) return tell(kUsage, path.error());
     if (::unlink(path->c_str()) != 0) {
         return tell(kFailed,
-                    errno == ENOENT ? "there is no profile " + name : failed("remove", *path));
+                    errno == ENOENT ? "there is no profile " + name : file_error("remove", *path));
     }
     return write_out("removed " + name + "\n") ? kOk : kFailed;
 }

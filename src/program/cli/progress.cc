@@ -7,7 +7,7 @@ namespace dlog::cli {
 
 namespace {
 
-constexpr Duration kInterval = milliseconds(200);
+constexpr Duration kRedrawInterval = milliseconds(200);
 
 std::string count_text(double number) {
     char text[32];
@@ -53,7 +53,7 @@ std::string progress_text(const ProgressNumbers& numbers) {
 }
 
 void Progress::update(Instant now, std::uint64_t records, std::uint64_t bytes) {
-    if (!is_shown_ || now - last_ < kInterval) return;
+    if (!is_shown_ || now - last_ < kRedrawInterval) return;
     const double rate = static_cast<double>(records - last_records_) / (now - last_).seconds();
     last_ = now;
     last_records_ = records;

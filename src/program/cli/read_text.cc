@@ -13,6 +13,10 @@
 
 namespace dlog::cli {
 
+std::string file_error(std::string_view action, const std::string& path) {
+    return "cannot " + std::string(action) + " " + path + ": " + std::strerror(errno);
+}
+
 std::unexpected<std::string> cannot_read(const std::string& path) {
     return unexpected("cannot read " + printable(path) + ": " + std::strerror(errno));
 }

@@ -4,11 +4,15 @@
 #include <expected>
 #include <fstream>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace dlog::cli {
 
 struct Invocation;
+
+/// Returns "cannot <action> <path>: " and the description of `errno`.
+[[nodiscard]] std::string file_error(std::string_view action, const std::string& path);
 
 /// Says in words why the file cannot be read, as `errno` has it.
 [[nodiscard]] std::unexpected<std::string> cannot_read(const std::string& path);

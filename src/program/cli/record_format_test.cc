@@ -5,8 +5,7 @@
 #include "record/builder.h"
 #include "record/reader.h"
 
-using namespace dlog;
-using namespace dlog::cli;
+namespace dlog::cli {
 
 namespace {
 
@@ -57,3 +56,5 @@ TEST_CASE("an unknown token or escape is refused with the known ones") {
     CHECK_FALSE(RecordFormat::parse("\\q").has_value());
     CHECK_FALSE(RecordFormat::parse("\\x4").has_value());
 }
+
+}  // namespace dlog::cli

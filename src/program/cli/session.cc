@@ -57,7 +57,7 @@ std::string_view advice(const client::Error& error) {
 }
 
 /// One run of a command.
-struct Run {
+struct SessionRun {
     client::ClusterConfig config;
     client::Security security;
     Duration timeout;
@@ -70,7 +70,7 @@ struct Run {
     int exit_code = kFailed;
 };
 
-port::Task<void> run_body(const port::Ports* ports, Run* run) {
+port::Task<void> run_session_body(const port::Ports* ports, SessionRun* run) {
     auto secured = client::SecurePorts::open(*ports, run->security);
     if (!secured) {
         run->exit_code = tell(kUsage, secured.error());
@@ -87,7 +87,7 @@ port::Task<void> run_body(const port::Ports* ports, Run* run) {
     cluster.close();
 }
 
-void handle_signals(reactor::Reactor& reactor, Run& run) {
+void handle_signals(reactor::Reactor& reactor, SessionRun& run) {
     reactor.on_signal([&run, count = 0](int signal) mutable {
         if (signal == SIGINT && run.interrupt) return run.interrupt();
         // When a terminal goes, SIGHUP may come from the shell and from the system.
@@ -117,17 +117,19 @@ int run_session(const Invocation& invocation, SessionBody body, bool stops_in_or
     config.connection.connect_timeout =
         milliseconds(std::clamp<std::int64_t>(*timeout_ms / addresses, 1, 10'000));
     config.request_timeout = milliseconds(*timeout_ms);
-    Run run{.config = std::move(config),
-            .security = std::move(target->security),
-            .timeout = milliseconds(*timeout_ms),
-            .statement_timeout = milliseconds(invocation.is_given("timeout-ms") ? *timeout_ms : 0),
-            .body = std::move(body)};
+    SessionRun run{
+        .config = std::move(config),
+        .security = std::move(target->security),
+        .timeout = milliseconds(*timeout_ms),
+        .statement_timeout = milliseconds(invocation.is_given("timeout-ms") ? *timeout_ms : 0),
+        .body = std::move(body)};
     reactor::Reactor reactor({.core_count = 1,
                               .io_threads = 4,
                               .compute_threads = 2,
                               .handles_signals = stops_in_order});
     if (stops_in_order) handle_signals(reactor, run);
-    reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) { return run_body(&ports, &run); });
+    reactor.run_and_wait(CoreId(0),
+                         [&](port::Ports& ports) { return run_session_body(&ports, &run); });
     reactor.stop();
     return run.exit_code;
 }

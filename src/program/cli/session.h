@@ -48,6 +48,9 @@ int tell(std::string_view name, const client::Error& error);
 /// Prints `text` as the failure. Keeps line ends; the rest is made `printable`.
 int tell(int exit_code, std::string_view text);
 
+/// Commands flush their buffered output when it reaches this size.
+inline constexpr std::size_t kOutputBytes = 64 << 10;
+
 /// Writes all of `text` to standard output. False if standard output is closed.
 [[nodiscard]] bool write_out(std::string_view text);
 

@@ -2,8 +2,7 @@
 
 #include <doctest/doctest.h>
 
-using namespace dlog;
-using namespace dlog::cli;
+namespace dlog::cli {
 using Kind = StartPoint::Kind;
 
 namespace {
@@ -41,3 +40,5 @@ TEST_CASE("what --from cannot be is refused with what it can be") {
         CHECK(start.error().find("-1h") != std::string::npos);
     }
 }
+
+}  // namespace dlog::cli

@@ -41,7 +41,7 @@ void print_rules(const std::vector<Rule>& rules, std::string_view done, bool is_
     static_cast<void>(write_out(is_json ? json_array(objects) + "\n" : lines));
 }
 
-Task<int> add(Session& session, std::vector<Rule> rules, bool is_json) {
+Task<int> add_acls(Session& session, std::vector<Rule> rules, bool is_json) {
     const auto remarks = co_await client::create_rules(session.cluster, rules, session.deadline());
     if (!remarks) co_return tell(remarks.error());
     print_rules(rules, "added: ", is_json);
@@ -49,7 +49,7 @@ Task<int> add(Session& session, std::vector<Rule> rules, bool is_json) {
     co_return kOk;
 }
 
-Task<int> remove(Session& session, std::vector<access::RuleFilter> filters, bool is_json) {
+Task<int> delete_acls(Session& session, std::vector<access::RuleFilter> filters, bool is_json) {
     const auto deleted =
         co_await client::delete_rules(session.cluster, std::move(filters), session.deadline());
     if (!deleted) co_return tell(deleted.error());
@@ -87,8 +87,8 @@ Task<client::Result<std::vector<Rule>>> rules_about(Session& session, std::vecto
     co_return all;
 }
 
-Task<int> list(Session& session, std::vector<Action> resources,
-               std::optional<std::string> principal, bool is_json) {
+Task<int> list_acls(Session& session, std::vector<Action> resources,
+                    std::optional<std::string> principal, bool is_json) {
     auto rules = co_await rules_about(session, std::move(resources), std::move(principal));
     if (!rules) co_return tell(rules.error());
     std::ranges::sort(*rules, {}, [](const Rule& rule) {
@@ -217,7 +217,8 @@ int acl_add(const Invocation& invocation) {
     auto rules = named_rules(invocation);
     if (!rules) return tell(kUsage, rules.error());
     const bool is_json = invocation.is_on("json");
-    return run_session(invocation, [&](Session& session) { return add(session, *rules, is_json); });
+    return run_session(invocation,
+                       [&](Session& session) { return add_acls(session, *rules, is_json); });
 }
 
 int acl_delete(const Invocation& invocation) {
@@ -225,7 +226,7 @@ int acl_delete(const Invocation& invocation) {
     if (!filters) return tell(kUsage, filters.error());
     const bool is_json = invocation.is_on("json");
     return run_session(invocation,
-                       [&](Session& session) { return remove(session, *filters, is_json); });
+                       [&](Session& session) { return delete_acls(session, *filters, is_json); });
 }
 
 int acl_list(const Invocation& invocation) {
@@ -233,7 +234,7 @@ int acl_list(const Invocation& invocation) {
     std::optional<std::string> principal;
     if (invocation.is_given("user")) principal = principal_text(invocation.option("user"));
     return run_session(invocation, [&](Session& session) {
-        return list(session, named_resources(invocation), principal, is_json);
+        return list_acls(session, named_resources(invocation), principal, is_json);
     });
 }
 

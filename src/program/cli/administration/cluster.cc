@@ -237,13 +237,13 @@ std::expected<std::int32_t, std::string> node_of(const Invocation& invocation) {
     return static_cast<std::int32_t>(node);
 }
 
-client::ConfigTarget target_of(std::int32_t node) {
+client::ConfigTarget broker_target(std::int32_t node) {
     return {client::ConfigTarget::Kind::kBroker, std::to_string(node)};
 }
 
 Task<client::Result<void>> alter_node(Session& session, std::int32_t node,
                                       std::vector<client::SettingChange> changes) {
-    return client::alter_settings(session.cluster, target_of(node), std::move(changes), false,
+    return client::alter_settings(session.cluster, broker_target(node), std::move(changes), false,
                                   session.deadline());
 }
 
@@ -259,14 +259,14 @@ std::size_t tell_replicas(const MetadataResponse& metadata, std::int32_t node, s
 }
 
 Task<client::Result<bool>> is_filling(Session& session, std::int32_t node) {
-    DLOG_CO_TRY_ASSIGN(
-        const auto settings,
-        co_await client::describe_settings(session.cluster, target_of(node), session.deadline()));
+    DLOG_CO_TRY_ASSIGN(const auto settings,
+                       co_await client::describe_settings(session.cluster, broker_target(node),
+                                                          session.deadline()));
     const auto found = std::ranges::find(settings, kFilling, &client::Setting::name);
     co_return found != settings.end() && found->value == "true";
 }
 
-Task<int> add(Session& session, std::int32_t node, bool waits) {
+Task<int> add_node(Session& session, std::int32_t node, bool waits) {
     const auto nodes = co_await ask_nodes(session);
     if (!nodes) co_return tell(nodes.error());
     const std::size_t others = count_up(*nodes, node);
@@ -342,7 +342,7 @@ Task<int> resume(Session& session, std::int32_t node) {
     co_return kOk;
 }
 
-Task<int> remove(Session& session, std::int32_t node) {
+Task<int> remove_node(Session& session, std::int32_t node) {
     protocol::UnregisterBrokerRequest request;
     request.broker_id = node;
     const auto answer = co_await session.cluster.call_any(request, session.deadline());
@@ -520,7 +520,8 @@ int cluster_add(const Invocation& invocation) {
     const auto node = node_of(invocation);
     if (!node) return tell(kUsage, node.error());
     const bool waits = !invocation.is_on("no-wait");
-    return run_session(invocation, [&](Session& session) { return add(session, *node, waits); });
+    return run_session(invocation,
+                       [&](Session& session) { return add_node(session, *node, waits); });
 }
 
 int cluster_drain(const Invocation& invocation) {
@@ -539,7 +540,7 @@ int cluster_resume(const Invocation& invocation) {
 int cluster_remove(const Invocation& invocation) {
     const auto node = node_of(invocation);
     if (!node) return tell(kUsage, node.error());
-    return run_session(invocation, [&](Session& session) { return remove(session, *node); });
+    return run_session(invocation, [&](Session& session) { return remove_node(session, *node); });
 }
 
 int cluster_upgrade(const Invocation& invocation) {

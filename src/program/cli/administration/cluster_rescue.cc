@@ -37,7 +37,7 @@ constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 constexpr std::string_view kTransactionsTopic = "__transaction_state";
 /// An election of a controller ends well within this time, if it can end.
 constexpr Duration kControllerPatience = seconds(3);
-constexpr Duration kAskAgain = milliseconds(200);
+constexpr Duration kRescueRetryInterval = milliseconds(200);
 /// The partitions stay without a leader while the groups are read.
 constexpr Duration kGroupsPatience = seconds(10);
 
@@ -54,7 +54,7 @@ std::string place_of(const Line& line) {
 }
 
 /// The error is the exit code, and has been told.
-Task<std::expected<Lines, int>> ask(Session* session, RescuePartitionsRequest request) {
+Task<std::expected<Lines, int>> request_rescue(Session* session, RescuePartitionsRequest request) {
     const Instant patience =
         session->ports.clock.now() + std::min(session->timeout, kControllerPatience);
     while (true) {
@@ -66,7 +66,7 @@ Task<std::expected<Lines, int>> ask(Session* session, RescuePartitionsRequest re
             co_return unexpected(tell(
                 client::broker_error(response.error_code, response.error_message.value_or(""))));
         }
-        if (!co_await session->cluster.wait(kAskAgain, patience)) {
+        if (!co_await session->cluster.wait(kRescueRetryInterval, patience)) {
             co_return unexpected(
                 tell(kFailed, "the cluster has no controller" + std::string(kWithoutController)));
         }
@@ -88,7 +88,7 @@ Task<std::expected<void, int>> carry_out(Session* session, Lines plan, Lines* ou
         }
     }
     if (request.partitions->empty()) co_return {};
-    DLOG_CO_TRY_ASSIGN(Lines lines, co_await ask(session, std::move(request)));
+    DLOG_CO_TRY_ASSIGN(Lines lines, co_await request_rescue(session, std::move(request)));
     std::ranges::move(lines, std::back_inserter(*outcomes));
     co_return {};
 }
@@ -128,7 +128,7 @@ Task<client::Result<GroupOffsets>> read_groups(Session* session) {
     while (true) {
         auto groups = co_await read_groups_once(session, deadline);
         if (groups || !groups.error().is_retriable()) co_return groups;
-        if (!co_await session->cluster.wait(kAskAgain, deadline)) co_return groups;
+        if (!co_await session->cluster.wait(kRescueRetryInterval, deadline)) co_return groups;
     }
 }
 
@@ -164,7 +164,7 @@ Task<std::vector<Overrun>> move_groups_back(Session* session, GroupOffsets group
 
 // Output.
 
-std::string number_text(std::int32_t number) {
+std::string id_text(std::int32_t number) {
     return std::to_string(number);
 }
 
@@ -175,8 +175,8 @@ std::string table_of(const Lines& lines) {
     for (const Line& line : lines) {
         if (!is_fine(line) || left_out.take(line.topic)) continue;
         rows.push_back({line.topic, std::to_string(line.partition_index),
-                        joined(line.replicas, ",", number_text),
-                        line.silent.empty() ? "-" : joined(line.silent, ",", number_text),
+                        joined(line.replicas, ",", id_text),
+                        line.silent.empty() ? "-" : joined(line.silent, ",", id_text),
                         "node " + std::to_string(line.survivor),
                         line.may_lose ? "records from offset " + std::to_string(line.end) + " on"
                                       : "nothing that was acknowledged"});
@@ -185,7 +185,7 @@ std::string table_of(const Lines& lines) {
 }
 
 /// The consequences that the table does not show.
-std::string warnings_of(const Lines& lines) {
+std::string rescue_warnings(const Lines& lines) {
     std::string text;
     bool loses_offsets = false;
     bool loses_transactions = false;
@@ -225,10 +225,10 @@ std::string refusals_of(const Lines& lines) {
     return text;
 }
 
-std::string plan_text(const Lines& lines) {
+std::string rescue_plan_text(const Lines& lines) {
     if (lines.empty()) return "no partition needs a rescue\n";
     return plural(lines.size(), "partition") + " without a quorum:\n" + table_of(lines) +
-           warnings_of(lines) + refusals_of(lines);
+           rescue_warnings(lines) + refusals_of(lines);
 }
 
 std::string outcome_text(const Lines& lines, const std::vector<Overrun>& overruns) {
@@ -257,8 +257,8 @@ std::string line_json(const Line& line) {
     return json_object(
         {{"topic", json_string(line.topic)},
          {"partition", std::to_string(line.partition_index)},
-         {"replicas", json_array(line.replicas, number_text)},
-         {"silent", json_array(line.silent, number_text)},
+         {"replicas", json_array(line.replicas, id_text)},
+         {"silent", json_array(line.silent, id_text)},
          {"survivor", or_null(line.survivor)},
          {"end", or_null(line.end)},
          {"may_lose", json_bool(line.may_lose)},
@@ -316,11 +316,11 @@ Task<int> rescue_planned(Session* session, Lines plan, bool is_json) {
     co_return is_any_left ? tell(kFailed, "some partitions are still without a quorum") : kOk;
 }
 
-Task<int> rescue(Session* session, std::vector<std::string> topics, RescueMode mode) {
+Task<int> rescue_partitions(Session* session, std::vector<std::string> topics, RescueMode mode) {
     RescuePartitionsRequest request;
     request.is_dry_run = true;
     request.partitions.reset();
-    auto plan = co_await ask(session, std::move(request));
+    auto plan = co_await request_rescue(session, std::move(request));
     if (!plan) co_return plan.error();
     if (!topics.empty()) {
         const auto known = co_await session->cluster.all_topics(session->deadline());
@@ -338,12 +338,12 @@ Task<int> rescue(Session* session, std::vector<std::string> topics, RescueMode m
     }
     const bool is_possible = std::ranges::any_of(*plan, is_fine);
     if (mode.is_dry_run || !is_possible) {
-        (void)write_out(mode.is_json ? result_json(false, *plan, {}) : plan_text(*plan));
+        (void)write_out(mode.is_json ? result_json(false, *plan, {}) : rescue_plan_text(*plan));
         if (mode.is_dry_run || plan->empty()) co_return kOk;
         co_return tell(kFailed, "no partition can be rescued");
     }
-    if (!mode.is_json) (void)write_out(plan_text(*plan));
-    if (mode.is_json && mode.asks) std::fputs(plan_text(*plan).c_str(), stderr);
+    if (!mode.is_json) (void)write_out(rescue_plan_text(*plan));
+    if (mode.is_json && mode.asks) std::fputs(rescue_plan_text(*plan).c_str(), stderr);
     if (mode.asks) {
         const auto agreed = confirm("Nothing is lost if the nodes come back instead. Rescue?");
         if (!agreed) co_return tell(kFailed, agreed.error());
@@ -370,8 +370,9 @@ int cluster_rescue(const Invocation& invocation) {
                           .asks = !invocation.is_on("yes"),
                           .is_json = invocation.is_on("json")};
     if (invocation.is_given("data-dir")) return rescue_folder(invocation, mode);
-    const int exit_code = run_session(
-        invocation, [&](Session& session) { return rescue(&session, invocation.arguments, mode); });
+    const int exit_code = run_session(invocation, [&](Session& session) {
+        return rescue_partitions(&session, invocation.arguments, mode);
+    });
     if (exit_code != kUnreachable) return exit_code;
     // Without a controller a node waits for one before it answers, and before it starts to serve.
     return tell(exit_code, "the cluster may have no controller" + std::string(kWithoutController));

@@ -20,7 +20,7 @@ namespace dlog::cli {
 namespace {
 
 /// The topic or broker that --topic or --broker names.
-std::expected<client::ConfigTarget, std::string> target_of(const Invocation& invocation) {
+std::expected<client::ConfigTarget, std::string> config_target(const Invocation& invocation) {
     if (invocation.is_given("topic") == invocation.is_given("broker")) {
         return unexpected(
             "say whose settings: --topic NAME, --broker ID, or --broker default for every node");
@@ -71,7 +71,7 @@ std::string absent_text(const std::string& absent, const client::ConfigTarget& t
     return text;
 }
 
-port::Task<int> get(Session& session, GetPlan plan) {
+port::Task<int> print_settings(Session& session, GetPlan plan) {
     const auto settings =
         co_await client::describe_settings(session.cluster, plan.target, session.deadline());
     if (!settings) co_return tell(plan.target.text(), settings.error());
@@ -101,7 +101,7 @@ struct SetPlan {
 std::expected<SetPlan, std::string> plan_set(const Invocation& invocation) {
     SetPlan plan{.validates_only = invocation.is_on("dry-run"),
                  .is_json = invocation.is_on("json")};
-    DLOG_TRY_ASSIGN(plan.target, target_of(invocation));
+    DLOG_TRY_ASSIGN(plan.target, config_target(invocation));
     for (const std::string& text : invocation.arguments) {
         DLOG_TRY_ASSIGN(auto setting, parse_setting("", text));
         plan.changes.push_back({std::move(setting.first), std::move(setting.second)});
@@ -125,13 +125,14 @@ port::Task<int> set(Session& session, SetPlan plan) {
 }  // namespace
 
 int config_get(const Invocation& invocation) {
-    auto target = target_of(invocation);
+    auto target = config_target(invocation);
     if (!target) return tell(kUsage, target.error());
     GetPlan plan{.target = *std::move(target),
                  .names = invocation.arguments,
                  .shows_all = invocation.is_on("all"),
                  .is_json = invocation.is_on("json")};
-    return run_session(invocation, [&](Session& session) { return get(session, std::move(plan)); });
+    return run_session(invocation,
+                       [&](Session& session) { return print_settings(session, std::move(plan)); });
 }
 
 int config_set(const Invocation& invocation) {

@@ -86,7 +86,7 @@ std::string survey_json(const FolderSurvey& survey, bool is_done) {
            '\n';
 }
 
-port::Task<int> rescue(port::Ports ports, std::string folder, RescueMode mode) {
+port::Task<int> rescue_directory(port::Ports ports, std::string folder, RescueMode mode) {
     const auto survey = co_await control::survey_folder(ports, folder);
     if (!survey) co_return tell(kFailed, survey.error());
     if (!mode.is_json) (void)write_out(survey_text(*survey));
@@ -110,8 +110,9 @@ port::Task<int> rescue(port::Ports ports, std::string folder, RescueMode mode) {
     co_return kOk;
 }
 
-port::Task<void> run(port::Ports ports, std::string folder, RescueMode mode, int* exit_code) {
-    *exit_code = co_await rescue(ports, std::move(folder), mode);
+port::Task<void> run_directory_rescue(port::Ports ports, std::string folder, RescueMode mode,
+                                      int* exit_code) {
+    *exit_code = co_await rescue_directory(ports, std::move(folder), mode);
 }
 
 }  // namespace
@@ -129,8 +130,9 @@ int rescue_folder(const Invocation& invocation, RescueMode mode) {
     }
     int exit_code = kFailed;
     reactor::Reactor reactor({.core_count = 1, .io_threads = 1, .compute_threads = 1});
-    reactor.run_and_wait(CoreId(0),
-                         [&](port::Ports& ports) { return run(ports, folder, mode, &exit_code); });
+    reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
+        return run_directory_rescue(ports, folder, mode, &exit_code);
+    });
     reactor.stop();
     return exit_code;
 }

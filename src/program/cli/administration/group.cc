@@ -29,11 +29,11 @@ using client::CommittedOffset;
 using client::GroupDescription;
 using protocol::ErrorCode;
 
-using Place = client::PartitionName;
+using GroupPartition = client::PartitionName;
 
 // --- list
 
-port::Task<int> list(Session& session, std::vector<std::string> states, bool is_json) {
+port::Task<int> print_groups(Session& session, std::vector<std::string> states, bool is_json) {
     const auto groups =
         co_await client::list_groups(session.cluster, std::move(states), session.deadline());
     if (!groups) co_return tell(groups.error());
@@ -56,7 +56,8 @@ std::string lag_text(const client::Progress& progress) {
     return progress.committed < 0 ? "-" : std::to_string(progress.lag());
 }
 
-std::string describe_text(const GroupDescription& group, const std::vector<client::Progress>& all) {
+std::string group_details_text(const GroupDescription& group,
+                               const std::vector<client::Progress>& all) {
     const std::string head = group.id + "  state=" + group.state + "  type=" + group.type +
                              (group.assignor.empty() ? "" : "  assignor=" + group.assignor) +
                              "  members=" + std::to_string(group.members.size());
@@ -73,7 +74,7 @@ std::string describe_text(const GroupDescription& group, const std::vector<clien
            (all.empty() ? "  nothing is committed or assigned\n" : table_text(rows));
 }
 
-port::Task<int> describe(Session& session, std::vector<std::string> names, bool is_json) {
+port::Task<int> describe_groups(Session& session, std::vector<std::string> names, bool is_json) {
     int exit_code = kOk;
     std::vector<std::string> values;
     for (const std::string& name : names) {
@@ -90,7 +91,7 @@ port::Task<int> describe(Session& session, std::vector<std::string> names, bool 
         } else if (is_json) {
             values.push_back(client::group_json(*group, *progress));
         } else {
-            static_cast<void>(write_out(describe_text(*group, *progress)));
+            static_cast<void>(write_out(group_details_text(*group, *progress)));
         }
     }
     if (is_json) static_cast<void>(write_out(json_array(values) + '\n'));
@@ -111,7 +112,7 @@ struct ResetPlan {
 };
 
 /// "orders" or "orders:0,2".
-std::expected<void, std::string> add_topic(ResetPlan& plan, const std::string& text) {
+std::expected<void, std::string> add_reset_topic(ResetPlan& plan, const std::string& text) {
     const std::size_t colon = text.find(':');
     std::vector<std::int32_t>& partitions = plan.topics[text.substr(0, colon)];
     if (colon == std::string::npos) return {};
@@ -129,7 +130,7 @@ std::expected<ResetPlan, std::string> plan_reset(const Invocation& invocation) {
     ResetPlan plan{.group = invocation.arguments.front(),
                    .is_dry_run = invocation.is_on("dry-run"),
                    .is_json = invocation.is_on("json")};
-    for (const std::string& topic : invocation.all("topic")) DLOG_TRY(add_topic(plan, topic));
+    for (const std::string& topic : invocation.all("topic")) DLOG_TRY(add_reset_topic(plan, topic));
     if (invocation.is_given("to") == invocation.is_given("shift")) {
         return unexpected(
             "say where to reset to: either --to beginning|end|end-N|OFFSET|TIME or --shift N");
@@ -141,22 +142,21 @@ std::expected<ResetPlan, std::string> plan_reset(const Invocation& invocation) {
     return plan;
 }
 
-port::Task<client::Result<std::map<Place, std::int64_t>>> offsets_at(Session& session,
-                                                                     std::set<Place> places,
-                                                                     Timestamp time) {
+port::Task<client::Result<std::map<GroupPartition, std::int64_t>>> offsets_at(
+    Session& session, std::set<GroupPartition> places, Timestamp time) {
     return client::offsets_at(session.cluster, std::move(places), time, session.deadline());
 }
 
 struct Reset {
-    Place place;
+    GroupPartition place;
     std::int64_t from = -1;
     std::int64_t to = 0;
 };
 
 /// The partitions that the plan is about.
-port::Task<client::Result<std::set<Place>>> places_of(Session& session, const ResetPlan* plan,
-                                                      const std::map<Place, std::int64_t>* known) {
-    std::set<Place> places;
+port::Task<client::Result<std::set<GroupPartition>>> places_of(
+    Session& session, const ResetPlan* plan, const std::map<GroupPartition, std::int64_t>* known) {
+    std::set<GroupPartition> places;
     if (plan->topics.empty()) {
         for (const auto& [place, offset] : *known) places.insert(place);
         co_return places;
@@ -173,8 +173,8 @@ port::Task<client::Result<std::set<Place>>> places_of(Session& session, const Re
     co_return places;
 }
 
-std::int64_t target_of(const ResetPlan& plan, std::int64_t committed, std::int64_t begin,
-                       std::int64_t end, std::int64_t at_time) {
+std::int64_t reset_offset_of(const ResetPlan& plan, std::int64_t committed, std::int64_t begin,
+                             std::int64_t end, std::int64_t at_time) {
     using Kind = StartPoint::Kind;
     std::int64_t target = begin;
     if (plan.shift) {
@@ -196,21 +196,22 @@ std::int64_t target_of(const ResetPlan& plan, std::int64_t committed, std::int64
 port::Task<client::Result<std::vector<Reset>>> resets_of(Session& session, const ResetPlan* plan) {
     DLOG_CO_TRY_ASSIGN(const auto committed, co_await client::committed_offsets(
                                                  session.cluster, plan->group, session.deadline()));
-    std::map<Place, std::int64_t> known;
+    std::map<GroupPartition, std::int64_t> known;
     for (const CommittedOffset& one : committed) {
         known[{one.topic, one.partition}] = one.offset.value;
     }
-    DLOG_CO_TRY_ASSIGN(const std::set<Place> places, co_await places_of(session, plan, &known));
+    DLOG_CO_TRY_ASSIGN(const std::set<GroupPartition> places,
+                       co_await places_of(session, plan, &known));
     DLOG_CO_TRY_ASSIGN(const auto begins,
                        co_await offsets_at(session, places, client::kEarliestOffset));
     DLOG_CO_TRY_ASSIGN(const auto ends,
                        co_await offsets_at(session, places, client::kLatestOffset));
-    std::map<Place, std::int64_t> times;
+    std::map<GroupPartition, std::int64_t> times;
     if (!plan->shift && plan->to.kind == StartPoint::Kind::kTime) {
         DLOG_CO_TRY_ASSIGN(times, co_await offsets_at(session, places, Timestamp{plan->to.number}));
     }
     std::vector<Reset> resets;
-    for (const Place& place : places) {
+    for (const GroupPartition& place : places) {
         const auto from = known.find(place);
         const std::int64_t now = from == known.end() ? -1 : from->second;
         // Without a committed offset there is nothing to shift.
@@ -218,8 +219,8 @@ port::Task<client::Result<std::vector<Reset>>> resets_of(Session& session, const
         const auto time = times.find(place);
         resets.push_back({.place = place,
                           .from = now,
-                          .to = target_of(*plan, now, begins.at(place), ends.at(place),
-                                          time == times.end() ? -1 : time->second)});
+                          .to = reset_offset_of(*plan, now, begins.at(place), ends.at(place),
+                                                time == times.end() ? -1 : time->second)});
     }
     co_return resets;
 }
@@ -283,7 +284,7 @@ port::Task<int> reset(Session& session, ResetPlan plan, std::string to) {
 
 // --- delete
 
-port::Task<int> remove(Session& session, std::vector<std::string> names, bool is_json) {
+port::Task<int> delete_groups(Session& session, std::vector<std::string> names, bool is_json) {
     std::vector<Outcome> outcomes;
     for (const std::string& name : names) {
         outcomes.push_back(
@@ -296,13 +297,13 @@ port::Task<int> remove(Session& session, std::vector<std::string> names, bool is
 
 int group_list(const Invocation& invocation) {
     return run_session(invocation, [&](Session& session) {
-        return list(session, invocation.all("state"), invocation.is_on("json"));
+        return print_groups(session, invocation.all("state"), invocation.is_on("json"));
     });
 }
 
 int group_describe(const Invocation& invocation) {
     return run_session(invocation, [&](Session& session) {
-        return describe(session, invocation.arguments, invocation.is_on("json"));
+        return describe_groups(session, invocation.arguments, invocation.is_on("json"));
     });
 }
 
@@ -316,7 +317,7 @@ int group_reset(const Invocation& invocation) {
 
 int group_delete(const Invocation& invocation) {
     return run_session(invocation, [&](Session& session) {
-        return remove(session, invocation.arguments, invocation.is_on("json"));
+        return delete_groups(session, invocation.arguments, invocation.is_on("json"));
     });
 }
 

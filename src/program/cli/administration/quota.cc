@@ -62,7 +62,7 @@ std::string entity_text(const QuotaEntity& entity) {
     return text;
 }
 
-std::string number_text(double value) {
+std::string quota_value_text(double value) {
     constexpr double kExactMax = 0x1p53;
     if (std::abs(value) < kExactMax && value == std::floor(value)) {
         return std::to_string(static_cast<std::int64_t>(value));
@@ -102,12 +102,13 @@ std::string quota_json(const client::Quota& quota) {
     }
     std::vector<std::string> values;
     for (const auto& [key, value] : quota.values) {
-        values.push_back(json_object({{"key", json_string(key)}, {"value", number_text(value)}}));
+        values.push_back(
+            json_object({{"key", json_string(key)}, {"value", quota_value_text(value)}}));
     }
     return json_object({{"entity", json_array(parts)}, {"values", json_array(values)}});
 }
 
-port::Task<int> list(Session& session, QuotaEntity parts, bool is_json) {
+port::Task<int> list_quotas(Session& session, QuotaEntity parts, bool is_json) {
     const auto quotas =
         co_await client::describe_quotas(session.cluster, parts, false, session.deadline());
     if (!quotas) co_return tell(quotas.error());
@@ -116,15 +117,16 @@ port::Task<int> list(Session& session, QuotaEntity parts, bool is_json) {
     for (const client::Quota& quota : *quotas) {
         objects.push_back(quota_json(quota));
         lines += printable(entity_text(quota.entity)) + ":";
-        for (const auto& [key, value] : quota.values) lines += " " + key + "=" + number_text(value);
+        for (const auto& [key, value] : quota.values)
+            lines += " " + key + "=" + quota_value_text(value);
         lines += '\n';
     }
     static_cast<void>(write_out(is_json ? json_array(objects) + "\n" : lines));
     co_return kOk;
 }
 
-port::Task<int> change(Session& session, client::QuotaChange change, std::string_view done,
-                       bool is_json) {
+port::Task<int> change_quota(Session& session, client::QuotaChange change, std::string_view done,
+                             bool is_json) {
     const std::string entity = entity_text(change.entity);
     std::vector<std::string> keys;
     for (const auto& [key, value] : change.values) keys.push_back(json_string(key));
@@ -139,8 +141,8 @@ port::Task<int> change(Session& session, client::QuotaChange change, std::string
 }
 
 /// Removes `keys`, or all that the entity has.
-port::Task<int> remove(Session& session, QuotaEntity entity, std::vector<std::string> keys,
-                       bool is_json) {
+port::Task<int> delete_quota(Session& session, QuotaEntity entity, std::vector<std::string> keys,
+                             bool is_json) {
     const auto quotas =
         co_await client::describe_quotas(session.cluster, entity, true, session.deadline());
     if (!quotas) co_return tell(quotas.error());
@@ -157,7 +159,7 @@ port::Task<int> remove(Session& session, QuotaEntity entity, std::vector<std::st
     for (const std::string& key : keys.empty() ? present : keys) {
         removal.values.emplace_back(key, std::nullopt);
     }
-    co_return co_await change(session, std::move(removal), "deleted", is_json);
+    co_return co_await change_quota(session, std::move(removal), "deleted", is_json);
 }
 
 }  // namespace
@@ -167,7 +169,7 @@ int quota_list(const Invocation& invocation) {
     if (!entity) return tell(kUsage, entity.error());
     const bool is_json = invocation.is_on("json");
     return run_session(invocation,
-                       [&](Session& session) { return list(session, *entity, is_json); });
+                       [&](Session& session) { return list_quotas(session, *entity, is_json); });
 }
 
 int quota_set(const Invocation& invocation) {
@@ -181,7 +183,7 @@ int quota_set(const Invocation& invocation) {
     }
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {
-        return change(session, std::move(wanted), "set", is_json);
+        return change_quota(session, std::move(wanted), "set", is_json);
     });
 }
 
@@ -190,7 +192,7 @@ int quota_delete(const Invocation& invocation) {
     if (!entity) return tell(kUsage, entity.error());
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {
-        return remove(session, *entity, invocation.arguments, is_json);
+        return delete_quota(session, *entity, invocation.arguments, is_json);
     });
 }
 

@@ -24,7 +24,7 @@ using protocol::MetadataResponse;
 /// A replica that keeps up has what was committed just now after a few milliseconds. A replica that
 /// takes longer is catching up.
 constexpr Duration kKeepsUp = milliseconds(500);
-constexpr Duration kAskAgain = milliseconds(20);
+constexpr Duration kReplicaPollInterval = milliseconds(20);
 
 /// The nodes' answers about the partitions.
 struct Findings {
@@ -48,7 +48,7 @@ Task<client::Result<std::set<PartitionName>>> find_lacking(Session* session, Nod
             const auto wanted = found->committed.find(partition);
             if (wanted != found->committed.end() && end < wanted->second) lacking.insert(partition);
         }
-    } while (!lacking.empty() && co_await session->cluster.wait(kAskAgain, patience));
+    } while (!lacking.empty() && co_await session->cluster.wait(kReplicaPollInterval, patience));
     co_return lacking;
 }
 

@@ -22,18 +22,18 @@ namespace {
 using client::RoleChange;
 using port::Task;
 
-struct Change {
+struct RoleAlteration {
     RoleChange change = RoleChange::kCreate;
     std::string role;
     std::string member = {};
 };
 
 /// Makes the changes one after another, and prints `done` and the name for each.
-Task<int> alter(Session& session, std::vector<Change> changes, std::string_view done,
-                bool is_json) {
+Task<int> apply_role_changes(Session& session, std::vector<RoleAlteration> changes,
+                             std::string_view done, bool is_json) {
     std::vector<std::string> names;
     std::string lines;
-    for (const Change& change : changes) {
+    for (const RoleAlteration& change : changes) {
         const std::string& name = change.member.empty() ? change.role : change.member;
         const auto outcome = co_await client::alter_role(
             session.cluster, change.change, change.role, change.member, session.deadline());
@@ -45,7 +45,7 @@ Task<int> alter(Session& session, std::vector<Change> changes, std::string_view 
     co_return kOk;
 }
 
-Task<int> list(Session& session, bool is_json) {
+Task<int> list_roles(Session& session, bool is_json) {
     const auto roles = co_await client::describe_roles(session.cluster, session.deadline());
     if (!roles) co_return tell(roles.error());
     std::vector<std::string> objects;
@@ -63,24 +63,24 @@ Task<int> list(Session& session, bool is_json) {
 }
 
 int alter_roles(const Invocation& invocation, RoleChange change, std::string_view done) {
-    std::vector<Change> changes;
+    std::vector<RoleAlteration> changes;
     for (const std::string& role : invocation.arguments) changes.push_back({change, role});
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {
-        return alter(session, std::move(changes), done, is_json);
+        return apply_role_changes(session, std::move(changes), done, is_json);
     });
 }
 
 /// The first argument is the role, the others its members.
 int alter_members(const Invocation& invocation, RoleChange change, std::string_view done) {
-    std::vector<Change> changes;
+    std::vector<RoleAlteration> changes;
     const std::vector<std::string>& words = invocation.arguments;
     for (std::size_t i = 1; i < words.size(); ++i) {
         changes.push_back({change, words.front(), principal_text(words[i])});
     }
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {
-        return alter(session, std::move(changes), done, is_json);
+        return apply_role_changes(session, std::move(changes), done, is_json);
     });
 }
 
@@ -104,7 +104,7 @@ int role_revoke(const Invocation& invocation) {
 
 int role_list(const Invocation& invocation) {
     const bool is_json = invocation.is_on("json");
-    return run_session(invocation, [&](Session& session) { return list(session, is_json); });
+    return run_session(invocation, [&](Session& session) { return list_roles(session, is_json); });
 }
 
 }  // namespace dlog::cli

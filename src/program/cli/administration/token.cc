@@ -36,7 +36,7 @@ std::string token_json(const DelegationToken& token, bool with_password) {
                         {"ends", json_string(utc_text(token.ends))}});
 }
 
-Task<int> create(Session& session, client::TokenWish wish, bool is_json) {
+Task<int> issue_token(Session& session, client::TokenWish wish, bool is_json) {
     const auto token =
         co_await client::create_token(session.cluster, std::move(wish), session.deadline());
     if (!token) co_return tell(token.error());
@@ -52,7 +52,7 @@ Task<int> create(Session& session, client::TokenWish wish, bool is_json) {
     co_return kOk;
 }
 
-Task<int> list(Session& session, bool is_json) {
+Task<int> list_tokens(Session& session, bool is_json) {
     const auto tokens = co_await client::describe_tokens(session.cluster, session.deadline());
     if (!tokens) co_return tell(tokens.error());
     std::vector<std::string> objects;
@@ -67,7 +67,7 @@ Task<int> list(Session& session, bool is_json) {
 }
 
 /// Renews the tokens, or ends them, one after another.
-Task<int> change(Session& session, std::vector<std::string> ids, bool renews) {
+Task<int> renew_or_expire_tokens(Session& session, std::vector<std::string> ids, bool renews) {
     const auto tokens = co_await client::describe_tokens(session.cluster, session.deadline());
     if (!tokens) co_return tell(tokens.error());
     for (const std::string& id : ids) {
@@ -108,22 +108,24 @@ int token_create(const Invocation& invocation) {
     }
     const bool is_json = invocation.is_on("json");
     return run_session(invocation,
-                       [&](Session& session) { return create(session, wish, is_json); });
+                       [&](Session& session) { return issue_token(session, wish, is_json); });
 }
 
 int token_list(const Invocation& invocation) {
     const bool is_json = invocation.is_on("json");
-    return run_session(invocation, [&](Session& session) { return list(session, is_json); });
+    return run_session(invocation, [&](Session& session) { return list_tokens(session, is_json); });
 }
 
 int token_renew(const Invocation& invocation) {
-    return run_session(
-        invocation, [&](Session& session) { return change(session, invocation.arguments, true); });
+    return run_session(invocation, [&](Session& session) {
+        return renew_or_expire_tokens(session, invocation.arguments, true);
+    });
 }
 
 int token_expire(const Invocation& invocation) {
-    return run_session(
-        invocation, [&](Session& session) { return change(session, invocation.arguments, false); });
+    return run_session(invocation, [&](Session& session) {
+        return renew_or_expire_tokens(session, invocation.arguments, false);
+    });
 }
 
 }  // namespace dlog::cli

@@ -74,7 +74,7 @@ std::vector<Outcome> told_outcomes(const std::vector<client::TopicOutcome>& outc
     return told;
 }
 
-port::Task<int> create(Session& session, CreatePlan plan) {
+port::Task<int> create_topics(Session& session, CreatePlan plan) {
     const ErrorCode ignored = plan.may_exist ? ErrorCode::kTopicAlreadyExists : ErrorCode::kNone;
     if (plan.is_dry_run) {
         std::vector<client::TopicOutcome> checked;
@@ -90,7 +90,7 @@ port::Task<int> create(Session& session, CreatePlan plan) {
     co_return report(told_outcomes(*outcomes, ignored), "created", plan.is_json);
 }
 
-port::Task<int> list(Session& session, bool shows_internal, bool is_json) {
+port::Task<int> list_topics(Session& session, bool shows_internal, bool is_json) {
     const auto topics = co_await session.cluster.all_topics(session.deadline());
     if (!topics) co_return tell(topics.error());
     std::vector<std::string> names;
@@ -108,7 +108,7 @@ port::Task<int> list(Session& session, bool shows_internal, bool is_json) {
     co_return kOk;
 }
 
-port::Task<int> remove(Session& session, const Invocation* invocation) {
+port::Task<int> delete_topics(Session& session, const Invocation* invocation) {
     const bool is_json = invocation->is_on("json");
     const ErrorCode ignored =
         invocation->is_on("if-exists") ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kNone;
@@ -172,7 +172,7 @@ port::Task<client::Result<void>> alter_one(Session& session, const AlterPlan* pl
     co_return client::Result<void>();
 }
 
-port::Task<int> alter(Session& session, AlterPlan plan) {
+port::Task<int> alter_topics(Session& session, AlterPlan plan) {
     std::vector<Outcome> outcomes;
     for (const std::string& name : plan.topics) {
         outcomes.push_back({name, co_await alter_one(session, &plan, name)});
@@ -232,7 +232,7 @@ std::string description_text(const client::TopicDescription& described) {
                                : "  settings: not shown without the right describe-configs\n");
 }
 
-port::Task<int> describe(Session& session, std::vector<std::string> names, bool is_json) {
+port::Task<int> describe_topics(Session& session, std::vector<std::string> names, bool is_json) {
     int exit_code = kOk;
     std::string text;
     std::vector<std::string> values;
@@ -256,32 +256,34 @@ int topic_create(const Invocation& invocation) {
     auto plan = plan_create(invocation);
     if (!plan) return tell(kUsage, plan.error());
     return run_session(invocation,
-                       [&](Session& session) { return create(session, *std::move(plan)); });
+                       [&](Session& session) { return create_topics(session, *std::move(plan)); });
 }
 
 int topic_list(const Invocation& invocation) {
     const bool shows_internal = invocation.is_on("all");
     const bool is_json = invocation.is_on("json");
-    return run_session(invocation,
-                       [&](Session& session) { return list(session, shows_internal, is_json); });
+    return run_session(invocation, [&](Session& session) {
+        return list_topics(session, shows_internal, is_json);
+    });
 }
 
 int topic_describe(const Invocation& invocation) {
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {
-        return describe(session, invocation.arguments, is_json);
+        return describe_topics(session, invocation.arguments, is_json);
     });
 }
 
 int topic_delete(const Invocation& invocation) {
-    return run_session(invocation, [&](Session& session) { return remove(session, &invocation); });
+    return run_session(invocation,
+                       [&](Session& session) { return delete_topics(session, &invocation); });
 }
 
 int topic_alter(const Invocation& invocation) {
     auto plan = plan_alter(invocation);
     if (!plan) return tell(kUsage, plan.error());
     return run_session(invocation,
-                       [&](Session& session) { return alter(session, *std::move(plan)); });
+                       [&](Session& session) { return alter_topics(session, *std::move(plan)); });
 }
 
 }  // namespace dlog::cli

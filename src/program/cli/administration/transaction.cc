@@ -43,7 +43,8 @@ std::expected<client::TransactionFilter, std::string> filter_of(const Invocation
     return filter;
 }
 
-port::Task<int> list(Session& session, client::TransactionFilter filter, bool is_json) {
+port::Task<int> print_transactions(Session& session, client::TransactionFilter filter,
+                                   bool is_json) {
     const auto transactions =
         co_await client::list_transactions(session.cluster, std::move(filter), session.deadline());
     if (!transactions) co_return tell(transactions.error());
@@ -68,7 +69,7 @@ std::string seconds_text(std::int64_t ms) {
     return std::to_string(ms / 1000) + " s";
 }
 
-std::string describe_text(const TransactionDescription& one, Timestamp now) {
+std::string transaction_details_text(const TransactionDescription& one, Timestamp now) {
     std::string text = one.id + "  state=" + one.state +
                        "  producer=" + std::to_string(one.producer_id) +
                        "  epoch=" + std::to_string(one.producer_epoch) +
@@ -104,7 +105,8 @@ std::string describe_json(const TransactionDescription& one) {
                         {"partitions", json_array(partitions)}});
 }
 
-port::Task<int> describe(Session& session, std::vector<std::string> ids, bool is_json) {
+port::Task<int> describe_transactions(Session& session, std::vector<std::string> ids,
+                                      bool is_json) {
     int exit_code = kOk;
     std::vector<std::string> values;
     for (const std::string& id : ids) {
@@ -115,7 +117,8 @@ port::Task<int> describe(Session& session, std::vector<std::string> ids, bool is
         } else if (is_json) {
             values.push_back(describe_json(*found));
         } else {
-            static_cast<void>(write_out(describe_text(*found, session.ports.clock.wall_now())));
+            static_cast<void>(
+                write_out(transaction_details_text(*found, session.ports.clock.wall_now())));
         }
     }
     if (is_json) static_cast<void>(write_out(json_array(values) + '\n'));
@@ -219,13 +222,13 @@ int txn_list(const Invocation& invocation) {
     auto filter = filter_of(invocation);
     if (!filter) return tell(kUsage, filter.error());
     return run_session(invocation, [&](Session& session) {
-        return list(session, *std::move(filter), invocation.is_on("json"));
+        return print_transactions(session, *std::move(filter), invocation.is_on("json"));
     });
 }
 
 int txn_describe(const Invocation& invocation) {
     return run_session(invocation, [&](Session& session) {
-        return describe(session, invocation.arguments, invocation.is_on("json"));
+        return describe_transactions(session, invocation.arguments, invocation.is_on("json"));
     });
 }
 

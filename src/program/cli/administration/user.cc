@@ -56,7 +56,7 @@ std::expected<std::string, std::string> new_password(const Invocation& invocatio
     return typed;
 }
 
-Task<int> add(Session& session, std::string user, std::string password, bool is_json) {
+Task<int> add_user(Session& session, std::string user, std::string password, bool is_json) {
     const auto outcome = co_await client::set_password(session.cluster, user, std::move(password),
                                                        session.deadline());
     if (!outcome) co_return tell(user, outcome.error());
@@ -65,7 +65,7 @@ Task<int> add(Session& session, std::string user, std::string password, bool is_
     co_return kOk;
 }
 
-Task<int> remove(Session& session, std::vector<std::string> names, bool is_json) {
+Task<int> delete_users(Session& session, std::vector<std::string> names, bool is_json) {
     const auto users = co_await client::describe_users(session.cluster, session.deadline());
     if (!users) co_return tell(users.error());
     std::vector<std::string> deleted;
@@ -87,7 +87,7 @@ Task<int> remove(Session& session, std::vector<std::string> names, bool is_json)
     co_return kOk;
 }
 
-Task<int> list(Session& session, bool is_json) {
+Task<int> list_users(Session& session, bool is_json) {
     auto users = co_await client::describe_users(session.cluster, session.deadline());
     if (!users) co_return tell(users.error());
     std::ranges::sort(*users, {}, &client::User::name);
@@ -119,20 +119,20 @@ int user_add(const Invocation& invocation) {
     }
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {
-        return add(session, invocation.arguments.front(), *password, is_json);
+        return add_user(session, invocation.arguments.front(), *password, is_json);
     });
 }
 
 int user_delete(const Invocation& invocation) {
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {
-        return remove(session, invocation.arguments, is_json);
+        return delete_users(session, invocation.arguments, is_json);
     });
 }
 
 int user_list(const Invocation& invocation) {
     const bool is_json = invocation.is_on("json");
-    return run_session(invocation, [&](Session& session) { return list(session, is_json); });
+    return run_session(invocation, [&](Session& session) { return list_users(session, is_json); });
 }
 
 }  // namespace dlog::cli

@@ -113,7 +113,7 @@ port::Task<client::Result<View>> find_view(Session* session, std::string name) {
     co_return view;
 }
 
-std::string number_text(std::optional<std::int64_t> number, const char* unknown) {
+std::string optional_number_text(std::optional<std::int64_t> number, const char* unknown) {
     return number ? std::to_string(*number) : unknown;
 }
 
@@ -135,11 +135,11 @@ std::string view_json(const View& view) {
                         {"owner", text(view.owner())},
                         {"refresh", text(text_in(view.note, "refresh"))},
                         {"because", text(text_in(view.note, "because"))},
-                        {"lag", number_text(view.lag(), "null")},
+                        {"lag", optional_number_text(view.lag(), "null")},
                         {"inputs", json_array(inputs, input_json)},
-                        {"closed_ms", number_text(view.number("closed_ms"), "null")},
-                        {"late", number_text(view.number("late"), "null")},
-                        {"missed", number_text(view.number("missed"), "null")},
+                        {"closed_ms", optional_number_text(view.number("closed_ms"), "null")},
+                        {"late", optional_number_text(view.number("late"), "null")},
+                        {"missed", optional_number_text(view.number("missed"), "null")},
                         {"query", json_string(view.query())}});
 }
 
@@ -179,7 +179,7 @@ std::string view_text(const View& view) {
     return table_text(std::move(rows));
 }
 
-port::Task<int> list(Session& session, bool is_json) {
+port::Task<int> list_views(Session& session, bool is_json) {
     auto topics = co_await session.cluster.all_topics(session.deadline());
     if (!topics) co_return tell(topics.error());
     std::ranges::sort(*topics, {}, [](const client::TopicInfoPtr& topic) { return topic->name; });
@@ -194,14 +194,14 @@ port::Task<int> list(Session& session, bool is_json) {
         if (view->query().empty()) continue;
         const std::string way = text_in(view->note, "refresh");
         rows.push_back({view->name, view->kind(), view->state(), way.empty() ? "-" : way,
-                        number_text(view->lag(), "-")});
+                        optional_number_text(view->lag(), "-")});
         values.push_back(view_json(*view));
     }
     static_cast<void>(write_out(is_json ? json_array(values) + '\n' : table_text(std::move(rows))));
     co_return kOk;
 }
 
-port::Task<int> describe(Session& session, std::string name, bool is_json) {
+port::Task<int> describe_view(Session& session, std::string name, bool is_json) {
     const auto view = co_await find_view(&session, name);
     if (!view) co_return tell(name, view.error());
     if (view->query().empty())
@@ -213,13 +213,14 @@ port::Task<int> describe(Session& session, std::string name, bool is_json) {
 }  // namespace
 
 int view_list(const Invocation& invocation) {
-    return run_session(invocation,
-                       [&](Session& session) { return list(session, invocation.is_on("json")); });
+    return run_session(invocation, [&](Session& session) {
+        return list_views(session, invocation.is_on("json"));
+    });
 }
 
 int view_describe(const Invocation& invocation) {
     return run_session(invocation, [&](Session& session) {
-        return describe(session, invocation.arguments.at(0), invocation.is_on("json"));
+        return describe_view(session, invocation.arguments.at(0), invocation.is_on("json"));
     });
 }
 

@@ -70,8 +70,8 @@ Task<BackupResult> make_backup(backup::Destination at, client::Cluster& cluster,
         .json = summary_json(manifest, /*is_finished=*/true)};
 }
 
-std::expected<backup::RestoreOptions, std::string> restore_options(const Invocation& invocation,
-                                                                   Timestamp now) {
+std::expected<backup::RestoreOptions, std::string> parse_restore_options(
+    const Invocation& invocation, Timestamp now) {
     backup::RestoreOptions options{.backups = invocation.all("backup"),
                                    .selection = selection_of(invocation),
                                    .new_name = invocation.option("as"),
@@ -153,7 +153,8 @@ int backup_create(const Invocation& invocation) {
 }
 
 int backup_restore(const Invocation& invocation) {
-    const auto options = restore_options(invocation, Timestamp{reactor::unix_ns_now() / 1'000'000});
+    const auto options =
+        parse_restore_options(invocation, Timestamp{reactor::unix_ns_now() / 1'000'000});
     if (!options) return tell(kUsage, options.error());
     return run_session(invocation, [&](Session& session) {
         return run_as_copier(session, &invocation, [&](auto at, client::Cluster& cluster) {

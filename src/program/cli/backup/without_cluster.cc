@@ -28,8 +28,8 @@ using port::Task;
 
 namespace {
 
-Task<void> run_body(const port::Ports* ports, const Invocation* invocation, BackupBody body,
-                    int* exit_code) {
+Task<void> run_backup_body(const port::Ports* ports, const Invocation* invocation, BackupBody body,
+                           int* exit_code) {
     *exit_code = co_await run_on_destination(ports, invocation, std::move(body));
 }
 
@@ -37,7 +37,7 @@ int run_alone(const Invocation& invocation, BackupBody body) {
     int exit_code = kFailed;
     reactor::Reactor reactor({.core_count = 1, .compute_threads = 4});
     reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-        return run_body(&ports, &invocation, body, &exit_code);
+        return run_backup_body(&ports, &invocation, body, &exit_code);
     });
     reactor.stop();
     return exit_code;
@@ -109,7 +109,8 @@ std::string finding_json(const backup::Finding& finding) {
                         {"backups", json_array(finding.backups, json_string)}});
 }
 
-std::string report_text(const backup::Report& report, const std::vector<std::string>& intact) {
+std::string verification_text(const backup::Report& report,
+                              const std::vector<std::string>& intact) {
     std::string text;
     for (const backup::Finding& finding : report.findings) {
         text += printable(finding.error.text) + "\n  it affects " + joined(finding.backups) + '\n';
@@ -138,7 +139,7 @@ Task<BackupResult> verify_backups(Destination at, std::vector<std::string> ids) 
         std::erase_if(intact, [&](const std::string& id) { return finding.backups.contains(id); });
     }
     co_return BackupOutput{
-        .text = report_text(report, intact),
+        .text = verification_text(report, intact),
         .json = json_object({{"backups", json_array(report.backups, json_string)},
                              {"intact", json_array(intact, json_string)},
                              {"files", std::to_string(report.file_count)},

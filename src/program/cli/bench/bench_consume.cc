@@ -22,7 +22,7 @@ namespace dlog::cli {
 
 namespace {
 
-struct Plan {
+struct ConsumeBenchPlan {
     std::string topic;
     std::uint64_t records_max = UINT64_MAX;
     bool is_json = false;
@@ -90,7 +90,7 @@ port::Task<client::Result<Ends>> assign(Session& session, std::string topic,
 }
 
 port::Task<client::Result<void>> read_through(Session& session, client::Fetcher& fetcher,
-                                              const Plan* plan, Counter* counter,
+                                              const ConsumeBenchPlan* plan, Counter* counter,
                                               BenchProgress* progress) {
     port::Clock& clock = session.ports.clock;
     const Instant start = clock.now();
@@ -121,15 +121,15 @@ port::Task<client::Result<void>> read_through(Session& session, client::Fetcher&
     co_return client::Result<void>();
 }
 
-port::Task<client::Result<void>> read_all(Session& session, const Plan* plan, Counter* counter,
-                                          BenchProgress* progress) {
+port::Task<client::Result<void>> read_all(Session& session, const ConsumeBenchPlan* plan,
+                                          Counter* counter, BenchProgress* progress) {
     client::Fetcher fetcher(session.cluster, {});
     auto result = co_await read_through(session, fetcher, plan, counter, progress);
     co_await fetcher.close();
     co_return result;
 }
 
-port::Task<int> run(Session& session, Plan plan) {
+port::Task<int> run_consume_bench(Session& session, ConsumeBenchPlan plan) {
     BenchProgress progress(!plan.is_quiet, session.ports.clock.now());
     Counter counter;
     const auto read = co_await read_all(session, &plan, &counter, &progress);
@@ -155,15 +155,16 @@ port::Task<int> run(Session& session, Plan plan) {
 }  // namespace
 
 int bench_consume(const Invocation& invocation) {
-    Plan plan{.topic = invocation.arguments.front(),
-              .is_json = invocation.is_on("json"),
-              .is_quiet = invocation.is_on("quiet")};
+    ConsumeBenchPlan plan{.topic = invocation.arguments.front(),
+                          .is_json = invocation.is_on("json"),
+                          .is_quiet = invocation.is_on("quiet")};
     if (invocation.is_given("records")) {
         const auto records = number_of(invocation, "records", 1, INT64_MAX);
         if (!records) return tell(kUsage, records.error());
         plan.records_max = static_cast<std::uint64_t>(*records);
     }
-    return run_session(invocation, [&](Session& session) { return run(session, std::move(plan)); });
+    return run_session(
+        invocation, [&](Session& session) { return run_consume_bench(session, std::move(plan)); });
 }
 
 }  // namespace dlog::cli

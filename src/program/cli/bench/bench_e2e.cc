@@ -23,12 +23,12 @@ namespace {
 /// A value begins with the run's number and the record's: others may write to the topic too.
 constexpr std::size_t kMarkBytes = 16;
 
-struct Plan : Load {
+struct LatencyBenchPlan : Load {
     std::int32_t partition = 0;
 };
 
-std::expected<Plan, std::string> plan_of(const Invocation& invocation) {
-    Plan plan;
+std::expected<LatencyBenchPlan, std::string> latency_bench_plan(const Invocation& invocation) {
+    LatencyBenchPlan plan;
     DLOG_TRY_ASSIGN(static_cast<Load&>(plan),
                     load_of(invocation, static_cast<std::int64_t>(kMarkBytes), 100'000'000));
     DLOG_TRY_ASSIGN(const std::int64_t partition, number_of(invocation, "partition", 0, 9'999));
@@ -38,7 +38,7 @@ std::expected<Plan, std::string> plan_of(const Invocation& invocation) {
 
 /// The state that the sender and the receiver share.
 struct Race final : client::DeliveryListener {
-    Race(Session& session_in, const Plan& plan_in)
+    Race(Session& session_in, const LatencyBenchPlan& plan_in)
         : session(session_in),
           plan(plan_in),
           run_id(session_in.cluster.random().next()),
@@ -54,7 +54,7 @@ struct Race final : client::DeliveryListener {
     [[nodiscard]] bool is_over() const { return error || received == plan.records; }
 
     Session& session;
-    const Plan& plan;
+    const LatencyBenchPlan& plan;
     std::uint64_t run_id;
     BenchProgress progress;
     /// By record number; kNever for those that are not sent yet or were received.
@@ -133,7 +133,7 @@ port::Task<void> run_receiver(Race* race, client::Fetcher* fetcher) {
 }
 
 /// Sends at the given rate. Without a rate, sends each record when the previous one has arrived.
-port::Task<client::Result<void>> send_all(Race* race, client::Producer* producer) {
+port::Task<client::Result<void>> send_timed_records(Race* race, client::Producer* producer) {
     port::Clock& clock = race->session.ports.clock;
     Payloads payloads(race->run_id, race->plan.size, 0);
     const Pace pace(clock.now(), race->plan.rate);
@@ -154,7 +154,7 @@ port::Task<client::Result<void>> send_all(Race* race, client::Producer* producer
     co_return client::Result<void>();
 }
 
-port::Task<client::Result<void>> assign_end(Session& session, const Plan* plan,
+port::Task<client::Result<void>> assign_end(Session& session, const LatencyBenchPlan* plan,
                                             client::Fetcher* fetcher) {
     DLOG_CO_TRY(co_await ensure_topic(session, plan->topic, plan->partition + 1));
     std::vector<std::int32_t> partitions{plan->partition};
@@ -169,7 +169,7 @@ port::Task<client::Result<void>> assign_end(Session& session, const Plan* plan,
     co_return client::Result<void>();
 }
 
-port::Task<int> run(Session& session, Plan plan) {
+port::Task<int> run_latency_bench(Session& session, LatencyBenchPlan plan) {
     client::Fetcher fetcher(session.cluster, {});
     const auto assigned = co_await assign_end(session, &plan, &fetcher);
     if (!assigned) {
@@ -181,7 +181,7 @@ port::Task<int> run(Session& session, Plan plan) {
     client::Producer producer(session.cluster, plan.producer, race);
     producer.start();
     session.ports.spawn.spawn(run_receiver(&race, &fetcher));
-    const auto sent = co_await send_all(&race, &producer);
+    const auto sent = co_await send_timed_records(&race, &producer);
     if (!sent) race.fail(sent.error());
     while (!race.is_receiver_gone) co_await race.changed.wait();
     co_await producer.close();
@@ -199,10 +199,10 @@ port::Task<int> run(Session& session, Plan plan) {
 }  // namespace
 
 int bench_e2e(const Invocation& invocation) {
-    auto plan = plan_of(invocation);
+    auto plan = latency_bench_plan(invocation);
     if (!plan) return tell(kUsage, plan.error());
-    return run_session(invocation,
-                       [&](Session& session) { return run(session, *std::move(plan)); });
+    return run_session(
+        invocation, [&](Session& session) { return run_latency_bench(session, *std::move(plan)); });
 }
 
 }  // namespace dlog::cli

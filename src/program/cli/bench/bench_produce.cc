@@ -19,7 +19,7 @@ namespace {
 /// The bytes that are handed to the producer before others have a turn.
 constexpr std::size_t kTurnBytes = 64 << 10;
 
-struct Plan : Load {
+struct ProduceBenchPlan : Load {
     std::int32_t partitions = 1;
     std::int32_t partition = -1;
     std::uint64_t key_count = 0;
@@ -27,8 +27,8 @@ struct Plan : Load {
     std::int64_t compressible = 0;
 };
 
-std::expected<Plan, std::string> plan_of(const Invocation& invocation) {
-    Plan plan;
+std::expected<ProduceBenchPlan, std::string> produce_bench_plan(const Invocation& invocation) {
+    ProduceBenchPlan plan;
     DLOG_TRY_ASSIGN(static_cast<Load&>(plan), load_of(invocation, 0, 1'000'000'000'000));
     DLOG_TRY_ASSIGN(const std::int64_t partitions, number_of(invocation, "partitions", 1, 10'000));
     plan.partitions = static_cast<std::int32_t>(partitions);
@@ -78,8 +78,8 @@ struct Meter final : client::DeliveryListener {
     std::optional<client::Error> first_error;
 };
 
-port::Task<client::Result<void>> send_all(Session& session, const Plan* plan,
-                                          client::Producer* producer, const Meter* meter) {
+port::Task<client::Result<void>> send_load(Session& session, const ProduceBenchPlan* plan,
+                                           client::Producer* producer, const Meter* meter) {
     port::Clock& clock = session.ports.clock;
     Payloads payloads(plan->seed, plan->size, plan->compressible);
     Random keys(plan->seed + 1);
@@ -108,7 +108,7 @@ port::Task<client::Result<void>> send_all(Session& session, const Plan* plan,
     co_return client::Result<void>();
 }
 
-bool print_summary(const Plan& plan, const Meter& meter) {
+bool print_summary(const ProduceBenchPlan& plan, const Meter& meter) {
     if (plan.is_json) {
         return write_out(
             json_object({{"records", std::to_string(meter.sum.records)},
@@ -123,7 +123,7 @@ bool print_summary(const Plan& plan, const Meter& meter) {
     return write_out(meter.sum.text() + "\nlatency: " + latency_text(meter.latencies) + '\n');
 }
 
-port::Task<int> run(Session& session, Plan plan) {
+port::Task<int> run_produce_bench(Session& session, ProduceBenchPlan plan) {
     const auto topic = co_await ensure_topic(session, plan.topic, plan.partitions);
     if (!topic) co_return tell(topic.error());
     if (plan.partition >= static_cast<std::int64_t>((*topic)->partitions.size())) {
@@ -135,7 +135,7 @@ port::Task<int> run(Session& session, Plan plan) {
     plan.producer.delivery_timeout = session.timeout;
     client::Producer producer(session.cluster, plan.producer, meter);
     producer.start();
-    const auto sent = co_await send_all(session, &plan, &producer, &meter);
+    const auto sent = co_await send_load(session, &plan, &producer, &meter);
     co_await producer.flush();
     meter.sum.elapsed = session.ports.clock.now() - start;
     co_await producer.close();
@@ -152,10 +152,10 @@ port::Task<int> run(Session& session, Plan plan) {
 }  // namespace
 
 int bench_produce(const Invocation& invocation) {
-    auto plan = plan_of(invocation);
+    auto plan = produce_bench_plan(invocation);
     if (!plan) return tell(kUsage, plan.error());
-    return run_session(invocation,
-                       [&](Session& session) { return run(session, *std::move(plan)); });
+    return run_session(
+        invocation, [&](Session& session) { return run_produce_bench(session, *std::move(plan)); });
 }
 
 }  // namespace dlog::cli

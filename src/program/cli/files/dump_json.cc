@@ -9,8 +9,6 @@ namespace dlog::cli {
 
 namespace {
 
-constexpr std::size_t kOutputBytes = 64 << 10;
-
 std::string size_json(const std::optional<ByteView>& bytes) {
     return bytes ? std::to_string(bytes->size()) : "null";
 }

@@ -23,12 +23,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::uint64_t kSmallFileBytesMax = 256 << 20;
-
-std::string number(std::int64_t value) {
-    return std::to_string(value);
-}
-
 /// The files of one partition.
 struct PartitionFiles {
     std::string folder;
@@ -121,8 +115,8 @@ class PartitionCheck {
         const std::string name =
             storage::swap_file_name(repairs.finish->base_offset, repairs.finish->end_offset);
         note(path_of(name), 0,
-             "holds the offsets " + number(repairs.finish->base_offset.value) + "-" +
-                 number(repairs.finish->end_offset.value - 1) +
+             "holds the offsets " + std::to_string(repairs.finish->base_offset.value) + "-" +
+                 std::to_string(repairs.finish->end_offset.value - 1) +
                  " after a compaction that was interrupted; the next start puts it in their place",
              false);
         segments_[repairs.finish->base_offset][storage::FileKind::kLog] = path_of(name);
@@ -168,11 +162,11 @@ class PartitionCheck {
         if (is_torn_tail) {
             text += ": a torn end behind the recovery point; the next start cuts it off";
         } else if (damage.next_offset != kNoOffset) {
-            text += ", offsets " + number(damage.first_offset.value) + "-" +
-                    number(damage.next_offset.value - 1) + " are lost";
+            text += ", offsets " + std::to_string(damage.first_offset.value) + "-" +
+                    std::to_string(damage.next_offset.value - 1) + " are lost";
         } else {
-            text +=
-                ", from offset " + number(damage.first_offset.value) + " on up to the file's end";
+            text += ", from offset " + std::to_string(damage.first_offset.value) +
+                    " on up to the file's end";
         }
         note(path, damage.position, std::move(text), !is_torn_tail);
     }
@@ -182,14 +176,15 @@ class PartitionCheck {
         if (previous.torn_end) return;  // said already
         if (facts.base_offset > previous.end_offset) {
             note(path, 0,
-                 "offsets " + number(previous.end_offset.value) + "-" +
-                     number(facts.base_offset.value - 1) +
+                 "offsets " + std::to_string(previous.end_offset.value) + "-" +
+                     std::to_string(facts.base_offset.value - 1) +
                      " are missing between the segment before and this one",
                  true);
         } else if (facts.base_offset < previous.end_offset) {
             note(path, 0,
-                 "begins at offset " + number(facts.base_offset.value) +
-                     ", but the segment before ends at " + number(previous.end_offset.value),
+                 "begins at offset " + std::to_string(facts.base_offset.value) +
+                     ", but the segment before ends at " +
+                     std::to_string(previous.end_offset.value),
                  true);
         }
     }
@@ -212,9 +207,9 @@ class PartitionCheck {
                  true);
         } else if (facts.end_offset < promised->end_offset && !facts.torn_end) {
             note(path, facts.size_bytes,
-                 "ends at offset " + number(facts.end_offset.value) +
+                 "ends at offset " + std::to_string(facts.end_offset.value) +
                      ", but the checkpoint vouches for offsets up to " +
-                     number(promised->end_offset.value),
+                     std::to_string(promised->end_offset.value),
                  true);
         }
     }
@@ -230,8 +225,8 @@ class PartitionCheck {
             note(files_.folder + "/" +
                      storage::segment_file_name(segment.base_offset, storage::FileKind::kLog),
                  0,
-                 "is missing: offsets " + number(segment.base_offset.value) + "-" +
-                     number(segment.end_offset.value - 1) + " are lost",
+                 "is missing: offsets " + std::to_string(segment.base_offset.value) + "-" +
+                     std::to_string(segment.end_offset.value - 1) + " are lost",
                  true);
         }
     }
@@ -258,7 +253,7 @@ class PartitionCheck {
             if (entry == index->covers_to()) return;
             if (!begins_batch(facts, entry)) {
                 return note(offsets->second, 0,
-                            "says that offset " + number(entry.offset.value) + " is at " +
+                            "says that offset " + std::to_string(entry.offset.value) + " is at " +
                                 std::to_string(entry.position) +
                                 " of its segment, where no such batch begins",
                             true);

@@ -16,8 +16,6 @@ namespace dlog::cli {
 
 namespace {
 
-constexpr std::uint64_t kSmallFileBytesMax = 256 << 20;
-
 std::string file_name_of(const std::string& path) {
     const std::size_t slash = path.rfind('/');
     return slash == std::string::npos ? path : path.substr(slash + 1);

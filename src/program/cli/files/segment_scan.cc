@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "cli/read_text.h"
 #include "storage/batches.h"
 
 namespace dlog::cli {
@@ -22,15 +23,11 @@ constexpr std::uint64_t kGapBatchBytesMax = 256 << 20;
 constexpr std::uint64_t kUnreadableStep = 4096;
 constexpr std::int64_t kOffsetMax = INT64_MAX;
 
-std::string failure(std::string_view what, const std::string& path) {
-    return "cannot " + std::string(what) + " " + path + ": " + std::strerror(errno);
-}
-
 }  // namespace
 
 std::expected<InputFile, std::string> InputFile::open(const std::string& path) {
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return unexpected(failure("open", path));
+    if (fd < 0) return unexpected(file_error("open", path));
     struct stat info{};
     if (::fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
         ::close(fd);
@@ -67,7 +64,7 @@ std::expected<std::vector<std::uint8_t>, std::string> read_whole(const std::stri
     }
     std::vector<std::uint8_t> bytes(file.size());
     const auto count = file.read(0, bytes);
-    if (!count) return unexpected(failure("read", path));
+    if (!count) return unexpected(file_error("read", path));
     bytes.resize(*count);
     return bytes;
 }

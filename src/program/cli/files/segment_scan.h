@@ -37,6 +37,9 @@ class InputFile {
     std::uint64_t size_;
 };
 
+/// The size limit for files that are read whole, such as indexes.
+inline constexpr std::uint64_t kSmallFileBytesMax = 256 << 20;
+
 /// The whole file, at most `limit_bytes`.
 [[nodiscard]] std::expected<std::vector<std::uint8_t>, std::string> read_whole(
     const std::string& path, std::uint64_t limit_bytes);

@@ -25,7 +25,7 @@ namespace dlog::cli {
 
 namespace {
 
-struct Plan {
+struct CypherPlan {
     std::string graph;
     std::string parameters;
     std::vector<std::string> queries;
@@ -40,7 +40,7 @@ bool is_drawing(std::string_view format) {
     return format == "dot" || format == "picture";
 }
 
-std::string call_of(const Plan& plan, const std::string& query) {
+std::string call_of(const CypherPlan& plan, const std::string& query) {
     return "cypher(" + in_quotes(plan.graph, '\'') + ", " + in_quotes(query, '\'') + ", " +
            in_quotes(plan.parameters, '\'') + ')';
 }
@@ -69,7 +69,7 @@ std::string text_below_table(const Picture& picture) {
     return fits(text, width) ? text + '\n' : "";
 }
 
-port::Task<int> run_plan(Session& session, Plan plan) {
+port::Task<int> run_cypher_plan(Session& session, CypherPlan plan) {
     const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
                                                        session.statement_timeout);
     if (!sql) co_return tell(sql.error());
@@ -112,7 +112,7 @@ port::Task<int> run_plan(Session& session, Plan plan) {
 }  // namespace
 
 int cypher(const Invocation& invocation) {
-    Plan plan{.graph = invocation.option("graph"), .parameters = invocation.option("params")};
+    CypherPlan plan{.graph = invocation.option("graph"), .parameters = invocation.option("params")};
     if (plan.graph.empty()) return tell(kUsage, "--graph says which graph to ask");
     const bool is_terminal = ::isatty(STDOUT_FILENO) == 1;
     const std::string format = invocation.option("format");
@@ -135,7 +135,7 @@ int cypher(const Invocation& invocation) {
     for (const std::string& text : *texts)
         std::ranges::move(cypher::split_statements(text), std::back_inserter(plan.queries));
     return run_session(invocation,
-                       [&](Session& session) { return run_plan(session, std::move(plan)); });
+                       [&](Session& session) { return run_cypher_plan(session, std::move(plan)); });
 }
 
 }  // namespace dlog::cli

@@ -23,7 +23,7 @@ using cypher::Ids;
 
 /// The whole text as a number.
 template <class T>
-std::optional<T> parse(std::string_view text) {
+std::optional<T> parse_numeric_field(std::string_view text) {
     T number = 0;
     const char* const end = text.data() + text.size();
     const auto read = std::from_chars(text.data(), end, number);
@@ -32,14 +32,15 @@ std::optional<T> parse(std::string_view text) {
 }
 
 std::optional<double> parse_finite(std::string_view text) {
-    const auto number = parse<double>(text);
+    const auto number = parse_numeric_field<double>(text);
     return number && std::isfinite(*number) ? number : std::nullopt;
 }
 
 /// Whether the number that the text gives is written so again: else something would be lost, as of
 /// "89014103211118510720", "1.10" and "1E5".
 bool is_number(std::string_view text) {
-    if (const auto whole = parse<std::int64_t>(text)) return std::to_string(*whole) == text;
+    if (const auto whole = parse_numeric_field<std::int64_t>(text))
+        return std::to_string(*whole) == text;
     const auto number = parse_finite(text);
     return number && cypher::text_of(*number) == text;
 }
@@ -107,7 +108,7 @@ std::optional<std::string> ElementColumns::json_of(const std::string& text, Type
         case Type::kText:
             return json_string(text);
         case Type::kInteger: {
-            const auto number = parse<std::int64_t>(text);
+            const auto number = parse_numeric_field<std::int64_t>(text);
             return number ? std::optional(std::to_string(*number)) : std::nullopt;
         }
         case Type::kFloat: {

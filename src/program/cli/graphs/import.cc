@@ -37,7 +37,7 @@ namespace {
 /// The number of ids in one statement.
 constexpr std::size_t kIdsAtOnce = 50'000;
 
-struct Plan {
+struct GraphImportPlan {
     std::string graph;
     std::vector<std::string> nodes;
     std::vector<std::string> edges;
@@ -49,7 +49,7 @@ struct Plan {
 /// The state of one run of the command.
 struct Import {
     Session& session;
-    const Plan& plan;
+    const GraphImportPlan& plan;
     client::Producer& producer;
     Deliveries& deliveries;
     std::unordered_map<std::uint64_t, std::uint32_t> parallel = {};
@@ -61,7 +61,7 @@ struct Import {
     std::uint64_t edge_count = 0;
 };
 
-port::Task<client::Result<void>> send(Import* import, ElementRecord element) {
+port::Task<client::Result<void>> send_elements(Import* import, ElementRecord element) {
     const std::string key = std::to_string(element.id);
     co_return co_await import->producer.send(
         {.topic = import->plan.graph, .key = as_bytes(key), .value = as_bytes(element.value)});
@@ -112,7 +112,7 @@ port::Task<int> import_file(Import* import, std::size_t file, bool has_nodes) {
                 if (!has_nodes && !import->checks.contains(end))
                     import->missing.try_emplace(end, file, line_number);
             }
-            const auto sent = co_await send(import, *std::move(element));
+            const auto sent = co_await send_elements(import, *std::move(element));
             if (!sent) co_return tell(sent.error());
             ++count;
         }
@@ -178,7 +178,7 @@ port::Task<client::Result<void>> tell_missing(Import* import) {
     co_return {};
 }
 
-port::Task<int> run_import(Session& session, Plan plan) {
+port::Task<int> run_graph_import(Session& session, GraphImportPlan plan) {
     {
         // This query tells the user if there is no such graph.
         const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
@@ -212,17 +212,17 @@ port::Task<int> run_import(Session& session, Plan plan) {
 }  // namespace
 
 int graph_import(const Invocation& invocation) {
-    Plan plan{.graph = invocation.arguments.front(),
-              .nodes = invocation.all("nodes"),
-              .edges = invocation.all("edges"),
-              .label = invocation.option("label"),
-              .type = invocation.option("type"),
-              .shows_progress = ::isatty(STDERR_FILENO) != 0};
+    GraphImportPlan plan{.graph = invocation.arguments.front(),
+                         .nodes = invocation.all("nodes"),
+                         .edges = invocation.all("edges"),
+                         .label = invocation.option("label"),
+                         .type = invocation.option("type"),
+                         .shows_progress = ::isatty(STDERR_FILENO) != 0};
     if (plan.nodes.empty() && plan.edges.empty()) {
         return tell(kUsage, "--nodes and --edges name the files");
     }
-    return run_session(invocation,
-                       [&](Session& session) { return run_import(session, std::move(plan)); });
+    return run_session(
+        invocation, [&](Session& session) { return run_graph_import(session, std::move(plan)); });
 }
 
 }  // namespace dlog::cli

@@ -16,7 +16,6 @@ namespace dlog::cli {
 
 namespace {
 
-using cypher::Kind;
 using cypher::Map;
 using cypher::Value;
 
@@ -32,7 +31,7 @@ std::string plain(const Value& value) {
 }
 
 /// As the inside of a string in Graphviz's language.
-std::string escaped(std::string_view text) {
+std::string graphviz_escaped(std::string_view text) {
     std::string safe;
     for (const char c : text) {
         if (c == '"' || c == '\\') safe += '\\';
@@ -47,16 +46,16 @@ std::string escaped(std::string_view text) {
 /// ":User:Admin"
 std::string labels_of(const Map& node) {
     std::string text;
-    if (const Value& labels = node.at("labels"); labels.kind() == Kind::kList)
+    if (const Value& labels = node.at("labels"); labels.kind() == cypher::Kind::kList)
         for (const Value& label : labels.list()) text += ':' + plain(label);
     return text;
 }
 
 /// A node's labels and its first properties, a line each.
-std::string describe(const Map& node) {
+std::string node_caption(const Map& node) {
     std::string text = labels_of(node);
     const Value& properties = node.at("props");
-    if (properties.kind() != Kind::kMap) return text;
+    if (properties.kind() != cypher::Kind::kMap) return text;
     std::size_t count = 0;
     for (const auto& [name, value] : properties.map()) {
         if (count++ == kPropertiesShown) break;
@@ -67,22 +66,22 @@ std::string describe(const Map& node) {
 
 /// Lower for properties that tell people more about their node: names come first, as in Neo4j's
 /// browser.
-std::size_t rank_of(std::string_view name, const Value& value) {
+std::size_t caption_rank(std::string_view name, const Value& value) {
     constexpr std::array<std::string_view, 3> kBest = {"name", "title", "label"};
     const auto best = std::ranges::find(kBest, name);
     if (best != kBest.end()) return static_cast<std::size_t>(best - kBest.begin());
     if (name.ends_with("name") || name.ends_with("Name")) return kBest.size();
     if (name == "id") return kBest.size() + 1;
-    return kBest.size() + (value.kind() == Kind::kString ? 2 : 3);
+    return kBest.size() + (value.kind() == cypher::Kind::kString ? 2 : 3);
 }
 
 /// The value of the property that tells people most about a node. Null if there is none.
 Value caption_of(const Map& node) {
     const Value& properties = node.at("props");
-    if (properties.kind() != Kind::kMap) return {};
+    if (properties.kind() != cypher::Kind::kMap) return {};
     std::pair<std::size_t, Value> best = {SIZE_MAX, {}};
     for (const auto& [name, value] : properties.map()) {
-        const std::size_t rank = rank_of(name, value);
+        const std::size_t rank = caption_rank(name, value);
         if (rank < best.first && !cypher::text_of(value).value_or("").empty()) best = {rank, value};
     }
     return best.second;
@@ -101,13 +100,13 @@ void Picture::add(std::string_view json) {
 }
 
 void Picture::add(const Value& value) {
-    if (value.kind() == Kind::kList)
+    if (value.kind() == cypher::Kind::kList)
         for (const Value& each : value.list()) add(each);
-    if (value.kind() != Kind::kMap) return;
+    if (value.kind() != cypher::Kind::kMap) return;
     const Map& map = value.map();
     const auto has_integer = [&](std::string_view name) {
         const auto found = map.find(name);
-        return found != map.end() && found->second.kind() == Kind::kInteger;
+        return found != map.end() && found->second.kind() == cypher::Kind::kInteger;
     };
     if (has_integer("id") && has_keys(map, {"id", "labels", "props"})) {
         nodes_.emplace(map.at("id").integer(), map);
@@ -122,10 +121,11 @@ void Picture::add(const Value& value) {
 std::string Picture::dot() const {
     std::string text = "digraph {\n";
     for (const auto& [id, node] : nodes_)
-        text += "  " + std::to_string(id) + " [label=\"" + escaped(describe(node)) + "\"];\n";
+        text += "  " + std::to_string(id) + " [label=\"" + graphviz_escaped(node_caption(node)) +
+                "\"];\n";
     for (const auto& [id, edge] : edges_)
         text += "  " + plain(edge.at("from")) + " -> " + plain(edge.at("to")) + " [label=\"" +
-                escaped(plain(edge.at("type"))) + "\"];\n";
+                graphviz_escaped(plain(edge.at("type"))) + "\"];\n";
     return text + "}\n";
 }
 

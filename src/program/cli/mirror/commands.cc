@@ -31,7 +31,7 @@ using mirror::counted;
 
 namespace {
 
-int print(const std::string& text, int exit_code = kOk) {
+int print_result(const std::string& text, int exit_code = kOk) {
     return write_out(text) ? exit_code : kFailed;
 }
 
@@ -57,7 +57,8 @@ std::string status_table(const mirror::Status& status) {
 port::Task<int> show_status(TwoSites* both, mirror::Selection topics, bool is_json) {
     const auto status = co_await mirror::read_status(both->sites, topics);
     if (!status) co_return tell_failure(status.error());
-    int exit_code = print(is_json ? mirror::status_json(*status) + '\n' : status_table(*status));
+    int exit_code =
+        print_result(is_json ? mirror::status_json(*status) + '\n' : status_table(*status));
     for (const std::string& problem : status->all_problems()) exit_code = tell(kFailed, problem);
     if (const std::int64_t missed = status->totals().missed; missed > 0) {
         exit_code = tell(kFailed, "the source has deleted " + counted(missed, "record") +
@@ -102,7 +103,7 @@ port::Task<int> take_over(TwoSites* both, mirror::MirrorConfig config, Duration 
     const auto taken = co_await mirror::take_over(both->sites, config, quiet);
     if (!taken) co_return tell_failure(taken.error());
     const int exit_code =
-        print(taken_text(taken->topics, taken->is_source_fenced, invocation->is_on("json")));
+        print_result(taken_text(taken->topics, taken->is_source_fenced, invocation->is_on("json")));
     const std::string from = invocation->option("from");
     const std::string to = invocation->option("to");
     if (taken->topics.empty()) co_return co_await explain_nothing_taken(both, config.topics, to);
@@ -154,7 +155,7 @@ port::Task<int> force_takeover(TwoSites* both, mirror::Selection selection,
         const auto promoted = co_await mirror::promote_all(both->sites, topics);
         if (!promoted) co_return tell_failure(promoted.error());
     }
-    const int exit_code = print(taken_text(topics, false, invocation->is_on("json")));
+    const int exit_code = print_result(taken_text(topics, false, invocation->is_on("json")));
     const std::string to = invocation->option("to");
     if (topics.empty()) co_return co_await explain_nothing_taken(both, selection, to);
     co_return tell(exit_code, clients_hint(to) +

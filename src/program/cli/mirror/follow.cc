@@ -82,7 +82,7 @@ struct Following {
     }
 };
 
-port::Task<void> report([[maybe_unused]] port::Gate::Hold hold, Following* following) {
+port::Task<void> report_periodically([[maybe_unused]] port::Gate::Hold hold, Following* following) {
     port::Clock& clock = following->ports.clock;
     const FollowOptions& options = following->options;
     std::string last;
@@ -98,8 +98,8 @@ port::Task<void> report([[maybe_unused]] port::Gate::Hold hold, Following* follo
     }
 }
 
-port::Task<void> accept_all([[maybe_unused]] port::Gate::Hold hold, Following* following,
-                            port::Listener* listener) {
+port::Task<void> accept_metrics_clients([[maybe_unused]] port::Gate::Hold hold,
+                                        Following* following, port::Listener* listener) {
     while (!following->ending.is_raised()) {
         auto connection = co_await listener->accept();
         if (connection) {
@@ -153,9 +153,10 @@ port::Task<int> follow(TwoSites* both, FollowOptions options) {
         listener = *std::move(listening);
     }
     Following following{ports, options, {both->sites, options.config}, http::Server(ports)};
-    ports.spawn.spawn(report(following.helpers.enter(), &following));
+    ports.spawn.spawn(report_periodically(following.helpers.enter(), &following));
     if (listener)
-        ports.spawn.spawn(accept_all(following.helpers.enter(), &following, listener.get()));
+        ports.spawn.spawn(
+            accept_metrics_clients(following.helpers.enter(), &following, listener.get()));
     // A signal ends --once at once, which is as safe as any other end.
     if (!options.config.is_once) {
         both->stop = [&following, both] {

@@ -30,7 +30,7 @@ struct Site {
     std::unique_ptr<client::SecurePorts> secured = nullptr;
 };
 
-struct Run {
+struct TwoSitesRun {
     Site source;
     Site target;
     Reach reach;
@@ -69,7 +69,7 @@ std::expected<Site, std::string> site_of(const Invocation& invocation, const std
     return Site{.config = std::move(config), .security = std::move(security)};
 }
 
-port::Task<int> run_body(TwoSites* both, Run* run) {
+port::Task<int> run_on_sites(TwoSites* both, TwoSitesRun* run) {
     if (run->reach != Reach::kLater) {
         const auto target = mirror::at_target(co_await both->sites.target.any_connection());
         if (!target) co_return tell_failure(target.error());
@@ -81,7 +81,7 @@ port::Task<int> run_body(TwoSites* both, Run* run) {
     co_return co_await run->body(*both);
 }
 
-port::Task<void> connect_and_run(const port::Ports* ports, Run* run) {
+port::Task<void> connect_and_run(const port::Ports* ports, TwoSitesRun* run) {
     for (Site* const site : {&run->source, &run->target}) {
         auto secured = client::SecurePorts::open(*ports, site->security);
         if (!secured) {
@@ -95,7 +95,7 @@ port::Task<void> connect_and_run(const port::Ports* ports, Run* run) {
     client::Cluster target(run->target.secured->ports(), run->target.config);
     mirror::Sites sites{source, target, [](const std::string& text) { tell(kOk, text); }};
     TwoSites both{*ports, sites, run->stop};
-    run->exit_code = co_await run_body(&both, run);
+    run->exit_code = co_await run_on_sites(&both, run);
 }
 
 }  // namespace
@@ -106,7 +106,7 @@ int run_between_sites(const Invocation& invocation, Reach reach, TwoSitesBody bo
     auto source = reach == Reach::kTargetOnly ? Site{target->config, target->security}
                                               : site_of(invocation, "from");
     if (!source) return tell(kUsage, source.error());
-    Run run{*std::move(source), *std::move(target), reach, std::move(body)};
+    TwoSitesRun run{*std::move(source), *std::move(target), reach, std::move(body)};
     reactor::Reactor reactor(
         {.core_count = 1, .io_threads = 1, .compute_threads = 2, .handles_signals = true});
     reactor.on_signal([&run](int signal) {

@@ -7,7 +7,7 @@ namespace dlog::cli {
 
 namespace {
 
-Command user_add() {
+Command user_add_command() {
     return {
         .name = "user add",
         .summary = "Let a user sign in with a password, or change the password",
@@ -29,7 +29,7 @@ Command user_add() {
     };
 }
 
-Command user_delete() {
+Command user_delete_command() {
     return {
         .name = "user delete",
         .summary = "Delete users",
@@ -40,7 +40,7 @@ Command user_delete() {
     };
 }
 
-Command user_list() {
+Command user_list_command() {
     return {
         .name = "user list",
         .summary = "List the users that have a password",
@@ -116,7 +116,7 @@ std::vector<Option> rule_options() {
     return options;
 }
 
-Command acl_add() {
+Command acl_add_command() {
     return {
         .name = "acl add",
         .summary = "Allow or deny something to users and roles",
@@ -134,7 +134,7 @@ Command acl_add() {
     };
 }
 
-Command acl_delete() {
+Command acl_delete_command() {
     return {
         .name = "acl delete",
         .summary = "Delete rules",
@@ -147,7 +147,7 @@ Command acl_delete() {
     };
 }
 
-Command acl_list() {
+Command acl_list_command() {
     std::vector<Option> options = resource_options();
     options.insert(options.begin(), {.name = "user",
                                      .letter = 'u',
@@ -164,7 +164,7 @@ Command acl_list() {
     };
 }
 
-Command acl_test() {
+Command acl_test_command() {
     std::vector<Option> options = action_options();
     options.insert(options.begin(),
                    {.name = "user",
@@ -197,7 +197,7 @@ Command acl_test() {
     };
 }
 
-Command role_create() {
+Command role_create_command() {
     return {
         .name = "role create",
         .summary = "Create roles",
@@ -210,7 +210,7 @@ Command role_create() {
     };
 }
 
-Command role_delete() {
+Command role_delete_command() {
     return {
         .name = "role delete",
         .summary = "Delete roles and their rules",
@@ -220,7 +220,7 @@ Command role_delete() {
     };
 }
 
-Command role_list() {
+Command role_list_command() {
     return {
         .name = "role list",
         .summary = "List roles and their members",
@@ -229,7 +229,7 @@ Command role_list() {
     };
 }
 
-Command role_members(const char* name, const char* summary, std::vector<Example> examples) {
+Command role_members_command(const char* name, const char* summary, std::vector<Example> examples) {
     return {
         .name = name,
         .summary = summary,
@@ -243,7 +243,7 @@ Command role_members(const char* name, const char* summary, std::vector<Example>
     };
 }
 
-Command whoami() {
+Command whoami_command() {
     return {
         .name = "whoami",
         .summary = "Say whom the node takes you for",
@@ -254,7 +254,7 @@ Command whoami() {
     };
 }
 
-Command token_create() {
+Command token_create_command() {
     return {
         .name = "token create",
         .summary = "Make a delegation token, by which a program acts for a user for a while",
@@ -284,7 +284,7 @@ Command token_create() {
     };
 }
 
-Command token_list() {
+Command token_list_command() {
     return {
         .name = "token list",
         .summary = "List delegation tokens: yours, and those that you may see",
@@ -293,7 +293,7 @@ Command token_list() {
     };
 }
 
-Command token_change(const char* name, const char* summary, Example example) {
+Command token_change_command(const char* name, const char* summary, Example example) {
     return {
         .name = name,
         .summary = summary,
@@ -306,28 +306,29 @@ Command token_change(const char* name, const char* summary, Example example) {
 }  // namespace
 
 std::vector<Command> access_commands() {
-    return {whoami(),
-            user_add(),
-            user_delete(),
-            user_list(),
-            acl_add(),
-            acl_delete(),
-            acl_list(),
-            acl_test(),
-            role_create(),
-            role_delete(),
-            role_list(),
-            role_members("role grant", "Give a role to users and groups",
-                         {{"dlog role grant analyst ann Group:bi", "Ann, and a group"}}),
-            role_members("role revoke", "Take a role from users and groups",
-                         {{"dlog role revoke analyst ann", "At her next request"}}),
-            token_create(),
-            token_list(),
-            token_change("token renew", "Put off the time at which delegation tokens expire",
-                         {"dlog token renew ID --profile prod", "By a day, as a rule"}),
-            token_change("token expire", "End delegation tokens at once",
-                         {"dlog token expire ID --profile prod",
-                          "Who came in by it stays until the token would have expired"})};
+    return {
+        whoami_command(),
+        user_add_command(),
+        user_delete_command(),
+        user_list_command(),
+        acl_add_command(),
+        acl_delete_command(),
+        acl_list_command(),
+        acl_test_command(),
+        role_create_command(),
+        role_delete_command(),
+        role_list_command(),
+        role_members_command("role grant", "Give a role to users and groups",
+                             {{"dlog role grant analyst ann Group:bi", "Ann, and a group"}}),
+        role_members_command("role revoke", "Take a role from users and groups",
+                             {{"dlog role revoke analyst ann", "At her next request"}}),
+        token_create_command(),
+        token_list_command(),
+        token_change_command("token renew", "Put off the time at which delegation tokens expire",
+                             {"dlog token renew ID --profile prod", "By a day, as a rule"}),
+        token_change_command("token expire", "End delegation tokens at once",
+                             {"dlog token expire ID --profile prod",
+                              "Who came in by it stays until the token would have expired"})};
 }
 
 }  // namespace dlog::cli

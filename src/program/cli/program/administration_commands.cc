@@ -9,7 +9,7 @@ Option dry_run_option() {
     return {.name = "dry-run", .documentation = "Check the change without making it."};
 }
 
-Command topic_create() {
+Command topic_create_command() {
     return {
         .name = "topic create",
         .summary = "Create topics",
@@ -43,7 +43,7 @@ Command topic_create() {
     };
 }
 
-Command topic_list() {
+Command topic_list_command() {
     return {
         .name = "topic list",
         .summary = "List topics",
@@ -56,7 +56,7 @@ Command topic_list() {
     };
 }
 
-Command topic_describe() {
+Command topic_describe_command() {
     return {
         .name = "topic describe",
         .summary = "Show partitions, offsets and settings of topics",
@@ -74,7 +74,7 @@ Option internal_option() {
             .documentation = "Do it to the brokers' own topics too, such as __consumer_offsets."};
 }
 
-Command topic_export() {
+Command topic_export_command() {
     return {
         .name = "topic export",
         .summary = "Write a topic to Parquet files on this machine",
@@ -104,7 +104,7 @@ Command topic_export() {
     };
 }
 
-Command topic_infer() {
+Command topic_infer_command() {
     return {
         .name = "topic infer",
         .summary = "Propose the columns of a topic for SQL",
@@ -120,7 +120,7 @@ Command topic_infer() {
     };
 }
 
-Command topic_delete() {
+Command topic_delete_command() {
     return {
         .name = "topic delete",
         .summary = "Delete topics and their data",
@@ -135,7 +135,7 @@ Command topic_delete() {
     };
 }
 
-Command topic_erase() {
+Command topic_erase_command() {
     return {
         .name = "topic erase",
         .summary = "Delete some of a partition's records",
@@ -166,7 +166,7 @@ Command topic_erase() {
     };
 }
 
-Command topic_rewind() {
+Command topic_rewind_command() {
     return {
         .name = "topic rewind",
         .summary = "Set tables or compacted topics back to an earlier time",
@@ -207,7 +207,7 @@ Command topic_rewind() {
     };
 }
 
-Command topic_repartition() {
+Command topic_repartition_command() {
     return {
         .name = "topic repartition",
         .summary = "Copy a topic to one with another number of partitions",
@@ -233,7 +233,7 @@ Command topic_repartition() {
     };
 }
 
-Command topic_alter() {
+Command topic_alter_command() {
     return {
         .name = "topic alter",
         .summary = "Change settings of topics, or give them more partitions",
@@ -282,7 +282,7 @@ Option config_broker() {
             .documentation = "The settings of this node, or \"default\" for those of every node."};
 }
 
-Command config_get() {
+Command config_get_command() {
     return {
         .name = "config get",
         .summary = "Show settings of a topic or a node",
@@ -309,7 +309,7 @@ Command config_get() {
     };
 }
 
-Command config_set() {
+Command config_set_command() {
     return {
         .name = "config set",
         .summary = "Change settings of a topic or a node while it runs",
@@ -340,7 +340,7 @@ Command config_set() {
     };
 }
 
-Command group_list() {
+Command group_list_command() {
     return {
         .name = "group list",
         .summary = "List consumer groups",
@@ -357,7 +357,7 @@ Command group_list() {
     };
 }
 
-Command group_describe() {
+Command group_describe_command() {
     return {
         .name = "group describe",
         .summary = "Show members, offsets and lag of consumer groups",
@@ -367,7 +367,7 @@ Command group_describe() {
     };
 }
 
-Command group_reset() {
+Command group_reset_command() {
     return {
         .name = "group reset",
         .summary = "Move the committed offsets of a consumer group",
@@ -399,7 +399,7 @@ Command group_reset() {
     };
 }
 
-Command group_delete() {
+Command group_delete_command() {
     return {
         .name = "group delete",
         .summary = "Delete consumer groups and their offsets",
@@ -424,7 +424,7 @@ std::vector<Option> quota_options(bool is_list) {
         timeout_option()};
 }
 
-Command quota_list() {
+Command quota_list_command() {
     return {
         .name = "quota list",
         .summary = "List quotas of clients",
@@ -437,7 +437,7 @@ Command quota_list() {
     };
 }
 
-Command quota_set() {
+Command quota_set_command() {
     return {
         .name = "quota set",
         .summary = "Limit bytes, requests and connections of clients",
@@ -465,7 +465,7 @@ Command quota_set() {
     };
 }
 
-Command quota_delete() {
+Command quota_delete_command() {
     return {
         .name = "quota delete",
         .summary = "Remove quotas of clients",
@@ -482,10 +482,13 @@ Command quota_delete() {
 }  // namespace
 
 std::vector<Command> administration_commands() {
-    return {topic_create(), topic_list(),   topic_describe(), topic_alter(),    topic_infer(),
-            topic_export(), topic_delete(), topic_erase(),    topic_rewind(),   topic_repartition(),
-            config_get(),   config_set(),   group_list(),     group_describe(), group_reset(),
-            group_delete(), quota_list(),   quota_set(),      quota_delete()};
+    return {topic_create_command(),      topic_list_command(),     topic_describe_command(),
+            topic_alter_command(),       topic_infer_command(),    topic_export_command(),
+            topic_delete_command(),      topic_erase_command(),    topic_rewind_command(),
+            topic_repartition_command(), config_get_command(),     config_set_command(),
+            group_list_command(),        group_describe_command(), group_reset_command(),
+            group_delete_command(),      quota_list_command(),     quota_set_command(),
+            quota_delete_command()};
 }
 
 }  // namespace dlog::cli

@@ -31,7 +31,7 @@ Option exclude_option() {
             .is_repeated = true};
 }
 
-Command backup_create() {
+Command backup_create_command() {
     return {
         .name = "backup create",
         .summary = "Save topics, offsets, users and keys while the cluster runs",
@@ -67,7 +67,7 @@ Command backup_create() {
     };
 }
 
-Command backup_list() {
+Command backup_list_command() {
     return {
         .name = "backup list",
         .summary = "List the backups in a destination, or the partitions in one of them",
@@ -82,7 +82,7 @@ Command backup_list() {
     };
 }
 
-Command backup_verify() {
+Command backup_verify_command() {
     return {
         .name = "backup verify",
         .summary = "Read backups, and name their damaged and missing files",
@@ -136,7 +136,7 @@ std::vector<Option> restore_options() {
         timeout_option()};
 }
 
-Command backup_restore() {
+Command backup_restore_command() {
     return {
         .name = "backup restore",
         .summary = "Bring topics back from a backup, with their offsets",
@@ -153,7 +153,7 @@ Command backup_restore() {
     };
 }
 
-Command backup_prune() {
+Command backup_prune_command() {
     return {
         .name = "backup prune",
         .summary = "Remove old backups, and the files that only they need",
@@ -176,7 +176,8 @@ Command backup_prune() {
 }  // namespace
 
 std::vector<Command> backup_commands() {
-    return {backup_create(), backup_list(), backup_verify(), backup_restore(), backup_prune()};
+    return {backup_create_command(), backup_list_command(), backup_verify_command(),
+            backup_restore_command(), backup_prune_command()};
 }
 
 }  // namespace dlog::cli

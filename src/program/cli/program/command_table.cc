@@ -23,7 +23,7 @@ std::vector<Option> config_options() {
     return options;
 }
 
-Command serve() {
+Command serve_command() {
     return {
         .name = "serve",
         .summary = "Run a node (also what `dlog` alone does)",
@@ -44,7 +44,7 @@ Command serve() {
     };
 }
 
-Command log_dump() {
+Command log_dump_command() {
     return {
         .name = "log dump",
         .summary = "Print what is in a file of a log",
@@ -64,7 +64,7 @@ Command log_dump() {
     };
 }
 
-Command log_check() {
+Command log_check_command() {
     return {
         .name = "log check",
         .summary = "Verify a data folder while its node is stopped",
@@ -80,7 +80,7 @@ Command log_check() {
     };
 }
 
-Command alerts_check() {
+Command alerts_check_command() {
     return {
         .name = "alerts check",
         .summary = "Check files of alerting and recording rules",
@@ -98,7 +98,7 @@ Argument node_argument() {
     return {.name = "NODE", .documentation = "the node's number"};
 }
 
-Command cluster_status() {
+Command cluster_status_command() {
     return {
         .name = "cluster status",
         .summary = "Show nodes, what each leads and holds, and missing replicas",
@@ -119,7 +119,7 @@ Option no_wait_option() {
     return {.name = "no-wait", .documentation = "Return as soon as the move has begun."};
 }
 
-Command cluster_add() {
+Command cluster_add_command() {
     return {
         .name = "cluster add",
         .summary = "Move a fair share of the replicas to a new node",
@@ -133,7 +133,7 @@ Command cluster_add() {
     };
 }
 
-Command cluster_drain() {
+Command cluster_drain_command() {
     return {
         .name = "cluster drain",
         .summary = "Move all replicas of a node to other nodes",
@@ -148,7 +148,7 @@ Command cluster_drain() {
     };
 }
 
-Command cluster_resume() {
+Command cluster_resume_command() {
     return {
         .name = "cluster resume",
         .summary = "Let a node that was drained take replicas again",
@@ -158,7 +158,7 @@ Command cluster_resume() {
     };
 }
 
-Command cluster_remove() {
+Command cluster_remove_command() {
     return {
         .name = "cluster remove",
         .summary = "Remove a node that holds no replicas from the cluster",
@@ -168,7 +168,7 @@ Command cluster_remove() {
     };
 }
 
-Command cluster_upgrade() {
+Command cluster_upgrade_command() {
     return {
         .name = "cluster upgrade",
         .summary = "Turn on what a new version brings, once all nodes run it",
@@ -178,7 +178,7 @@ Command cluster_upgrade() {
     };
 }
 
-Command cluster_balance() {
+Command cluster_balance_command() {
     return {
         .name = "cluster balance",
         .summary = "Give every partition to its preferred leader now",
@@ -187,7 +187,7 @@ Command cluster_balance() {
     };
 }
 
-Command cluster_loss() {
+Command cluster_loss_command() {
     return {
         .name = "cluster loss",
         .summary = "Show how likely data is lost when several nodes fail at once",
@@ -196,7 +196,7 @@ Command cluster_loss() {
     };
 }
 
-Command cluster_rescue() {
+Command cluster_rescue_command() {
     return {
         .name = "cluster rescue",
         .summary = "Go on with the replicas that are left when most are lost",
@@ -225,7 +225,7 @@ Command cluster_rescue() {
     };
 }
 
-Command cluster_secret() {
+Command cluster_secret_command() {
     return {
         .name = "cluster secret",
         .summary = "Print a new secret for the nodes of a cluster",
@@ -237,7 +237,7 @@ Command cluster_secret() {
     };
 }
 
-Command cluster_rotate_key() {
+Command cluster_rotate_key_command() {
     return {
         .name = "cluster rotate-key",
         .summary = "Sign for the logs of verified topics with another key",
@@ -249,7 +249,7 @@ Command cluster_rotate_key() {
     };
 }
 
-Command cluster_local() {
+Command cluster_local_command() {
     return {
         .name = "cluster local",
         .summary = "Run a cluster on this machine, to try it",
@@ -273,7 +273,7 @@ Command cluster_local() {
     };
 }
 
-Command completion() {
+Command completion_command() {
     return {
         .name = "completion",
         .summary = "Print a completion script for a shell",
@@ -288,12 +288,14 @@ Command completion() {
 
 const std::vector<Command>& commands() {
     static const std::vector<Command> table = [] {
-        std::vector<Command> all = {serve()};
+        std::vector<Command> all = {serve_command()};
         const std::vector<Command> nodes = {
-            cluster_status(), cluster_add(),     cluster_drain(),      cluster_resume(),
-            cluster_remove(), cluster_upgrade(), cluster_balance(),    cluster_loss(),
-            cluster_rescue(), cluster_secret(),  cluster_rotate_key(), cluster_local(),
-            log_dump(),       log_check(),       alerts_check(),       completion()};
+            cluster_status_command(),  cluster_add_command(),        cluster_drain_command(),
+            cluster_resume_command(),  cluster_remove_command(),     cluster_upgrade_command(),
+            cluster_balance_command(), cluster_loss_command(),       cluster_rescue_command(),
+            cluster_secret_command(),  cluster_rotate_key_command(), cluster_local_command(),
+            log_dump_command(),        log_check_command(),          alerts_check_command(),
+            completion_command()};
         for (const auto& family :
              {administration_commands(), transaction_commands(), access_commands(),
               record_commands(), sql_commands(), view_commands(), graph_commands(),

@@ -112,7 +112,7 @@ std::string bash_script() {
 }
 
 /// Text inside single quotes of zsh's and fish's option descriptions.
-std::string escaped(std::string_view text, std::string_view special) {
+std::string shell_escaped(std::string_view text, std::string_view special) {
     std::string out;
     for (const char c : text) {
         if (c == '\'') {
@@ -130,9 +130,9 @@ std::string zsh_arguments(const Command& command) {
     auto append = [&out](const Option& option) {
         out += " \\\n                '--";
         out += option.is_on_by_default ? "no-" + option.name : option.name;
-        out += "[" + escaped(option.documentation, "[]:\\") + "]";
+        out += "[" + shell_escaped(option.documentation, "[]:\\") + "]";
         if (!option.value_name.empty()) {
-            out += ":" + escaped(option.value_name, ":[]\\") + ":";
+            out += ":" + shell_escaped(option.value_name, ":[]\\") + ":";
             out += option.choices.empty() ? "_files" : "(" + spaced(option.choices) + ")";
         }
         out += "'";
@@ -195,7 +195,7 @@ std::string fish_script() {
             if (option.letter != 0) out += std::string(" -s ") + option.letter;
             if (!option.value_name.empty()) out += " -r";
             if (!option.choices.empty()) out += " -f -a '" + spaced(option.choices) + "'";
-            out += " -d '" + escaped(option.documentation, "\\") + "'\n";
+            out += " -d '" + shell_escaped(option.documentation, "\\") + "'\n";
         }
     }
     return out;

@@ -64,7 +64,7 @@ Options follow_options() {
             {.name = "quiet", .letter = 'q', .documentation = "Print no progress."}};
 }
 
-Command mirror() {
+Command mirror_command() {
     return {
         .name = "mirror",
         .summary = "Copy topics and groups' offsets to a second site, with the same offsets",
@@ -80,7 +80,7 @@ Command mirror() {
     };
 }
 
-Command mirror_status() {
+Command mirror_status_command() {
     return {
         .name = "mirror status",
         .summary = "Show how far the copies are behind their source",
@@ -94,7 +94,7 @@ Command mirror_status() {
     };
 }
 
-Command mirror_takeover() {
+Command mirror_takeover_command() {
     const Options own = {
         {.name = "quiet-ms",
          .value_name = "N",
@@ -117,7 +117,7 @@ Command mirror_takeover() {
     };
 }
 
-Command mirror_return() {
+Command mirror_return_command() {
     const Options own = {
         {.name = "save",
          .documentation = "If a topic has records that only the target has: save them in a topic "
@@ -139,7 +139,8 @@ Command mirror_return() {
 }  // namespace
 
 std::vector<Command> mirror_commands() {
-    return {mirror(), mirror_status(), mirror_takeover(), mirror_return()};
+    return {mirror_command(), mirror_status_command(), mirror_takeover_command(),
+            mirror_return_command()};
 }
 
 }  // namespace dlog::cli

@@ -7,7 +7,7 @@
 #include "cli/command.h"
 #include "cli/program/help.h"
 
-using namespace dlog::cli;
+namespace dlog::cli {
 
 namespace {
 
@@ -165,3 +165,5 @@ TEST_CASE("whole numbers are checked against their limits") {
           "--count must be a whole number from 1 to 10, not \"0\"");
     CHECK_FALSE(whole_number("count", "5x", 1, 10).has_value());
 }
+
+}  // namespace dlog::cli

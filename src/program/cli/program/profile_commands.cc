@@ -19,7 +19,7 @@ Argument profile_argument() {
     return {.name = "PROFILE", .documentation = "the profile's name"};
 }
 
-Command profile_add() {
+Command profile_add_command() {
     return {
         .name = "profile add",
         .summary = "Keep where a cluster is and how to sign in, under a name",
@@ -67,7 +67,7 @@ std::vector<Option> security_options() {
 
 std::vector<Command> profile_commands() {
     return {
-        profile_add(),
+        profile_add_command(),
         {.name = "profile list",
          .summary = "List the profiles",
          .options = {json_option()},

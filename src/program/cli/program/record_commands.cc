@@ -77,7 +77,7 @@ std::vector<Option> produce_options() {
         timeout_option()};
 }
 
-Command produce() {
+Command produce_command() {
     return {
         .name = "produce",
         .summary = "Write lines of standard input or of files to a topic",
@@ -151,7 +151,7 @@ std::vector<Option> consume_options() {
             timeout_option()};
 }
 
-Command consume() {
+Command consume_command() {
     return {
         .name = "consume",
         .summary = "Print the records of topics",
@@ -229,7 +229,7 @@ void append(std::vector<Option>& options, std::vector<Option> more) {
     for (Option& option : more) options.push_back(std::move(option));
 }
 
-Command bench_produce() {
+Command bench_produce_command() {
     Command command{
         .name = "bench produce",
         .summary = "Measure how fast records are written",
@@ -275,7 +275,7 @@ Command bench_produce() {
     return command;
 }
 
-Command bench_consume() {
+Command bench_consume_command() {
     return {
         .name = "bench consume",
         .summary = "Measure how fast records are read",
@@ -290,7 +290,7 @@ Command bench_consume() {
     };
 }
 
-Command bench_e2e() {
+Command bench_e2e_command() {
     Command command{
         .name = "bench e2e",
         .summary = "Measure how long a record takes from producer to consumer",
@@ -317,7 +317,7 @@ Command bench_e2e() {
     return command;
 }
 
-Command forget() {
+Command forget_command() {
     return {
         .name = "forget",
         .summary = "Make the values of a key unreadable for ever",
@@ -343,7 +343,7 @@ Command forget() {
     };
 }
 
-Command top() {
+Command top_command() {
     return {
         .name = "top",
         .summary = "Watch nodes, topics, groups and requests",
@@ -382,7 +382,8 @@ Command top() {
 }  // namespace
 
 std::vector<Command> record_commands() {
-    return {produce(), consume(), forget(), bench_produce(), bench_consume(), bench_e2e(), top()};
+    return {produce_command(),       consume_command(),   forget_command(), bench_produce_command(),
+            bench_consume_command(), bench_e2e_command(), top_command()};
 }
 
 }  // namespace dlog::cli

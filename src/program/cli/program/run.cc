@@ -141,12 +141,12 @@ int completion(const Invocation& invocation) {
     return write_out(*script) ? kOk : kFailed;
 }
 
-struct Handler {
+struct CommandHandler {
     std::string_view command;
     int (*run)(const Invocation&);
 };
 
-constexpr Handler kHandlers[] = {
+constexpr CommandHandler kHandlers[] = {
     {"serve", serve},
     {"topic create", topic_create},
     {"topic list", topic_list},
@@ -272,7 +272,7 @@ int run(std::span<const std::string> words, std::string_view commit) {
         case Invocation::Kind::kRun:
             break;
     }
-    for (const Handler& handler : kHandlers) {
+    for (const CommandHandler& handler : kHandlers) {
         if (handler.command == invocation->command->name) return handler.run(*invocation);
     }
     return tell(kFailed, "the command has no body");

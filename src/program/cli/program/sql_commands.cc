@@ -9,7 +9,7 @@ Argument schema_file() {
     return {.name = "FILE", .documentation = "Two schemas and a mapping; see docs/migration.md."};
 }
 
-Command schema_check() {
+Command schema_check_command() {
     return {.name = "schema check",
             .summary = "Prove that an old schema lives on in a new one",
             .description =
@@ -20,7 +20,7 @@ Command schema_check() {
             .examples = {{"dlog schema check shop.schema", "Proves it, or names the line"}}};
 }
 
-Command schema_migrate() {
+Command schema_migrate_command() {
     return {.name = "schema migrate",
             .summary = "Make the tables of an old schema views of the new ones",
             .description =
@@ -39,8 +39,8 @@ Command schema_migrate() {
 
 std::vector<Command> sql_commands() {
     return {
-        schema_check(),
-        schema_migrate(),
+        schema_check_command(),
+        schema_migrate_command(),
         {.name = "sql",
          .summary = "Ask topics as tables, in SQL",
          .description =

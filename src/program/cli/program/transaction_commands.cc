@@ -5,7 +5,7 @@ namespace dlog::cli {
 
 namespace {
 
-Command txn_list() {
+Command txn_list_command() {
     return {
         .name = "txn list",
         .summary = "List transactional ids and the state of their last transaction",
@@ -32,7 +32,7 @@ Command txn_list() {
     };
 }
 
-Command txn_describe() {
+Command txn_describe_command() {
     return {
         .name = "txn describe",
         .summary = "Show a transaction: its producer, its age, its partitions",
@@ -42,7 +42,7 @@ Command txn_describe() {
     };
 }
 
-Command txn_find_hanging() {
+Command txn_find_hanging_command() {
     return {
         .name = "txn find-hanging",
         .summary = "Find open transactions that nobody will end",
@@ -64,7 +64,7 @@ Command txn_find_hanging() {
     };
 }
 
-Command txn_abort() {
+Command txn_abort_command() {
     return {
         .name = "txn abort",
         .summary = "Abort a transaction",
@@ -96,7 +96,8 @@ Command txn_abort() {
 }  // namespace
 
 std::vector<Command> transaction_commands() {
-    return {txn_list(), txn_describe(), txn_find_hanging(), txn_abort()};
+    return {txn_list_command(), txn_describe_command(), txn_find_hanging_command(),
+            txn_abort_command()};
 }
 
 }  // namespace dlog::cli

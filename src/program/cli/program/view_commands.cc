@@ -5,7 +5,7 @@ namespace dlog::cli {
 
 namespace {
 
-Command view_list() {
+Command view_list_command() {
     return {
         .name = "view list",
         .summary = "List views and continuous queries, with their state and lag",
@@ -16,7 +16,7 @@ Command view_list() {
     };
 }
 
-Command view_describe() {
+Command view_describe_command() {
     return {
         .name = "view describe",
         .summary = "Show how a view is refreshed, how far behind it is, or why it has stopped",
@@ -33,7 +33,7 @@ Command view_describe() {
 }  // namespace
 
 std::vector<Command> view_commands() {
-    return {view_list(), view_describe()};
+    return {view_list_command(), view_describe_command()};
 }
 
 }  // namespace dlog::cli

@@ -31,9 +31,6 @@ namespace {
 constexpr Duration kTimeout = seconds(30);
 constexpr std::string_view kProofs = "/v1/proofs/";
 
-template <class T>
-using Read = std::expected<T, std::string>;
-
 /// Where a node serves a log's proofs: "http://HOST:PORT/v1/proofs/TOPIC/PARTITION".
 struct LogAddress {
     port::Endpoint node;
@@ -45,7 +42,7 @@ struct LogAddress {
     }
 };
 
-Read<LogAddress> parse_address(std::string_view text) {
+AuditInput<LogAddress> parse_address(std::string_view text) {
     constexpr std::string_view kScheme = "http://";
     const auto refused = [&] {
         return unexpected(printable(text) +
@@ -64,7 +61,7 @@ Read<LogAddress> parse_address(std::string_view text) {
     return log;
 }
 
-struct Plan {
+struct AuditPlan {
     std::vector<LogAddress> nodes;
     proof::Trust trust;
     AuditReading reading;
@@ -72,8 +69,8 @@ struct Plan {
     Audited<AuditReport> report = std::unexpected(AuditFailure{});
 };
 
-Read<Plan> plan_of(const Invocation& invocation) {
-    Plan plan{.reading = {.has_records = invocation.is_on("records")}};
+AuditInput<AuditPlan> audit_plan(const Invocation& invocation) {
+    AuditPlan plan{.reading = {.has_records = invocation.is_on("records")}};
     plan.reading.has_all_old = invocation.option("again") == "all";
     for (const std::string& text : invocation.arguments) {
         DLOG_TRY_ASSIGN(LogAddress node, parse_address(text));
@@ -91,7 +88,7 @@ Read<Plan> plan_of(const Invocation& invocation) {
 }
 
 /// An auditor who brings no key believes the one that it sees first, and no other afterwards.
-port::Task<Read<proof::VerifierKey>> first_key(const Fetch* node) {
+port::Task<AuditInput<proof::VerifierKey>> first_key(const Fetch* node) {
     auto text = co_await (*node)("key");
     if (!text) co_return unexpected(std::move(text).error());
     const auto key = proof::VerifierKey::parse(text->substr(0, text->find('\n')));
@@ -99,7 +96,7 @@ port::Task<Read<proof::VerifierKey>> first_key(const Fetch* node) {
     co_return *key;
 }
 
-port::Task<void> run(const port::Ports* ports, Plan* plan) {
+port::Task<void> run_audit(const port::Ports* ports, AuditPlan* plan) {
     std::vector<Fetch> nodes;
     for (const LogAddress& node : plan->nodes) {
         nodes.emplace_back([ports, &node](std::string path) {
@@ -129,7 +126,7 @@ std::string text_of_reading(const AuditReport& report) {
     return text + " records were read, and are as signed";
 }
 
-int print(const AuditReport& report, bool is_json) {
+int print_audit_report(const AuditReport& report, bool is_json) {
     std::string text;
     if (is_json) {
         text = json_object({{"ok", "true"},
@@ -155,7 +152,7 @@ int print(const AuditReport& report, bool is_json) {
 
 int audit(const Invocation& invocation) {
     if (are_folders(invocation)) return audit_folders(invocation);
-    auto plan = plan_of(invocation);
+    auto plan = audit_plan(invocation);
     if (!plan) return tell(kUsage, plan.error());
     const StateFiles files(invocation.option("state"), plan->nodes.front().path);
     auto state = files.load();
@@ -172,7 +169,7 @@ int audit(const Invocation& invocation) {
         if (*key) plan->trust.logs.push_back(**key);
     }
     reactor::Reactor reactor({.core_count = 1, .io_threads = 1, .compute_threads = 1});
-    reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) { return run(&ports, &*plan); });
+    reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) { return run_audit(&ports, &*plan); });
     reactor.stop();
     const bool is_json = invocation.is_on("json");
     if (!plan->report) {
@@ -186,7 +183,7 @@ int audit(const Invocation& invocation) {
     }
     const auto saved = files.save(plan->state, key_under(plan->state.checkpoint, plan->trust));
     if (!saved) return tell(kFailed, saved.error());
-    return print(*plan->report, is_json);
+    return print_audit_report(*plan->report, is_json);
 }
 
 }  // namespace dlog::cli

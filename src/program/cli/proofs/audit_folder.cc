@@ -32,8 +32,6 @@ namespace dlog::cli {
 namespace {
 
 namespace fs = std::filesystem;
-template <class T>
-using Read = std::expected<T, std::string>;
 
 /// The last parts of a log's origin, "TOPIC/PARTITION/ID", which are also those of its folder,
 /// "TOPIC/PARTITION-ID".
@@ -50,7 +48,7 @@ std::string end_of_origin(const std::string& folder) {
 }
 
 /// The folders of verified partitions at and below `folder`.
-Read<std::vector<std::string>> partitions_in(const std::string& folder) {
+AuditInput<std::vector<std::string>> partitions_in(const std::string& folder) {
     std::vector<std::string> found;
     const auto look = [&](const fs::path& path) {
         std::error_code error;
@@ -83,7 +81,7 @@ struct GivenReceipt {
     bool is_used = false;
 };
 
-Read<GivenReceipt> read_receipt(const std::string& path, const proof::Trust& trust) {
+AuditInput<GivenReceipt> read_receipt(const std::string& path, const proof::Trust& trust) {
     const auto refused = [&](const std::string& reason) {
         return unexpected("the receipt " + printable(path) + ": " + reason);
     };
@@ -147,7 +145,7 @@ class FolderAudit {
     explicit FolderAudit(const Invocation& invocation)
         : is_json_(invocation.is_on("json")), state_(invocation.option("state")) {}
 
-    Read<void> prepare(const Invocation& invocation) {
+    AuditInput<void> prepare(const Invocation& invocation) {
         DLOG_TRY_ASSIGN(trust_, trust_of(invocation));
         for (const std::string& path : invocation.all("receipt")) {
             DLOG_TRY_ASSIGN(GivenReceipt receipt, read_receipt(path, trust_));

@@ -23,7 +23,7 @@ std::unexpected<AuditFailure> silent(std::string text) {
 }
 
 /// A wrong signature or proof is the log's fault. A checkpoint without a signature proves nothing.
-std::unexpected<AuditFailure> failed(const proof::Error& error, std::string text) {
+std::unexpected<AuditFailure> proof_failure(const proof::Error& error, std::string text) {
     if (error.fault == proof::Fault::kForged) return lied(error.reason, {std::move(text)});
     return silent(error.reason);
 }
@@ -34,18 +34,18 @@ struct Seen {
     std::string note;
 };
 
-Audited<Seen> open(std::string note, const proof::Trust& trust) {
+Audited<Seen> open_signed_note(std::string note, const proof::Trust& trust) {
     const auto opened = proof::open_checkpoint(note, trust);
-    if (!opened) return failed(opened.error(), std::move(note));
+    if (!opened) return proof_failure(opened.error(), std::move(note));
     return Seen{opened->checkpoint, std::move(note)};
 }
 
 /// The node has to show that its tree begins with that of `older`.
-Task<Audited<Seen>> follow(const Fetch* node, Seen older, const proof::Trust* trust) {
+Task<Audited<Seen>> follow_growth(const Fetch* node, Seen older, const proof::Trust* trust) {
     const auto text = co_await (*node)("growth/" + std::to_string(older.checkpoint.tree.size));
     if (!text) co_return silent(text.error());
     const auto growth = proof::parse_growth(*text);
-    if (!growth) co_return failed(growth.error(), *text);
+    if (!growth) co_return proof_failure(growth.error(), *text);
     const auto newer = proof::verify_growth(older.checkpoint, *growth, *trust);
     if (newer) co_return Seen{newer->checkpoint, growth->checkpoint};
     if (newer.error().fault != proof::Fault::kForged) co_return silent(newer.error().reason);
@@ -59,7 +59,7 @@ Task<Audited<Seen>> compare(const std::vector<Fetch>* nodes, const Fetch* node, 
                             const proof::Trust* trust) {
     auto note = co_await (*node)("checkpoint");
     if (!note) co_return silent(std::move(note).error());
-    DLOG_CO_TRY_ASSIGN(const Seen own, open(*std::move(note), *trust));
+    DLOG_CO_TRY_ASSIGN(const Seen own, open_signed_note(*std::move(note), *trust));
     if (own.checkpoint.origin != known.checkpoint.origin) {
         co_return lied("this is another log, " + printable(own.checkpoint.origin) +
                            ", and not the one before, " + printable(known.checkpoint.origin) +
@@ -68,10 +68,10 @@ Task<Audited<Seen>> compare(const std::vector<Fetch>* nodes, const Fetch* node, 
                        {known.note, own.note});
     }
     if (own.checkpoint.tree.size >= known.checkpoint.tree.size) {
-        co_return co_await follow(node, known, trust);
+        co_return co_await follow_growth(node, known, trust);
     }
     for (const Fetch& other : *nodes) {
-        const auto shown = co_await follow(&other, own, trust);
+        const auto shown = co_await follow_growth(&other, own, trust);
         if (!shown && shown.error().is_proven) co_return std::unexpected(shown.error());
         if (shown && shown->checkpoint.tree.size >= known.checkpoint.tree.size) co_return known;
     }
@@ -228,7 +228,7 @@ Task<Audited<AuditReport>> audit_log(std::vector<Fetch> nodes, proof::Trust trus
     AuditReport report;
     std::optional<Seen> known;
     if (!state->checkpoint.empty()) {
-        DLOG_CO_TRY_ASSIGN(known, open(state->checkpoint, trust));
+        DLOG_CO_TRY_ASSIGN(known, open_signed_note(state->checkpoint, trust));
         report.old_size = known->checkpoint.tree.size;
     }
     std::vector<const Fetch*> answering;
@@ -237,7 +237,7 @@ Task<Audited<AuditReport>> audit_log(std::vector<Fetch> nodes, proof::Trust trus
         if (known) {
             seen = co_await compare(&nodes, &node, *known, &trust);
         } else if (auto note = co_await node("checkpoint"); note) {
-            seen = open(*std::move(note), trust);
+            seen = open_signed_note(*std::move(note), trust);
         } else {
             seen = silent(std::move(note).error());
         }

@@ -19,7 +19,7 @@ namespace {
 
 /// Asks once, since a second request could make a second new key. It asks again only after
 /// kNotController: then no key was made.
-Task<client::Result<protocol::RotateLogKeyResponse>> ask(Session* session) {
+Task<client::Result<protocol::RotateLogKeyResponse>> request_key_rotation(Session* session) {
     client::Cluster& cluster = session->cluster;
     const Instant deadline = session->deadline();
     client::Backoff backoff(cluster.config(), cluster.random());
@@ -34,7 +34,7 @@ Task<client::Result<protocol::RotateLogKeyResponse>> ask(Session* session) {
 }
 
 Task<int> rotate(Session& session) {
-    const auto response = co_await ask(&session);
+    const auto response = co_await request_key_rotation(&session);
     if (!response) co_return tell(response.error());
     if (response->error_code != ErrorCode::kNone) {
         co_return tell(kFailed, response->error_message.value_or("the key was not changed"));

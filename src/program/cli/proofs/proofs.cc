@@ -31,7 +31,7 @@ namespace dlog::cli {
 
 namespace {
 
-struct Place {
+struct RecordPosition {
     std::string topic;
     std::int32_t partition = 0;
     Offset offset;
@@ -45,10 +45,10 @@ bool read_number(std::string_view text, Number& number) {
 }
 
 /// TOPIC:PARTITION@OFFSET; without a partition it is 0.
-std::optional<Place> parse_place(std::string_view text) {
+std::optional<RecordPosition> parse_place(std::string_view text) {
     const std::size_t at = text.rfind('@');
     if (at == std::string_view::npos) return std::nullopt;
-    Place place;
+    RecordPosition place;
     if (!read_number(text.substr(at + 1), place.offset.value)) return std::nullopt;
     const std::string_view log = text.substr(0, at);
     const std::size_t colon = log.rfind(':');
@@ -82,7 +82,7 @@ int write_receipt(const std::string& path, const std::string& receipt) {
     return tell(kFailed, "cannot write " + printable(path) + ": " + std::strerror(errno));
 }
 
-port::Task<int> fetch_receipt(Session& session, Place place, std::string output) {
+port::Task<int> fetch_receipt(Session& session, RecordPosition place, std::string output) {
     const auto receipt = co_await client::prove_record(
         session.cluster, place.topic, place.partition, place.offset, session.deadline());
     if (!receipt) co_return tell(receipt.error());

@@ -30,9 +30,9 @@ namespace {
 /// A checkpoint, and the 63 hashes that may come before it.
 constexpr std::size_t kRequestBytesMax = proof::kNoteBytesMax + 4096;
 
-class Handler final : public http::Handler {
+class WitnessHandler final : public http::Handler {
   public:
-    explicit Handler(WitnessService& service) : service_(service) {}
+    explicit WitnessHandler(WitnessService& service) : service_(service) {}
     Task<http::Response> answer(http::Request request) override {
         return service_.answer(std::move(request));
     }
@@ -44,7 +44,7 @@ class Handler final : public http::Handler {
     WitnessService& service_;
 };
 
-struct Running {
+struct RunningWitness {
     port::Endpoint listen;
     std::string folder;
     std::string name;
@@ -55,19 +55,21 @@ struct Running {
 };
 
 /// Holds `lock`: two witnesses with one memory would forget what the other has signed.
-Task<void> accept_all(Running* running, port::ListenerPtr listener, port::FilePtr /*lock*/) {
+Task<void> accept_witness_clients(RunningWitness* running, port::ListenerPtr listener,
+                                  port::FilePtr /*lock*/) {
     while (true) {
         auto connection = co_await listener->accept();
         if (connection) {
             running->server->serve(*std::move(connection),
-                                   std::make_unique<Handler>(*running->service));
+                                   std::make_unique<WitnessHandler>(*running->service));
         } else if (connection.error() == port::NetError::kClosed) {
             co_return;
         }
     }
 }
 
-Task<std::expected<void, std::string>> open(const port::Ports* ports, Running* running) {
+Task<std::expected<void, std::string>> start_witness(const port::Ports* ports,
+                                                     RunningWitness* running) {
     const auto made = co_await ports->disk.make_directories(running->folder);
     auto lock = co_await ports->disk.lock(running->folder + "/lock");
     if (!made || !lock) {
@@ -86,12 +88,12 @@ Task<std::expected<void, std::string>> open(const port::Ports* ports, Running* r
                              std::string(port::net_error_name(listener.error())));
     }
     running->listen = (*listener)->endpoint();
-    ports->spawn.spawn(accept_all(running, *std::move(listener), *std::move(lock)));
+    ports->spawn.spawn(accept_witness_clients(running, *std::move(listener), *std::move(lock)));
     co_return std::expected<void, std::string>();
 }
 
-Task<void> start(const port::Ports* ports, Running* running) {
-    const auto opened = co_await open(ports, running);
+Task<void> start(const port::Ports* ports, RunningWitness* running) {
+    const auto opened = co_await start_witness(ports, running);
     if (!opened) running->fault = opened.error();
 }
 
@@ -105,7 +107,7 @@ int witness(const Invocation& invocation) {
                     "--key names a log to follow: a node tells its cluster's key at "
                     "/v1/proofs/TOPIC/PARTITION/key");
     }
-    Running running{.folder = invocation.option("state"), .logs = *std::move(logs)};
+    RunningWitness running{.folder = invocation.option("state"), .logs = *std::move(logs)};
     const std::string listen = invocation.option("listen");
     if (!port::parse_endpoint(listen, running.listen)) {
         return tell(kUsage, "--listen is HOST:PORT, not " + printable(listen));

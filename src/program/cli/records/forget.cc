@@ -40,7 +40,7 @@ void show_progress(std::size_t done, std::size_t total) {
 }
 
 /// `done` keys were forgotten before the failure.
-int tell_failure(const client::Error& error, std::size_t done, std::size_t total) {
+int report_forget_failure(const client::Error& error, std::size_t done, std::size_t total) {
     const int exit_code = tell(error);
     if (total == 1) return exit_code;
     return tell(exit_code, "of " + std::to_string(total) + " keys only " + std::to_string(done) +
@@ -77,7 +77,7 @@ port::Task<int> forget_all(Session& session, ForgetPlan plan) {
         const auto silent =
             co_await client::forget_keys(session.cluster, plan.topic, part, session.deadline());
         const std::size_t done = plan.keys.size() - left.size();
-        if (!silent) co_return tell_failure(silent.error(), done, plan.keys.size());
+        if (!silent) co_return report_forget_failure(silent.error(), done, plan.keys.size());
         pending.insert(silent->begin(), silent->end());
         left = left.subspan(part.size());
         show_progress(done + part.size(), plan.keys.size());

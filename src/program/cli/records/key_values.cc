@@ -59,7 +59,7 @@ std::string line_of(const client::KeyEntry& entry, bool is_json, bool has_key) {
            '\n';
 }
 
-port::Task<int> get(Session& session, KeyPlan plan) {
+port::Task<int> get_values(Session& session, KeyPlan plan) {
     client::KeyReader reader(session.cluster, plan.topic);
     const auto entries = co_await reader.get(plan.keys, plan.as_of, session.deadline());
     if (!entries) co_return tell(entries.error());
@@ -99,7 +99,7 @@ port::Task<int> scan(Session& session, KeyPlan plan) {
 }
 
 /// A record that replaces or erases a key.
-struct Change {
+struct KeyWrite {
     std::string topic;
     std::string key;
     std::optional<std::string> value;
@@ -108,7 +108,7 @@ struct Change {
 };
 
 /// Refuses a value that does not fit the topic, and warns if the topic will not keep it.
-port::Task<client::Result<void>> check_value(Session* session, const Change* change) {
+port::Task<client::Result<void>> check_value(Session* session, const KeyWrite* change) {
     const auto values =
         co_await client::describe_values(session->cluster, change->topic, session->deadline());
     // The broker's own refusal is no obstacle: the write gets it too, with a better message.
@@ -129,7 +129,7 @@ port::Task<client::Result<void>> check_value(Session* session, const Change* cha
     co_return {};
 }
 
-port::Task<int> write(Session& session, Change change) {
+port::Task<int> write_key(Session& session, KeyWrite change) {
     if (change.value) {
         const auto checked = co_await check_value(&session, &change);
         if (!checked) co_return tell(checked.error());
@@ -249,9 +249,10 @@ class KeyWatch {
     Offset seen_ = kNoOffset;
 };
 
-using Read = port::Task<int> (*)(Session&, KeyPlan);
+using KeyLookup = port::Task<int> (*)(Session&, KeyPlan);
 
-port::Task<int> read_at(Session& session, const Invocation* invocation, Read read, KeyPlan plan) {
+port::Task<int> read_at(Session& session, const Invocation* invocation, KeyLookup read,
+                        KeyPlan plan) {
     if (const auto time = read_time(session, *invocation, plan); !time) {
         co_return tell(kUsage, time.error());
     }
@@ -259,7 +260,7 @@ port::Task<int> read_at(Session& session, const Invocation* invocation, Read rea
 }
 
 /// Runs `read` on the keys that the command names.
-int run_read(const Invocation& invocation, Read read) {
+int run_read(const Invocation& invocation, KeyLookup read) {
     KeyPlan plan{.topic = invocation.arguments.front(), .is_json = invocation.is_on("json")};
     plan.keys.assign(invocation.arguments.begin() + 1, invocation.arguments.end());
     if (plan.keys.empty()) plan.keys.emplace_back();
@@ -270,10 +271,10 @@ int run_read(const Invocation& invocation, Read read) {
 
 /// Runs a change that may expect a version: `--if-version` or, for a new key, `--if-absent`.
 int run_change(const Invocation& invocation, std::optional<std::string> value) {
-    Change change{.topic = invocation.arguments.at(0),
-                  .key = invocation.arguments.at(1),
-                  .value = std::move(value),
-                  .is_json = invocation.is_on("json")};
+    KeyWrite change{.topic = invocation.arguments.at(0),
+                    .key = invocation.arguments.at(1),
+                    .value = std::move(value),
+                    .is_json = invocation.is_on("json")};
     if (invocation.is_given("if-version")) {
         const auto version =
             whole_number("if-version", invocation.option("if-version"), 0, INT64_MAX);
@@ -285,13 +286,13 @@ int run_change(const Invocation& invocation, std::optional<std::string> value) {
         change.expected = std::to_string(kNoOffset.value);
     }
     return run_session(invocation,
-                       [&](Session& session) { return write(session, std::move(change)); });
+                       [&](Session& session) { return write_key(session, std::move(change)); });
 }
 
 }  // namespace
 
 int kv_get(const Invocation& invocation) {
-    return run_read(invocation, get);
+    return run_read(invocation, get_values);
 }
 
 int kv_scan(const Invocation& invocation) {

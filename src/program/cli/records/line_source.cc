@@ -8,16 +8,13 @@
 #include <cstring>
 
 #include "base/result.h"
+#include "cli/read_text.h"
 
 namespace dlog::cli {
 
 namespace {
 
 constexpr std::size_t kChunkBytes = 256 << 10;
-
-std::string failure(const std::string& path) {
-    return "cannot read " + path + ": " + std::strerror(errno);
-}
 
 /// Appends what one read gives; 0 at the end, below 0 for an error.
 ssize_t append_from(int fd, std::string& buffer) {
@@ -40,7 +37,7 @@ LineSource::~LineSource() {
 std::expected<void, std::string> LineSource::measure() {
     for (const std::string& path : files_) {
         struct stat info{};
-        if (::stat(path.c_str(), &info) != 0) return unexpected(failure(path));
+        if (::stat(path.c_str(), &info) != 0) return unexpected(file_error("read", path));
         if (S_ISREG(info.st_mode)) total_bytes_ += static_cast<std::uint64_t>(info.st_size);
     }
     return {};
@@ -57,7 +54,7 @@ std::expected<bool, std::string> LineSource::open_next() {
     if (next_file_ >= files_.size()) return false;
     const std::string& path = files_[next_file_++];
     fd_ = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd_ < 0) return unexpected(failure(path));
+    if (fd_ < 0) return unexpected(file_error("read", path));
     return true;
 }
 
@@ -85,7 +82,7 @@ port::Task<std::expected<bool, std::string>> LineSource::read_more() {
         if (count < 0) {
             errno = error;
             co_return unexpected(
-                failure(files_.empty() ? "standard input" : files_[next_file_ - 1]));
+                file_error("read", files_.empty() ? "standard input" : files_[next_file_ - 1]));
         }
         if (count > 0) {
             bytes_read_ += static_cast<std::uint64_t>(count);

@@ -7,12 +7,6 @@
 
 namespace dlog::cli {
 
-namespace {
-
-constexpr std::size_t kOutputBytes = 64 << 10;
-
-}  // namespace
-
 port::Task<client::Result<Offset>> RecordPrinter::print(const client::Fetched* fetched,
                                                         Offset end) {
     Offset written = fetched->from;

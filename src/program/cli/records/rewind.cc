@@ -71,7 +71,7 @@ std::size_t total_of(const Counts& counts) {
     return counts[0] + counts[1] + counts[2];
 }
 
-std::string plan_text(const TopicRewind& topic, const RewindPoint& point) {
+std::string rewind_plan_text(const TopicRewind& topic, const RewindPoint& point) {
     const Counts counts = counts_of(topic);
     std::string text =
         topic.topic + " as of " +
@@ -93,7 +93,7 @@ std::string plan_text(const TopicRewind& topic, const RewindPoint& point) {
     return text;
 }
 
-std::vector<std::string> warnings_of(const Rewind& rewind) {
+std::vector<std::string> rewind_warnings(const Rewind& rewind) {
     std::vector<std::string> warnings;
     for (const TopicRewind& topic : rewind.topics) {
         if (topic.partitions.empty()) continue;
@@ -135,7 +135,7 @@ std::string json_of(const Rewind& rewind, bool is_written) {
     };
     return json_object({{"written", json_bool(is_written)},
                         {"topics", json_array(rewind.topics, json_of_topic)},
-                        {"warnings", json_array(warnings_of(rewind), json_string)}}) +
+                        {"warnings", json_array(rewind_warnings(rewind), json_string)}}) +
            '\n';
 }
 
@@ -163,7 +163,7 @@ class ReadProgress {
     bool is_shown_ = false;
 };
 
-int tell_failure(const client::Error& error) {
+int report_rewind_failure(const client::Error& error) {
     return error.kind == client::ErrorKind::kRefused ? tell(kFailed, error.detail) : tell(error);
 }
 
@@ -173,7 +173,7 @@ port::Task<int> write_changes(Session* session, Rewind* rewind, ReadProgress* pr
     session->stop = nullptr;
     progress->clear();
     if (written) co_return kOk;
-    co_return tell(tell_failure(written.error()),
+    co_return tell(report_rewind_failure(written.error()),
                    rewind->is_in_doubt ? "all of the rewind or none of it is written; the same "
                                          "command with --dry-run shows which"
                                        : "nothing was changed");
@@ -190,12 +190,12 @@ port::Task<int> run_rewind(Session* session, const Invocation* invocation,
                   .is_dry = invocation->is_on("dry-run")};
     const auto planned = co_await plan_rewind(&rewind, invocation->arguments, *point);
     progress.clear();
-    if (!planned) co_return tell_failure(planned.error());
+    if (!planned) co_return report_rewind_failure(planned.error());
 
     std::string text;
     std::size_t total = 0;
     for (const TopicRewind& topic : rewind.topics) {
-        text += plan_text(topic, *point);
+        text += rewind_plan_text(topic, *point);
         total += total_of(counts_of(topic));
     }
     const bool is_json = invocation->is_on("json");
@@ -203,7 +203,7 @@ port::Task<int> run_rewind(Session* session, const Invocation* invocation,
     const bool asks = writes && !invocation->is_on("yes");
     if (!is_json && !write_out(text)) co_return kFailed;
     if (is_json && asks) std::fputs(text.c_str(), stderr);
-    for (const std::string& warning : warnings_of(rewind)) tell(kOk, "warning: " + warning);
+    for (const std::string& warning : rewind_warnings(rewind)) tell(kOk, "warning: " + warning);
     if (asks) {
         std::expected<void, std::string> agreed;
         // On the pool, so that the loop still handles Ctrl-C.

@@ -35,7 +35,7 @@ std::unexpected<client::Error> refuse(std::string text) {
         client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(text)});
 }
 
-std::int64_t number_of(const TopicSettings& settings, std::string_view name) {
+std::int64_t integer_setting(const TopicSettings& settings, std::string_view name) {
     std::int64_t number = 0;
     if (const auto found = settings.find(name); found != settings.end()) {
         std::from_chars(found->second.data(), found->second.data() + found->second.size(), number);
@@ -49,7 +49,7 @@ std::vector<std::int32_t> first_partitions(std::int32_t count) {
     return partitions;
 }
 
-struct Place {
+struct RewoundPartition {
     std::string topic;
     std::int32_t partition = 0;
 
@@ -58,7 +58,7 @@ struct Place {
 
 /// Fetches about a megabyte of committed records from `from` on, where the log has some. With
 /// `keeps_all_batches` it returns markers and aborted batches too.
-Task<Result<client::Fetched>> fetch(Rewind* rewind, const Place* place, Offset from,
+Task<Result<client::Fetched>> fetch(Rewind* rewind, const RewoundPartition* place, Offset from,
                                     bool keeps_all_batches = false) {
     client::Cluster& cluster = rewind->cluster;
     client::Fetcher fetcher(cluster, {.isolation = client::Isolation::kReadCommitted,
@@ -118,7 +118,8 @@ class RecordCursor {
     record::Record record_;
 };
 
-Task<Result<void>> read_records(Rewind* rewind, const Place* place, Offset from, Offset end,
+Task<Result<void>> read_records(Rewind* rewind, const RewoundPartition* place, Offset from,
+                                Offset end,
                                 std::function<Result<void>(const record::Record&)> take) {
     while (from < end) {
         DLOG_CO_TRY_ASSIGN(const client::Fetched fetched, co_await fetch(rewind, place, from));
@@ -133,7 +134,7 @@ Task<Result<void>> read_records(Rewind* rewind, const Place* place, Offset from,
 }
 
 /// Tells the plan of the first place in [from, end) where compaction has removed records.
-Task<Result<void>> find_gap(Rewind* rewind, const Place* place, Offset from, Offset end,
+Task<Result<void>> find_gap(Rewind* rewind, const RewoundPartition* place, Offset from, Offset end,
                             RewindPlan* plan) {
     while (from < end) {
         DLOG_CO_TRY_ASSIGN(const client::Fetched fetched,
@@ -211,8 +212,8 @@ Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, clien
 }
 
 /// The offset of the first record at or after `time`, as SQL finds it; at most `end`.
-Task<Result<Offset>> first_at(client::Cluster* cluster, const Place* place, std::int64_t time_ms,
-                              Offset end) {
+Task<Result<Offset>> first_at(client::Cluster* cluster, const RewoundPartition* place,
+                              std::int64_t time_ms, Offset end) {
     DLOG_CO_TRY_ASSIGN(const auto listed,
                        co_await client::list_offsets(
                            *cluster, place->topic, std::vector(1, place->partition),
@@ -223,8 +224,8 @@ Task<Result<Offset>> first_at(client::Cluster* cluster, const Place* place, std:
 }
 
 /// True if min.compaction.lag.ms has kept compaction from everything after the point until now.
-Task<Result<bool>> is_protected(client::Cluster* cluster, const Place* place, RewindPoint point,
-                                std::int64_t lag_ms, Offset end) {
+Task<Result<bool>> is_protected(client::Cluster* cluster, const RewoundPartition* place,
+                                RewindPoint point, std::int64_t lag_ms, Offset end) {
     if (lag_ms <= 0) co_return false;
     const std::int64_t earliest_ms = cluster->ports().clock.wall_now().ms - lag_ms;
     if (point.time) co_return point.time->ms >= earliest_ms;
@@ -232,7 +233,8 @@ Task<Result<bool>> is_protected(client::Cluster* cluster, const Place* place, Re
     co_return point.offset >= first;
 }
 
-std::string loss_text(HistoryLoss loss, const Place& place, Offset start, std::int64_t lag_ms) {
+std::string history_loss_text(HistoryLoss loss, const RewoundPartition& place, Offset start,
+                              std::int64_t lag_ms) {
     DLOG_ASSERT(loss != HistoryLoss::kNone);
     const std::string reason =
         loss == HistoryLoss::kRetention
@@ -246,7 +248,7 @@ std::string loss_text(HistoryLoss loss, const Place& place, Offset start, std::i
 Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
                                   const client::RangeAnswer* range, RewindPoint point) {
     client::Cluster* const cluster = &rewind->cluster;
-    const Place place{topic->topic, range->partition_index};
+    const RewoundPartition place{topic->topic, range->partition_index};
     const Offset start(range->first);
     const Offset end(range->end);
     Offset cut = point.offset;
@@ -276,11 +278,11 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
     // These come last, so that they cover a compaction that has run during the reading.
     DLOG_CO_TRY(co_await find_gap(rewind, &place, start, cut, &plan));
     if (plan.has_earlier_gap()) DLOG_CO_TRY(co_await find_gap(rewind, &place, cut, end, &plan));
-    const std::int64_t lag_ms = number_of(topic->settings, "min.compaction.lag.ms");
+    const std::int64_t lag_ms = integer_setting(topic->settings, "min.compaction.lag.ms");
     DLOG_CO_TRY_ASSIGN(const bool is_kept,
                        co_await is_protected(cluster, &place, point, lag_ms, end));
     if (const HistoryLoss loss = plan.loss(is_kept); loss != HistoryLoss::kNone) {
-        co_return refuse(loss_text(loss, place, start, lag_ms));
+        co_return refuse(history_loss_text(loss, place, start, lag_ms));
     }
     std::vector<KeyChange> changes = plan.take_changes();
     if (changes.empty()) co_return {};
@@ -293,7 +295,7 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
 }
 
 /// Adds the topic to the rewind, and returns its number of partitions.
-Task<Result<std::int32_t>> add_topic(Rewind* rewind, std::string name, RewindPoint point) {
+Task<Result<std::int32_t>> add_rewind_topic(Rewind* rewind, std::string name, RewindPoint point) {
     client::Cluster& cluster = rewind->cluster;
     DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr info,
                        co_await cluster.topic(name, false, cluster.default_deadline()));
@@ -325,8 +327,8 @@ struct Writing {
 };
 
 /// `source` is null for a deletion.
-Task<Result<void>> send_change(const Writing* writing, const Place* place, const KeyChange* change,
-                               const record::Record* source) {
+Task<Result<void>> send_change(const Writing* writing, const RewoundPartition* place,
+                               const KeyChange* change, const record::Record* source) {
     if (writing->rewind->is_stopped) co_return refuse("the rewind was interrupted");
     if (writing->deliveries.first_error) co_return unexpected(*writing->deliveries.first_error);
     std::vector<record::RecordHeader> headers;
@@ -343,7 +345,7 @@ Task<Result<void>> send_change(const Writing* writing, const Place* place, const
 }
 
 /// Reads the old values once more, and sends each as it comes.
-Task<Result<void>> send_changes(const Writing* writing, Place place,
+Task<Result<void>> send_changes(const Writing* writing, RewoundPartition place,
                                 std::span<const KeyChange> left) {
     for (; !left.empty() && left.front().source == kNoOffset; left = left.subspan(1)) {
         DLOG_CO_TRY(co_await send_change(writing, &place, &left.front(), nullptr));
@@ -369,7 +371,7 @@ Task<Result<void>> send_changes(const Writing* writing, Place place,
     co_return {};
 }
 
-Task<Result<void>> send_all(const Writing* writing) {
+Task<Result<void>> send_rewind_records(const Writing* writing) {
     for (const TopicRewind& topic : writing->rewind->topics) {
         for (const PartitionRewind& one : topic.partitions) {
             DLOG_CO_TRY(co_await send_changes(writing, {topic.topic, one.partition}, one.changes));
@@ -386,7 +388,7 @@ Task<Result<void>> run_transaction(const Writing* writing) {
     client::Transactions& transactions = writing->producer.transactions();
     DLOG_CO_TRY(co_await transactions.initialize(cluster.default_deadline()));
     DLOG_CO_TRY(transactions.begin());
-    const Result<void> sent = co_await send_all(writing);
+    const Result<void> sent = co_await send_rewind_records(writing);
     if (sent) {
         const Result<void> committed = co_await transactions.commit(cluster.default_deadline());
         writing->rewind->is_in_doubt = !committed;
@@ -402,7 +404,7 @@ Task<Result<void>> run_transaction(const Writing* writing) {
         "as well");
 }
 
-client::ProducerConfig producer_config(const Rewind& rewind) {
+client::ProducerConfig rewind_producer_config(const Rewind& rewind) {
     client::ProducerConfig config{
         // An old value may have fitted into max.message.bytes only because it was compressed.
         .compression = codec::Compression::kLz4,
@@ -412,7 +414,8 @@ client::ProducerConfig producer_config(const Rewind& rewind) {
         // The topics' readers wait for so long if this process is killed.
         .transaction_timeout = std::min(seconds(60) + rewind.planning_time * 10, kTransactionMost)};
     for (const TopicRewind& topic : rewind.topics) {
-        const auto most = static_cast<std::size_t>(number_of(topic.settings, "max.message.bytes"));
+        const auto most =
+            static_cast<std::size_t>(integer_setting(topic.settings, "max.message.bytes"));
         if (most > 1) config.batch_bytes_max = std::min(config.batch_bytes_max, most / 2);
     }
     return config;
@@ -427,7 +430,7 @@ Task<Result<void>> plan_rewind(Rewind* rewind, std::vector<std::string> topics, 
     client::TopicSizes sizes;
     for (const std::string& name : topics) {
         if (sizes.contains(name)) continue;
-        DLOG_CO_TRY_ASSIGN(sizes[name], co_await add_topic(rewind, name, point));
+        DLOG_CO_TRY_ASSIGN(sizes[name], co_await add_rewind_topic(rewind, name, point));
     }
     const std::string fenced_id = rewind->is_dry ? "" : transactional_id_of(*rewind);
     DLOG_CO_TRY_ASSIGN(const client::TopicRanges ranges,
@@ -444,7 +447,7 @@ Task<Result<void>> plan_rewind(Rewind* rewind, std::vector<std::string> topics, 
 
 Task<Result<void>> write_rewind(Rewind* rewind) {
     Deliveries deliveries;
-    client::Producer producer(rewind->cluster, producer_config(*rewind), deliveries);
+    client::Producer producer(rewind->cluster, rewind_producer_config(*rewind), deliveries);
     producer.start();
     const Writing writing{rewind, producer, deliveries};
     const Result<void> written = co_await run_transaction(&writing);

@@ -27,7 +27,7 @@ constexpr std::int32_t kBool = 16;
 constexpr std::int32_t kNumbers[] = {20, 21, 23, 26, 700, 701, 1700};
 constexpr std::int32_t kJson[] = {114, 3802};
 
-std::vector<rows::Column> columns_of(const client::SqlColumns& columns) {
+std::vector<rows::Column> result_columns(const client::SqlColumns& columns) {
     std::vector<rows::Column> all;
     for (const client::SqlColumn& column : columns.columns) {
         all.push_back({.name = column.name,
@@ -108,7 +108,7 @@ class Answer {
         is_plan_ = style_.format == rows::Format::kTable && columns.columns.size() == 2 &&
                    columns.columns[1].name == "explain_value";
         if (is_plan_) return;
-        printer_ = rows::make_printer(style_.format, columns_of(columns), style_.is_for_people);
+        printer_ = rows::make_printer(style_.format, result_columns(columns), style_.is_for_people);
     }
     void take(const client::SqlRow& row) {
         if (watcher_) watcher_(row);

@@ -19,7 +19,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-Transfer failed(std::string message, std::string hint = {}) {
+Transfer failed_transfer(std::string message, std::string hint = {}) {
     Transfer transfer;
     transfer.failure.emplace().message = std::move(message);
     transfer.failure->hint = std::move(hint);
@@ -27,8 +27,8 @@ Transfer failed(std::string message, std::string hint = {}) {
 }
 
 Transfer unknown_format(const std::string& path) {
-    return failed("the name " + path + " does not say the format",
-                  "Add (FORMAT parquet), (FORMAT csv, HEADER) or (FORMAT text).");
+    return failed_transfer("the name " + path + " does not say the format",
+                           "Add (FORMAT parquet), (FORMAT csv, HEADER) or (FORMAT text).");
 }
 
 /// Leaves out hidden files, as `*.parquet` does.
@@ -66,8 +66,9 @@ port::Task<client::Result<std::optional<client::SqlFailure>>> run_quietly(client
 port::Task<client::Result<Transfer>> import_files(client::SqlSession* sql, FileStatement copy) {
     const std::vector<std::string> paths = files_named(copy.path);
     if (paths.empty()) {
-        co_return failed("found no file to read at " + copy.path,
-                         "Name a file of this machine, a folder with *.parquet, or a pattern.");
+        co_return failed_transfer(
+            "found no file to read at " + copy.path,
+            "Name a file of this machine, a folder with *.parquet, or a pattern.");
     }
     std::vector<std::string> statements;
     for (const std::string& path : paths) {
@@ -96,12 +97,12 @@ port::Task<client::Result<Transfer>> export_file(Session* session, client::SqlSe
     auto statement = copy.for_node(fs::path(copy.path).extension().string());
     if (!statement) co_return unknown_format(copy.path);
     const auto file = files::NewFile::create(copy.path);
-    if (!file) co_return failed(file.error(), "Name a file in a folder of this machine.");
+    if (!file) co_return failed_transfer(file.error(), "Name a file in a folder of this machine.");
     DLOG_CO_TRY_ASSIGN(Transfer transfer,
                        co_await download(session, sql, *std::move(statement), file->get()));
     if (transfer.failure) co_return transfer;
     const auto published = (*file)->publish();
-    co_return published ? transfer : failed(published.error());
+    co_return published ? transfer : failed_transfer(published.error());
 }
 
 port::Task<client::Result<bool>> run_statement(Session* session, client::SqlSession* sql,

@@ -35,7 +35,7 @@ namespace dlog::cli {
 
 namespace {
 
-constexpr std::size_t kPieceBytes = 1 << 20;
+constexpr std::size_t kFactChunkBytes = 1 << 20;
 /// A statement may be longer than a piece, but has to fit into memory.
 constexpr std::size_t kStatementBytesMost = 64 << 20;
 
@@ -58,8 +58,8 @@ class FactFile {
         if (!file_.is_open()) return unexpected("cannot read " + name_);
         while (facts.empty() && !is_at_end_) {
             const std::size_t kept = text_.size();
-            text_.resize(kept + kPieceBytes);
-            file_.read(text_.data() + kept, static_cast<std::streamsize>(kPieceBytes));
+            text_.resize(kept + kFactChunkBytes);
+            file_.read(text_.data() + kept, static_cast<std::streamsize>(kFactChunkBytes));
             const auto count = static_cast<std::size_t>(file_.gcount());
             text_.resize(kept + count);
             // A folder can be opened, but not read.
@@ -129,7 +129,7 @@ port::Task<client::Result<std::string>> prepare_table(Session* session, std::str
     co_return user;
 }
 
-struct Plan {
+struct FactImportPlan {
     std::string table;
     std::vector<std::string> files;
     std::string graph;
@@ -138,9 +138,9 @@ struct Plan {
 };
 
 /// Sends the facts of a file. The error says what is wrong with the file, or with a record.
-port::Task<std::expected<void, std::string>> send_file(Session* session, const Plan* plan,
-                                                       client::Producer* producer, FactFile* file,
-                                                       std::pair<std::string, std::string> about) {
+port::Task<std::expected<void, std::string>> send_fact_file(
+    Session* session, const FactImportPlan* plan, client::Producer* producer, FactFile* file,
+    std::pair<std::string, std::string> about) {
     std::vector<sparql::Fact> facts;
     while (true) {
         std::expected<bool, std::string> is_more;
@@ -158,7 +158,7 @@ port::Task<std::expected<void, std::string>> send_file(Session* session, const P
     }
 }
 
-port::Task<int> run_import(Session& session, Plan plan) {
+port::Task<int> run_fact_import(Session& session, FactImportPlan plan) {
     const auto author = co_await prepare_table(&session, plan.table, plan.partitions);
     if (!author) co_return tell(author.error());
     std::uint64_t total = 0;
@@ -178,7 +178,7 @@ port::Task<int> run_import(Session& session, Plan plan) {
     std::uint64_t bytes = 0;
     for (const std::string& name : plan.files) {
         FactFile file(name, session.ports.entropy);
-        sent = co_await send_file(&session, &plan, &producer, &file, {*author, name});
+        sent = co_await send_fact_file(&session, &plan, &producer, &file, {*author, name});
         bytes += file.bytes_read();
         progress.update(session.ports.clock.now(), deliveries.written, bytes);
         if (!sent || deliveries.first_error) break;
@@ -195,8 +195,8 @@ port::Task<int> run_import(Session& session, Plan plan) {
 }  // namespace
 
 int facts_import(const Invocation& invocation) {
-    Plan plan{.table = invocation.arguments.front(),
-              .files = {invocation.arguments.begin() + 1, invocation.arguments.end()}};
+    FactImportPlan plan{.table = invocation.arguments.front(),
+                        .files = {invocation.arguments.begin() + 1, invocation.arguments.end()}};
     if (invocation.is_given("graph")) {
         const std::string graph = invocation.option("graph");
         if (!sparql::is_iri_text(graph)) return tell(kUsage, "--graph is no IRI: " + graph);
@@ -208,7 +208,7 @@ int facts_import(const Invocation& invocation) {
     plan.partitions = *partitions;
     plan.shows_progress = ::isatty(STDERR_FILENO) == 1;
     return run_session(invocation,
-                       [&](Session& session) { return run_import(session, std::move(plan)); });
+                       [&](Session& session) { return run_fact_import(session, std::move(plan)); });
 }
 
 }  // namespace dlog::cli

@@ -62,7 +62,7 @@ std::string_view word_of(Verdict verdict) {
     return verdict == Verdict::kYes ? "yes" : verdict == Verdict::kNo ? "no" : "unknown";
 }
 
-std::string loss_text(const Checked& checked, const std::string& file) {
+std::string migration_loss_text(const Checked& checked, const std::string& file) {
     const auto& [verdict, line, why] = checked.loss;
     const std::string place = line == 0 ? "" : file + ":" + std::to_string(line) + ": ";
     switch (verdict) {
@@ -77,7 +77,7 @@ std::string loss_text(const Checked& checked, const std::string& file) {
     return "not known to be lossless: " + place + why + "\n";
 }
 
-std::string report_text(const Checked& checked, const std::string& file) {
+std::string schema_report_text(const Checked& checked, const std::string& file) {
     std::string text;
     for (const auto& [line, holds, what] : checked.equations) {
         text += file + ":" + std::to_string(line) + ": " + what + "\n";
@@ -85,7 +85,7 @@ std::string report_text(const Checked& checked, const std::string& file) {
     if (!checked.is_proven()) return text;
     const migration::Migration& migration = checked.migration;
     text += migration.before.name + " lives on in " + migration.after.name + "\n";
-    return text + loss_text(checked, file);
+    return text + migration_loss_text(checked, file);
 }
 
 std::string report_json(const Checked& checked) {
@@ -209,8 +209,8 @@ int schema_check(const Invocation& invocation) {
     const std::string& file = invocation.arguments.front();
     const auto checked = check_file(file);
     if (!checked) return tell(kFailed, checked.error());
-    static_cast<void>(
-        write_out(invocation.is_on("json") ? report_json(*checked) : report_text(*checked, file)));
+    static_cast<void>(write_out(invocation.is_on("json") ? report_json(*checked)
+                                                         : schema_report_text(*checked, file)));
     return checked->is_proven() ? kOk : kFailed;
 }
 
@@ -219,7 +219,7 @@ int schema_migrate(const Invocation& invocation) {
     const auto checked = check_file(file);
     if (!checked) return tell(kFailed, checked.error());
     if (!checked->is_proven()) {
-        static_cast<void>(write_out(report_text(*checked, file)));
+        static_cast<void>(write_out(schema_report_text(*checked, file)));
         return tell(kFailed, "nothing was changed");
     }
     std::vector<migration::View> views = migration::views_of(checked->migration);
@@ -233,7 +233,7 @@ int schema_migrate(const Invocation& invocation) {
         return store_views(&session, std::move(views), row_checks_of(checked->migration.after),
                            file);
     });
-    if (code == kOk) static_cast<void>(write_out(loss_text(*checked, file)));
+    if (code == kOk) static_cast<void>(write_out(migration_loss_text(*checked, file)));
     return code;
 }
 

@@ -32,8 +32,6 @@ namespace dlog::cli {
 
 namespace {
 
-using Kind = shell::BackslashCommand::Kind;
-
 /// For a cluster of very many topics completion has some of them.
 constexpr std::string_view kNames =
     "SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' UNION "
@@ -115,33 +113,33 @@ class Shell {
 
     port::Task<client::Result<void>> obey(shell::BackslashCommand command) {
         switch (command.kind) {
-            case Kind::kAsk:
+            case shell::BackslashCommand::Kind::kAsk:
                 co_return co_await ask(std::move(command.text));
-            case Kind::kWatch:
+            case shell::BackslashCommand::Kind::kWatch:
                 co_return co_await watch(std::atof(command.text.c_str()));
-            case Kind::kTiming:
+            case shell::BackslashCommand::Kind::kTiming:
                 shows_timing_ = command.text.empty() ? !shows_timing_ : command.text == "on";
                 static_cast<void>(
                     write_out(shows_timing_ ? "Timing is on.\n" : "Timing is off.\n"));
                 break;
-            case Kind::kExpanded:
+            case shell::BackslashCommand::Kind::kExpanded:
                 style_.format = style_.format == rows::Format::kExpanded ? rows::Format::kTable
                                                                          : rows::Format::kExpanded;
                 break;
-            case Kind::kFormat:
+            case shell::BackslashCommand::Kind::kFormat:
                 if (const auto format = rows::format_named(command.text)) {
                     style_.format = *format;
                 } else {
                     tell(kUsage, "\\format takes table, expanded, csv or json");
                 }
                 break;
-            case Kind::kHelp:
+            case shell::BackslashCommand::Kind::kHelp:
                 static_cast<void>(write_out(shell::backslash_help()));
                 break;
-            case Kind::kQuit:
+            case shell::BackslashCommand::Kind::kQuit:
                 is_done_ = true;
                 break;
-            case Kind::kUnknown:
+            case shell::BackslashCommand::Kind::kUnknown:
                 tell(kUsage, command.text);
                 break;
         }
@@ -209,7 +207,7 @@ class Shell {
     bool is_done_ = false;
 };
 
-struct Plan {
+struct SqlPlan {
     /// Not set if a person is at the terminal.
     std::optional<std::vector<std::string>> texts;
     AnswerStyle style;
@@ -232,7 +230,7 @@ std::vector<std::string> with_file(const std::vector<std::string>& texts,
     return statements;
 }
 
-port::Task<int> run_plan(Session& session, Plan plan) {
+port::Task<int> run_sql_plan(Session& session, SqlPlan plan) {
     const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
                                                        session.statement_timeout);
     if (!sql) co_return tell(sql.error());
@@ -247,7 +245,8 @@ port::Task<int> run_plan(Session& session, Plan plan) {
     for (std::string& text : *plan.texts) {
         // Of the shell's own commands, only those that run a statement make sense here.
         auto command = shell::parse_backslash(text);
-        if (command && command->kind == Kind::kAsk) text = std::move(command->text);
+        if (command && command->kind == shell::BackslashCommand::Kind::kAsk)
+            text = std::move(command->text);
         const auto done = co_await run_sql_with_files(&session, sql->get(), text, plan.style);
         if (!done) co_return tell(done.error());
         if (!*done) co_return kFailed;
@@ -272,7 +271,7 @@ std::string in_sparql(const Invocation& invocation, const std::string& text) {
 
 int run_texts(const Invocation& invocation, bool is_sparql) {
     const bool is_typed = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
-    Plan plan;
+    SqlPlan plan;
     if (const auto format = rows::format_named(invocation.option("format"))) {
         plan.style.format = *format;
     } else {
@@ -297,7 +296,8 @@ int run_texts(const Invocation& invocation, bool is_sparql) {
     plan.style.is_for_people = is_shell || is_table;
     plan.style.has_pager = is_shell;
     return run_session(
-        invocation, [&](Session& session) { return run_plan(session, std::move(plan)); }, is_shell);
+        invocation, [&](Session& session) { return run_sql_plan(session, std::move(plan)); },
+        is_shell);
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ constexpr std::string_view kRecordColumns = "_partition, _offset, _timestamp, _k
 constexpr std::array<std::string_view, 6> kRawColumns = {"partition", "offset", "timestamp",
                                                          "key",       "value",  "headers"};
 
-struct Plan {
+struct ExportPlan {
     std::string topic;
     fs::path folder;
     std::int64_t records_per_file = 0;
@@ -124,7 +124,7 @@ class Export {
     template <class T>
     using Step = port::Task<std::expected<T, int>>;
 
-    Export(Session& session, client::SqlSession& sql, const Plan& plan)
+    Export(Session& session, client::SqlSession& sql, const ExportPlan& plan)
         : session_(session),
           sql_(sql),
           plan_(plan),
@@ -278,7 +278,7 @@ class Export {
 
     Session& session_;
     client::SqlSession& sql_;
-    const Plan& plan_;
+    const ExportPlan& plan_;
     const std::string from_;
     const bool shows_progress_;
     std::optional<Instant> shown_at_;
@@ -292,7 +292,7 @@ class Export {
     bool is_stopped_ = false;
 };
 
-port::Task<int> run_export(Session& session, Plan plan) {
+port::Task<int> run_export(Session& session, ExportPlan plan) {
     const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
                                                        session.statement_timeout);
     if (!sql) co_return tell(sql.error());
@@ -319,10 +319,10 @@ int topic_export(const Invocation& invocation) {
                                 " has the files of an earlier export\n"
                                 "  --overwrite replaces them; or choose another folder");
     }
-    Plan plan{.topic = topic,
-              .folder = folder,
-              .records_per_file = *records_per_file,
-              .earlier = *std::move(earlier)};
+    ExportPlan plan{.topic = topic,
+                    .folder = folder,
+                    .records_per_file = *records_per_file,
+                    .earlier = *std::move(earlier)};
     return run_session(
         invocation, [&](Session& session) { return run_export(session, std::move(plan)); }, true);
 }

@@ -11,7 +11,7 @@ namespace dlog::cli {
 
 namespace {
 
-constexpr std::size_t kPieceBytes = 256 << 10;
+constexpr std::size_t kUploadChunkBytes = 256 << 10;
 
 void fail(Transfer& transfer, std::string message) {
     transfer.failure.emplace().message = std::move(message);
@@ -30,7 +30,7 @@ void note(Transfer& transfer, const client::SqlMessage& message) {
 port::Task<client::Result<void>> send_file(client::SqlSession* sql, std::string path,
                                            Transfer* transfer) {
     auto file = open_file(path);
-    std::string piece(kPieceBytes, '\0');
+    std::string piece(kUploadChunkBytes, '\0');
     while (file && file->good()) {
         file->read(piece.data(), static_cast<std::streamsize>(piece.size()));
         const auto count = static_cast<std::size_t>(file->gcount());

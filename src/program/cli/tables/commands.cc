@@ -35,7 +35,7 @@ namespace {
 constexpr std::string_view kTailIgnored =
     "ignored, since this is a copy or the machine has restarted";
 
-int tell_failure(const mapped::Error& error) {
+int report_table_failure(const mapped::Error& error) {
     return error.kind == mapped::ErrorKind::kCluster ? tell(error.cause)
                                                      : tell(kFailed, error.text);
 }
@@ -82,7 +82,7 @@ std::string offset_text(const tablefile::Position& position) {
     return std::to_string(position.next.value);
 }
 
-std::string summary_json(const Summary& summary) {
+std::string table_summary_json(const Summary& summary) {
     return json_object({{"topic", json_string(summary.topic)},
                         {"keys", std::to_string(summary.header.key_count)},
                         {"builder", json_string(name_of(summary.header.builder))},
@@ -139,7 +139,7 @@ class Narrator final : public mapped::Listener {
         }
         const auto summary = summarize(path_);
         if (!summary) return say(summary.error().text);
-        static_cast<void>(write_out(is_json_ ? summary_json(*summary)
+        static_cast<void>(write_out(is_json_ ? table_summary_json(*summary)
                                              : printable(path_) + ": " +
                                                    plural(summary->header.key_count, "key") + ", " +
                                                    size_text(summary->file_bytes) + '\n'));
@@ -228,7 +228,7 @@ port::Task<int> keep(Session& session, mapped::KeeperConfig config, Work work, b
     Narrator narrator(session.ports.clock, config, is_json);
     mapped::Keeper keeper(session.cluster, std::move(config), narrator);
     const auto done = co_await (keeper.*work)();
-    co_return done ? kOk : tell_failure(done.error());
+    co_return done ? kOk : report_table_failure(done.error());
 }
 
 /// Signals simply end the process: a file is sound wherever its keeper stops.
@@ -287,7 +287,8 @@ int table_info(const Invocation& invocation) {
     const auto summary = summarize(invocation.arguments.front());
     if (!summary) return tell_unreadable(summary.error());
     const bool is_json = invocation.is_on("json");
-    return write_out(is_json ? summary_json(*summary) : summary_text(*summary)) ? kOk : kFailed;
+    return write_out(is_json ? table_summary_json(*summary) : summary_text(*summary)) ? kOk
+                                                                                      : kFailed;
 }
 
 int table_verify(const Invocation& invocation) {

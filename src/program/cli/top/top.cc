@@ -33,7 +33,7 @@ namespace {
 /// An escape that is nothing but the key of that name has nothing behind it for this long.
 constexpr Duration kEscapeDelay = milliseconds(50);
 
-struct Plan {
+struct TopPlan {
     std::string place;  ///< of the cluster, as it was given
     Duration interval;
     std::int64_t iterations = 0;  ///< 0: without end
@@ -54,8 +54,8 @@ std::expected<Duration, std::string> parse_interval(const std::string& text) {
     return nanoseconds(static_cast<std::int64_t>(seconds * 1e9));
 }
 
-std::expected<Plan, std::string> plan_of(const Invocation& invocation) {
-    Plan plan{.place = bootstrap_text(invocation), .is_json = invocation.is_on("json")};
+std::expected<TopPlan, std::string> top_plan(const Invocation& invocation) {
+    TopPlan plan{.place = bootstrap_text(invocation), .is_json = invocation.is_on("json")};
     DLOG_TRY_ASSIGN(plan.interval, parse_interval(invocation.option("interval")));
     DLOG_TRY_ASSIGN(plan.iterations, number_of(invocation, "iterations", 0, INT64_MAX));
     for (const std::string& text : invocation.all("http")) {
@@ -66,7 +66,7 @@ std::expected<Plan, std::string> plan_of(const Invocation& invocation) {
 }
 
 /// Tables or JSON to standard output; the first look that fails ends it.
-port::Task<int> print(Session& session, const Plan* plan) {
+port::Task<int> print_reports(Session& session, const TopPlan* plan) {
     auto before = co_await take_look(session, plan->http);
     if (!before) co_return tell(before.error());
     for (std::int64_t i = 0; plan->iterations == 0 || i < plan->iterations; ++i) {
@@ -131,7 +131,7 @@ struct Looking {
 /// A cluster that does not answer may come back: it is asked on. `hold` comes first so that it is
 /// dropped last.
 port::Task<void> keep_looking([[maybe_unused]] port::Gate::Hold hold, Session& session,
-                              const Plan* plan, Board* board, Looking* looking) {
+                              const TopPlan* plan, Board* board, Looking* looking) {
     std::optional<monitor::LookPtr> before;
     std::int64_t shown = 0;
     while (!looking->is_over && (plan->iterations == 0 || shown < plan->iterations)) {
@@ -177,7 +177,7 @@ int watch(Terminal& terminal, Board& board, TopView& view) {
     return 0;
 }
 
-port::Task<int> show(Session& session, const Plan* plan, Terminal* terminal, int* ended_by) {
+port::Task<int> show(Session& session, const TopPlan* plan, Terminal* terminal, int* ended_by) {
     Board board(*terminal);
     TopView view(plan->place, plan->interval);
     Looking looking;
@@ -197,13 +197,13 @@ port::Task<int> show(Session& session, const Plan* plan, Terminal* terminal, int
 }  // namespace
 
 int top(const Invocation& invocation) {
-    const auto plan = plan_of(invocation);
+    const auto plan = top_plan(invocation);
     if (!plan) return tell(kUsage, plan.error());
     // Before any thread starts.
     auto terminal = plan->is_json ? nullptr : Terminal::open();
     int ended_by = 0;
     const int exit_code = run_session(invocation, [&](Session& session) {
-        return terminal == nullptr ? print(session, &*plan)
+        return terminal == nullptr ? print_reports(session, &*plan)
                                    : show(session, &*plan, terminal.get(), &ended_by);
     });
     terminal.reset();

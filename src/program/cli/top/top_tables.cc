@@ -31,7 +31,7 @@ Cell rate(double number) {
     return {decimal(number, 1), number};
 }
 
-Cell change(double number) {
+Cell delta_cell(double number) {
     return {(number > 0 ? "+" : "") + decimal(number, 1), number};
 }
 
@@ -96,7 +96,7 @@ Table group_table(const monitor::Report& report) {
                             {"read/s", 'o', true}}};
     for (const monitor::GroupRow& row : report.groups) {
         table.rows.push_back({word(row.id), word(row.state), count(row.members), whole(row.lag),
-                              change(row.lag_change), rate(row.records_out)});
+                              delta_cell(row.lag_change), rate(row.records_out)});
     }
     return table;
 }

@@ -8,6 +8,7 @@
 #include "cli/text.h"
 #include "cli/top/key.h"
 #include "cli/top/metrics_text.h"
+#include "cli/top/testing_keys.h"
 #include "cli/top/top_collect.h"
 #include "cli/top/top_tables.h"
 #include "cli/top/top_view.h"
@@ -16,18 +17,12 @@
 namespace dlog::cli {
 namespace {
 
-using Kind = Key::Kind;
-
-Key letter(char character) {
-    return {Kind::kCharacter, character};
-}
-
 TEST_CASE("keys are read from what terminals send for them") {
     KeyReader keys;
     CHECK(keys.read("qP") == std::vector{letter('q'), letter('P')});
     CHECK(keys.read("\x1b[A\x1bOB\x1b[5~\x1b[Z\t") ==
-          std::vector{Key{Kind::kUp}, Key{Kind::kDown}, Key{Kind::kPageUp}, Key{Kind::kBackTab},
-                      Key{Kind::kTab}});
+          std::vector{Key{Key::Kind::kUp}, Key{Key::Kind::kDown}, Key{Key::Kind::kPageUp},
+                      Key{Key::Kind::kBackTab}, Key{Key::Kind::kTab}});
     // A key that is unknown here, and letters of other alphabets, are nothing.
     CHECK(keys.read("\x1b[15~\xc3\xa9z") == std::vector{letter('z')});
     CHECK_FALSE(keys.is_waiting());
@@ -38,9 +33,9 @@ TEST_CASE("a key that comes in two pieces is one key, an escape alone the key of
     CHECK(keys.read("\x1b").empty());
     CHECK(keys.is_waiting());
     CHECK(keys.read("[").empty());
-    CHECK(keys.read("D") == std::vector{Key{Kind::kLeft}});
+    CHECK(keys.read("D") == std::vector{Key{Key::Kind::kLeft}});
     CHECK(keys.read("\x1b").empty());
-    CHECK(keys.give_up() == std::vector{Key{Kind::kEscape}});
+    CHECK(keys.give_up() == std::vector{Key{Key::Kind::kEscape}});
     CHECK_FALSE(keys.is_waiting());
     // No end in sight: it is noise, and what follows is read.
     CHECK(keys.read("\x1b[" + std::string(100, ';') + "x").back() == letter('x'));

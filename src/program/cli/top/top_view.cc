@@ -41,7 +41,7 @@ std::string_view style_text(Style style) {
     return {};
 }
 
-std::string padded(std::string_view text, std::size_t width, bool is_at_right) {
+std::string fitted_cell(std::string_view text, std::size_t width, bool is_at_right) {
     std::string cell = clipped(text, width);
     const std::string blanks(width - columns_of(cell), ' ');
     return is_at_right ? blanks + cell : cell + blanks;
@@ -292,7 +292,7 @@ std::vector<ScreenLine> TopView::help() const {
         {"  A column's letter sorts by it, and again the other way round:"},
     };
     for (const Table& table : tables_) {
-        std::string text = "  " + padded(table.name, 10, false);
+        std::string text = "  " + fitted_cell(table.name, 10, false);
         for (const Column& column : table.columns) {
             text += std::string("  ") + column.letter + ' ' + std::string(column.title);
         }
@@ -333,16 +333,16 @@ void TopView::add_table(std::vector<ScreenLine>& lines, std::size_t index, std::
         std::string title(table.columns[i].title);
         if (i == state.column) title += state.is_descending ? kDescending : kAscending;
         head += (i == 0 && index == focus_ ? "> " : std::string(kGap)) +
-                padded(title, widths[i], table.columns[i].is_number);
+                fitted_cell(title, widths[i], table.columns[i].is_number);
     }
     lines.push_back({});
-    lines.push_back({padded(head, width, false), Style::kHead});
+    lines.push_back({fitted_cell(head, width, false), Style::kHead});
     state.first_row = std::min(state.first_row, table.rows.size() - rows);
     for (std::size_t row = state.first_row; row < state.first_row + rows; ++row) {
         std::string text;
         for (std::size_t i = 0; i < widths.size(); ++i) {
             text += std::string(kGap) +
-                    padded(table.rows[row][i].text, widths[i], table.columns[i].is_number);
+                    fitted_cell(table.rows[row][i].text, widths[i], table.columns[i].is_number);
         }
         lines.push_back({std::move(text)});
     }

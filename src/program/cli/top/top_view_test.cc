@@ -5,20 +5,16 @@
 #include <vector>
 
 #include "cli/text.h"
+#include "cli/top/testing_keys.h"
 #include "cli/top/top_view.h"
 
 namespace dlog::cli {
 namespace {
 
-using Kind = Key::Kind;
 using Style = ScreenLine::Style;
 
-Key letter(char character) {
-    return {Kind::kCharacter, character};
-}
-
 /// Topics t0, t1, … of which the later are the larger and the earlier the busier.
-monitor::Report report(std::size_t topics, std::size_t groups) {
+monitor::Report sample_report(std::size_t topics, std::size_t groups) {
     monitor::Report report{.span = seconds(1), .wall = Timestamp{1'000'000'000'000}};
     report.nodes.push_back({.id = NodeId{1}, .address = "127.0.0.1:9092", .size_bytes = 1'500'000});
     for (std::size_t i = 0; i < topics; ++i) {
@@ -38,7 +34,7 @@ monitor::Report report(std::size_t topics, std::size_t groups) {
 
 TopView view(std::size_t topics, std::size_t groups) {
     TopView view("here:9092", seconds(2));
-    view.take(report(topics, groups));
+    view.take(sample_report(topics, groups));
     return view;
 }
 
@@ -89,7 +85,7 @@ TEST_CASE("before the first report the screen says that it is looking") {
     CHECK(shows(empty, "looking"));
     empty.fail("nobody there\x1b[2J");
     CHECK(shows(empty, "! nobody there\\x1b[2J"));
-    empty.take(report(1, 1));
+    empty.take(sample_report(1, 1));
     CHECK_FALSE(shows(empty, "nobody there"));
     CHECK(shows(empty, "1 node, 1 topic, 1 group  every 1.0 s"));
 }
@@ -103,27 +99,27 @@ TEST_CASE("topics begin with the busiest, and keys sort by other columns") {
     CHECK(screen.press(letter('s')));  // again: the smallest first
     CHECK(names_below(screen, "topic") == Names{"t0", "t1", "t2"});
     CHECK(shows(screen, "size\u25b2"));
-    CHECK(screen.press({Kind::kRight}));  // around to the name
+    CHECK(screen.press({Key::Kind::kRight}));  // around to the name
     CHECK(names_below(screen, "topic") == Names{"t0", "t1", "t2"});
     CHECK(screen.press(letter('r')));
     CHECK(names_below(screen, "topic") == Names{"t2", "t1", "t0"});
-    CHECK(screen.press({Kind::kLeft}));
+    CHECK(screen.press({Key::Kind::kLeft}));
     CHECK(shows(screen, "size\u25bc"));
     // The order holds for what comes.
-    screen.take(report(4, 0));
+    screen.take(sample_report(4, 0));
     CHECK(names_below(screen, "topic") == Names{"t3", "t2", "t1", "t0"});
 }
 
 TEST_CASE("Tab moves to the next table that has rows, and letters mean its columns") {
     TopView screen = view(2, 2);
-    CHECK(screen.press({Kind::kTab}));
+    CHECK(screen.press({Key::Kind::kTab}));
     CHECK(names_below(screen, "group") == Names{"g1", "g0"});
     CHECK(screen.press(letter('n')));
     CHECK(names_below(screen, "group") == Names{"g0", "g1"});
     CHECK(shows(screen, "> group"));
-    CHECK(screen.press({Kind::kTab}));  // there are no requests: to the nodes
+    CHECK(screen.press({Key::Kind::kTab}));  // there are no requests: to the nodes
     CHECK(shows(screen, "> node"));
-    CHECK(screen.press({Kind::kBackTab}));
+    CHECK(screen.press({Key::Kind::kBackTab}));
     CHECK(shows(screen, "> group"));
 }
 
@@ -133,18 +129,18 @@ TEST_CASE("a table that is longer than its place is scrolled, and no further tha
     const Names first = names_below(screen, "topic", 18);
     CHECK(first.size() == 10);
     CHECK(first.front() == "t0");
-    CHECK(screen.press({Kind::kDown}));
+    CHECK(screen.press({Key::Kind::kDown}));
     CHECK(names_below(screen, "topic", 18).front() == "t1");
-    CHECK(screen.press({Kind::kEnd}));
+    CHECK(screen.press({Key::Kind::kEnd}));
     CHECK(names_below(screen, "topic", 18).back() == "t29");
-    CHECK(screen.press({Kind::kUp}));
+    CHECK(screen.press({Key::Kind::kUp}));
     CHECK(names_below(screen, "topic", 18).back() == "t28");
-    CHECK(screen.press({Kind::kPageUp}));
+    CHECK(screen.press({Key::Kind::kPageUp}));
     CHECK(names_below(screen, "topic", 18).back() == "t18");
-    CHECK(screen.press({Kind::kHome}));
+    CHECK(screen.press({Key::Kind::kHome}));
     CHECK(names_below(screen, "topic", 18).front() == "t0");
     // There is room for all of them.
-    CHECK(screen.press({Kind::kEnd}));
+    CHECK(screen.press({Key::Kind::kEnd}));
     CHECK(names_below(screen, "topic", 60).size() == 30);
 }
 
@@ -161,10 +157,10 @@ TEST_CASE("while it pauses the screen stays, and goes on with the newest") {
     TopView screen = view(1, 0);
     CHECK(screen.press(letter('p')));
     CHECK(shows(screen, "PAUSED"));
-    screen.take(report(2, 0));
+    screen.take(sample_report(2, 0));
     CHECK(names_below(screen, "topic") == Names{"t0"});
     CHECK(screen.press(letter('p')));
-    screen.take(report(3, 0));
+    screen.take(sample_report(3, 0));
     CHECK(names_below(screen, "topic").size() == 3);
     CHECK_FALSE(shows(screen, "PAUSED"));
 }
@@ -174,7 +170,7 @@ TEST_CASE("help shows the keys until one is pressed, and q leaves") {
     CHECK(screen.press(letter('?')));
     CHECK(shows(screen, "sorts by it"));
     CHECK(shows(screen, "s size"));
-    CHECK(screen.press({Kind::kEscape}));
+    CHECK(screen.press({Key::Kind::kEscape}));
     CHECK_FALSE(shows(screen, "sorts by it"));
     CHECK_FALSE(screen.press(letter('q')));
 }
@@ -184,7 +180,8 @@ TEST_CASE("a cluster that becomes empty leaves the keys something to do") {
     monitor::Report nothing;
     screen.take(nothing);
     for (const char key : std::string("nsrjk?x")) CHECK(screen.press(letter(key)));
-    for (const Kind kind : {Kind::kTab, Kind::kBackTab, Kind::kLeft, Kind::kEnd, Kind::kPageDown}) {
+    for (const Key::Kind kind : {Key::Kind::kTab, Key::Kind::kBackTab, Key::Kind::kLeft,
+                                 Key::Kind::kEnd, Key::Kind::kPageDown}) {
         CHECK(screen.press({kind}));
     }
     CHECK(shows(screen, "0 nodes, 0 topics, 0 groups"));
@@ -196,7 +193,7 @@ TEST_CASE("a line is cleared before it is drawn, and styles end with it") {
 }
 
 TEST_CASE("a long name gives way to the numbers beside it") {
-    monitor::Report wide = report(1, 0);
+    monitor::Report wide = sample_report(1, 0);
     wide.topics[0].name = std::string(249, 'x');
     TopView screen("here:9092", seconds(1));
     screen.take(wide);

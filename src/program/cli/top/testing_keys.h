@@ -1,0 +1,12 @@
+/// Key presses for the tests of `dlog top`.
+#pragma once
+
+#include "cli/top/key.h"
+
+namespace dlog::cli {
+
+inline Key letter(char character) {
+    return {Key::Kind::kCharacter, character};
+}
+
+}  // namespace dlog::cli
