@@ -24,7 +24,7 @@ port::Task<client::Result<void>> only(
     co_return outcomes.front().result;
 }
 
-TopicDescription describe(const client::TopicInfo& info) {
+TopicDescription topic_description(const client::TopicInfo& info) {
     TopicDescription topic{.name = info.name, .is_internal = info.is_internal, .partitions = {}};
     for (const client::PartitionInfo& partition : info.partitions) {
         topic.partitions.push_back({.partition = static_cast<std::int32_t>(topic.partitions.size()),
@@ -37,7 +37,7 @@ TopicDescription describe(const client::TopicInfo& info) {
 port::Task<client::Result<std::vector<TopicDescription>>> list(Cluster& cluster, Instant deadline) {
     DLOG_CO_TRY_ASSIGN(const auto infos, co_await cluster.all_topics(deadline));
     std::vector<TopicDescription> topics;
-    for (const client::TopicInfoPtr& info : infos) topics.push_back(describe(*info));
+    for (const client::TopicInfoPtr& info : infos) topics.push_back(topic_description(*info));
     std::sort(topics.begin(), topics.end(),
               [](const auto& a, const auto& b) { return a.name < b.name; });
     co_return topics;
@@ -47,7 +47,7 @@ port::Task<client::Result<TopicDescription>> describe_one(Cluster& cluster, std:
                                                           Instant deadline) {
     cluster.forget_topic(name);  // what is asked for is what is so now
     DLOG_CO_TRY_ASSIGN(const auto info, co_await cluster.topic(name, false, deadline));
-    co_return describe(*info);
+    co_return topic_description(*info);
 }
 
 port::Task<client::Result<std::vector<PartitionOffset>>> list_all_offsets(Cluster& cluster,

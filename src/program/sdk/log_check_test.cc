@@ -84,19 +84,19 @@ Buffer batch_at(std::int64_t offset, const std::string& value) {
     return builder.build().value();
 }
 
-using Outcome = client::Result<CheckedLog>;
+using CheckResult = client::Result<CheckedLog>;
 
-port::Task<void> run_check(port::Ports& ports, LogPart part, std::optional<Outcome>& outcome) {
+port::Task<void> run_check(port::Ports& ports, LogPart part, std::optional<CheckResult>& outcome) {
     client::ClusterConfig config{.bootstrap = {{"broker", 9092}}, .request_timeout = seconds(1)};
     client::Cluster cluster(ports, std::move(config));
-    Outcome checked = co_await check_log(cluster, std::move(part), proof::Trust());
+    CheckResult checked = co_await check_log(cluster, std::move(part), proof::Trust());
     cluster.close();
     outcome = std::move(checked);
 }
 
 /// The topic "orders" with five records, each in a batch of its own.
-struct Setup {
-    Setup()
+struct LogCheckSetup {
+    LogCheckSetup()
         : world(1),
           client_host(world.add_host("client")),
           broker(world.add_host("broker").ports()),
@@ -120,9 +120,9 @@ struct Setup {
         broker.start();
     }
 
-    Outcome check(Offset first = Offset{0}, Offset end = kNoOffset) {
+    CheckResult check(Offset first = Offset{0}, Offset end = kNoOffset) {
         const LogPart part{.topic = "orders", .partition = 0, .first = first, .end = end};
-        std::optional<Outcome> outcome;
+        std::optional<CheckResult> outcome;
         port::Ports& ports = client_host.ports();
         ports.spawn.spawn(run_check(ports, part, outcome));
         REQUIRE(world.run_until([&] { return outcome.has_value(); }, seconds(60)));
@@ -130,7 +130,7 @@ struct Setup {
     }
     /// Why the log does not pass; empty if it does.
     std::string reason(Offset first = Offset{0}, Offset end = kNoOffset) {
-        const Outcome checked = check(first, end);
+        const CheckResult checked = check(first, end);
         return checked ? std::string() : checked.error().detail;
     }
 
@@ -142,64 +142,64 @@ struct Setup {
 };
 
 TEST_CASE("a log passes if its records are those that were signed") {
-    Setup setup;
-    const Outcome whole = setup.check();
+    LogCheckSetup setup;
+    const CheckResult whole = setup.check();
     REQUIRE_MESSAGE(whole.has_value(), whole.error().text());
     CHECK(whole->records == 5);
     CHECK(whole->missing == 0);
     CHECK(whole->log.checkpoint.tree.size == 5);
-    const Outcome part = setup.check(Offset{1}, Offset{4});
+    const CheckResult part = setup.check(Offset{1}, Offset{4});
     REQUIRE_MESSAGE(part.has_value(), part.error().text());
     CHECK(part->records == 3);
     CHECK(part->missing == 0);
 }
 
 TEST_CASE("a record that was swapped is found") {
-    Setup setup;
+    LogCheckSetup setup;
     setup.partition.batches[3] = batch_at(3, "another value");
     CHECK(setup.reason().contains("the record at offset 3 is not the one that was signed"));
     CHECK(setup.reason(Offset{0}, Offset{3}).empty());
 }
 
 TEST_CASE("a record that is kept back is missing, though another one comes twice") {
-    Setup setup;
+    LogCheckSetup setup;
     setup.partition.batches[1] = setup.partition.batches[0];
-    const Outcome checked = setup.check();
+    const CheckResult checked = setup.check();
     REQUIRE_MESSAGE(checked.has_value(), checked.error().text());
     CHECK(checked->records == 4);
     CHECK(checked->missing == 1);
 }
 
 TEST_CASE("a broker that sends no more records is given up") {
-    Setup setup;
+    LogCheckSetup setup;
     setup.partition.batches.resize(2);
-    const Outcome checked = setup.check();
+    const CheckResult checked = setup.check();
     REQUIRE_FALSE(checked.has_value());
     CHECK(checked.error().kind == client::ErrorKind::kTimedOut);
     CHECK(checked.error().detail == "no records came from offset 2 on");
 }
 
 TEST_CASE("hashes that the signed tree does not have are refused") {
-    Setup setup;
+    LogCheckSetup setup;
     setup.tree.sent[3] = proof::Hash{};
     CHECK(setup.reason().contains("does not lead to the tree's root"));
 }
 
 TEST_CASE("a log that has another past in a later answer is refused") {
-    Setup setup;
+    LogCheckSetup setup;
     setup.tree.later = setup.tree.leaves;
     setup.tree.later[0] = proof::Hash{};
     CHECK(setup.reason().contains("does not lead to"));
 }
 
 TEST_CASE("another log of the cluster does not pass for the one that was asked for") {
-    Setup setup;
+    LogCheckSetup setup;
     setup.tree.origin = "cluster/others/0/00000000";
     CHECK(setup.reason() == "the answer is about another log, cluster/others/0/00000000");
 }
 
 TEST_CASE("what cannot be compared is refused") {
-    Setup setup;
+    LogCheckSetup setup;
     CHECK(setup.reason(Offset{0}, Offset{6}).contains("the log has 5 records so far"));
     CHECK(setup.reason(Offset{2}, Offset{2}).contains("no records"));
     setup.tree.is_encrypted = true;

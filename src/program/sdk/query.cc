@@ -132,13 +132,13 @@ port::Task<client::Result<Begun>> begin_look_up(Core* core, std::string statemen
     co_return *std::move(begun);
 }
 
-port::Task<client::Result<void>> end(Session session) {
+port::Task<client::Result<void>> close_session(Session session) {
     session->close();
     session.reset();
     co_return {};
 }
 
-Error failure_of(const client::SqlFailure& failure) {
+Error sql_error(const client::SqlFailure& failure) {
     std::string text = failure.message;
     if (!failure.hint.empty()) text += " (" + failure.hint + ")";
     return {.kind = ErrorKind::kBadRequest, .text = text + " [" + failure.sqlstate + "]"};
@@ -159,7 +159,7 @@ struct RowsCore {
     bool advance() {
         if (columns.empty() || error) return false;
         while (next >= page.values.size()) {
-            if (page.failure) error = failure_of(*page.failure);
+            if (page.failure) error = sql_error(*page.failure);
             if (page.is_last || page.failure) return false;
             auto more = core->call<Page>([this](client::Cluster&, Instant) {
                 return read_page(session.get(), &columns, is_endless);
@@ -197,7 +197,7 @@ Result<QueryRows> rows_of(Core* owner, Result<Begun> begun) {
     std::optional<client::SqlFailure> failure;
     if (core->page.values.empty()) failure = core->page.failure;
     QueryRows rows(core.release());
-    if (failure) return std::unexpected(failure_of(*failure));
+    if (failure) return std::unexpected(sql_error(*failure));
     return rows;
 }
 
@@ -234,8 +234,9 @@ QueryRows& QueryRows::operator=(QueryRows&& other) noexcept {
 QueryRows::~QueryRows() {
     const std::unique_ptr<sdk::RowsCore> core(core_);
     if (core == nullptr || core->session == nullptr) return;
-    (void)core->core->call<void>(
-        [&core](client::Cluster&, Instant) { return sdk::end(std::move(core->session)); });
+    (void)core->core->call<void>([&core](client::Cluster&, Instant) {
+        return sdk::close_session(std::move(core->session));
+    });
 }
 
 const std::vector<QueryColumn>& QueryRows::columns() const {

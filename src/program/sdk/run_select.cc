@@ -73,7 +73,7 @@ bool fits_field(const Field& field, std::string_view column_type) {
     return false;
 }
 
-Result<std::vector<TopicColumn>> describe(Client& client, const std::string& what) {
+Result<std::vector<TopicColumn>> describe_columns(Client& client, const std::string& what) {
     Result<QueryRows> rows = client.query_sql("DESCRIBE " + what);
     if (!rows) return std::unexpected(std::move(rows).error());
     std::vector<TopicColumn> columns;
@@ -89,10 +89,10 @@ Result<std::vector<TopicColumn>> find_columns(Client& client, const Select::Topi
     const std::string names =
         joined(topic.fields, ", ", [](const Field& field) { return in_quotes(field.name, '"'); });
     const std::string table = in_quotes(topic.name, '"');
-    auto found = describe(client, "SELECT " + names + " FROM " + table);
+    auto found = describe_columns(client, "SELECT " + names + " FROM " + table);
     if (found) return found;
     // Some columns are hidden, so the list alone does not tell what is missing.
-    const auto shown = describe(client, table);
+    const auto shown = describe_columns(client, table);
     if (!shown) return shown;
     const std::string list = joined(
         *shown, ", ", [](const TopicColumn& column) { return column.name + " " + column.type; });
@@ -100,7 +100,7 @@ Result<std::vector<TopicColumn>> find_columns(Client& client, const Select::Topi
         const bool is_shown =
             std::ranges::find(*shown, field.name, &TopicColumn::name) != shown->end();
         if (is_shown ||
-            describe(client, "SELECT " + in_quotes(field.name, '"') + " FROM " + table)) {
+            describe_columns(client, "SELECT " + in_quotes(field.name, '"') + " FROM " + table)) {
             continue;
         }
         return std::unexpected(error_of(

@@ -35,7 +35,7 @@ Entry public_entry(client::KeyEntry entry) {
             .time = TimePoint{entry.timestamp.ms}};
 }
 
-port::Task<client::Result<void>> end(std::unique_ptr<client::KeyReader> reader) {
+port::Task<client::Result<void>> close_reader(std::unique_ptr<client::KeyReader> reader) {
     reader.reset();
     co_return {};
 }
@@ -50,7 +50,7 @@ struct TableCore {
     ~TableCore() {
         if (reader == nullptr) return;
         (void)core->call<void>(
-            [this](client::Cluster&, Instant) { return end(std::move(reader)); });
+            [this](client::Cluster&, Instant) { return close_reader(std::move(reader)); });
     }
 
     Result<Entries> read(std::vector<std::string> keys, TimePoint as_of) {

@@ -20,7 +20,7 @@ namespace {
 /// The keeper may be another process, which has no way to wake this one.
 constexpr std::chrono::milliseconds kLookAgain{10};
 
-std::unexpected<Error> failure_of(const mapped::Error& error) {
+std::unexpected<Error> table_file_error(const mapped::Error& error) {
     if (error.kind == mapped::ErrorKind::kCluster)
         return std::unexpected(public_error(error.cause));
     const bool is_damaged = error.kind == mapped::ErrorKind::kDamaged;
@@ -65,7 +65,7 @@ void Follower::set(State state) {
 }
 
 bool Follower::failed(const mapped::Error& error) {
-    set({.failure = failure_of(error).error()});
+    set({.failure = table_file_error(error).error()});
     return true;
 }
 
@@ -88,7 +88,7 @@ Result<std::unique_ptr<TableFileCore>> TableFileCore::follow(const Core& client,
         Follower::State state = core->follower->state();
         if (state.failure) return std::unexpected(*std::move(state.failure));
         if (state.stands_by && monotonic_now() > deadline && files::identity_of(whole)) {
-            return failure_of(table.error());
+            return table_file_error(table.error());
         }
     }
 }
@@ -106,7 +106,7 @@ TableFile::~TableFile() = default;
 
 Result<TableFile> TableFile::open(std::string_view path) {
     auto table = mapped::MappedTable::open(std::string(path));
-    if (!table) return sdk::failure_of(table.error());
+    if (!table) return sdk::table_file_error(table.error());
     auto core = std::make_unique<sdk::TableFileCore>();
     core->table = *std::move(table);
     return TableFile(std::move(core));
@@ -114,13 +114,13 @@ Result<TableFile> TableFile::open(std::string_view path) {
 
 Result<std::optional<std::string_view>> TableFile::get(std::string_view key) {
     const auto value = core_->table->get(key);
-    if (!value) return sdk::failure_of(value.error());
+    if (!value) return sdk::table_file_error(value.error());
     return *value;
 }
 
 Result<TableProgress> TableFile::progress() {
     const auto found = core_->table->progress();
-    if (!found) return sdk::failure_of(found.error());
+    if (!found) return sdk::table_file_error(found.error());
     TableProgress progress{.as_of = TimePoint{found->as_of.ms}, .lag = found->lag()};
     for (const tablefile::Position& one : found->partitions) {
         progress.offsets.push_back(one.next.value);
