@@ -9,8 +9,7 @@
 #include "server/config_keys.h"
 #include "server/node_config.h"
 
-using namespace dlog;
-using namespace dlog::server;
+namespace dlog::server {
 
 namespace {
 
@@ -196,3 +195,5 @@ TEST_CASE("a list grows by each flag of its name, and may be one in the file") {
     CHECK(file.text("listen") == "a:1,a:2");
     CHECK(!apply_toml(file, "rack = [\"a\"]\n", "node.toml"));
 }
+
+}  // namespace dlog::server

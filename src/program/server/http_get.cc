@@ -34,11 +34,11 @@ port::Task<port::NetResult<std::string>> exchange(port::Connection& connection,
     co_return response;
 }
 
-using Answer = std::expected<HttpAnswer, std::string>;
+using HttpResult = std::expected<HttpAnswer, std::string>;
 
 /// A question that may be given up: it ends by itself later.
 struct Asking {
-    std::optional<Answer> answer;
+    std::optional<HttpResult> answer;
     port::Notifier done;
 };
 
@@ -53,7 +53,8 @@ std::string text_of(const HttpQuestion& question) {
     return text + "\r\n" + question.body;
 }
 
-port::Task<Answer> ask(const port::Ports* ports, const HttpQuestion* question, Duration timeout) {
+port::Task<HttpResult> send_http_request(const port::Ports* ports, const HttpQuestion* question,
+                                         Duration timeout) {
     auto connection = co_await ports->net.connect(question->endpoint);
     if (!connection) {
         co_return unexpected(std::string(port::net_error_name(connection.error())));
@@ -64,9 +65,10 @@ port::Task<Answer> ask(const port::Ports* ports, const HttpQuestion* question, D
     co_return http::parse_answer(*std::move(response));
 }
 
-port::Task<void> ask_into(const port::Ports* ports, HttpQuestion question, Duration timeout,
-                          std::shared_ptr<Asking> asking, std::shared_ptr<const void> /*owner*/) {
-    asking->answer = co_await ask(ports, &question, timeout);
+port::Task<void> run_http_request(const port::Ports* ports, HttpQuestion question, Duration timeout,
+                                  std::shared_ptr<Asking> asking,
+                                  std::shared_ptr<const void> /*owner*/) {
+    asking->answer = co_await send_http_request(ports, &question, timeout);
     asking->done.notify_all();
 }
 
@@ -81,12 +83,13 @@ std::expected<std::string, std::string> body_of(HttpAnswer answer) {
 
 }  // namespace
 
-port::Task<Answer> http_ask(const port::Ports* ports, HttpQuestion question, Duration timeout,
-                            std::shared_ptr<const void> owner) {
+port::Task<HttpResult> http_ask(const port::Ports* ports, HttpQuestion question, Duration timeout,
+                                std::shared_ptr<const void> owner) {
     const std::string place = "http://" + question.endpoint.text() + question.path + ": ";
     const Instant deadline = ports->clock.now() + timeout;
     auto asking = std::make_shared<Asking>();
-    ports->spawn.spawn(ask_into(ports, std::move(question), timeout, asking, std::move(owner)));
+    ports->spawn.spawn(
+        run_http_request(ports, std::move(question), timeout, asking, std::move(owner)));
     while (!asking->answer) {
         if (co_await asking->done.wait_until(ports->clock, deadline)) continue;
         co_return unexpected(place + std::string(port::net_error_name(port::NetError::kTimedOut)));

@@ -24,11 +24,10 @@ namespace {
 using port::NetError;
 using port::NetResult;
 using port::Task;
-using Answer = node::UserDirectory::Answer;
-using Encryption = LdapConfig::Encryption;
+using DirectoryResult = node::UserDirectory::Answer;
 
 /// The limit for one server; a client waits no longer than 10 s for its sign-in.
-constexpr Duration kAnswerMax = seconds(4);
+constexpr Duration kLdapTimeout = seconds(4);
 constexpr std::size_t kKnownMax = 10'000;
 constexpr std::size_t kReadBytes = 4 << 10;
 
@@ -114,13 +113,13 @@ struct Question {
     const LdapConfig config;
     StartTlsNet start_tls{ports.net};
     std::optional<tls::SecureNet> secure;
-    std::optional<Answer> answer;
+    std::optional<DirectoryResult> answer;
     port::Notifier done;
 
     [[nodiscard]] port::Net& net() {
-        if (config.encryption == Encryption::kNone) return ports.net;
+        if (config.encryption == LdapConfig::Encryption::kNone) return ports.net;
         if (!secure) {
-            const bool starts = config.encryption == Encryption::kStartTls;
+            const bool starts = config.encryption == LdapConfig::Encryption::kStartTls;
             secure.emplace(starts ? with_net(ports, start_tls) : ports, config.credentials,
                            tls::SecureOptions{.complaint = "a directory is not believed"});
         }
@@ -128,25 +127,26 @@ struct Question {
     }
 };
 
-Answer unavailable(std::string reason) {
-    return {.kind = Answer::Kind::kUnavailable, .groups = {}, .reason = std::move(reason)};
+DirectoryResult unavailable(std::string reason) {
+    return {.kind = DirectoryResult::Kind::kUnavailable, .groups = {}, .reason = std::move(reason)};
 }
 
-Answer answer_of(ldap::Outcome outcome) {
+DirectoryResult answer_of(ldap::Outcome outcome) {
     using Kind = ldap::Outcome::Kind;
     if (outcome.kind == Kind::kFault) return unavailable(std::move(outcome.reason));
-    return {.kind = outcome.kind == Kind::kGood ? Answer::Kind::kGood : Answer::Kind::kRefused,
+    return {.kind = outcome.kind == Kind::kGood ? DirectoryResult::Kind::kGood
+                                                : DirectoryResult::Kind::kRefused,
             .groups = std::move(outcome.groups),
             .reason = std::move(outcome.reason)};
 }
 
-Task<Answer> ask(std::shared_ptr<Question> question, port::Endpoint server, std::string name,
-                 std::string password) {
+Task<DirectoryResult> query_directory(std::shared_ptr<Question> question, port::Endpoint server,
+                                      std::string name, std::string password) {
     auto connection = co_await question->net().connect(std::move(server));
     if (!connection) {
         co_return unavailable(std::string(port::net_error_name(connection.error())));
     }
-    const port::CloseAfter limit(question->ports.clock, **connection, kAnswerMax);
+    const port::CloseAfter limit(question->ports.clock, **connection, kLdapTimeout);
     Conversation conversation(**connection);
     ldap::Dialogue dialogue(question->config.plan, std::move(name), std::move(password));
     ldap::Dialogue::Step step = dialogue.begin();
@@ -162,53 +162,53 @@ Task<Answer> ask(std::shared_ptr<Question> question, port::Endpoint server, std:
     co_return answer_of(*std::move(step.outcome));
 }
 
-Task<void> ask_into(std::shared_ptr<Question> question, port::Endpoint server, std::string name,
-                    std::string password) {
+Task<void> run_directory_query(std::shared_ptr<Question> question, port::Endpoint server,
+                               std::string name, std::string password) {
     question->answer =
-        co_await ask(question, std::move(server), std::move(name), std::move(password));
+        co_await query_directory(question, std::move(server), std::move(name), std::move(password));
     question->done.notify_all();
 }
 
 }  // namespace
 
-Task<Answer> LdapDirectory::check(const port::Ports* ports, std::string name,
-                                  std::string password) {
+Task<DirectoryResult> LdapDirectory::check(const port::Ports* ports, std::string name,
+                                           std::string password) {
     DLOG_ASSERT(!name.empty() && !password.empty());
     port::Clock& clock = ports->clock;
     const digest::Bytes hash =
         digest::hmac(digest::Hash::kSha256, as_bytes(secret_), as_bytes(name + '\0' + password));
     const std::string key(as_text(hash));
-    Answer answer;
+    DirectoryResult answer;
     if (recall(key, clock.now(), answer)) co_return answer;
     if (!begin_question()) co_return unavailable("too many sign-ins wait for the directory");
     for (const port::Endpoint& server : config_.servers) {
-        const Instant deadline = clock.now() + kAnswerMax;
+        const Instant deadline = clock.now() + kLdapTimeout;
         auto question = std::make_shared<Question>(*ports, config_);
-        ports->spawn.spawn(ask_into(question, server, name, password));
+        ports->spawn.spawn(run_directory_query(question, server, name, password));
         while (!question->answer) {
             if (!co_await question->done.wait_until(clock, deadline)) break;
         }
         answer = question->answer
                      ? *std::move(question->answer)
                      : unavailable(std::string(port::net_error_name(NetError::kTimedOut)));
-        if (answer.kind != Answer::Kind::kUnavailable) break;
+        if (answer.kind != DirectoryResult::Kind::kUnavailable) break;
         ports->log.warn("a directory cannot say whether a password is right",
                         {{"server", server.text()}, {"reason", answer.reason}});
     }
     end_question();
-    if (answer.kind == Answer::Kind::kGood) remember(key, clock.now(), answer);
+    if (answer.kind == DirectoryResult::Kind::kGood) remember(key, clock.now(), answer);
     co_return answer;
 }
 
-bool LdapDirectory::recall(const std::string& key, Instant now, Answer& answer) const {
+bool LdapDirectory::recall(const std::string& key, Instant now, DirectoryResult& answer) const {
     const std::lock_guard lock(mutex_);
     const auto found = known_.find(key);
     if (found == known_.end() || found->second.until <= now) return false;
-    answer = {.kind = Answer::Kind::kGood, .groups = found->second.groups, .reason = {}};
+    answer = {.kind = DirectoryResult::Kind::kGood, .groups = found->second.groups, .reason = {}};
     return true;
 }
 
-void LdapDirectory::remember(const std::string& key, Instant now, const Answer& answer) {
+void LdapDirectory::remember(const std::string& key, Instant now, const DirectoryResult& answer) {
     if (config_.remembered.ns <= 0) return;
     const std::lock_guard lock(mutex_);
     if (known_.size() >= kKnownMax) {

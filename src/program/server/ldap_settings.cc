@@ -24,7 +24,7 @@ constexpr std::string_view kSecure = "ldaps://";
 constexpr std::uint16_t kPlainPort = 389;
 constexpr std::uint16_t kSecurePort = 636;
 
-std::unexpected<ConfigError> refuse(std::string message) {
+std::unexpected<ConfigError> ldap_config_error(std::string message) {
     return unexpected(ConfigError{std::move(message)});
 }
 
@@ -32,8 +32,8 @@ std::unexpected<ConfigError> refuse(std::string message) {
 ConfigResult<void> add_server(LdapConfig& ldap, std::string_view url, bool starts_tls) {
     const bool is_secure = url.starts_with(kSecure);
     if (!is_secure && !url.starts_with(kPlain)) {
-        return refuse("ldap.url has \"" + std::string(url) +
-                      "\": it begins with ldap:// or ldaps://");
+        return ldap_config_error("ldap.url has \"" + std::string(url) +
+                                 "\": it begins with ldap:// or ldaps://");
     }
     std::string place(url.substr(is_secure ? kSecure.size() : kPlain.size()));
     if (place.ends_with('/')) place.pop_back();
@@ -41,10 +41,11 @@ ConfigResult<void> add_server(LdapConfig& ldap, std::string_view url, bool start
                                   : starts_tls ? Encryption::kStartTls
                                                : Encryption::kNone;
     if (is_secure && starts_tls) {
-        return refuse("ldap.start.tls is for ldap://, and ldaps:// is encrypted from the start");
+        return ldap_config_error(
+            "ldap.start.tls is for ldap://, and ldaps:// is encrypted from the start");
     }
     if (!ldap.servers.empty() && encryption != ldap.encryption) {
-        return refuse("ldap.url has both ldap:// and ldaps://");
+        return ldap_config_error("ldap.url has both ldap:// and ldaps://");
     }
     ldap.encryption = encryption;
     port::Endpoint& server = ldap.servers.emplace_back();
@@ -52,13 +53,13 @@ ConfigResult<void> add_server(LdapConfig& ldap, std::string_view url, bool start
         server = {.host = std::move(place), .port = is_secure ? kSecurePort : kPlainPort};
     }
     if (server.host.empty() || server.host.contains('/')) {
-        return refuse("ldap.url is HOST or HOST:PORT behind ldap:// or ldaps://");
+        return ldap_config_error("ldap.url is HOST or HOST:PORT behind ldap:// or ldaps://");
     }
     // Passwords would go through the network in the clear.
     if (encryption == Encryption::kNone && !is_loopback(server.host)) {
-        return refuse("ldap.url has " + server.text() +
-                      ", where passwords would go unencrypted: use ldaps://, or set "
-                      "ldap.start.tls");
+        return ldap_config_error("ldap.url has " + server.text() +
+                                 ", where passwords would go unencrypted: use ldaps://, or set "
+                                 "ldap.start.tls");
     }
     return {};
 }
@@ -72,20 +73,21 @@ ConfigResult<ldap::Plan> make_plan(const Config& config) {
                     .group_filter = config.text("ldap.group.filter"),
                     .group_attribute = config.text("ldap.group.attribute")};
     if (plan.user_name.empty() == plan.user_base.empty()) {
-        return refuse(
+        return ldap_config_error(
             "ldap.url needs to know where users are: set either ldap.user.dn, as in "
             "uid={user},ou=people,dc=example,dc=org, or ldap.user.base");
     }
     const std::string& file = config.text("ldap.bind.password.file");
     if (plan.service_name.empty() != file.empty()) {
-        return refuse("ldap.bind.dn and ldap.bind.password.file are set together, or neither is");
+        return ldap_config_error(
+            "ldap.bind.dn and ldap.bind.password.file are set together, or neither is");
     }
     if (!file.empty()) {
         auto password = client::secret_in_file(file, /*is_private=*/true)();
-        if (!password) return refuse("ldap.bind.password.file: " + password.error());
+        if (!password) return ldap_config_error("ldap.bind.password.file: " + password.error());
         plan.service_password = *std::move(password);
     }
-    if (auto check = plan.check(); !check) return refuse("ldap: " + check.error());
+    if (auto check = plan.check(); !check) return ldap_config_error("ldap: " + check.error());
     return plan;
 }
 
@@ -103,7 +105,7 @@ ConfigResult<std::shared_ptr<node::UserDirectory>> make_directory(const Config& 
     if (ldap.encryption != Encryption::kNone) {
         auto identity =
             tls::Identity::load_client({.authority = config.text("ldap.truststore.location")});
-        if (!identity) return refuse("ldap: " + identity.error());
+        if (!identity) return ldap_config_error("ldap: " + identity.error());
         ldap.credentials = std::make_shared<tls::Credentials>(*std::move(identity));
     }
     DLOG_TRY_ASSIGN(ldap.plan, make_plan(config));

@@ -65,8 +65,8 @@ struct Place {
 };
 
 /// Without a port if `is_port_optional`: then it is 0.
-ConfigResult<Place> parse_place(std::string_view key, std::string_view text,
-                                bool is_port_optional) {
+ConfigResult<Place> parse_listener_address(std::string_view key, std::string_view text,
+                                           bool is_port_optional) {
     const std::size_t mark = text.find("://");
     Place place{.scheme = text.substr(0, mark == std::string_view::npos ? 0 : mark)};
     const std::string_view address = mark == std::string_view::npos ? text : text.substr(mark + 3);
@@ -147,7 +147,7 @@ ConfigResult<void> set_advertised(std::string_view advertise,
                                   std::vector<node::Listener>& listeners) {
     std::optional<port::Endpoint> for_others;
     for (const std::string_view part : parts_of(advertise)) {
-        DLOG_TRY_ASSIGN(const Place place, parse_place("advertise", part, true));
+        DLOG_TRY_ASSIGN(const Place place, parse_listener_address("advertise", part, true));
         if (is_every_address(place.endpoint.host)) {
             return unexpected(ConfigError{"advertise is " + std::string(part) +
                                           ": clients cannot connect to that; name a host or "
@@ -178,7 +178,7 @@ ConfigResult<void> set_advertised(std::string_view advertise,
 }  // namespace
 
 std::optional<node::Listener> parse_listener(std::string_view text) {
-    const auto place = parse_place("", text, false);
+    const auto place = parse_listener_address("", text, false);
     const auto protocol = place ? protocol_of_scheme(place->scheme) : std::nullopt;
     if (!protocol) return std::nullopt;
     return node::Listener{
@@ -191,7 +191,7 @@ ConfigResult<std::vector<node::Listener>> parse_listeners(std::string_view liste
     DLOG_TRY_ASSIGN(const ProtocolMap map, parse_map(protocol_map));
     std::vector<node::Listener> listeners;
     for (const std::string_view part : parts_of(listen)) {
-        DLOG_TRY_ASSIGN(const Place place, parse_place("listen", part, false));
+        DLOG_TRY_ASSIGN(const Place place, parse_listener_address("listen", part, false));
         DLOG_TRY_ASSIGN(node::Listener listener, make_listener(place, map, listeners));
         const bool is_taken = place.endpoint.port != 0 &&
                               std::ranges::find(listeners, place.endpoint,
@@ -210,7 +210,7 @@ ConfigResult<std::optional<node::Listener>> make_postgres_listener(
     const Config& config, const std::vector<node::Listener>& listeners) {
     const std::string& text = config.text("postgres");
     if (text == "off") return std::nullopt;
-    DLOG_TRY_ASSIGN(const Place place, parse_place("postgres", text, false));
+    DLOG_TRY_ASSIGN(const Place place, parse_listener_address("postgres", text, false));
     const auto protocol = protocol_of_scheme(place.scheme);
     if (!protocol) {
         return unexpected(ConfigError{"postgres has \"" + text +

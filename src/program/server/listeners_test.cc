@@ -20,10 +20,6 @@ std::string read(const char* listen, const char* advertise = "", const char* map
     return text;
 }
 
-bool says(const std::string& text, const char* part) {
-    return text.find(part) != std::string::npos;
-}
-
 TEST_CASE("listeners are given by short schemes") {
     CHECK(read("127.0.0.1:9092") == "PLAINTEXT PLAINTEXT 127.0.0.1:9092 127.0.0.1:9092");
     CHECK(read("tcp://a:1,tls://a:2, sasl://a:3,sasl+tls://a:4,tls://a:5") ==
@@ -35,9 +31,9 @@ TEST_CASE("listeners are given as in Kafka") {
     CHECK(read("INSIDE://:9092,SSL://:9093", "INSIDE://a:9092,SSL://b.org:9999",
                "INSIDE:SASL_PLAINTEXT,SSL:SSL") ==
           "INSIDE SASL_PLAINTEXT 0.0.0.0:9092 a:9092; SSL SSL 0.0.0.0:9093 b.org:9999");
-    CHECK(says(read("INSIDE://a:9092"), "listener.security.protocol.map"));
-    CHECK(says(read("a:1", "", "INSIDE:TLS"), "INSIDE:TLS"));
-    CHECK(says(read("SSL://a:1,SSL://a:2"), "two listeners are named SSL"));
+    CHECK(read("INSIDE://a:9092").contains("listener.security.protocol.map"));
+    CHECK(read("a:1", "", "INSIDE:TLS").contains("INSIDE:TLS"));
+    CHECK(read("SSL://a:1,SSL://a:2").contains("two listeners are named SSL"));
 }
 
 TEST_CASE("an address to come back to is for one listener, or a host for all") {
@@ -45,17 +41,17 @@ TEST_CASE("an address to come back to is for one listener, or a host for all") {
           "PLAINTEXT PLAINTEXT 0.0.0.0:9092 a.org:9092; SSL SSL 0.0.0.0:9093 a.org:9093");
     CHECK(read("0.0.0.0:9092,tls://0.0.0.0:9093", "a.org,tls://b.org:1") ==
           "PLAINTEXT PLAINTEXT 0.0.0.0:9092 a.org:9092; SSL SSL 0.0.0.0:9093 b.org:1");
-    CHECK(says(read("0.0.0.0:9092,tls://0.0.0.0:9093", "a.org:9092"), "for 2 listeners"));
-    CHECK(says(read("0.0.0.0:9092,tls://0.0.0.0:9093", "tls://a.org"), "no client can connect"));
-    CHECK(says(read("0.0.0.0:9092"), "no client can connect"));
-    CHECK(says(read("a:1", "0.0.0.0:9092"), "clients cannot connect"));
-    CHECK(says(read("a:1", "tls://b:9092"), "no such listener"));
+    CHECK(read("0.0.0.0:9092,tls://0.0.0.0:9093", "a.org:9092").contains("for 2 listeners"));
+    CHECK(read("0.0.0.0:9092,tls://0.0.0.0:9093", "tls://a.org").contains("no client can connect"));
+    CHECK(read("0.0.0.0:9092").contains("no client can connect"));
+    CHECK(read("a:1", "0.0.0.0:9092").contains("clients cannot connect"));
+    CHECK(read("a:1", "tls://b:9092").contains("no such listener"));
 }
 
 TEST_CASE("listeners that are none are refused by what was written") {
-    CHECK(says(read("tls://a"), "\"tls://a\""));
-    CHECK(says(read("a:1,tls://a:1"), "twice"));
-    CHECK(says(read(""), "empty"));
+    CHECK(read("tls://a").contains("\"tls://a\""));
+    CHECK(read("a:1,tls://a:1").contains("twice"));
+    CHECK(read("").contains("empty"));
 }
 
 }  // namespace

@@ -11,7 +11,7 @@
 namespace dlog::server {
 namespace {
 
-std::string fault_of(std::vector<NamedValue> flags) {
+std::string node_config_error(std::vector<NamedValue> flags) {
     const auto config = load_config(flags, {});
     REQUIRE(config);
     const auto node = make_node_config(*config);
@@ -20,23 +20,20 @@ std::string fault_of(std::vector<NamedValue> flags) {
     return credentials ? std::string() : credentials.error().message;
 }
 
-bool says(const std::string& text, const char* part) {
-    return text.find(part) != std::string::npos;
-}
-
 TEST_CASE("a listener where anyone could do everything is refused unless that is meant") {
     const NamedValue wide{"listen", "0.0.0.0:9092"};
     const NamedValue host{"advertise", "a.org"};
-    const std::string refused = fault_of({wide, host});
-    CHECK(says(refused, "dlog user add"));
-    CHECK(says(refused, "--anonymous-access"));
-    CHECK(fault_of({wide, host, {"anonymous-access", "true"}}).empty());
-    CHECK(fault_of({{"listen", "127.0.0.1:9092,[::1]:9092,localhost:9093"}}).empty());
-    CHECK(fault_of({{"listen", "sasl://0.0.0.0:9092"}, host}).empty());
+    const std::string refused = node_config_error({wide, host});
+    CHECK(refused.contains("dlog user add"));
+    CHECK(refused.contains("--anonymous-access"));
+    CHECK(node_config_error({wide, host, {"anonymous-access", "true"}}).empty());
+    CHECK(node_config_error({{"listen", "127.0.0.1:9092,[::1]:9092,localhost:9093"}}).empty());
+    CHECK(node_config_error({{"listen", "sasl://0.0.0.0:9092"}, host}).empty());
     // A certificate that is asked for names who comes.
     const NamedValue tls{"listen", "tls://0.0.0.0:9092"};
-    CHECK(says(fault_of({tls, host}), "--anonymous-access"));
-    CHECK(says(fault_of({tls, host, {"ssl-client-auth", "required"}}), "ssl.keystore.location"));
+    CHECK(node_config_error({tls, host}).contains("--anonymous-access"));
+    CHECK(node_config_error({tls, host, {"ssl-client-auth", "required"}})
+              .contains("ssl.keystore.location"));
 }
 
 /// The demands on PostgreSQL's clients, and whether those of HTTP may be anonymous.
@@ -93,16 +90,16 @@ TEST_CASE("web pages may ask that the node's own names and its proxies have show
     REQUIRE(wrong.set("http.allowed.hosts", "https://db", ConfigSource::kFlag, "test"));
     const auto refused = make_http_config(wrong, {});
     REQUIRE_FALSE(refused);
-    CHECK(says(refused.error().message, "https://db"));
+    CHECK(refused.error().message.contains("https://db"));
 }
 
 TEST_CASE("what an encrypted listener lacks is named") {
     const NamedValue tls{"listen", "tls://127.0.0.1:9093"};
-    CHECK(says(fault_of({tls}), "ssl.keystore.location"));
-    CHECK(says(fault_of({tls, {"ssl-keystore-location", "/none"}}), "/none"));
-    CHECK(says(fault_of({tls, {"ssl-keystore-location", "f"}, {"ssl-client-auth", "requested"}}),
-               "ssl.truststore.location"));
-    CHECK(says(fault_of({{"ssl-principal-mapping-rules", "RULE:("}}), "RULE:("));
+    CHECK(node_config_error({tls}).contains("ssl.keystore.location"));
+    CHECK(node_config_error({tls, {"ssl-keystore-location", "/none"}}).contains("/none"));
+    CHECK(node_config_error({tls, {"ssl-keystore-location", "f"}, {"ssl-client-auth", "requested"}})
+              .contains("ssl.truststore.location"));
+    CHECK(node_config_error({{"ssl-principal-mapping-rules", "RULE:("}}).contains("RULE:("));
 }
 
 TEST_CASE("the owner of the data folder has a listener of their own") {
@@ -120,7 +117,7 @@ TEST_CASE("the owner of the data folder has a listener of their own") {
     CHECK(node->listeners[0].advertised.text() == "a.org:2");
     CHECK(node->listeners[1].is_for_owner);
     CHECK(node->listeners[1].listen.text() == "unix:/var/x/dlog.sock");
-    CHECK(says(fault_of({{"listen", "a:1"}, {"listeners", "A://:1"}}), "both set"));
+    CHECK(node_config_error({{"listen", "a:1"}, {"listeners", "A://:1"}}).contains("both set"));
 }
 
 }  // namespace

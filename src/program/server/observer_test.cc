@@ -20,8 +20,20 @@
 namespace dlog::server {
 namespace {
 
-using namespace broker::testing;
+using broker::testing::batch_of;
+using broker::testing::call;
+using broker::testing::Cluster;
+using broker::testing::create_replicated;
+using broker::testing::create_topic;
+using broker::testing::leader_of;
+using broker::testing::NodeProgram;
+using broker::testing::Nodes;
+using broker::testing::produce_request;
+using broker::testing::receive;
+using broker::testing::send;
+using broker::testing::Wire;
 using nlohmann::json;
+using port::Task;
 using telemetry::Table;
 
 constexpr std::size_t kKept = 2;

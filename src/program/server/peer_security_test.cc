@@ -10,7 +10,7 @@
 namespace dlog::server {
 namespace {
 
-std::string fault_of(std::vector<NamedValue> flags) {
+std::string peer_security_error(std::vector<NamedValue> flags) {
     const auto config = load_config(flags, {});
     REQUIRE(config);
     const auto security = make_peer_security(*config);
@@ -20,19 +20,20 @@ std::string fault_of(std::vector<NamedValue> flags) {
 TEST_CASE("a cluster that others can reach needs a secret or certificates") {
     const NamedValue near{"cluster-nodes", "1=127.0.0.1:9190,2=localhost:9191,3=[::1]:9192"};
     const NamedValue far{"cluster-nodes", "1=127.0.0.1:9190,2=10.0.0.2:9190"};
-    CHECK(fault_of({}).empty());
-    CHECK(fault_of({near}).empty());
-    CHECK(fault_of({far}).find("--cluster-secret-file") != std::string::npos);
-    CHECK(!fault_of({near, {"cluster-listen", "0.0.0.0:9190"}}).empty());
-    CHECK(fault_of({far, {"cluster-accept-plain", "true"}}).empty());
+    CHECK(peer_security_error({}).empty());
+    CHECK(peer_security_error({near}).empty());
+    CHECK(peer_security_error({far}).find("--cluster-secret-file") != std::string::npos);
+    CHECK(!peer_security_error({near, {"cluster-listen", "0.0.0.0:9190"}}).empty());
+    CHECK(peer_security_error({far, {"cluster-accept-plain", "true"}}).empty());
 }
 
 TEST_CASE("what is missing for the security of a cluster is named") {
-    CHECK(fault_of({{"cluster-tls-key", "k"}}).find("cluster.tls.certificate") !=
+    CHECK(peer_security_error({{"cluster-tls-key", "k"}}).find("cluster.tls.certificate") !=
           std::string::npos);
-    CHECK(fault_of({{"cluster-secret-file", "/none"}}).find("/none") != std::string::npos);
-    CHECK(fault_of({{"cluster-secret-file", "s"}, {"cluster-tls-key", "k"}}).find("both") !=
+    CHECK(peer_security_error({{"cluster-secret-file", "/none"}}).find("/none") !=
           std::string::npos);
+    CHECK(peer_security_error({{"cluster-secret-file", "s"}, {"cluster-tls-key", "k"}})
+              .find("both") != std::string::npos);
 }
 
 }  // namespace

@@ -58,27 +58,28 @@ class Poster final : public node::HttpPoster {
     const tls::CredentialsPtr credentials_;
 };
 
-std::unexpected<ConfigError> refuse(std::string_view setting, std::string reason) {
+std::unexpected<ConfigError> invalid_setting(std::string_view setting, std::string reason) {
     return unexpected(ConfigError{std::string(setting) + ": " + std::move(reason)});
 }
 
-ConfigResult<node::OutsideWitnesses::Place> parse_place(std::string_view setting,
-                                                        std::string_view part) {
+ConfigResult<node::OutsideWitnesses::Place> parse_witness_address(std::string_view setting,
+                                                                  std::string_view part) {
     const std::size_t at = part.find("@http");
     if (at == std::string_view::npos) {
-        return refuse(setting,
-                      "a witness is KEY@URL, as in "
-                      "example.com/w1+1a2b3c4d+BAbc...=@https://example.com/w1, not \"" +
-                          std::string(part) + '"');
+        return invalid_setting(setting,
+                               "a witness is KEY@URL, as in "
+                               "example.com/w1+1a2b3c4d+BAbc...=@https://example.com/w1, not \"" +
+                                   std::string(part) + '"');
     }
     const auto key = proof::VerifierKey::parse(part.substr(0, at));
-    if (!key) return refuse(setting, key.error().reason);
+    if (!key) return invalid_setting(setting, key.error().reason);
     if (key->kind() != proof::KeyKind::kWitness) {
-        return refuse(setting, key->text() + " is the key of a log, not of a witness");
+        return invalid_setting(setting, key->text() + " is the key of a log, not of a witness");
     }
     std::string url(part.substr(at + 1));
     while (url.ends_with('/')) url.pop_back();
-    if (const auto place = http::parse_url(url); !place) return refuse(setting, place.error());
+    if (const auto place = http::parse_url(url); !place)
+        return invalid_setting(setting, place.error());
     return node::OutsideWitnesses::Place{.key = key->text(), .url = std::move(url)};
 }
 
@@ -89,21 +90,22 @@ ConfigResult<node::OutsideWitnesses> parse_witnesses(const Config& config,
     while (!list.empty()) {
         const std::size_t end = std::min(list.find(','), list.size());
         DLOG_TRY_ASSIGN(node::OutsideWitnesses::Place place,
-                        parse_place(setting, list.substr(0, end)));
+                        parse_witness_address(setting, list.substr(0, end)));
         list.remove_prefix(std::min(end + 1, list.size()));
         const auto is_same = [&](const auto& other) {
             return other.key == place.key || other.url == place.url;
         };
         if (std::ranges::any_of(witnesses.places, is_same)) {
-            return refuse(setting, place.key + " or its URL is there twice");
+            return invalid_setting(setting, place.key + " or its URL is there twice");
         }
         witnesses.places.push_back(std::move(place));
     }
     const std::string required = setting + ".required";
     witnesses.required = static_cast<std::size_t>(config.integer(required));
     if (witnesses.required > witnesses.places.size()) {
-        return refuse(required, "it is " + std::to_string(witnesses.required) + ", and " + setting +
-                                    " names " + std::to_string(witnesses.places.size()));
+        return invalid_setting(required, "it is " + std::to_string(witnesses.required) + ", and " +
+                                             setting + " names " +
+                                             std::to_string(witnesses.places.size()));
     }
     return witnesses;
 }
@@ -124,7 +126,7 @@ ConfigResult<node::ProofConfig> make_proof_config(const Config& config) {
     tls::CredentialsPtr credentials;
     if (is_secure(proofs.witnesses) || is_secure(proofs.checkpoints_witnesses)) {
         auto identity = tls::Identity::load_client({});
-        if (!identity) return refuse("proofs.witnesses", identity.error());
+        if (!identity) return invalid_setting("proofs.witnesses", identity.error());
         credentials = std::make_shared<tls::Credentials>(*std::move(identity));
     }
     proofs.poster = std::make_shared<Poster>(std::move(credentials));

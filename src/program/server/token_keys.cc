@@ -25,7 +25,7 @@ constexpr Duration kRefreshInterval = seconds(3'600);
 /// Between two fetches, whatever clients ask for.
 constexpr Duration kFetchInterval = seconds(2);
 constexpr Duration kRetryInterval = seconds(30);
-constexpr Duration kAnswerMax = seconds(10);
+constexpr Duration kKeyFetchTimeout = seconds(10);
 
 Text read_file(const std::string& path) {
     struct Closer {
@@ -56,7 +56,7 @@ port::Task<Text> fetch(const port::Ports* ports, std::string url) {
     DLOG_CO_TRY_ASSIGN(auto opened, client::SecurePorts::open(*ports, security));
     const std::shared_ptr<client::SecurePorts> secured = std::move(opened);
     co_return co_await http_get(&secured->ports(), std::move(place.endpoint), std::move(place.path),
-                                kAnswerMax, secured);
+                                kKeyFetchTimeout, secured);
 }
 
 port::Task<std::expected<sasl::KeySet, std::string>> fetch_keys(const port::Ports* ports,
