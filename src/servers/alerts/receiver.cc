@@ -26,7 +26,7 @@ namespace {
 
 using Status = std::expected<int, std::string>;
 
-constexpr std::string_view kAlertsPath = "/api/v2/alerts";
+constexpr std::string_view kAlertmanagerPath = "/api/v2/alerts";
 constexpr std::size_t kHeadBytesMax = 64 << 10;
 
 /// Connecting cannot be cancelled. So an attempt that is given up ends later, and owns all it uses.
@@ -109,9 +109,9 @@ std::expected<Receiver, std::string> parse_receiver(Receiver::Kind kind, std::st
     receiver.url = *std::move(parsed);
     std::string& path = receiver.url.path;
     path = url.substr(end, url.find('#') - end);
-    if (kind == Receiver::Kind::kAlertmanager && !path.contains(kAlertsPath)) {
+    if (kind == Receiver::Kind::kAlertmanager && !path.contains(kAlertmanagerPath)) {
         if (path.ends_with('/')) path.pop_back();
-        path += kAlertsPath;
+        path += kAlertmanagerPath;
     }
     if (!path.starts_with('/')) path.insert(0, 1, '/');
     if (receiver.url.is_secure) {
