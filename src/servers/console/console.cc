@@ -22,7 +22,7 @@ namespace {
 using http::Response;
 using port::Task;
 
-constexpr Duration kPatience = seconds(10);
+constexpr Duration kRequestTimeout = seconds(10);
 constexpr std::size_t kBodyBytesMax = 64 << 10;
 
 struct Entry {
@@ -45,8 +45,8 @@ constexpr Entry kEntries[] = {
     {"GET", "/v1/access/test", test_access},
 };
 
-Task<Response> answer(Context* context, const Entry* entry, http::Request request,
-                      access::Caller caller) {
+Task<Response> serve_route(Context* context, const Entry* entry, http::Request request,
+                           access::Caller caller) {
     node::Core& core = context->core;
     auto at = web::time_asked(request.head, core.ports.clock.wall_now());
     if (!at) co_return std::move(at).error();
@@ -58,7 +58,7 @@ Task<Response> answer(Context* context, const Entry* entry, http::Request reques
                             .cluster = client.cluster(),
                             .rest = request.head.path.substr(entry->path.size()),
                             .at = *at,
-                            .deadline = core.ports.clock.now() + kPatience};
+                            .deadline = core.ports.clock.now() + kRequestTimeout};
     Response response = co_await entry->answer(&question);
     co_await client.close();
     co_return response;
@@ -102,7 +102,8 @@ std::vector<web::Route> Console::routes() {
                           .body_bytes_max = entry.body_bytes_max,
                           .answer = [context = context_.get(), &entry](http::Request request,
                                                                        access::Caller caller) {
-                              return answer(context, &entry, std::move(request), std::move(caller));
+                              return serve_route(context, &entry, std::move(request),
+                                                 std::move(caller));
                           }});
     }
     return routes;

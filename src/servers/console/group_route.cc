@@ -17,7 +17,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-Task<Response> tell_earlier(const Question* question) {
+Task<Response> group_from_history(const Question* question) {
     const std::string& id = question->rest;
     auto looks = co_await looks_asked(question);
     if (!looks) co_return std::move(looks).error();
@@ -45,7 +45,7 @@ Task<Response> tell_earlier(const Question* question) {
 }  // namespace
 
 Task<Response> tell_group(const Question* question) {
-    if (question->at) co_return co_await tell_earlier(question);
+    if (question->at) co_return co_await group_from_history(question);
     client::Cluster& cluster = question->cluster;
     const auto group = co_await client::describe_group(cluster, question->rest, question->deadline);
     if (!group) co_return web::refusal_of(group.error());

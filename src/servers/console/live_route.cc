@@ -29,7 +29,7 @@ constexpr std::size_t kLaterRecords = 100;
 constexpr Duration kPace = seconds(1);
 /// New records are read for so long in each second. Those that are left then are only counted.
 constexpr Duration kReadMost = milliseconds(300);
-constexpr Duration kPatience = seconds(5);
+constexpr Duration kLiveUpdateTimeout = seconds(5);
 
 /// A search, and the records that it has found.
 class Finding {
@@ -104,7 +104,7 @@ class LiveStream final : public EventStream {
     }
 
     Task<client::Result<void>> send_news(client::Cluster& cluster, Instant until) {
-        const Instant deadline = core().ports.clock.now() + kPatience;
+        const Instant deadline = core().ports.clock.now() + kLiveUpdateTimeout;
         DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
                            co_await cluster.shape_of(topic_->name, deadline));
         if (topic->id != topic_->id) {

@@ -25,7 +25,7 @@ constexpr std::int64_t kFetchBytes = 1 << 20;
 /// The next window is wider while one holds fewer bytes than this.
 constexpr std::size_t kWindowBytes = 2 << 20;
 constexpr std::int64_t kGrowth = 8;
-constexpr Duration kPatience = seconds(5);
+constexpr Duration kFetchTimeout = seconds(5);
 /// The views of so many records are held at once, to be visited backwards.
 constexpr std::size_t kRecordsAtOnce = 65'536;
 
@@ -88,7 +88,7 @@ Task<client::Result<client::Fetched>> RecordSearch::fetch(client::Cluster& clust
                                       .partition_bytes_max = bytes,
                                       .isolation = client::Isolation::kReadCommitted});
     fetcher.assign(topic_, span->partition, span->next);
-    auto answers = co_await fetcher.poll(cluster.ports().clock.now() + kPatience);
+    auto answers = co_await fetcher.poll(cluster.ports().clock.now() + kFetchTimeout);
     co_await fetcher.close();
     if (!answers) co_return unexpected(std::move(answers).error());
     if (answers->empty()) co_return client::Fetched{.from = span->next, .next_offset = span->next};

@@ -66,7 +66,7 @@ void add_groups(const node::Core& core, NodeReport& report) {
     }
 }
 
-port::Task<std::optional<Buffer>> answer(Reporter* reporter) {
+port::Task<std::optional<Buffer>> encoded_report(Reporter* reporter) {
     co_return replicas::encode_body(co_await reporter->report());
 }
 
@@ -100,8 +100,9 @@ port::Task<NodeReport> Reporter::report() {
 }
 
 std::vector<node::Call> Reporter::calls() {
-    return {{replicas::kLookCall,
-             [this](node::Core& /*core*/, const Buffer& /*question*/) { return answer(this); }}};
+    return {{replicas::kLookCall, [this](node::Core& /*core*/, const Buffer& /*question*/) {
+                 return encoded_report(this);
+             }}};
 }
 
 }  // namespace dlog::console

@@ -41,7 +41,7 @@ constexpr std::int64_t kStepsMax = 200;
 // ---- Describing
 
 /// The history has neither replicas, nor the settings that the topic took from its node.
-Task<Response> tell_earlier(const Question* question, std::string name) {
+Task<Response> topic_from_history(const Question* question, std::string name) {
     auto looks = co_await looks_asked(question);
     if (!looks) co_return std::move(looks).error();
     const auto may_do = [&](Operation operation) {
@@ -177,7 +177,7 @@ Answered<bool> is_dry_run(const Question& question) {
     return value != nullptr && *value == "true";
 }
 
-Answered<Change> change_in(const Question& question) {
+Answered<Change> requested_change(const Question& question) {
     DLOG_TRY_ASSIGN(const bool is_dry, is_dry_run(question));
     auto body = sasl::Json::parse(question.request.body);
     if (!body) return unexpected(web::json_refusal(400, "The body is no JSON object."));
@@ -227,7 +227,7 @@ client::Result<void> only_one(client::Result<std::vector<client::TopicOutcome>> 
 }
 
 Task<Answered<Response>> create(const Question* question) {
-    DLOG_CO_TRY_ASSIGN(const Change change, change_in(*question));
+    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*question));
     client::NewTopic topic{.name = change.body.text("name").value_or("")};
     DLOG_CO_TRY_ASSIGN(topic.partition_count, count_in(change.body, "partitions", 10'000));
     DLOG_CO_TRY_ASSIGN(topic.replication_factor, count_in(change.body, "replication_factor", 16));
@@ -243,7 +243,7 @@ Task<Answered<Response>> create(const Question* question) {
 }
 
 Task<Answered<Response>> alter(const Question* question) {
-    DLOG_CO_TRY_ASSIGN(const Change change, change_in(*question));
+    DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*question));
     DLOG_CO_TRY_ASSIGN(const auto settings, settings_in(change.body));
     DLOG_CO_TRY_ASSIGN(const auto deleted, texts_in(change.body, "delete_config"));
     std::vector<client::SettingChange> changes;
@@ -279,7 +279,7 @@ Task<Answered<std::string>> id_of(const Question* question) {
     co_return client::topic_id_text((*topic)->id);
 }
 
-Task<Answered<Response>> remove(const Question* question) {
+Task<Answered<Response>> remove_topic(const Question* question) {
     DLOG_CO_TRY_ASSIGN(const bool is_dry, is_dry_run(*question));
     client::Cluster& cluster = question->cluster;
     const std::string& name = question->rest;
@@ -324,7 +324,7 @@ Task<Response> tell_topic(const Question* question) {
     if (!below.empty() || name.empty())
         co_return web::json_refusal(404, "There is no such path.",
                                     "There are /v1/topics/NAME, NAME/times and NAME/live.");
-    if (question->at) co_return co_await tell_earlier(question, name);
+    if (question->at) co_return co_await topic_from_history(question, name);
     const auto described =
         co_await client::describe_topic(question->cluster, name, question->deadline);
     co_return described ? web::json_answer(client::topic_json(*described))
@@ -340,7 +340,7 @@ Task<Response> alter_topic(const Question* question) {
 }
 
 Task<Response> delete_topic(const Question* question) {
-    return either(remove(question));
+    return either(remove_topic(question));
 }
 
 }  // namespace dlog::console

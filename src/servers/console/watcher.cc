@@ -23,7 +23,7 @@ constexpr Duration kHistoryPaceMost = seconds(600);
 constexpr Duration kPaceOfEntry = milliseconds(1);
 constexpr Duration kHistoryPaceOfEntry = milliseconds(6);
 /// A node that takes longer to answer is shown without its numbers.
-constexpr Duration kPatience = seconds(1);
+constexpr Duration kNodeReportTimeout = seconds(1);
 
 }  // namespace
 
@@ -77,8 +77,8 @@ monitor::History Watcher::history() const {
 
 port::Task<void> Watcher::ask([[maybe_unused]] port::Gate::Hold hold, node::Core* core, NodeId node,
                               Reports* reports) {
-    const auto answer = co_await core->cluster_side->ask(node, replicas::kLookCall, {},
-                                                         core->ports.clock.now() + kPatience);
+    const auto answer = co_await core->cluster_side->ask(
+        node, replicas::kLookCall, {}, core->ports.clock.now() + kNodeReportTimeout);
     auto report = answer ? replicas::decode_body<NodeReport>(answer->view()) : std::nullopt;
     if (report) (*reports)[node] = *std::move(report);
 }
