@@ -53,14 +53,14 @@ bool is_of_sign_in(std::int16_t api_key) {
            key == protocol::ApiKey::kApiVersions;
 }
 
-port::Task<Response> answer(Request request) {
+port::Task<Response> route_request(Request request) {
     if (request.api->is_for_controller || is_unclean_election(request))
         return answer_by_controller(std::move(request));
     return handle_audited(std::move(request));
 }
 
 port::Task<void> answer_apart(Request request, ReplyTo reply) {
-    reply.send(co_await answer(std::move(request)));
+    reply.send(co_await route_request(std::move(request)));
 }
 
 }  // namespace
@@ -245,7 +245,7 @@ port::Task<bool> ClientConnection::serve_one(Request request) {
     const std::uint64_t sequence = reserve_slot(request);
     slots_.back().quota = quota;
     request.quota = &slots_.back().quota;
-    Response response = co_await answer(std::move(request));
+    Response response = co_await route_request(std::move(request));
     fill_slot(sequence, std::move(response));
     wake_writer(true);
     while (!slots_.empty() && !is_closing_) co_await changed_.wait();

@@ -10,12 +10,6 @@
 
 namespace dlog::kafka {
 
-namespace {
-
-constexpr std::size_t kLengthBytes = 4;
-
-}  // namespace
-
 FrameReader::Length FrameReader::peek(std::size_t& length) const {
     if (unread() < kLengthBytes) return Length::kUnknown;
     const auto value = load_big_endian<std::int32_t>(block_.data() + begin_);

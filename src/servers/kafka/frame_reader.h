@@ -16,6 +16,9 @@
 
 namespace dlog::kafka {
 
+/// The size of a frame's length prefix.
+inline constexpr std::size_t kLengthBytes = 4;
+
 /// One request's bytes after the length. They share a block with their neighbours, or have one of
 /// their own when they are many; then `memory` holds the core's budget for them.
 struct Frame {

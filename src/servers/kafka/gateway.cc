@@ -112,7 +112,7 @@ Task<void> Gateway::hand_on(Gateway* self, CoreId next, Arrival departure) {
 
 namespace {
 
-Buffer joined(const std::vector<port::OutPart>& parts) {
+Buffer concatenate_parts(const std::vector<port::OutPart>& parts) {
     std::size_t size = 0;
     for (const port::OutPart& part : parts) size += std::get<Buffer>(part).size();
     Buffer all = Buffer::allocate(size);
@@ -181,7 +181,7 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
     const Response response = call.is_for_node ? co_await api->handler(std::move(request))
                                                : co_await handle_audited(std::move(request));
     if (!response.broken.empty()) co_return std::nullopt;
-    const Buffer frame = joined(response.parts);
+    const Buffer frame = concatenate_parts(response.parts);
     control::ClientCallAnswer answer;
     answer.frame = frame.view();
     answer.offset = (co_await control::folded_by_controller(here)).value;

@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "control/messages/node_calls.h"
+#include "kafka/frame_reader.h"
 #include "kafka/gateway.h"
 #include "node/core.h"
 #include "port/clock.h"
@@ -32,7 +33,6 @@ using port::Task;
 namespace {
 
 constexpr std::string_view kHostPrefix = "node-";
-constexpr std::size_t kLengthBytes = 4;
 /// A request to another node is answered by then, or the connection ends.
 constexpr Duration kCallMost = seconds(60);
 

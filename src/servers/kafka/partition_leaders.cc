@@ -15,7 +15,7 @@ namespace {
 using consensus::raft::GroupId;
 
 /// How long a client may wait for an election.
-constexpr Duration kPatience = milliseconds(750);
+constexpr Duration kElectionWaitMax = milliseconds(750);
 
 bool is_any_between_leaders(replicas::Leaders& leaders,
                             const std::vector<const node::TopicView*>& topics) {
@@ -52,7 +52,7 @@ port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>> find_lat
     partition::PartitionPtr partition = owner.shard.find(topic, number);
     if (partition == nullptr) co_return std::unexpected(owner.missing_error(topic));
     port::Clock& clock = owner.ports.clock;
-    const Instant deadline = clock.now() + kPatience;
+    const Instant deadline = clock.now() + kElectionWaitMax;
     const auto is_settling = [&] {
         return partition->leadership().is_here && !partition->leadership().knows_committed;
     };
@@ -90,7 +90,7 @@ port::Task<PartitionLeaders> see_leaders(node::Core& core, node::ViewPtr view,
     co_await port::hop(core.ports.spawn, node::kControllerCore);
     replicas::Leaders& leaders = core.shared.cluster->leaders();
     port::Clock& clock = home.ports.clock;
-    const Instant deadline = clock.now() + kPatience;
+    const Instant deadline = clock.now() + kElectionWaitMax;
     while (!home.stopping.is_raised() && clock.now() < deadline &&
            is_any_between_leaders(leaders, topics)) {
         (void)co_await leaders.changed().wait_until(clock, deadline);

@@ -28,7 +28,7 @@ control::ClientCall call_of(const Request& request) {
     return call;
 }
 
-Response response_of(Buffer frame) {
+Response forwarded_response(Buffer frame) {
     Response response;
     response.parts.emplace_back(std::move(frame));
     return response;
@@ -46,7 +46,7 @@ port::Task<Response> answer_by_controller(Request request) {
     if (!is_learned) co_return broken_request("this node has not heard of the change that it took");
     // Without a controller elsewhere the handler answers, if only that there is none.
     if (!frame) co_return co_await handle_audited(std::move(request));
-    co_return response_of(*std::move(frame));
+    co_return forwarded_response(*std::move(frame));
 }
 
 port::Task<std::optional<Response>> ask_other_controller(Request* request) {
@@ -54,7 +54,7 @@ port::Task<std::optional<Response>> ask_other_controller(Request* request) {
     if (core.shared.cluster == nullptr) co_return std::nullopt;
     std::optional<Buffer> frame = co_await control::ask_as_client(core, call_of(*request));
     if (!frame) co_return std::nullopt;
-    co_return response_of(*std::move(frame));
+    co_return forwarded_response(*std::move(frame));
 }
 
 }  // namespace dlog::kafka

@@ -28,14 +28,15 @@ Authority authority_of(const Request& request) {
     return {rules_of(request), request.core->config.access, *request.caller};
 }
 
-bool is_super(const Authority& authority) {
+bool has_super_authority(const Authority& authority) {
     const access::Reason reason = authority.rules.without_rules(authority.policy, authority.caller);
     return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
 }
 
 /// For the audit and the cluster's metadata. Only super users read them, whatever the rules say.
 bool may_use_nodes_log(const Authority& authority, Operation operation) {
-    return operation != Operation::kWrite && operation != Operation::kDelete && is_super(authority);
+    return operation != Operation::kWrite && operation != Operation::kDelete &&
+           has_super_authority(authority);
 }
 
 /// For what a request names itself: a refusal is noted in the audit, and so is all that is changed.
@@ -69,7 +70,8 @@ bool may(const Authority& authority, Operation operation, ResourceType type,
         return may_use_nodes_log(authority, operation);
     }
     if (type == ResourceType::kTopic && name == metadata::kPendingSpansTopicName) {
-        return operation == Operation::kWrite ? authority.caller.is_owner : is_super(authority);
+        return operation == Operation::kWrite ? authority.caller.is_owner
+                                              : has_super_authority(authority);
     }
     return authority.rules.may(authority.policy, authority.caller, operation, type, name);
 }
@@ -79,7 +81,7 @@ bool may(const Request& request, Operation operation, ResourceType type, std::st
 }
 
 bool is_super(const Request& request) {
-    return is_super(authority_of(request));
+    return has_super_authority(authority_of(request));
 }
 
 bool may_use_topic(const Request& request, std::string_view name) {

@@ -11,7 +11,6 @@ namespace dlog::kafka {
 namespace {
 
 using protocol::ErrorCode;
-using PartitionAnswer = protocol::ProduceResponse::PartitionProduceResponse;
 
 /// Names the records that break the rules, in their order.
 class RuleObserver final : public record::RecordObserver {
@@ -33,7 +32,7 @@ class RuleObserver final : public record::RecordObserver {
     }
 
     /// As in Kafka one code stands for all, and the records' texts tell them apart.
-    void finish(PartitionAnswer& answer) {
+    void finish(ProduceResult& answer) {
         errors_.refuse(
             has_bad_timestamp_ ? ErrorCode::kInvalidTimestamp : ErrorCode::kInvalidRecord, answer);
     }
@@ -66,7 +65,7 @@ bool RecordRules::are_kept_by(const record::CheckedBatch& batch) const {
 }
 
 void refuse_records(const RecordRules& rules, ByteView batch, const record::ProduceLimits& limits,
-                    codec::Decompressor& decompressor, PartitionAnswer& answer) {
+                    codec::Decompressor& decompressor, ProduceResult& answer) {
     RuleObserver observer(rules, batch.size());
     const auto checked = record::validate_for_produce(batch, limits, decompressor, &observer);
     DLOG_ASSERT(checked.has_value());

@@ -10,6 +10,8 @@
 
 namespace dlog::kafka {
 
+using ProduceResult = protocol::ProduceResponse::PartitionProduceResponse;
+
 class RecordRules {
   public:
     RecordRules(const metadata::TopicConfig& config, Timestamp now);
@@ -30,7 +32,6 @@ class RecordRules {
 /// Refuses a checked batch that breaks the rules, and names the records that do (KIP-467): clients
 /// can then send the others again.
 void refuse_records(const RecordRules& rules, ByteView batch, const record::ProduceLimits& limits,
-                    codec::Decompressor& decompressor,
-                    protocol::ProduceResponse::PartitionProduceResponse& answer);
+                    codec::Decompressor& decompressor, ProduceResult& answer);
 
 }  // namespace dlog::kafka

@@ -23,7 +23,7 @@ using protocol::ErrorCode;
 namespace {
 
 /// How long a request waits for the nodes to agree. After that the client asks again.
-constexpr Duration kPatience = seconds(10);
+constexpr Duration kAgreementTimeout = seconds(10);
 
 void report(const node::Core& owner, const partition::Partition& partition,
             const sealing::Unreadable& fault) {
@@ -44,7 +44,7 @@ bool knows_value_keys(const node::Core& owner, const partition::Partition& parti
 
 Task<bool> learn_value_keys(node::Core* owner, partition::PartitionPtr partition) {
     return owner->part<keyrings::Keyrings>().prepare(std::move(partition),
-                                                     owner->ports.clock.now() + kPatience);
+                                                     owner->ports.clock.now() + kAgreementTimeout);
 }
 
 record::Result<void> seal_values(node::Core& owner, const partition::Partition& partition,

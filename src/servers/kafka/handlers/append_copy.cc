@@ -31,7 +31,7 @@ using protocol::ErrorCode;
 constexpr std::size_t kTurnBytes = 512 << 10;
 constexpr Duration kWaitMost = seconds(60);
 
-struct Part {
+struct CopyPart {
     using Answer = AppendCopyResponse::CopyPartitionResponse;
 
     TopicId topic_id;
@@ -43,17 +43,18 @@ struct Part {
     partition::Admitted admitted = {};
 };
 
-void refuse(Part& part, ErrorCode code, std::string_view message) {
+void reject_copy(CopyPart& part, ErrorCode code, std::string_view message) {
     part.answer->error_code = code;
     part.answer->error_message = std::string(message);
     part.answer->is_appended = false;
 }
 
-void refuse(Part& part, partition::Error error) {
+void reject_copy(CopyPart& part, partition::Error error) {
     if (error == partition::Error::kReadOnly) {
-        return refuse(part, ErrorCode::kPolicyViolation, "The topic is no copy of this source.");
+        return reject_copy(part, ErrorCode::kPolicyViolation,
+                           "The topic is no copy of this source.");
     }
-    refuse(part, node::error_code_of(error), partition::error_name(error));
+    reject_copy(part, node::error_code_of(error), partition::error_name(error));
 }
 
 /// A copy may hold markers of transactions, and records that the topic's own rules would refuse. So
@@ -100,12 +101,13 @@ void count(node::Core& owner, TopicId topic, const record::BatchRun& run) {
 }
 
 /// On the partition's core. It does not wait for the commit.
-port::Task<void> append(node::Core* owner, Part* part, Buffer* frame) {
+port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Buffer* frame) {
     const bool only_asks = part->asked->from < 0;
     record::Result<record::BatchRun> run;
     if (!only_asks) run = co_await read_batches(owner, frame, part->asked);
     if (!run) {
-        co_return refuse(*part, node::error_code_of(run.error()), record::error_text(run.error()));
+        co_return reject_copy(*part, node::error_code_of(run.error()),
+                              record::error_text(run.error()));
     }
     // From here on nothing waits, so the end that is compared is the end that is appended to.
     const auto log = owner->shard.find(part->topic_id, PartitionId(part->asked->partition_index));
@@ -119,17 +121,17 @@ port::Task<void> append(node::Core* owner, Part* part, Buffer* frame) {
     if (!is_due) run->clear();
     if (log->leadership().accepts_appends && !run->empty() &&
         std::cmp_less(log->live_replicas(), topic->config.min_insync_replicas)) {
-        co_return refuse(*part, ErrorCode::kNotEnoughReplicas, "Too few replicas are alive.");
+        co_return reject_copy(*part, ErrorCode::kNotEnoughReplicas, "Too few replicas are alive.");
     }
     const auto admitted = log->append_copy(*run);
-    if (!admitted) co_return refuse(*part, admitted.error());
+    if (!admitted) co_return reject_copy(*part, admitted.error());
     count(*owner, part->topic_id, *run);
     part->answer->is_appended = is_due;
     part->log = log;
     part->admitted = *admitted;
 }
 
-port::Task<partition::Result<void>> settle(partition::Partition* log, const Part* part,
+port::Task<partition::Result<void>> settle(partition::Partition* log, const CopyPart* part,
                                            Instant deadline) {
     DLOG_CO_TRY(co_await log->committed(part->admitted, deadline));
     // Without a lease this node may have lost the partition to a leader whose log is longer.
@@ -141,11 +143,11 @@ port::Task<partition::Result<void>> settle(partition::Partition* log, const Part
 }
 
 /// On the partition's core.
-port::Task<void> await_commit(Part* part, Instant deadline) {
+port::Task<void> await_commit(CopyPart* part, Instant deadline) {
     const partition::PartitionPtr log = std::move(part->log);
     if (log == nullptr) co_return;
     const auto settled = co_await settle(log.get(), part, deadline);
-    if (!settled) co_return refuse(*part, settled.error());
+    if (!settled) co_return reject_copy(*part, settled.error());
     part->answer->start = log->log_start_offset().value;
     part->answer->end = part->admitted.next_offset.value;
 }
@@ -175,14 +177,14 @@ port::Task<Response> handle_append_copy(Request request) {
         }
         return named.take(topic, asked.partition_index);
     };
-    std::vector<Part> parts = resolve_partitions<Part>(*body, response, find, check);
+    std::vector<CopyPart> parts = resolve_partitions<CopyPart>(*body, response, find, check);
     const Instant deadline =
         core.ports.clock.now() + std::min(milliseconds(std::max(0, body->timeout_ms)), kWaitMost);
     // All partitions append before any waits, so that they share their syncs.
-    co_await visit_owners(&core, &parts, [&request](node::Core* owner, Part* part) {
-        return append(owner, part, &request.frame.bytes);
+    co_await visit_owners(&core, &parts, [&request](node::Core* owner, CopyPart* part) {
+        return append_copied_batches(owner, part, &request.frame.bytes);
     });
-    co_await visit_owners(&core, &parts, [deadline](node::Core* /*owner*/, Part* part) {
+    co_await visit_owners(&core, &parts, [deadline](node::Core* /*owner*/, CopyPart* part) {
         return await_commit(part, deadline);
     });
     co_return respond(request, response);

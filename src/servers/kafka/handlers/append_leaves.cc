@@ -25,8 +25,6 @@ using protocol::AppendLeavesRequest;
 using protocol::AppendLeavesResponse;
 using protocol::ErrorCode;
 
-constexpr Duration kPatienceMost = seconds(60);
-
 AppendLeavesResponse refusal(ErrorCode code, std::string message) {
     AppendLeavesResponse response;
     response.error_code = code;
@@ -35,7 +33,8 @@ AppendLeavesResponse refusal(ErrorCode code, std::string message) {
 }
 
 /// It takes the rights that AppendCopy takes.
-ErrorCode check(const Request& request, const NamedTopic& named, const AppendLeavesRequest& asked) {
+ErrorCode check_leaves_request(const Request& request, const NamedTopic& named,
+                               const AppendLeavesRequest& asked) {
     if (const ErrorCode code = named.error_of(asked.partition); code != ErrorCode::kNone)
         return code;
     if (!may(request, access::Operation::kAlter, access::ResourceType::kTopic, asked.topic)) {
@@ -48,11 +47,13 @@ ErrorCode check(const Request& request, const NamedTopic& named, const AppendLea
 }
 
 /// On the partition's core. The response views `head`.
-port::Task<AppendLeavesResponse> append(node::Core& owner, TopicId topic,
-                                        const AppendLeavesRequest* asked, proof::TreeHead* head) {
+port::Task<AppendLeavesResponse> append_to_ledger(node::Core& owner, TopicId topic,
+                                                  const AppendLeavesRequest* asked,
+                                                  proof::TreeHead* head) {
     const PartitionId partition(asked->partition);
-    const Instant deadline = owner.ports.clock.now() +
-                             std::min(milliseconds(std::max(asked->timeout_ms, 0)), kPatienceMost);
+    const Instant deadline =
+        owner.ports.clock.now() +
+        std::min(milliseconds(std::max(asked->timeout_ms, 0)), kRequestTimeoutMax);
     const auto log = co_await find_latest(owner, topic, partition);
     if (!log) co_return refusal(log.error(), "");
     const ledger::LedgerPtr ledger = owner.part<ledger::Ledgers>().find(topic, partition);
@@ -87,7 +88,7 @@ port::Task<Response> handle_append_leaves(Request request) {
     const auto body = decode_request<AppendLeavesRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     const NamedTopic named = find_topic(request, *core.view, body->topic);
-    AppendLeavesResponse response = refusal(check(request, named, *body), "");
+    AppendLeavesResponse response = refusal(check_leaves_request(request, named, *body), "");
     if (response.error_code != ErrorCode::kNone) co_return respond(request, response);
     if (!named.topic->config.verification) {
         response = refusal(ErrorCode::kInvalidRequest, "The topic is not verified.");
@@ -95,9 +96,9 @@ port::Task<Response> handle_append_leaves(Request request) {
     }
     const TopicId topic = named.topic->topic->id;
     proof::TreeHead head;
-    response =
-        co_await node::on(&core, &core.other(named.topic->owner(body->partition)),
-                          [&](node::Core& there) { return append(there, topic, &*body, &head); });
+    response = co_await node::on(
+        &core, &core.other(named.topic->owner(body->partition)),
+        [&](node::Core& there) { return append_to_ledger(there, topic, &*body, &head); });
     co_return respond(request, response);
 }
 

@@ -25,8 +25,8 @@ using protocol::ErrorCode;
 
 constexpr std::string_view kAddressType = "ip";
 
-DescribeClientQuotasResponse::EntryData described(const metadata::QuotaEntity& entity,
-                                                  const metadata::QuotaValues& values) {
+DescribeClientQuotasResponse::EntryData quota_description(const metadata::QuotaEntity& entity,
+                                                          const metadata::QuotaValues& values) {
     DescribeClientQuotasResponse::EntryData entry;
     for (const auto& [type, name] : entity) {
         entry.entity.push_back(
@@ -102,7 +102,7 @@ port::Task<Response> handle_describe_client_quotas(Request request) {
     const metadata::ClientQuotasPtr quotas = core.view->state().client_quotas();
     if (quotas == nullptr) co_return respond(request, response);
     for (const auto& [entity, values] : quotas->matching(*filter)) {
-        response.entries->push_back(described(entity, values));
+        response.entries->push_back(quota_description(entity, values));
     }
     co_return respond(request, response);
 }

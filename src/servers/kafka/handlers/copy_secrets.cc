@@ -32,12 +32,11 @@ using protocol::ExportSecretsResponse;
 using protocol::ImportSecretsRequest;
 using protocol::ImportSecretsResponse;
 
-constexpr Duration kPatienceMost = seconds(60);
 /// All changes of a request are one batch of the metadata log.
 constexpr std::size_t kCredentialsMost = 1'000;
 
 template <class Message>
-Response refuse(const Request& request, ErrorCode code, std::string text) {
+Response reject_secrets_request(const Request& request, ErrorCode code, std::string text) {
     Message response;
     response.error_code = code;
     response.error_message = std::move(text);
@@ -46,8 +45,8 @@ Response refuse(const Request& request, ErrorCode code, std::string text) {
 
 template <class Message>
 Response refuse_other_users(const Request& request) {
-    return refuse<Message>(request, ErrorCode::kClusterAuthorizationFailed,
-                           "Only super users may copy credentials and keys.");
+    return reject_secrets_request<Message>(request, ErrorCode::kClusterAuthorizationFailed,
+                                           "Only super users may copy credentials and keys.");
 }
 
 metadata::ScramCredentialRecord record_of(const ImportSecretsRequest::ImportedCredential& one) {
@@ -100,8 +99,9 @@ ImportSecretsResponse results_of(const metadata::ImportSecrets& secrets,
 port::Task<keyrings::CopiedKeyring> copy_keyring(node::Core& home, TopicId topic,
                                                  const CopyKeyringRequest& asked) {
     keyrings::KeyringStore& store = home.part<keyrings::Keyrings>().store();
-    const Instant deadline = home.ports.clock.now() +
-                             std::min(milliseconds(std::max(asked.timeout_ms, 0)), kPatienceMost);
+    const Instant deadline =
+        home.ports.clock.now() +
+        std::min(milliseconds(std::max(asked.timeout_ms, 0)), kRequestTimeoutMax);
     if (asked.keyring.empty()) return store.export_keyring(topic, asked.known_version, deadline);
     return store.import_keyring(topic, asked.keyring, deadline);
 }
@@ -115,8 +115,8 @@ port::Task<Response> handle_export_secrets(Request request) {
     if (!is_super(request)) co_return refuse_other_users<ExportSecretsResponse>(request);
     const auto keys = ledger::export_keys(*request.core);
     if (!keys) {
-        co_return refuse<ExportSecretsResponse>(request, ErrorCode::kUnknownServerError,
-                                                keys.error());
+        co_return reject_secrets_request<ExportSecretsResponse>(
+            request, ErrorCode::kUnknownServerError, keys.error());
     }
     ExportSecretsResponse response;
     for (const ledger::KeyTexts& key : *keys) {
@@ -144,10 +144,10 @@ port::Task<Response> handle_import_secrets(Request request) {
     if (!body) co_return undecodable(request, body.error());
     if (!is_super(request)) co_return refuse_other_users<ImportSecretsResponse>(request);
     if (body->credentials.size() > kCredentialsMost || body->keys.size() > 1) {
-        co_return refuse<ImportSecretsResponse>(request, ErrorCode::kInvalidRequest,
-                                                "A request has at most one key and " +
-                                                    std::to_string(kCredentialsMost) +
-                                                    " credentials.");
+        co_return reject_secrets_request<ImportSecretsResponse>(
+            request, ErrorCode::kInvalidRequest,
+            "A request has at most one key and " + std::to_string(kCredentialsMost) +
+                " credentials.");
     }
     metadata::ImportSecrets secrets;
     for (const auto& one : body->credentials) {
@@ -157,8 +157,8 @@ port::Task<Response> handle_import_secrets(Request request) {
     for (const auto& one : body->keys) {
         auto key = ledger::check_imported_key(core, as_text(one.chain), one.private_key);
         if (!key) {
-            co_return refuse<ImportSecretsResponse>(request, ErrorCode::kInvalidRequest,
-                                                    "The key is refused: " + key.error() + ".");
+            co_return reject_secrets_request<ImportSecretsResponse>(
+                request, ErrorCode::kInvalidRequest, "The key is refused: " + key.error() + ".");
         }
         note_subject(request, "key:" + key->key.first_key);
         secrets.keys.push_back(*std::move(key));
@@ -186,21 +186,22 @@ port::Task<Response> handle_copy_keyring(Request request) {
         co_return refuse_all<CopyKeyringResponse>(request, ErrorCode::kUnknownTopicOrPartition);
     }
     if (!topic->config.encrypts_values) {
-        co_return refuse<CopyKeyringResponse>(request, ErrorCode::kInvalidRequest,
-                                              "The topic's values are not encrypted.");
+        co_return reject_secrets_request<CopyKeyringResponse>(
+            request, ErrorCode::kInvalidRequest, "The topic's values are not encrypted.");
     }
     // A merge destroys keys at once. That is safe only while no node encrypts with them.
     const std::string_view source = metadata::mirror_source_of(topic->topic->configs);
     if (is_import && (source.empty() || source != body->source)) {
-        co_return refuse<CopyKeyringResponse>(request, ErrorCode::kPolicyViolation,
-                                              "The topic is no copy of this source.");
+        co_return reject_secrets_request<CopyKeyringResponse>(
+            request, ErrorCode::kPolicyViolation, "The topic is no copy of this source.");
     }
     const TopicId id = topic->topic->id;
     keyrings::CopiedKeyring copied =
         co_await node::on(&core, &core.other(node::kControllerCore),
                           [&](node::Core& home) { return copy_keyring(home, id, *body); });
     if (copied.code != ErrorCode::kNone) {
-        co_return refuse<CopyKeyringResponse>(request, copied.code, std::move(copied.message));
+        co_return reject_secrets_request<CopyKeyringResponse>(request, copied.code,
+                                                              std::move(copied.message));
     }
     // An answer without the keyring gives no secret away.
     note_dry_run(request, !is_import && copied.bytes.empty());

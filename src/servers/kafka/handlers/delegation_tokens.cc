@@ -60,7 +60,7 @@ metadata::TokenClaim claim_of(const Request& request, ByteView password) {
 }
 
 template <class Message>
-Response answer(const Request& request, const metadata::TokenReply& reply) {
+Response token_response(const Request& request, const metadata::TokenReply& reply) {
     const auto& [token, refusal] = reply;
     Message response;
     response.error_code = refusal.code;
@@ -71,8 +71,8 @@ Response answer(const Request& request, const metadata::TokenReply& reply) {
 }
 
 template <class Message>
-Response refuse(const Request& request, ErrorCode code) {
-    return answer<Message>(request, {{}, {code, {}}});
+Response reject_token_request(const Request& request, ErrorCode code) {
+    return token_response<Message>(request, {{}, {code, {}}});
 }
 
 /// Why the client may not have this token; kNone when it may.
@@ -86,7 +86,7 @@ ErrorCode refusal_of(const Request& request, const std::string& owner) {
                : ErrorCode::kDelegationTokenAuthorizationFailed;
 }
 
-protocol::DescribeDelegationTokenResponse::DescribedDelegationToken described(
+protocol::DescribeDelegationTokenResponse::DescribedDelegationToken token_description(
     std::string_view id, const metadata::DelegationToken& token, const digest::Bytes& password) {
     protocol::DescribeDelegationTokenResponse::DescribedDelegationToken result;
     set_principal(token.owner, result.principal_type, result.principal_name);
@@ -158,9 +158,10 @@ port::Task<Response> handle_renew_delegation_token(Request request) {
     const auto body = decode_request<protocol::RenewDelegationTokenRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_ask_for_tokens(request)) {
-        co_return refuse<Answer>(request, ErrorCode::kDelegationTokenRequestNotAllowed);
+        co_return reject_token_request<Answer>(request,
+                                               ErrorCode::kDelegationTokenRequestNotAllowed);
     }
-    co_return answer<Answer>(
+    co_return token_response<Answer>(
         request, co_await control::change(
                      core, metadata::RenewToken{.claim = claim_of(request, body->hmac),
                                                 .period_ms = body->renew_period_ms,
@@ -174,9 +175,10 @@ port::Task<Response> handle_expire_delegation_token(Request request) {
     const auto body = decode_request<protocol::ExpireDelegationTokenRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_ask_for_tokens(request)) {
-        co_return refuse<Answer>(request, ErrorCode::kDelegationTokenRequestNotAllowed);
+        co_return reject_token_request<Answer>(request,
+                                               ErrorCode::kDelegationTokenRequestNotAllowed);
     }
-    co_return answer<Answer>(
+    co_return token_response<Answer>(
         request, co_await control::change(
                      core, metadata::ExpireToken{.claim = claim_of(request, body->hmac),
                                                  .period_ms = body->expiry_time_period_ms,
@@ -222,7 +224,7 @@ port::Task<Response> handle_describe_delegation_token(Request request) {
     protocol::DescribeDelegationTokenResponse response;
     for (const auto& [id, token] : tokens) {
         passwords.push_back(metadata::token_password(view->state(), id));
-        response.tokens.push_back(described(id, token, passwords.back()));
+        response.tokens.push_back(token_description(id, token, passwords.back()));
     }
     co_return respond(request, response);
 }

@@ -16,8 +16,8 @@ namespace {
 using protocol::DeleteRecordsRequest;
 using protocol::DeleteRecordsResponse;
 using protocol::ErrorCode;
-using Part = AskedPartition<DeleteRecordsRequest::DeleteRecordsPartition,
-                            DeleteRecordsResponse::DeleteRecordsPartitionResult>;
+using DeletionPart = AskedPartition<DeleteRecordsRequest::DeleteRecordsPartition,
+                                    DeleteRecordsResponse::DeleteRecordsPartitionResult>;
 
 /// The meaning of an offset below 0: all committed records.
 constexpr std::int64_t kHighWatermark = -1;
@@ -25,7 +25,7 @@ constexpr std::int64_t kHighWatermark = -1;
 constexpr Duration kQuorumPatience = seconds(10);
 
 /// On the partition's core.
-port::Task<void> delete_records(node::Core* owner, Part* part) {
+port::Task<void> delete_records(node::Core* owner, DeletionPart* part) {
     const auto partition =
         owner->shard.find(part->topic_id, PartitionId(part->asked->partition_index));
     if (partition == nullptr) {
@@ -72,8 +72,8 @@ port::Task<Response> handle_delete_records(Request request) {
         }
         return named.take(topic, asked.partition_index);
     };
-    std::vector<Part> parts = resolve_partitions<Part>(*body, response, topics_for(request), check,
-                                                       {.low_watermark = -1});
+    std::vector<DeletionPart> parts = resolve_partitions<DeletionPart>(
+        *body, response, topics_for(request), check, {.low_watermark = -1});
     co_await visit_owners(&core, &parts, &delete_records);
     co_return respond(request, response);
 }

@@ -11,8 +11,8 @@ namespace dlog::kafka {
 namespace {
 
 // KIP-919's endpoint types.
-constexpr std::int8_t kBrokers = 1;
-constexpr std::int8_t kControllers = 2;
+constexpr std::int8_t kBrokerEndpoints = 1;
+constexpr std::int8_t kControllerEndpoints = 2;
 
 }  // namespace
 
@@ -24,8 +24,8 @@ port::Task<Response> handle_describe_cluster(Request request) {
     protocol::DescribeClusterResponse response;
     response.endpoint_type = body->endpoint_type;
     response.cluster_id = core.shared.folder.meta.cluster_id;
-    if (body->endpoint_type != kBrokers) {
-        response.error_code = body->endpoint_type == kControllers
+    if (body->endpoint_type != kBrokerEndpoints) {
+        response.error_code = body->endpoint_type == kControllerEndpoints
                                   ? ErrorCode::kMismatchedEndpointType
                                   : ErrorCode::kUnsupportedEndpointType;
         response.error_message = "This endpoint is for clients of brokers.";

@@ -33,7 +33,7 @@ using metadata::ConfigSource;
 using protocol::DescribeConfigsRequest;
 using protocol::DescribeConfigsResponse;
 using protocol::ErrorCode;
-using Answer = DescribeConfigsResponse::DescribeConfigsResult;
+using ConfigsResult = DescribeConfigsResponse::DescribeConfigsResult;
 using Line = DescribeConfigsResponse::DescribeConfigsResourceResult;
 
 // Kafka's ConfigResource types.
@@ -62,7 +62,7 @@ bool may_know_strategy(const Request& request,
                asked.resource_name);
 }
 
-void refuse(Answer& answer, ErrorCode code, std::string message) {
+void reject_resource(ConfigsResult& answer, ErrorCode code, std::string message) {
     answer.error_code = code;
     answer.error_message = std::move(message);
 }
@@ -76,14 +76,15 @@ void add_synonyms(Line& line, const std::vector<metadata::DescribedSynonym>& syn
 }
 
 void describe_topic(const node::Core& core, const DescribeConfigsRequest& body,
-                    const DescribeConfigsRequest::DescribeConfigsResource& asked, Answer& answer) {
+                    const DescribeConfigsRequest::DescribeConfigsResource& asked,
+                    ConfigsResult& answer) {
     if (auto check = metadata::check_topic_name(asked.resource_name); !check) {
-        return refuse(answer, ErrorCode::kInvalidTopicException, std::move(check.error()));
+        return reject_resource(answer, ErrorCode::kInvalidTopicException, std::move(check.error()));
     }
     const node::TopicView* topic = core.view->find(asked.resource_name);
     if (topic == nullptr) {
-        return refuse(answer, ErrorCode::kUnknownTopicOrPartition,
-                      "There is no topic with this name.");
+        return reject_resource(answer, ErrorCode::kUnknownTopicOrPartition,
+                               "There is no topic with this name.");
     }
     for (const metadata::TopicConfigDefinition& entry : metadata::topic_config_table()) {
         if (entry.is_hidden || !is_asked(asked, entry.definition.name)) continue;
@@ -125,7 +126,7 @@ Line broker_line(const node::BrokerSetting& setting, const metadata::BrokerConfi
 
 void describe_settings(const metadata::BrokerConfigs& configs, const DescribeConfigsRequest& body,
                        const DescribeConfigsRequest::DescribeConfigsResource& asked,
-                       Answer& answer) {
+                       ConfigsResult& answer) {
     for (const node::BrokerSetting& setting : node::broker_settings()) {
         if (!is_asked(asked, setting.definition.name)) continue;
         answer.configs.push_back(broker_line(setting, configs, body));
@@ -147,9 +148,10 @@ void describe_settings(const metadata::BrokerConfigs& configs, const DescribeCon
 
 /// There need be no group of the name: a setting may come first.
 void describe_group(const node::Core& core, const DescribeConfigsRequest& body,
-                    const DescribeConfigsRequest::DescribeConfigsResource& asked, Answer& answer) {
+                    const DescribeConfigsRequest::DescribeConfigsResource& asked,
+                    ConfigsResult& answer) {
     if (asked.resource_name.empty()) {
-        return refuse(answer, ErrorCode::kInvalidRequest, "Group name must not be empty.");
+        return reject_resource(answer, ErrorCode::kInvalidRequest, "Group name must not be empty.");
     }
     const metadata::ConfigMap& own = core.view->state().group_configs(asked.resource_name);
     for (const metadata::GroupConfigDefinition& entry : metadata::group_config_table()) {
@@ -177,10 +179,11 @@ void describe_group(const node::Core& core, const DescribeConfigsRequest& body,
 }
 
 /// See metadata/roles.h.
-void describe_role(const node::Core& core, const std::string& role, Answer& answer) {
+void describe_role(const node::Core& core, const std::string& role, ConfigsResult& answer) {
     const access::NameSet* const members = core.view->state().rules().roles().find(role);
     if (members == nullptr) {
-        return refuse(answer, ErrorCode::kResourceNotFound, "There is no role '" + role + "'.");
+        return reject_resource(answer, ErrorCode::kResourceNotFound,
+                               "There is no role '" + role + "'.");
     }
     std::string lines;
     members->visit_all([&lines](std::string_view member, std::monostate) {
@@ -234,7 +237,7 @@ std::optional<bool> answer_question(const Request& request, std::string_view que
 }
 
 /// See access/caller_settings.h.
-void describe_caller(const Request& request, std::string_view question, Answer& answer) {
+void describe_caller(const Request& request, std::string_view question, ConfigsResult& answer) {
     const access::Caller& caller = *request.caller;
     const auto add = [&](std::string_view name, std::string value) {
         Line& line = answer.configs.emplace_back();
@@ -245,8 +248,9 @@ void describe_caller(const Request& request, std::string_view question, Answer& 
     if (!question.empty()) {
         const auto allowed = answer_question(request, question);
         if (allowed) return add(access::kCallerMay, *allowed ? "true" : "false");
-        return refuse(answer, ErrorCode::kInvalidRequest,
-                      "Ask with an operation, a type and a name, as in \"write topic orders\".");
+        return reject_resource(
+            answer, ErrorCode::kInvalidRequest,
+            "Ask with an operation, a type and a name, as in \"write topic orders\".");
     }
     add(access::kCallerPrincipal, caller.principal.text());
     add(access::kCallerProof, proof_of(request));
@@ -259,7 +263,7 @@ void describe_caller(const Request& request, std::string_view question, Answer& 
 /// The settings for all nodes that were made while they ran, and no others.
 void describe_every_node(const node::Core& core, const DescribeConfigsRequest& body,
                          const DescribeConfigsRequest::DescribeConfigsResource& asked,
-                         Answer& answer) {
+                         ConfigsResult& answer) {
     const metadata::BrokerConfigs configs{.every_node = core.view->broker().every_node};
     describe_settings(configs, body, asked, answer);
     std::erase_if(answer.configs,
@@ -288,12 +292,13 @@ metadata::ConfigMap told_settings(const node::Core& core) {
 }
 
 void describe_broker(const node::Core& core, const DescribeConfigsRequest& body,
-                     const DescribeConfigsRequest::DescribeConfigsResource& asked, Answer& answer) {
+                     const DescribeConfigsRequest::DescribeConfigsResource& asked,
+                     ConfigsResult& answer) {
     if (asked.resource_name.empty()) return describe_every_node(core, body, asked, answer);
     if (asked.resource_name != std::to_string(core.config.node_id.value)) {
-        return refuse(answer, ErrorCode::kInvalidRequest,
-                      "This is node " + std::to_string(core.config.node_id.value) + ", not node " +
-                          asked.resource_name + ".");
+        return reject_resource(answer, ErrorCode::kInvalidRequest,
+                               "This is node " + std::to_string(core.config.node_id.value) +
+                                   ", not node " + asked.resource_name + ".");
     }
     metadata::BrokerConfigs configs = core.view->broker();
     configs.at_start.merge(told_settings(core));
@@ -311,7 +316,7 @@ port::Task<Response> handle_describe_configs(Request request) {
     });
     DescribeConfigsResponse response;
     for (const auto& asked : body->resources) {
-        Answer& answer = response.results.emplace_back();
+        ConfigsResult& answer = response.results.emplace_back();
         answer.error_message = std::nullopt;
         answer.resource_type = asked.resource_type;
         answer.resource_name = asked.resource_name;
@@ -320,7 +325,7 @@ port::Task<Response> handle_describe_configs(Request request) {
                                      ? ErrorCode::kNone
                                      : check_config_access(request, type, asked.resource_name);
         if (denied != ErrorCode::kNone) {
-            refuse(answer, denied, "Authorization failed.");
+            reject_resource(answer, denied, "Authorization failed.");
             continue;
         }
         switch (asked.resource_type) {
@@ -340,8 +345,9 @@ port::Task<Response> handle_describe_configs(Request request) {
                 describe_caller(request, asked.resource_name, answer);
                 break;
             default:
-                refuse(answer, ErrorCode::kInvalidRequest,
-                       "Only topics (2), brokers (4) and groups (32) have a configuration here.");
+                reject_resource(
+                    answer, ErrorCode::kInvalidRequest,
+                    "Only topics (2), brokers (4) and groups (32) have a configuration here.");
         }
     }
     co_return respond(request, response);

@@ -14,10 +14,10 @@ namespace {
 using protocol::DescribeProducersRequest;
 using protocol::DescribeProducersResponse;
 using protocol::ErrorCode;
-using Part = AskedPartition<std::int32_t, DescribeProducersResponse::PartitionResponse>;
+using ProducersPart = AskedPartition<std::int32_t, DescribeProducersResponse::PartitionResponse>;
 
 /// On the partition's core.
-port::Task<void> describe(node::Core* owner, Part* part) {
+port::Task<void> describe_partition_producers(node::Core* owner, ProducersPart* part) {
     const auto partition = owner->shard.find(part->topic_id, PartitionId(*part->asked));
     if (partition == nullptr) {
         part->answer->error_code = owner->missing_error(part->topic_id);
@@ -59,10 +59,10 @@ port::Task<Response> handle_describe_producers(Request request) {
     if (!body) co_return undecodable(request, body.error());
     DescribeProducersResponse response;
     NamedPartitions named;
-    std::vector<Part> parts = resolve_partitions<Part>(
+    std::vector<ProducersPart> parts = resolve_partitions<ProducersPart>(
         *body, response, topics_for(request),
         [&](const node::TopicView& topic, std::int32_t index) { return named.take(topic, index); });
-    co_await visit_owners(&core, &parts, &describe);
+    co_await visit_owners(&core, &parts, &describe_partition_producers);
     explain(response);
     co_return respond(request, response);
 }

@@ -25,8 +25,9 @@ using TopicAnswer = DescribeTopicPartitionsResponse::DescribeTopicPartitionsResp
 constexpr std::int32_t kPartitionsMax = 2000;
 
 /// Adds the topic's partitions from `first` on, at most `limit`; returns the first one left out.
-std::int32_t add_partitions(TopicAnswer& answer, const PartitionLeaders& leaders,
-                            const node::TopicView& topic, std::int32_t first, std::int32_t limit) {
+std::int32_t add_partition_page(TopicAnswer& answer, const PartitionLeaders& leaders,
+                                const node::TopicView& topic, std::int32_t first,
+                                std::int32_t limit) {
     const std::int32_t end = std::min(topic.partition_count(), first + limit);
     for (std::int32_t i = first; i < end; ++i) {
         auto& out = answer.partitions.emplace_back();
@@ -88,7 +89,7 @@ port::Task<Response> handle_describe_topic_partitions(Request request) {
         const std::int32_t first =
             is_continued ? std::clamp(body->cursor->partition_index, 0, topic->partition_count())
                          : 0;
-        const std::int32_t end = add_partitions(answer, leaders, *topic, first, left);
+        const std::int32_t end = add_partition_page(answer, leaders, *topic, first, left);
         left -= end - first;
         if (end < topic->partition_count()) {
             response.next_cursor.emplace();

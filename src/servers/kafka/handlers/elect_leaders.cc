@@ -25,7 +25,7 @@ using protocol::ErrorCode;
 constexpr std::int8_t kPreferred = 0;
 constexpr std::int8_t kUnclean = 1;
 
-struct Asked {
+struct ElectionTarget {
     const node::TopicView* topic = nullptr;
     std::int32_t partition = 0;
 };
@@ -48,9 +48,10 @@ std::string text_of(ErrorCode code) {
 }
 
 /// All partitions when the request names none.
-std::vector<Asked> partitions_of(const node::View& view, const ElectLeadersRequest& body,
-                                 ElectLeadersResponse& response) {
-    std::vector<Asked> asked;
+std::vector<ElectionTarget> election_targets(const node::View& view,
+                                             const ElectLeadersRequest& body,
+                                             ElectLeadersResponse& response) {
+    std::vector<ElectionTarget> asked;
     if (!body.topic_partitions) {
         for (const auto& [name, state] : view.state().topics()) {
             const node::TopicView* const topic = view.find(state->id);
@@ -131,9 +132,9 @@ port::Task<Response> handle_elect_leaders(Request request) {
         co_return respond(request, response);
     }
     const node::ViewPtr view = core.view;
-    const std::vector<Asked> asked = partitions_of(*view, *body, response);
+    const std::vector<ElectionTarget> asked = election_targets(*view, *body, response);
     std::vector<control::WantedLeader> wanted;
-    for (const Asked& one : asked) {
+    for (const ElectionTarget& one : asked) {
         wanted.push_back(
             {.group = {.topic = one.topic->topic->id, .partition = PartitionId(one.partition)},
              .leader = one.topic->partition(one.partition).preferred_leader()});

@@ -45,7 +45,7 @@ using protocol::FetchRequest;
 using protocol::FetchResponse;
 
 constexpr std::int16_t kFirstVersionWithFollowers = 11;
-constexpr std::int16_t kFirstVersionWithLeaderHint = 12;
+constexpr std::int16_t kFirstFetchVersionWithLeaderHint = 12;
 constexpr std::int16_t kFirstVersionWithTopicIds = 13;
 constexpr std::int16_t kFirstVersionWithEndpoints = 16;
 
@@ -53,7 +53,7 @@ constexpr std::int16_t kFirstVersionWithEndpoints = 16;
 constexpr Duration kAnswersWithin = milliseconds(100);
 
 /// One partition of a fetch: what is asked, and what was read.
-struct Part {
+struct FetchPart {
     std::list<FetchItem>::iterator item;
     TopicId topic_id;
     CoreId owner;
@@ -136,12 +136,12 @@ FetchSessionRequest session_request(FetchRequest& body, bool uses_topic_ids) {
 }
 
 /// Finds each partition's owner; unknown ones get their error here.
-std::vector<Part> resolve(const Request& request, const node::View& view, FetchSession& session,
-                          bool uses_topic_ids) {
-    std::vector<Part> parts;
+std::vector<FetchPart> resolve(const Request& request, const node::View& view,
+                               FetchSession& session, bool uses_topic_ids) {
+    std::vector<FetchPart> parts;
     parts.reserve(session.items().size());
     for (auto item = session.items().begin(); item != session.items().end(); ++item) {
-        Part part;
+        FetchPart part;
         part.item = item;
         const NamedTopic named = uses_topic_ids ? find_topic(request, view, item->key.topic_id)
                                                 : find_topic(request, view, item->key.topic);
@@ -159,7 +159,7 @@ std::vector<Part> resolve(const Request& request, const node::View& view, FetchS
 }
 
 /// KIP-320: the reader's idea of the leader's epoch, and where its log and ours part.
-bool check_epochs(const Partition& partition, Part& part) {
+bool check_epochs(const Partition& partition, FetchPart& part) {
     const FetchItem& item = *part.item;
     part.error = check_known_epoch(item.current_leader_epoch, partition.leader_epoch());
     if (part.error != ErrorCode::kNone) return false;
@@ -177,7 +177,7 @@ bool check_epochs(const Partition& partition, Part& part) {
 
 /// Whether `offset` can be read here at all. Of a follower (KIP-392) only what it has: a client
 /// that heard from it of an offset out of range would begin anew elsewhere.
-bool check_range(const Partition& partition, Part& part, Offset offset, Isolation isolation) {
+bool check_range(const Partition& partition, FetchPart& part, Offset offset, Isolation isolation) {
     const partition::Leadership& leadership = partition.leadership();
     const bool is_beyond = offset > partition.log_end_offset();
     if (offset < partition.log_start_offset() || (is_beyond && !leadership.is_here)) {
@@ -202,7 +202,7 @@ bool check_range(const Partition& partition, Part& part, Offset offset, Isolatio
 }
 
 /// Puts the values that clients wrote in the place of those that are stored.
-port::Task<void> decrypt(node::Core* owner, Part* part, partition::PartitionPtr partition) {
+port::Task<void> decrypt(node::Core* owner, FetchPart* part, partition::PartitionPtr partition) {
     auto opened = co_await open_values(owner, std::move(partition), std::move(part->records));
     part->records.clear();
     part->records_bytes = 0;
@@ -216,7 +216,7 @@ port::Task<void> decrypt(node::Core* owner, Part* part, partition::PartitionPtr 
 }
 
 /// On the partition's core. Reads what fits into what is left of the pass.
-port::Task<void> read_part(node::Core& owner, Part& part, Pass& pass) {
+port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     const partition::PartitionPtr partition =
         owner.shard.find(part.topic_id, PartitionId(part.item->key.partition));
     if (partition == nullptr) {
@@ -270,22 +270,22 @@ port::Task<void> read_part(node::Core& owner, Part& part, Pass& pass) {
 
 /// The partitions in the order in which they are read: those of `home` first, then each other
 /// core's together, so that a pass visits every core once.
-std::vector<Part*> route_through(std::vector<Part>& parts, const node::Core& home) {
+std::vector<FetchPart*> route_through(std::vector<FetchPart>& parts, const node::Core& home) {
     const std::uint32_t count = home.ports.spawn.core_count();
-    std::vector<Part*> route;
+    std::vector<FetchPart*> route;
     route.reserve(parts.size());
-    for (Part& part : parts) route.push_back(&part);
+    for (FetchPart& part : parts) route.push_back(&part);
     // Within a core the pointers keep the order of `parts`.
-    std::ranges::sort(route, {}, [&home, count](Part* part) {
+    std::ranges::sort(route, {}, [&home, count](FetchPart* part) {
         return std::pair((part->owner.value + count - home.id().value) % count, part);
     });
     return route;
 }
 
 /// Reads every partition. Each core reads as much as if its partitions were alone.
-port::Task<Pass> read_all(node::Core& home, std::span<Part* const> route, Pass pass) {
+port::Task<Pass> read_all(node::Core& home, std::span<FetchPart* const> route, Pass pass) {
     node::Core* here = &home;
-    for (Part* const part : route) {
+    for (FetchPart* const part : route) {
         if (part->topic_id.is_zero()) {  // unknown: its error stays
             pass.must_answer = true;
             continue;
@@ -307,10 +307,10 @@ port::Task<Pass> read_all(node::Core& home, std::span<Part* const> route, Pass p
 /// Gives the bytes of the answer to the partitions in the order of the request or the session
 /// (KIP-74), whichever cores they lie on. The first that does not fit is read again within what is
 /// left; the others that do not fit wait for the next fetch, where they come before those served.
-port::Task<Pass> divide(node::Core& home, std::vector<Part>& parts, Pass pass) {
+port::Task<Pass> divide(node::Core& home, std::vector<FetchPart>& parts, Pass pass) {
     pass.bytes = 0;
     bool is_cut = false;
-    for (Part& part : parts) {
+    for (FetchPart& part : parts) {
         if (pass.bytes == 0 || pass.bytes + part.records_bytes <= pass.bytes_max) {
             pass.bytes += part.records_bytes;
             continue;
@@ -330,9 +330,9 @@ port::Task<Pass> divide(node::Core& home, std::vector<Part>& parts, Pass pass) {
 /// False when one of the nodes that the client is to read from does not answer. Their heartbeats
 /// tell of a death too late: librdkafka waits up to 30 seconds for a connection to a host that is
 /// gone.
-port::Task<bool> do_nearer_answer(node::Core& core, std::span<const Part> parts) {
+port::Task<bool> do_nearer_answer(node::Core& core, std::span<const FetchPart> parts) {
     std::set<NodeId> nodes;
-    for (const Part& part : parts) {
+    for (const FetchPart& part : parts) {
         if (part.nearer) nodes.insert(*part.nearer);
     }
     for (const NodeId node : nodes) {
@@ -345,11 +345,12 @@ port::Task<bool> do_nearer_answer(node::Core& core, std::span<const Part> parts)
     co_return true;
 }
 
-std::vector<node::WatchedPartition> watched(std::span<Part* const> route, Isolation isolation) {
+std::vector<node::WatchedPartition> watched(std::span<FetchPart* const> route,
+                                            Isolation isolation) {
     const bool is_committed = isolation == Isolation::kCommitted;
     std::vector<node::WatchedPartition> result;
     result.reserve(route.size());
-    for (const Part* const part : route) {
+    for (const FetchPart* const part : route) {
         result.push_back(
             {.topic = part->topic_id,
              .partition = part->item->key.partition,
@@ -362,7 +363,7 @@ std::vector<node::WatchedPartition> watched(std::span<Part* const> route, Isolat
     return result;
 }
 
-FetchResponse::PartitionData partition_answer(const Part& part, Isolation isolation) {
+FetchResponse::PartitionData partition_answer(const FetchPart& part, Isolation isolation) {
     FetchResponse::PartitionData answer;
     answer.partition_index = part.item->key.partition;
     answer.error_code = part.error;
@@ -388,7 +389,7 @@ FetchResponse::PartitionData partition_answer(const Part& part, Isolation isolat
 
 /// Puts the records' bytes where the encoder left room for them.
 Response splice(const std::vector<protocol::Splice>& places, const Buffer& head,
-                std::vector<Part>& parts) {
+                std::vector<FetchPart>& parts) {
     Response response;
     std::size_t position = 0;
     for (const protocol::Splice& place : places) {
@@ -406,13 +407,13 @@ Response splice(const std::vector<protocol::Splice>& places, const Buffer& head,
     return response;
 }
 
-Response answer(const Request& request, FetchSession& session, std::vector<Part>& parts,
-                Isolation isolation) {
+Response fetch_response(const Request& request, FetchSession& session,
+                        std::vector<FetchPart>& parts, Isolation isolation) {
     FetchResponse body;
     node::Core& core = *request.core;
     std::size_t records_bytes = 0;
     for (std::size_t i = 0; i < parts.size(); ++i) {
-        Part& part = parts[i];
+        FetchPart& part = parts[i];
         const bool is_told =
             session.tell(part.item, {.error = part.error,
                                      .high_watermark = part.high_watermark,
@@ -434,7 +435,7 @@ Response answer(const Request& request, FetchSession& session, std::vector<Part>
             body.responses.back().partitions.emplace_back(partition_answer(part, isolation));
         data.records =
             protocol::Records::external(part.records_bytes, static_cast<std::uint32_t>(i));
-        if (request.version >= kFirstVersionWithLeaderHint && is_about_leader(part.error)) {
+        if (request.version >= kFirstFetchVersionWithLeaderHint && is_about_leader(part.error)) {
             tell_leader(
                 request, *core.view, part.leader, data.current_leader,
                 request.version >= kFirstVersionWithEndpoints ? &body.node_endpoints : nullptr);
@@ -474,10 +475,10 @@ port::Task<Response> handle_fetch(Request request) {
         co_return respond(request, refusal);
     }
     node::ViewPtr view = core.view;
-    std::vector<Part> parts = resolve(request, *view, **session, uses_topic_ids);
-    for (const Part& part : parts) request.affinity->visited(part.owner, 1);
+    std::vector<FetchPart> parts = resolve(request, *view, **session, uses_topic_ids);
+    for (const FetchPart& part : parts) request.affinity->visited(part.owner, 1);
     *request.fetch_session_id = (*session)->id();
-    const std::vector<Part*> route = route_through(parts, core);
+    const std::vector<FetchPart*> route = route_through(parts, core);
     const auto bytes_max = fetch_bytes_allowed(
         request,
         static_cast<std::size_t>(std::clamp(body->max_bytes, 0, core.config.fetch_bytes_max)));
@@ -504,10 +505,10 @@ port::Task<Response> handle_fetch(Request request) {
         const std::vector<node::WatchedPartition> seen = watched(route, isolation);
         co_await node::wait_for_progress(core, seen, deadline);
     }
-    for (Part& part : parts) {
+    for (FetchPart& part : parts) {
         if (part.is_settling) part.error = ErrorCode::kNotLeaderOrFollower;
     }
-    co_return answer(request, **session, parts, isolation);
+    co_return fetch_response(request, **session, parts, isolation);
 }
 
 }  // namespace dlog::kafka

@@ -21,7 +21,7 @@ using protocol::FindCoordinatorResponse;
 // KIP-98 and KIP-932.
 constexpr std::int8_t kGroupKey = 0;
 constexpr std::int8_t kTransactionKey = 1;
-constexpr std::int16_t kFirstBatchVersion = 4;
+constexpr std::int16_t kFirstFindCoordinatorBatchVersion = 4;
 
 struct Place {
     ErrorCode code = ErrorCode::kNone;
@@ -93,7 +93,7 @@ port::Task<Response> handle_find_coordinator(Request request) {
     auto body = decode_request<protocol::FindCoordinatorRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     const Place common = co_await ensure_topic(&core, body->key_type);
-    const bool is_batch = request.version >= kFirstBatchVersion;
+    const bool is_batch = request.version >= kFirstFindCoordinatorBatchVersion;
     if (!is_batch) body->coordinator_keys.push_back(std::move(body->key));
     const node::ViewPtr view = core.view;
     const node::TopicView* const topic =

@@ -27,8 +27,6 @@ using protocol::ErrorCode;
 using protocol::ForgetKeysRequest;
 using protocol::ForgetKeysResponse;
 
-constexpr Duration kPatienceMost = seconds(60);
-
 /// The reason in words why the request cannot be done; empty if it can.
 std::string fault_of(const node::TopicView& topic, const ForgetKeysRequest& asked) {
     if (!topic.config.encrypts_values) {
@@ -109,7 +107,8 @@ port::Task<Response> handle_forget_keys(Request request) {
     for (const auto& one : body->keys) keys.emplace_back(as_text(one.key));
     // To forget a key twice costs memory for nothing.
     sort_without_repeats(keys);
-    const Duration patience = std::min(milliseconds(std::max(body->timeout_ms, 0)), kPatienceMost);
+    const Duration patience =
+        std::min(milliseconds(std::max(body->timeout_ms, 0)), kRequestTimeoutMax);
     response =
         co_await forget(&core, named.topic, std::move(keys), core.ports.clock.now() + patience);
     co_return respond(request, response);

@@ -163,8 +163,8 @@ port::Task<Response> handle_delete_groups(Request request) {
 namespace {
 
 /// Takes the topics out of `body` that the client may not read, and answers for them.
-void take_refused(const Request& request, protocol::OffsetDeleteRequest& body,
-                  protocol::OffsetDeleteResponse& response) {
+void take_denied_deletions(const Request& request, protocol::OffsetDeleteRequest& body,
+                           protocol::OffsetDeleteResponse& response) {
     std::erase_if(body.topics, [&](const auto& topic) {
         if (may_use_topic(request, topic.name)) return false;
         auto& answer = response.topics.emplace_back();
@@ -183,7 +183,7 @@ port::Task<Response> handle_offset_delete(Request request) {
     auto body = decode_request<protocol::OffsetDeleteRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     protocol::OffsetDeleteResponse response;
-    take_refused(request, *body, response);
+    take_denied_deletions(request, *body, response);
     coordinators::GroupAnswer reply = co_await ask_about_group(
         request, body->group_id, coordination::DeleteOffsets{.request = *body});
     if (!reply) co_return refuse_all<protocol::OffsetDeleteResponse>(request, reply.error());

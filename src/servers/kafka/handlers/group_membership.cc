@@ -27,7 +27,7 @@ std::string host_of(std::string_view peer) {
 
 /// The coordinator's reply, or a message that bears only the error.
 template <class Message>
-Response answer(const Request& request, coordinators::GroupAnswer& answer) {
+Response coordinator_response(const Request& request, coordinators::GroupAnswer& answer) {
     if (answer) return respond(request, std::get<Message>(answer->message));
     Message refusal;
     refusal.error_code = answer.error();
@@ -47,7 +47,7 @@ port::Task<Response> handle_join_group(Request request) {
         coordination::Join{.caller = {.client_id = request.client_id, .host = host},
                            .version = request.version,
                            .request = *body});
-    if (reply) co_return answer<protocol::JoinGroupResponse>(request, reply);
+    if (reply) co_return coordinator_response<protocol::JoinGroupResponse>(request, reply);
     protocol::JoinGroupResponse refusal;
     refusal.error_code = reply.error();
     refusal.protocol_name = "";
@@ -60,7 +60,7 @@ port::Task<Response> handle_sync_group(Request request) {
     if (!body) co_return undecodable(request, body.error());
     coordinators::GroupAnswer reply =
         co_await ask_own_group(request, body->group_id, coordination::Sync{.request = *body});
-    co_return answer<protocol::SyncGroupResponse>(request, reply);
+    co_return coordinator_response<protocol::SyncGroupResponse>(request, reply);
 }
 
 port::Task<Response> handle_heartbeat(Request request) {
@@ -68,7 +68,7 @@ port::Task<Response> handle_heartbeat(Request request) {
     if (!body) co_return undecodable(request, body.error());
     coordinators::GroupAnswer reply =
         co_await ask_own_group(request, body->group_id, coordination::Heartbeat{.request = *body});
-    co_return answer<protocol::HeartbeatResponse>(request, reply);
+    co_return coordinator_response<protocol::HeartbeatResponse>(request, reply);
 }
 
 port::Task<Response> handle_leave_group(Request request) {
@@ -85,7 +85,7 @@ port::Task<Response> handle_leave_group(Request request) {
         }
         message.members.clear();
     }
-    co_return answer<protocol::LeaveGroupResponse>(request, reply);
+    co_return coordinator_response<protocol::LeaveGroupResponse>(request, reply);
 }
 
 port::Task<Response> handle_consumer_group_heartbeat(Request request) {
@@ -106,7 +106,7 @@ port::Task<Response> handle_consumer_group_heartbeat(Request request) {
         coordination::ConsumerHeartbeat{
             .caller = {.client_id = request.client_id, .host = host, .rights = &rights},
             .request = *body});
-    co_return answer<protocol::ConsumerGroupHeartbeatResponse>(request, reply);
+    co_return coordinator_response<protocol::ConsumerGroupHeartbeatResponse>(request, reply);
 }
 
 }  // namespace dlog::kafka

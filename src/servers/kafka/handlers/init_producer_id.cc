@@ -22,7 +22,7 @@ using protocol::InitProducerIdRequest;
 using protocol::InitProducerIdResponse;
 namespace transaction = coordination::transaction;
 
-constexpr std::int16_t kFirstVersionWithFenced = 4;
+constexpr std::int16_t kFirstInitVersionWithFenced = 4;
 
 void answer_with(InitProducerIdResponse& response, const transaction::Outcome& outcome) {
     response.error_code = outcome.error;
@@ -73,7 +73,7 @@ port::Task<Response> handle_init_producer_id(Request request) {
     } else {
         outcome = co_await start_plain(&request);
     }
-    outcome.error = known_to_client(outcome.error, request.version >= kFirstVersionWithFenced);
+    outcome.error = known_to_client(outcome.error, request.version >= kFirstInitVersionWithFenced);
     InitProducerIdResponse response;
     response.producer_epoch = -1;
     answer_with(response, outcome);

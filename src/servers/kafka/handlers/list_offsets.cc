@@ -22,8 +22,8 @@ namespace {
 using protocol::ErrorCode;
 using protocol::ListOffsetsRequest;
 using protocol::ListOffsetsResponse;
-using PartitionAnswer = ListOffsetsResponse::ListOffsetsPartitionResponse;
-using Part = AskedPartition<ListOffsetsRequest::ListOffsetsPartition, PartitionAnswer>;
+using OffsetsResult = ListOffsetsResponse::ListOffsetsPartitionResponse;
+using OffsetsPart = AskedPartition<ListOffsetsRequest::ListOffsetsPartition, OffsetsResult>;
 
 // The meaning of a timestamp below 0.
 constexpr std::int64_t kLatest = -1;
@@ -51,8 +51,8 @@ std::int16_t first_version_of(std::int64_t timestamp) {
 }
 
 /// On the partition's core.
-void find_end_of_replica(const node::Core& owner, const Part& part) {
-    PartitionAnswer& answer = *part.answer;
+void find_end_of_replica(const node::Core& owner, const OffsetsPart& part) {
+    OffsetsResult& answer = *part.answer;
     const partition::PartitionPtr partition =
         owner.shard.find(part.topic_id, PartitionId(answer.partition_index));
     if (partition == nullptr) {
@@ -64,13 +64,14 @@ void find_end_of_replica(const node::Core& owner, const Part& part) {
 }
 
 /// On the partition's core.
-port::Task<void> find_offset(node::Core* owner, Part* part, const ListOffsetsRequest* request) {
+port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
+                             const ListOffsetsRequest* request) {
     const std::int64_t timestamp = part->asked->timestamp;
     if (request->replica_id == protocol::kDebuggingConsumer && timestamp == kLatest) {
         find_end_of_replica(*owner, *part);
         co_return;
     }
-    PartitionAnswer& answer = *part->answer;
+    OffsetsResult& answer = *part->answer;
     const auto latest =
         co_await find_latest(*owner, part->topic_id, PartitionId(answer.partition_index));
     if (!latest) {
@@ -136,13 +137,14 @@ port::Task<Response> handle_list_offsets(Request request) {
         const bool is_known = request.version >= first_version_of(asked.timestamp);
         return is_known ? ErrorCode::kNone : ErrorCode::kUnsupportedVersion;
     };
-    std::vector<Part> parts = resolve_partitions<Part>(*body, response, topics_for(request), check);
-    co_await visit_owners(&core, &parts, [&](node::Core* owner, Part* part) {
+    std::vector<OffsetsPart> parts =
+        resolve_partitions<OffsetsPart>(*body, response, topics_for(request), check);
+    co_await visit_owners(&core, &parts, [&](node::Core* owner, OffsetsPart* part) {
         return find_offset(owner, part, &*body);
     });
     if (request.version < kFirstWithLeaderEpoch) {
         for (auto& topic : response.topics) {
-            for (PartitionAnswer& answer : topic.partitions) answer.leader_epoch = -1;
+            for (OffsetsResult& answer : topic.partitions) answer.leader_epoch = -1;
         }
     }
     co_return respond(request, response);

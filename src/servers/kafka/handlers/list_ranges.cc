@@ -18,14 +18,14 @@ namespace {
 using protocol::ErrorCode;
 using protocol::ListRangesRequest;
 using protocol::ListRangesResponse;
-using Answer = ListRangesResponse::RangesPartitionResponse;
-using Part = AskedPartition<ListRangesRequest::RangesPartition, Answer>;
+using RangesResult = ListRangesResponse::RangesPartitionResponse;
+using RangesPart = AskedPartition<ListRangesRequest::RangesPartition, RangesResult>;
 
 /// Finds the transactions that a range up to `end` has not seen, and the last ones that it has seen
 /// of the producers in `asked`, which is sorted. An end marker gives its producer the next epoch
 /// (KIP-890).
 void compare(const std::vector<partition::ProducerStatus>& producers, Offset end,
-             const std::vector<std::int64_t>& asked, Answer& answer) {
+             const std::vector<std::int64_t>& asked, RangesResult& answer) {
     for (const partition::ProducerStatus& producer : producers) {
         const bool ended_behind = producer.marker_offset >= end;
         const bool is_open = producer.transaction_start != kNoOffset;
@@ -43,9 +43,9 @@ void compare(const std::vector<partition::ProducerStatus>& producers, Offset end
 }
 
 /// On the partition's core. `producers` are those that the request names, sorted.
-port::Task<void> find_range(node::Core* owner, Part* part,
+port::Task<void> find_range(node::Core* owner, RangesPart* part,
                             const std::vector<std::int64_t>* producers) {
-    Answer& answer = *part->answer;
+    RangesResult& answer = *part->answer;
     const auto latest =
         co_await find_latest(*owner, part->topic_id, PartitionId(answer.partition_index));
     if (!latest) {
@@ -78,11 +78,11 @@ port::Task<Response> handle_list_ranges(Request request) {
     std::ranges::sort(body->producers);
     ListRangesResponse response;
     NamedPartitions named;
-    std::vector<Part> parts = resolve_partitions<Part>(
+    std::vector<RangesPart> parts = resolve_partitions<RangesPart>(
         *body, response, topics_for(request), [&](const node::TopicView& topic, const auto& asked) {
             return named.take(topic, asked.partition_index);
         });
-    co_await visit_owners(&core, &parts, [&](node::Core* owner, Part* part) {
+    co_await visit_owners(&core, &parts, [&](node::Core* owner, RangesPart* part) {
         return find_range(owner, part, &body->producers);
     });
     if (body->wants_columns) co_await count_column_files(&core, &response);

@@ -23,10 +23,10 @@ using protocol::ErrorCode;
 using protocol::MetadataRequest;
 using protocol::MetadataResponse;
 
-MetadataResponse::MetadataResponseTopic describe(const Request& request,
-                                                 const PartitionLeaders& leaders,
-                                                 const node::TopicView& topic,
-                                                 bool with_operations) {
+MetadataResponse::MetadataResponseTopic topic_metadata(const Request& request,
+                                                       const PartitionLeaders& leaders,
+                                                       const node::TopicView& topic,
+                                                       bool with_operations) {
     const metadata::TopicState& state = *topic.topic;
     MetadataResponse::MetadataResponseTopic answer;
     answer.name = state.name;
@@ -175,7 +175,8 @@ port::Task<Response> handle_metadata(Request request) {
     MetadataResponse answer = cluster_answer(request, *view, leaders, *body);
     for (std::size_t i = 0; i < topics.size(); ++i) {
         if (topics[i].topic != nullptr) {
-            answer.topics.push_back(describe(request, leaders, *topics[i].topic, with_operations));
+            answer.topics.push_back(
+                topic_metadata(request, leaders, *topics[i].topic, with_operations));
             continue;
         }
         const auto& asked = (*body->topics)[i];

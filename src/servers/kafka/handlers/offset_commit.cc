@@ -22,12 +22,12 @@ using protocol::ErrorCode;
 using protocol::OffsetCommitRequest;
 using protocol::OffsetCommitResponse;
 
-constexpr std::int16_t kFirstVersionWithIds = 10;
+constexpr std::int16_t kFirstCommitVersionWithIds = 10;
 constexpr std::int16_t kFirstTransactionalVersionWithIds = 6;
 /// From this version on clients know TRANSACTION_ABORTABLE (KIP-890).
-constexpr std::int16_t kFirstVersionWithAbortable = 4;
+constexpr std::int16_t kFirstCommitVersionWithAbortable = 4;
 /// From this version on the coordinator learns of the group by the commit itself (KIP-890).
-constexpr std::int16_t kFirstVersionThatAdds = 5;
+constexpr std::int16_t kFirstCommitVersionThatAdds = 5;
 
 /// A request with the topics and partitions that exist, and every answer that is settled already.
 struct Sorted {
@@ -83,7 +83,7 @@ void merge(OffsetCommitResponse& response, const OffsetCommitResponse& from_grou
 }
 
 /// Every answer that is still open, or every one.
-void refuse(OffsetCommitResponse& response, ErrorCode code, bool is_for_all = false) {
+void reject_commit(OffsetCommitResponse& response, ErrorCode code, bool is_for_all = false) {
     for (auto& topic : response.topics) {
         for (auto& partition : topic.partitions) {
             if (is_for_all || partition.error_code == ErrorCode::kNone) partition.error_code = code;
@@ -96,9 +96,9 @@ void refuse(OffsetCommitResponse& response, ErrorCode code, bool is_for_all = fa
 port::Task<Response> handle_offset_commit(Request request) {
     const auto body = decode_request<OffsetCommitRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    Sorted sorted = sort_out(request, *body, request.version >= kFirstVersionWithIds);
+    Sorted sorted = sort_out(request, *body, request.version >= kFirstCommitVersionWithIds);
     if (!may_use_group(request, body->group_id)) {
-        refuse(sorted.response, ErrorCode::kGroupAuthorizationFailed, true);
+        reject_commit(sorted.response, ErrorCode::kGroupAuthorizationFailed, true);
         co_return respond(request, sorted.response);
     }
     // A request without topics asks whether the member is one: the group answers that too.
@@ -109,7 +109,7 @@ port::Task<Response> handle_offset_commit(Request request) {
         if (reply) {
             merge(sorted.response, std::get<OffsetCommitResponse>(reply->message));
         } else {
-            refuse(sorted.response, reply.error());
+            reject_commit(sorted.response, reply.error());
         }
     }
     co_return respond(request, sorted.response);
@@ -143,7 +143,7 @@ OffsetCommitRequest without_transaction(const TxnOffsetCommitRequest& body) {
 ErrorCode transactional(ErrorCode code, std::int16_t version) {
     // Transactional clients do not know of members' epochs.
     if (code == ErrorCode::kStaleMemberEpoch) return ErrorCode::kIllegalGeneration;
-    if (code == ErrorCode::kTransactionAbortable && version < kFirstVersionWithAbortable) {
+    if (code == ErrorCode::kTransactionAbortable && version < kFirstCommitVersionWithAbortable) {
         return ErrorCode::kInvalidTxnState;
     }
     // The first of them do not know of loading either (KAFKA-7296).
@@ -173,20 +173,20 @@ port::Task<Response> handle_txn_offset_commit(Request request) {
     const OffsetCommitRequest commit = without_transaction(*body);
     Sorted sorted = sort_out(request, commit, request.version >= kFirstTransactionalVersionWithIds);
     if (!may_use_transactional_id(request, body->transactional_id)) {
-        refuse(sorted.response, ErrorCode::kTransactionalIdAuthorizationFailed, true);
+        reject_commit(sorted.response, ErrorCode::kTransactionalIdAuthorizationFailed, true);
     } else if (!may_use_group(request, body->group_id)) {
-        refuse(sorted.response, ErrorCode::kGroupAuthorizationFailed, true);
+        reject_commit(sorted.response, ErrorCode::kGroupAuthorizationFailed, true);
     } else if (!sorted.known.topics.empty()) {
         const coordinators::GroupAnswer reply = co_await coordinators::commit_in_transaction(
             request.core, {.transactional_id = body->transactional_id,
                            .producer = {.id = ProducerId(body->producer_id),
                                         .epoch = ProducerEpoch(body->producer_epoch)},
                            .request = &sorted.known,
-                           .may_add = request.version >= kFirstVersionThatAdds});
+                           .may_add = request.version >= kFirstCommitVersionThatAdds});
         if (reply) {
             merge(sorted.response, std::get<OffsetCommitResponse>(reply->message));
         } else {
-            refuse(sorted.response, reply.error());
+            reject_commit(sorted.response, reply.error());
         }
     }
     TxnOffsetCommitResponse response = transactional(std::move(sorted.response), request.version);

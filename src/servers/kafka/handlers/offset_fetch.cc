@@ -22,10 +22,10 @@ using GroupRequest = OffsetFetchRequest::OffsetFetchRequestGroup;
 using GroupResponse = OffsetFetchResponse::OffsetFetchResponseGroup;
 
 constexpr std::int16_t kFirstVersionWithGroups = 8;
-constexpr std::int16_t kFirstVersionWithIds = 10;
+constexpr std::int16_t kFirstOffsetFetchVersionWithIds = 10;
 constexpr std::int16_t kFirstVersionWithError = 2;
 
-GroupResponse refused(const GroupRequest& asked, ErrorCode code) {
+GroupResponse rejected_group(const GroupRequest& asked, ErrorCode code) {
     GroupResponse answer;
     answer.group_id = asked.group_id;
     answer.error_code = code;
@@ -34,9 +34,8 @@ GroupResponse refused(const GroupRequest& asked, ErrorCode code) {
 
 /// The topics that the client may not see, or that are asked for by ids which no topic has: they
 /// are taken out of `asked` and answered here. Offsets of a topic that is gone are answered.
-std::vector<OffsetFetchResponse::OffsetFetchResponseTopics> take_refused(const Request& request,
-                                                                         GroupRequest& asked,
-                                                                         bool is_by_id) {
+std::vector<OffsetFetchResponse::OffsetFetchResponseTopics> take_rejected_topics(
+    const Request& request, GroupRequest& asked, bool is_by_id) {
     std::vector<OffsetFetchResponse::OffsetFetchResponseTopics> answers;
     if (!asked.topics) return answers;
     std::erase_if(*asked.topics, [&](auto& topic) {
@@ -85,15 +84,15 @@ port::Task<GroupResponse> fetch_group(const Request* request, GroupRequest asked
                                       bool requires_stable) {
     node::Core& core = *request->core;
     if (!may_use_group(*request, asked.group_id)) {
-        co_return refused(asked, ErrorCode::kGroupAuthorizationFailed);
+        co_return rejected_group(asked, ErrorCode::kGroupAuthorizationFailed);
     }
     const bool is_for_all = !asked.topics.has_value();
-    auto unknown = take_refused(*request, asked, is_by_id);
+    auto unknown = take_rejected_topics(*request, asked, is_by_id);
     keep_distinct_partitions(asked);
     coordinators::GroupAnswer reply = co_await coordinators::ask_group(
         core, asked.group_id,
         coordination::FetchOffsets{.request = asked, .requires_stable = requires_stable});
-    if (!reply) co_return refused(asked, reply.error());
+    if (!reply) co_return rejected_group(asked, reply.error());
     auto answer = std::get<GroupResponse>(std::move(reply->message));
     if (answer.error_code != ErrorCode::kNone) co_return answer;
     if (is_for_all) {
@@ -163,7 +162,7 @@ port::Task<Response> handle_offset_fetch(Request request) {
         move_into(response, std::move(answer));
         co_return respond(request, response);
     }
-    const bool is_by_id = request.version >= kFirstVersionWithIds;
+    const bool is_by_id = request.version >= kFirstOffsetFetchVersionWithIds;
     keep_distinct(body->groups, &GroupRequest::group_id);
     for (GroupRequest& asked : body->groups) {
         response.groups.push_back(

@@ -18,8 +18,8 @@ namespace {
 using protocol::ErrorCode;
 using protocol::OffsetForLeaderEpochRequest;
 using protocol::OffsetForLeaderEpochResponse;
-using Part = AskedPartition<OffsetForLeaderEpochRequest::OffsetForLeaderPartition,
-                            OffsetForLeaderEpochResponse::EpochEndOffset>;
+using EpochPart = AskedPartition<OffsetForLeaderEpochRequest::OffsetForLeaderPartition,
+                                 OffsetForLeaderEpochResponse::EpochEndOffset>;
 
 /// Replicas may ask about every topic, as in Kafka.
 NamedTopic find_for(const Request& request, std::string_view name) {
@@ -33,7 +33,7 @@ NamedTopic find_for(const Request& request, std::string_view name) {
 }
 
 /// On the partition's core.
-port::Task<void> find_end(node::Core* owner, Part* part) {
+port::Task<void> find_end(node::Core* owner, EpochPart* part) {
     const auto& asked = *part->asked;
     auto& answer = *part->answer;
     const auto partition = owner->shard.find(part->topic_id, PartitionId(asked.partition));
@@ -63,7 +63,7 @@ port::Task<Response> handle_offset_for_leader_epoch(Request request) {
     const auto body = decode_request<OffsetForLeaderEpochRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     OffsetForLeaderEpochResponse response;
-    std::vector<Part> parts = resolve_partitions<Part>(
+    std::vector<EpochPart> parts = resolve_partitions<EpochPart>(
         *body, response, [&](std::string_view name) { return find_for(request, name); },
         [](const node::TopicView&, const auto&) { return ErrorCode::kNone; });
     co_await visit_owners(&core, &parts, &find_end);

@@ -39,16 +39,15 @@ namespace {
 using protocol::ErrorCode;
 using protocol::ProduceRequest;
 using protocol::ProduceResponse;
-using PartitionAnswer = ProduceResponse::PartitionProduceResponse;
 
 constexpr std::int16_t kAcksAll = -1;
 constexpr std::int16_t kAcksLeader = 1;
 constexpr std::int16_t kAcksNone = 0;
 
-constexpr std::int16_t kFirstVersionWithLeaderHint = 10;
+constexpr std::int16_t kFirstProduceVersionWithLeaderHint = 10;
 // KIP-890: clients know TRANSACTION_ABORTABLE, and later on no longer add partitions themselves.
-constexpr std::int16_t kFirstVersionWithAbortable = 11;
-constexpr std::int16_t kFirstVersionThatAdds = 12;
+constexpr std::int16_t kFirstProduceVersionWithAbortable = 11;
+constexpr std::int16_t kFirstProduceVersionThatAdds = 12;
 
 /// For so long a conditional batch waits while the keys of its partition are read. The reading goes
 /// on, and the client asks again.
@@ -64,9 +63,9 @@ struct Waiting {
 };
 
 /// One partition of the request on its way: what to append, and where its answer goes.
-struct Part {
+struct ProducePart {
     TopicId topic_id;
-    const node::TopicView* topic = nullptr;  // kept alive by Work::view
+    const node::TopicView* topic = nullptr;  // kept alive by ProduceWork::view
     std::int32_t partition = 0;
     std::uint32_t order = 0;  // in the request
     Buffer batch;
@@ -75,7 +74,7 @@ struct Part {
     /// Null while nobody writes to the partition conditionally.
     std::unique_ptr<storage::BatchKeys> keys;
     std::unique_ptr<Waiting> waiting;
-    PartitionAnswer* answer = nullptr;
+    ProduceResult* answer = nullptr;
     partition::PartitionPtr appended_to;
     partition::Admitted admitted;
     /// It expected what is not so as of `admitted`, and was not appended.
@@ -88,7 +87,7 @@ struct Part {
 };
 
 /// A request while it is worked on; lives in the frame of its handler on the connection's core.
-struct Work {
+struct ProduceWork {
     node::ViewPtr view;
     std::int16_t version = 0;
     std::int16_t acks = 0;
@@ -98,13 +97,13 @@ struct Work {
     bool may_wait = true;
     std::string transactional_id;
     bool may_use_transactional_id = false;
-    Instant deadline = kNever;  // of the answer
-    std::vector<Part> parts;    // grouped by owner
+    Instant deadline = kNever;       // of the answer
+    std::vector<ProducePart> parts;  // grouped by owner
     std::uint32_t cores_left = 0;
     port::Notifier core_done;
 };
 
-void refuse(PartitionAnswer& answer, ErrorCode code, std::string message = {}) {
+void reject_produce(ProduceResult& answer, ErrorCode code, std::string message = {}) {
     answer.error_code = code;
     answer.base_offset = -1;
     answer.log_append_time_ms = -1;
@@ -113,12 +112,12 @@ void refuse(PartitionAnswer& answer, ErrorCode code, std::string message = {}) {
     if (!message.empty()) answer.error_message = std::move(message);
 }
 
-void refuse(PartitionAnswer& answer, partition::Error error) {
+void reject_produce(ProduceResult& answer, partition::Error error) {
     if (error == partition::Error::kReadOnly) {
-        return refuse(answer, node::error_code_of(error), std::string(error_name(error)));
+        return reject_produce(answer, node::error_code_of(error), std::string(error_name(error)));
     }
     const bool is_full = error == partition::Error::kStorageFull;
-    refuse(answer, node::error_code_of(error), is_full ? "the node's disk is full" : "");
+    reject_produce(answer, node::error_code_of(error), is_full ? "the node's disk is full" : "");
 }
 
 std::optional<codec::Compression> target_codec(metadata::CompressionType type) {
@@ -156,7 +155,8 @@ std::optional<int> level_of(const metadata::TopicConfig& config, codec::Compress
 }
 
 /// Brings the batch into the form in which this topic stores it.
-record::Result<void> prepare(node::Core& owner, Part& part, const record::CheckedBatch& checked) {
+record::Result<void> prepare(node::Core& owner, ProducePart& part,
+                             const record::CheckedBatch& checked) {
     const metadata::TopicConfig& config = part.topic->config;
     const bool keeps_timestamps =
         config.message_timestamp_type == metadata::TimestampType::kCreateTime;
@@ -175,7 +175,7 @@ record::Result<void> prepare(node::Core& owner, Part& part, const record::Checke
 
 /// Walks the batch once, or twice for the first conditional one of a partition. The answer has the
 /// records that are refused.
-record::Result<record::CheckedBatch> check_records(node::Core& owner, Part& part,
+record::Result<record::CheckedBatch> check_records(node::Core& owner, ProducePart& part,
                                                    partition::Partition& partition) {
     const auto walk = [&](bool reads_keys) {
         const auto secret = reads_keys ? std::optional(partition.key_secret()) : std::nullopt;
@@ -195,24 +195,24 @@ record::Result<record::CheckedBatch> check_records(node::Core& owner, Part& part
 }
 
 /// Checks one batch as Kafka's LogValidator does; the answer says why when it is refused.
-bool check_batch(node::Core& owner, Part& part, const Work& work, partition::Partition& partition,
-                 Timestamp now) {
+bool check_batch(node::Core& owner, ProducePart& part, const ProduceWork& work,
+                 partition::Partition& partition, Timestamp now) {
     const auto size = record::read_batch_size(part.batch.view());
     if (size && *size < part.batch.size()) {
-        refuse(*part.answer, ErrorCode::kInvalidRecord,
-               "A partition of a produce request has exactly one record batch.");
+        reject_produce(*part.answer, ErrorCode::kInvalidRecord,
+                       "A partition of a produce request has exactly one record batch.");
         return false;
     }
     const auto checked = check_records(owner, part, partition);
     if (!checked) {
-        refuse(*part.answer, node::error_code_of(checked.error()),
-               std::string(record::error_text(checked.error())));
+        reject_produce(*part.answer, node::error_code_of(checked.error()),
+                       std::string(record::error_text(checked.error())));
         return false;
     }
     part.producer = {.id = checked->header.producer_id, .epoch = checked->header.producer_epoch};
     part.is_transactional = checked->header.is_transactional();
     if (part.is_transactional && !work.may_use_transactional_id) {
-        refuse(*part.answer, ErrorCode::kTransactionalIdAuthorizationFailed);
+        reject_produce(*part.answer, ErrorCode::kTransactionalIdAuthorizationFailed);
         return false;
     }
     if (const RecordRules rules(part.topic->config, now); !rules.are_kept_by(*checked)) {
@@ -222,8 +222,8 @@ bool check_batch(node::Core& owner, Part& part, const Work& work, partition::Par
     }
     if (part.answer->error_code != ErrorCode::kNone) return false;
     if (const auto prepared = prepare(owner, part, *checked); !prepared) {
-        refuse(*part.answer, node::error_code_of(prepared.error()),
-               std::string(record::error_text(prepared.error())));
+        reject_produce(*part.answer, node::error_code_of(prepared.error()),
+                       std::string(record::error_text(prepared.error())));
         return false;
     }
     ++owner.metrics.produced_batches;
@@ -234,17 +234,18 @@ bool check_batch(node::Core& owner, Part& part, const Work& work, partition::Par
 
 /// False when the batch expects what is not so. That is answered once the log that says so is as
 /// safe as an append would be.
-bool meets_expectations(node::Core& owner, Part& part, const partition::PartitionPtr& partition) {
+bool meets_expectations(node::Core& owner, ProducePart& part,
+                        const partition::PartitionPtr& partition) {
     if (is_live(*part.topic)) {
         // The writer reads the topic again after this, so the answer need not wait.
         auto conflict =
             find_other_end(part.batch.view(), partition->log_end_offset(), owner.scratch);
-        if (conflict) refuse(*part.answer, ErrorCode::kInvalidRecord, *conflict);
+        if (conflict) reject_produce(*part.answer, ErrorCode::kInvalidRecord, *conflict);
         if (conflict) return false;
     }
     if (!part.is_conditional()) return true;
     if (!partition->knows_keys()) {
-        refuse(*part.answer, ErrorCode::kNotLeaderOrFollower);
+        reject_produce(*part.answer, ErrorCode::kNotLeaderOrFollower);
         return false;
     }
     const auto unmet = partition->judge(part.batch.view(), *part.keys);
@@ -257,24 +258,25 @@ bool meets_expectations(node::Core& owner, Part& part, const partition::Partitio
 }
 
 /// Encrypts the values of a topic that wants that. False when the batch is refused.
-bool seal(node::Core& owner, Part& part, const partition::Partition& partition) {
+bool seal(node::Core& owner, ProducePart& part, const partition::Partition& partition) {
     if (!part.topic->config.encrypts_values) return true;
     if (!knows_value_keys(owner, partition)) {
         // The leader has changed while the batch waited.
-        refuse(*part.answer, ErrorCode::kNotLeaderOrFollower);
+        reject_produce(*part.answer, ErrorCode::kNotLeaderOrFollower);
         return false;
     }
     const auto sealed = seal_values(owner, partition, part.batch);
     if (!sealed) {
-        refuse(*part.answer, node::error_code_of(sealed.error()),
-               std::string(record::error_text(sealed.error())));
+        reject_produce(*part.answer, node::error_code_of(sealed.error()),
+                       std::string(record::error_text(sealed.error())));
     }
     return sealed.has_value();
 }
 
 /// No other append comes between the look at the keys and this one.
-void write(node::Core& owner, Part& part, partition::PartitionPtr partition, Timestamp now) {
-    PartitionAnswer& answer = *part.answer;
+void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr partition,
+                Timestamp now) {
+    ProduceResult& answer = *part.answer;
     if (!meets_expectations(owner, part, partition) || !seal(owner, part, *partition)) {
         ++owner.metrics.produce_errors;
         return;
@@ -284,7 +286,7 @@ void write(node::Core& owner, Part& part, partition::PartitionPtr partition, Tim
     auto admitted = partition->append(std::move(part.batch), now, part.keys.get());
     if (!admitted) {
         ++owner.metrics.produce_errors;
-        return refuse(answer, admitted.error());
+        return reject_produce(answer, admitted.error());
     }
     // A batch that is sent again lies before the end, and is not counted twice.
     const std::int64_t records = std::max<std::int64_t>(0, admitted->next_offset.since(end_before));
@@ -307,9 +309,10 @@ ErrorCode join_error(ErrorCode code, std::int16_t version) {
         case ErrorCode::kProducerFenced:
             return ErrorCode::kInvalidProducerEpoch;
         case ErrorCode::kTransactionAbortable:
-            return version >= kFirstVersionWithAbortable ? code : ErrorCode::kInvalidTxnState;
+            return version >= kFirstProduceVersionWithAbortable ? code
+                                                                : ErrorCode::kInvalidTxnState;
         case ErrorCode::kConcurrentTransactions:
-            return version >= kFirstVersionThatAdds ? code : ErrorCode::kNotEnoughReplicas;
+            return version >= kFirstProduceVersionThatAdds ? code : ErrorCode::kNotEnoughReplicas;
         // Clients ask again after this one, and do not look for another leader.
         case ErrorCode::kNetworkException:
         case ErrorCode::kCoordinatorLoadInProgress:
@@ -321,31 +324,33 @@ ErrorCode join_error(ErrorCode code, std::int16_t version) {
     }
 }
 
-coordinators::Joins::Key join_key(const Part& part) {
+coordinators::Joins::Key join_key(const ProducePart& part) {
     return {.topic = part.topic_id,
             .partition = PartitionId(part.partition),
             .producer = part.producer.id};
 }
 
 /// The coordinator has to be asked about the batch (KIP-890).
-bool has_to_join(const Part& part, const partition::Partition& partition) {
+bool has_to_join(const ProducePart& part, const partition::Partition& partition) {
     return part.is_transactional &&
            !partition.has_open_transaction(part.producer.id, part.producer.epoch);
 }
 
 /// The keys have to be read before the batch can be judged.
-bool lacks_keys(const Part& part, const partition::Partition& partition) {
+bool lacks_keys(const ProducePart& part, const partition::Partition& partition) {
     return part.is_conditional() && !partition.knows_keys();
 }
 
 /// The values cannot be encrypted yet.
-bool lacks_value_keys(node::Core& owner, const Part& part, const partition::Partition& partition) {
+bool lacks_value_keys(node::Core& owner, const ProducePart& part,
+                      const partition::Partition& partition) {
     return part.topic->config.encrypts_values && !knows_value_keys(owner, partition);
 }
 
 /// True also for a batch whose producer has one before it that waits. Producers without an id are
 /// not held up, as they do not count on an order when something is sent again.
-bool has_to_wait(node::Core& owner, const Part& part, const partition::Partition& partition) {
+bool has_to_wait(node::Core& owner, const ProducePart& part,
+                 const partition::Partition& partition) {
     const bool has_line = part.producer.id != kNoProducer &&
                           owner.part<coordinators::Transactions>().joins().has_line(join_key(part));
     return has_line || lacks_keys(part, partition) || lacks_value_keys(owner, part, partition) ||
@@ -353,33 +358,34 @@ bool has_to_wait(node::Core& owner, const Part& part, const partition::Partition
 }
 
 /// False when the batch is refused.
-port::Task<bool> learn_keys(node::Core* owner, Part* part, partition::Partition* partition) {
+port::Task<bool> learn_keys(node::Core* owner, ProducePart* part, partition::Partition* partition) {
     const auto learned = co_await partition->learn_keys(owner->ports.clock.now() + kKeysPatience);
     if (learned) co_return true;
     if (learned.error() == partition::Error::kTimedOut) {
         // Clients ask again after this one, and do not look for another leader.
-        refuse(*part->answer, ErrorCode::kNotEnoughReplicas,
-               "The keys of the partition are being read, for its first conditional record.");
+        reject_produce(
+            *part->answer, ErrorCode::kNotEnoughReplicas,
+            "The keys of the partition are being read, for its first conditional record.");
     } else {
-        refuse(*part->answer, node::error_code_of(learned.error()));
+        reject_produce(*part->answer, node::error_code_of(learned.error()));
     }
     co_return false;
 }
 
 /// False when the batch is refused.
-port::Task<bool> join(node::Core* owner, Part* part, const Work* work) {
+port::Task<bool> join(node::Core* owner, ProducePart* part, const ProduceWork* work) {
     const ErrorCode code = co_await coordinators::join_transaction(
         owner, {.transactional_id = work->transactional_id,
                 .producer = part->producer,
                 .topic = part->topic->topic->name,
                 .partition = PartitionId(part->partition),
-                .may_add = work->version >= kFirstVersionThatAdds});
-    if (code != ErrorCode::kNone) refuse(*part->answer, join_error(code, work->version));
+                .may_add = work->version >= kFirstProduceVersionThatAdds});
+    if (code != ErrorCode::kNone) reject_produce(*part->answer, join_error(code, work->version));
     co_return code == ErrorCode::kNone;
 }
 
 /// Takes its place before it first waits, so that batches of one producer stay in order.
-port::Task<void> wait_and_write(node::Core* owner, Part* part, const Work* work,
+port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const ProduceWork* work,
                                 partition::PartitionPtr partition) {
     {
         coordinators::Joins::Place place(owner->part<coordinators::Transactions>().joins(),
@@ -393,8 +399,9 @@ port::Task<void> wait_and_write(node::Core* owner, Part* part, const Work* work,
             is_ready = co_await learn_value_keys(owner, partition);
             // Retriable, and no reason for clients to look for another leader.
             if (!is_ready) {
-                refuse(*part->answer, ErrorCode::kNotEnoughReplicas,
-                       "Most nodes have to agree on the topic's keys before it is written to.");
+                reject_produce(
+                    *part->answer, ErrorCode::kNotEnoughReplicas,
+                    "Most nodes have to agree on the topic's keys before it is written to.");
             }
         }
         // Last: the transaction may end while something else is waited for.
@@ -402,7 +409,7 @@ port::Task<void> wait_and_write(node::Core* owner, Part* part, const Work* work,
             is_ready = co_await join(owner, part, work);
         }
         if (is_ready) {
-            write(*owner, *part, std::move(partition), owner->ports.clock.wall_now());
+            write_part(*owner, *part, std::move(partition), owner->ports.clock.wall_now());
         } else {
             ++owner->metrics.produce_errors;
         }
@@ -411,31 +418,32 @@ port::Task<void> wait_and_write(node::Core* owner, Part* part, const Work* work,
     part->waiting->done.notify_all();
 }
 
-void check_and_write(node::Core& owner, Part& part, const Work& work, Timestamp now) {
-    PartitionAnswer& answer = *part.answer;
+void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& work, Timestamp now) {
+    ProduceResult& answer = *part.answer;
     partition::PartitionPtr partition =
         owner.shard.find(part.topic_id, PartitionId(part.partition));
-    if (partition == nullptr) return refuse(answer, owner.missing_error(part.topic_id));
+    if (partition == nullptr) return reject_produce(answer, owner.missing_error(part.topic_id));
     part.leader = hint_of(owner, *partition);
     if (!partition->leadership().accepts_appends) {
-        return refuse(answer, ErrorCode::kNotLeaderOrFollower);
+        return reject_produce(answer, ErrorCode::kNotLeaderOrFollower);
     }
     const auto replicas_min = static_cast<std::size_t>(part.topic->config.min_insync_replicas);
     if (work.acks == kAcksAll && partition->live_replicas() < replicas_min) {
-        return refuse(answer, ErrorCode::kNotEnoughReplicas);
+        return reject_produce(answer, ErrorCode::kNotEnoughReplicas);
     }
     if (!check_batch(owner, part, work, *partition, now)) {
         ++owner.metrics.produce_errors;
         return;
     }
-    if (!has_to_wait(owner, part, *partition)) return write(owner, part, std::move(partition), now);
-    if (!work.may_wait) return refuse(answer, ErrorCode::kRequestTimedOut);
+    if (!has_to_wait(owner, part, *partition))
+        return write_part(owner, part, std::move(partition), now);
+    if (!work.may_wait) return reject_produce(answer, ErrorCode::kRequestTimedOut);
     part.waiting = std::make_unique<Waiting>();
     owner.ports.spawn.spawn(wait_and_write(&owner, &part, &work, std::move(partition)));
 }
 
 /// On the owner's core; never waits.
-void append(node::Core& owner, Part& part, const Work& work, Timestamp now) {
+void append_part(node::Core& owner, ProducePart& part, const ProduceWork& work, Timestamp now) {
     if (part.watch == nullptr) return check_and_write(owner, part, work, now);
     part.watch->begin(owner.ports.clock);
     check_and_write(owner, part, work, now);
@@ -444,8 +452,8 @@ void append(node::Core& owner, Part& part, const Work& work, Timestamp now) {
 
 /// Waits on the owner's core until the appends of `parts` are as safe as the client asks for: on
 /// this replica, or on as many as the topic says.
-port::Task<void> await_safe(std::span<Part> parts, std::int16_t acks, Instant deadline) {
-    for (Part& part : parts) {
+port::Task<void> await_safe(std::span<ProducePart> parts, std::int16_t acks, Instant deadline) {
+    for (ProducePart& part : parts) {
         if (part.waiting != nullptr) {
             while (!part.waiting->is_done) co_await part.waiting->done.wait();
         }
@@ -455,10 +463,10 @@ port::Task<void> await_safe(std::span<Part> parts, std::int16_t acks, Instant de
                               : co_await part.appended_to->stored(part.admitted);
         if (!safe) {
             part.leader = {};  // it has another leader by now
-            refuse(*part.answer, safe.error());
+            reject_produce(*part.answer, safe.error());
         } else if (part.is_unmet && !part.appended_to->may_serve_reads()) {
             // Without a lease this node may have lost the partition to a leader whose log differs.
-            refuse(*part.answer, ErrorCode::kNotLeaderOrFollower);
+            reject_produce(*part.answer, ErrorCode::kNotLeaderOrFollower);
         }
         if (part.watch != nullptr) part.watch->end(part.answer->error_code);
         part.appended_to.reset();
@@ -468,11 +476,11 @@ port::Task<void> await_safe(std::span<Part> parts, std::int16_t acks, Instant de
 /// The parts of another core: goes there, appends, waits, comes back. It leaves for the other core
 /// before anything else of this connection is read, so appends of one connection reach a partition
 /// in their order.
-port::Task<void> produce_elsewhere(node::Core* home, node::Core* owner, Work* work,
-                                   std::span<Part> parts) {
+port::Task<void> produce_elsewhere(node::Core* home, node::Core* owner, ProduceWork* work,
+                                   std::span<ProducePart> parts) {
     co_await port::hop(home->ports.spawn, owner->id());
     const Timestamp now = owner->ports.clock.wall_now();
-    for (Part& part : parts) append(*owner, part, *work, now);
+    for (ProducePart& part : parts) append_part(*owner, part, *work, now);
     co_await await_safe(parts, work->acks, work->deadline);
     co_await port::hop(owner->ports.spawn, home->id());
     --work->cores_left;
@@ -480,25 +488,27 @@ port::Task<void> produce_elsewhere(node::Core* home, node::Core* owner, Work* wo
 }
 
 /// Finds the partition and takes its batch, or answers at once.
-void add_part(Work& work, const NamedTopic& named, Buffer& frame, const protocol::Records& records,
-              PartitionAnswer& answer) {
+void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
+              const protocol::Records& records, ProduceResult& answer) {
     const ErrorCode error = named.error_of(answer.index);
-    if (error != ErrorCode::kNone) return refuse(answer, error);
+    if (error != ErrorCode::kNone) return reject_produce(answer, error);
     const node::TopicView* const topic = named.topic;
     if (topic->is_internal && !work.may_write_internal) {
-        return refuse(answer, ErrorCode::kInvalidTopicException, std::string(kInternalTopicText));
+        return reject_produce(answer, ErrorCode::kInvalidTopicException,
+                              std::string(kInternalTopicText));
     }
     if (!work.may_write_live && is_live(*topic)) {
-        return refuse(answer, ErrorCode::kInvalidTopicException, std::string(kLiveTopicText));
+        return reject_produce(answer, ErrorCode::kInvalidTopicException,
+                              std::string(kLiveTopicText));
     }
     if (work.acks != kAcksAll && work.acks != kAcksLeader && work.acks != kAcksNone) {
-        return refuse(answer, ErrorCode::kInvalidRequiredAcks);
+        return reject_produce(answer, ErrorCode::kInvalidRequiredAcks);
     }
     if (records.size() == 0) {
-        return refuse(answer, ErrorCode::kInvalidRecord,
-                      "A partition of a produce request has exactly one record batch.");
+        return reject_produce(answer, ErrorCode::kInvalidRecord,
+                              "A partition of a produce request has exactly one record batch.");
     }
-    Part part;
+    ProducePart part;
     part.topic_id = topic->topic->id;
     part.topic = topic;
     part.partition = answer.index;
@@ -508,7 +518,8 @@ void add_part(Work& work, const NamedTopic& named, Buffer& frame, const protocol
     work.parts.push_back(std::move(part));
 }
 
-void plan(Work& work, ProduceRequest& body, Request& request, ProduceResponse& response) {
+void plan_produce(ProduceWork& work, ProduceRequest& body, Request& request,
+                  ProduceResponse& response) {
     const bool is_by_id = request.version >= 13;
     // The answers are pointed at: their vectors have their final sizes before the first pointer.
     response.responses.resize(body.topic_data.size());
@@ -519,28 +530,28 @@ void plan(Work& work, ProduceRequest& body, Request& request, ProduceResponse& r
                                           : find_topic(request, *work.view, asked.name);
         answers.partition_responses.resize(asked.partition_data.size());
         for (std::size_t k = 0; k < asked.partition_data.size(); ++k) {
-            PartitionAnswer& answer = answers.partition_responses[k];
+            ProduceResult& answer = answers.partition_responses[k];
             answer.index = asked.partition_data[k].index;
             add_part(work, named, request.frame.bytes, asked.partition_data[k].records, answer);
         }
         answers.name = std::move(asked.name);
         answers.topic_id = asked.topic_id;
     }
-    const auto owner_then_order = [](const Part& part) {
+    const auto owner_then_order = [](const ProducePart& part) {
         return std::pair(part.topic->owner(part.partition), part.order);
     };
     if (work.parts.size() > 1) std::ranges::sort(work.parts, {}, owner_then_order);
 }
 
 /// Has the first batches measured, if the request is.
-void watch_parts(const Request& request, Work& work) {
+void watch_parts(const Request& request, ProduceWork& work) {
     if (work.parts.empty()) return;
     follow_first_record(request, work.parts.front().batch.view());
     RequestTrace* const trace = request.trace->get();
     if (trace == nullptr) return;
     trace->appends.resize(std::min(work.parts.size(), AppendWatch::kWatchedMost));
     for (std::size_t i = 0; i < trace->appends.size(); ++i) {
-        Part& part = work.parts[i];
+        ProducePart& part = work.parts[i];
         const std::size_t replicas = part.topic->partition(part.partition).replicas.size();
         trace->appends[i] = {.topic = part.topic->topic->name,
                              .partition = part.partition,
@@ -551,19 +562,19 @@ void watch_parts(const Request& request, Work& work) {
 }
 
 /// Starts every core's share; returns this core's own.
-std::span<Part> start_parts(node::Core& home, Work& work, Affinity& affinity) {
-    const std::span<Part> all = work.parts;
-    std::span<Part> own;
+std::span<ProducePart> start_parts(node::Core& home, ProduceWork& work, Affinity& affinity) {
+    const std::span<ProducePart> all = work.parts;
+    std::span<ProducePart> own;
     for (std::size_t begin = 0; begin < all.size();) {
         const CoreId owner = all[begin].topic->owner(all[begin].partition);
         std::size_t end = begin + 1;
         while (end < all.size() && all[end].topic->owner(all[end].partition) == owner) ++end;
-        const std::span<Part> share = all.subspan(begin, end - begin);
+        const std::span<ProducePart> share = all.subspan(begin, end - begin);
         begin = end;
         affinity.visited(owner, static_cast<std::uint32_t>(share.size()));
         if (owner == home.id()) {
             const Timestamp now = home.ports.clock.wall_now();
-            for (Part& part : share) append(home, part, work, now);
+            for (ProducePart& part : share) append_part(home, part, work, now);
             own = share;
             continue;
         }
@@ -576,7 +587,7 @@ std::span<Part> start_parts(node::Core& home, Work& work, Affinity& affinity) {
 /// Kafka closes the connection of a producer that wants no answers when something is refused.
 Response answer_without_acks(const ProduceResponse& response) {
     for (const auto& topic : response.responses) {
-        for (const PartitionAnswer& answer : topic.partition_responses) {
+        for (const ProduceResult& answer : topic.partition_responses) {
             if (answer.error_code == ErrorCode::kNone) continue;
             return broken_request("a produce request with acks=0 was refused: " +
                                   std::string(protocol::error_code_name(answer.error_code)) +
@@ -610,10 +621,11 @@ port::Task<bool> begin_next_epoch(node::Core* home, node::InnerProducer* produce
 }
 
 /// On the owner's core.
-port::Task<node::InnerAppended> append_inner(node::Core* owner, Part* part, const Work* work) {
+port::Task<node::InnerAppended> append_inner(node::Core* owner, ProducePart* part,
+                                             const ProduceWork* work) {
     using Outcome = node::InnerAppended::Outcome;
-    const PartitionAnswer& answer = *part->answer;
-    append(*owner, *part, *work, owner->ports.clock.wall_now());
+    const ProduceResult& answer = *part->answer;
+    append_part(*owner, *part, *work, owner->ports.clock.wall_now());
     const partition::PartitionPtr written = part->is_unmet ? nullptr : part->appended_to;
     co_await await_safe(std::span(part, 1), work->acks, work->deadline);
     if (answer.error_code != ErrorCode::kNone) {
@@ -638,8 +650,8 @@ port::Task<node::InnerAppended> append_inner(node::Core* owner, Part* part, cons
 port::Task<node::InnerAppended> produce_inner(node::Core* home, node::InnerAppend* wanted) {
     const port::Gate::Hold hold = home->work.enter();
     if (!co_await begin_next_epoch(home, &wanted->producer)) co_return node::InnerAppended();
-    PartitionAnswer answer;
-    Part part;
+    ProduceResult answer;
+    ProducePart part;
     part.topic = find_inner_topic(*home, *wanted);
     if (part.topic == nullptr) co_return node::InnerAppended();
     wanted->records.set_producer(wanted->producer.id, wanted->producer.epoch, 0);
@@ -649,7 +661,7 @@ port::Task<node::InnerAppended> produce_inner(node::Core* home, node::InnerAppen
     part.partition = wanted->partition;
     part.batch = *std::move(batch);
     part.answer = &answer;
-    Work work;
+    ProduceWork work;
     work.view = home->view;
     work.acks = kAcksAll;
     work.may_wait = false;
@@ -670,7 +682,7 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
         reply.send(undecodable(request, body.error()));
         co_return;
     }
-    Work work;
+    ProduceWork work;
     work.view = core.view;
     work.version = request.version;
     work.acks = body->acks;
@@ -686,17 +698,17 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
         work.deadline = core.ports.clock.now() + milliseconds(std::max(0, body->timeout_ms));
     }
     ProduceResponse response;
-    plan(work, *body, request, response);
+    plan_produce(work, *body, request, response);
     if (request.trace != nullptr) watch_parts(request, work);
-    const std::span<Part> own = start_parts(core, work, *request.affinity);
+    const std::span<ProducePart> own = start_parts(core, work, *request.affinity);
     const Instant arrived = request.frame.arrived;
     const std::size_t frame_bytes = request.frame.bytes.size();
     // The batches hold what is left of the frame's block; the rest of it is free from here on.
     request.frame = {};
     co_await await_safe(own, work.acks, work.deadline);
     while (work.cores_left > 0) co_await work.core_done.wait();
-    if (request.version >= kFirstVersionWithLeaderHint) {
-        for (const Part& part : work.parts) {
+    if (request.version >= kFirstProduceVersionWithLeaderHint) {
+        for (const ProducePart& part : work.parts) {
             if (!is_about_leader(part.answer->error_code)) continue;
             tell_leader(request, *work.view, part.leader, part.answer->current_leader,
                         &response.node_endpoints);

@@ -31,10 +31,8 @@ using protocol::ProveLeavesResponse;
 using protocol::ProveRecordRequest;
 using protocol::ProveRecordResponse;
 
-constexpr Duration kPatienceMost = seconds(60);
-
 Instant deadline_of(const node::Core& owner, std::int32_t timeout_ms) {
-    const Duration patience = std::min(milliseconds(std::max(timeout_ms, 0)), kPatienceMost);
+    const Duration patience = std::min(milliseconds(std::max(timeout_ms, 0)), kRequestTimeoutMax);
     return owner.ports.clock.now() + patience;
 }
 

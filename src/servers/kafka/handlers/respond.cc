@@ -6,7 +6,8 @@ namespace dlog::kafka {
 
 namespace {
 
-std::string describe(const Request& request, std::string_view what, const protocol::Error& error) {
+std::string protocol_error_text(const Request& request, std::string_view what,
+                                const protocol::Error& error) {
     return std::string(request.api->name) + " version " + std::to_string(request.version) + " " +
            std::string(what) + ": " + error.text();
 }
@@ -14,11 +15,11 @@ std::string describe(const Request& request, std::string_view what, const protoc
 }  // namespace
 
 Response undecodable(const Request& request, const protocol::Error& error) {
-    return broken_request(describe(request, "cannot be read", error));
+    return broken_request(protocol_error_text(request, "cannot be read", error));
 }
 
 Response unencodable(const Request& request, const protocol::Error& error) {
-    return broken_request(describe(request, "cannot be answered", error));
+    return broken_request(protocol_error_text(request, "cannot be answered", error));
 }
 
 }  // namespace dlog::kafka

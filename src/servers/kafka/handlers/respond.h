@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/time.h"
 #include "kafka/audited.h"
 #include "kafka/client_throttle.h"
 #include "kafka/request.h"
@@ -49,5 +50,8 @@ template <class Message>
     message.error_code = code;
     return respond(request, message);
 }
+
+/// The upper limit for `timeout_ms` in requests about proofs and encryption keys.
+inline constexpr Duration kRequestTimeoutMax = seconds(60);
 
 }  // namespace dlog::kafka

@@ -24,7 +24,7 @@ namespace {
 using protocol::DescribeUserScramCredentialsResponse;
 using protocol::ErrorCode;
 
-DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult described(
+DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult credentials_description(
     std::string_view user, const metadata::ScramCredentials& credentials) {
     DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult result;
     result.user = user;
@@ -37,16 +37,16 @@ DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult describ
     return result;
 }
 
-DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult refused(
+DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult credentials_rejection(
     std::string_view user, ErrorCode code, std::string_view message) {
-    auto result = described(user, {});
+    auto result = credentials_description(user, {});
     result.error_code = code;
     result.error_message = std::string(message) + std::string(user);
     return result;
 }
 
 /// Every user that is to be altered, once.
-metadata::AlterUserScramCredentialsReply refused(
+metadata::AlterUserScramCredentialsReply credentials_rejection(
     const metadata::AlterUserScramCredentials& wanted) {
     std::set<std::string> users;
     for (const auto& deletion : wanted.deletions) users.insert(deletion.user);
@@ -74,7 +74,7 @@ port::Task<Response> handle_describe_user_scram_credentials(Request request) {
     const metadata::ScramUsers& users = core.view->state().scram_users();
     if (!body->users || body->users->empty()) {
         users.visit_all([&](std::string_view user, const metadata::ScramCredentials& credentials) {
-            response.results.push_back(described(user, credentials));
+            response.results.push_back(credentials_description(user, credentials));
             return true;
         });
         co_return respond(request, response);
@@ -84,16 +84,16 @@ port::Task<Response> handle_describe_user_scram_credentials(Request request) {
     for (const auto& [user, times] : times_named) {
         const metadata::ScramCredentials* const found = users.find(user);
         if (times > 1) {
-            response.results.push_back(
-                refused(user, ErrorCode::kDuplicateResource,
-                        "Cannot describe SCRAM credentials for the same user twice in a single "
-                        "request: "));
+            response.results.push_back(credentials_rejection(
+                user, ErrorCode::kDuplicateResource,
+                "Cannot describe SCRAM credentials for the same user twice in a single "
+                "request: "));
         } else if (found == nullptr) {
-            response.results.push_back(
-                refused(user, ErrorCode::kResourceNotFound,
-                        "Attempt to describe a user credential that does not exist: "));
+            response.results.push_back(credentials_rejection(
+                user, ErrorCode::kResourceNotFound,
+                "Attempt to describe a user credential that does not exist: "));
         } else {
-            response.results.push_back(described(user, *found));
+            response.results.push_back(credentials_description(user, *found));
         }
     }
     co_return respond(request, response);
@@ -120,7 +120,7 @@ port::Task<Response> handle_alter_user_scram_credentials(Request request) {
     for (const auto& upsertion : wanted.upsertions) note_user(request, upsertion.user);
     metadata::AlterUserScramCredentialsReply reply =
         may_use_cluster(request) ? co_await control::change(core, std::move(wanted))
-                                 : refused(wanted);
+                                 : credentials_rejection(wanted);
     protocol::AlterUserScramCredentialsResponse response;
     for (auto& [user, refusal] : reply) {
         auto& result = response.results.emplace_back();

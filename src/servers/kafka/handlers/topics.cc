@@ -78,7 +78,8 @@ metadata::Refusal internal_topic() {
 }
 
 /// Checks a deletion before the controller is asked; kNone if it may go on.
-metadata::Refusal check(const Request& request, const metadata::TopicReference& topic) {
+metadata::Refusal check_topic_change(const Request& request,
+                                     const metadata::TopicReference& topic) {
     if (!topic.name.empty() && !may_change_topic(request, topic.name)) {
         return not_deletable(request, topic.name);
     }
@@ -100,8 +101,8 @@ metadata::Refusal check(const Request& request, const metadata::TopicReference& 
 }
 
 /// Checks a request for more partitions before the controller is asked; kNone if it may go on.
-metadata::Refusal check(const Request& request, const metadata::MorePartitions& more,
-                        bool validate_only) {
+metadata::Refusal check_topic_change(const Request& request, const metadata::MorePartitions& more,
+                                     bool validate_only) {
     if (!may_use_topic(request, more.name)) return not_allowed();
     const node::TopicView* const found = request.core->view->find(more.name);
     if (found == nullptr || more.count <= found->partition_count()) return {};
@@ -134,7 +135,7 @@ metadata::NewTopic new_topic(CreateTopicsRequest::CreatableTopic& asked) {
     return topic;
 }
 
-std::vector<CreateTopicsResponse::CreatableTopicConfigs> described(
+std::vector<CreateTopicsResponse::CreatableTopicConfigs> config_descriptions(
     const metadata::ConfigMap& configs, const metadata::BrokerConfigs& broker) {
     std::vector<CreateTopicsResponse::CreatableTopicConfigs> result;
     for (const metadata::TopicConfigDefinition& entry : metadata::topic_config_table()) {
@@ -167,7 +168,7 @@ CreateTopicsResponse::CreatableTopicResult creation_answer(
     }
     answer.num_partitions = outcome->partition_count;
     answer.replication_factor = outcome->replication_factor;
-    answer.configs = described(outcome->configs, request.core->view->broker());
+    answer.configs = config_descriptions(outcome->configs, request.core->view->broker());
     return answer;
 }
 
@@ -225,7 +226,7 @@ port::Task<Response> handle_delete_topics(Request request) {
     metadata::DeleteTopics deletion;
     metadata::DeleteTopicsReply refused;
     for (metadata::TopicReference& topic : asked) {
-        metadata::Refusal refusal = check(request, topic);
+        metadata::Refusal refusal = check_topic_change(request, topic);
         if (refusal.code == ErrorCode::kNone) {
             deletion.topics.push_back(std::move(topic));
         } else {
@@ -265,7 +266,7 @@ port::Task<Response> handle_create_partitions(Request request) {
                 assignments.push_back(node_ids(one.broker_ids));
             }
         }
-        metadata::Refusal refusal = check(request, more, body->validate_only);
+        metadata::Refusal refusal = check_topic_change(request, more, body->validate_only);
         if (refusal.code == ErrorCode::kNone) {
             creation.topics.push_back(std::move(more));
         } else {

@@ -101,14 +101,14 @@ port::Task<Response> handle_list_transactions(Request request) {
 namespace {
 
 /// The partitions of a request that are here, and where their errors go.
-struct Work {
+struct MarkerWork {
     std::vector<coordinators::PlacedMarker> markers;
     std::vector<ErrorCode*> errors;
 };
 
-Work plan(const node::View& view, const WriteTxnMarkersRequest& body,
-          WriteTxnMarkersResponse& response) {
-    Work work;
+MarkerWork plan_markers(const node::View& view, const WriteTxnMarkersRequest& body,
+                        WriteTxnMarkersResponse& response) {
+    MarkerWork work;
     // The errors are pointed at: their vectors have their final sizes before the first pointer.
     response.markers.resize(body.markers.size());
     for (std::size_t i = 0; i < body.markers.size(); ++i) {
@@ -151,7 +151,7 @@ port::Task<Response> handle_write_txn_markers(Request request) {
                                access::ResourceType::kCluster, access::kClusterName);
     if (!is_broker && !may_use_cluster(request)) {
         // The response has no place for an error of the request as a whole.
-        (void)plan(*request.core->view, *body, response);
+        (void)plan_markers(*request.core->view, *body, response);
         for (auto& marker : response.markers) {
             for (auto& topic : marker.topics) {
                 for (auto& partition : topic.partitions) {
@@ -161,7 +161,7 @@ port::Task<Response> handle_write_txn_markers(Request request) {
         }
         co_return respond(request, response);
     }
-    Work work = plan(*request.core->view, *body, response);
+    MarkerWork work = plan_markers(*request.core->view, *body, response);
     const auto errors = co_await coordinators::write_markers(
         request.core, std::move(work.markers), request.core->ports.clock.now() + kMarkerPatience);
     for (std::size_t i = 0; i < errors.size(); ++i) *work.errors[i] = errors[i];

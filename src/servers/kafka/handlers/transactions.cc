@@ -29,24 +29,25 @@ using TopicResult = AddPartitionsToTxnResponse::AddPartitionsToTxnTopicResult;
 namespace transaction = coordination::transaction;
 
 /// The first version of each of the three APIs that answers PRODUCER_FENCED.
-constexpr std::int16_t kFirstVersionWithFenced = 2;
+constexpr std::int16_t kFirstTxnVersionWithFenced = 2;
 /// From here on AddPartitionsToTxn is for brokers, and has several transactions.
-constexpr std::int16_t kFirstBatchVersion = 4;
+constexpr std::int16_t kFirstAddPartitionsBatchVersion = 4;
 /// Clients that send these count on a raised epoch at each end (KIP-890).
 constexpr std::int16_t kFirstRaisingAddVersion = 5;
 constexpr std::int16_t kFirstRaisingEndVersion = 5;
 
 /// One transaction of a request, whichever version said it.
-struct Asked {
+struct RequestedTransaction {
     std::string transactional_id;
     transaction::Producer producer;
     bool verify_only = false;
     std::vector<AddPartitionsToTxnRequest::AddPartitionsToTxnTopic> topics;
 };
 
-std::vector<Asked> transactions_of(AddPartitionsToTxnRequest& body, std::int16_t version) {
-    std::vector<Asked> all;
-    if (version < kFirstBatchVersion) {
+std::vector<RequestedTransaction> transactions_of(AddPartitionsToTxnRequest& body,
+                                                  std::int16_t version) {
+    std::vector<RequestedTransaction> all;
+    if (version < kFirstAddPartitionsBatchVersion) {
         all.push_back({.transactional_id = std::move(body.v3_and_below_transactional_id),
                        .producer = {.id = ProducerId(body.v3_and_below_producer_id),
                                     .epoch = ProducerEpoch(body.v3_and_below_producer_epoch)},
@@ -68,7 +69,7 @@ ErrorCode check_partition(const Request& request, const std::string& topic_name,
                           std::int32_t partition) {
     const node::View& view = *request.core->view;
     const node::TopicView* const topic = view.find(topic_name);
-    if (request.version >= kFirstBatchVersion) {
+    if (request.version >= kFirstAddPartitionsBatchVersion) {
         const bool is_there = topic != nullptr && topic->has(partition);
         return is_there ? ErrorCode::kNone : ErrorCode::kUnknownTopicOrPartition;
     }
@@ -77,7 +78,7 @@ ErrorCode check_partition(const Request& request, const std::string& topic_name,
 }
 
 /// Fills `results` with an error for each partition; false when not all are kNone.
-bool check_partitions(const Request& request, const Asked& asked,
+bool check_partitions(const Request& request, const RequestedTransaction& asked,
                       std::vector<TopicResult>& results) {
     bool are_all_good = true;
     for (const auto& topic : asked.topics) {
@@ -103,7 +104,7 @@ void fill_in(std::vector<TopicResult>& results, ErrorCode error) {
     }
 }
 
-transaction::Partitions partitions_of(const Asked& asked) {
+transaction::Partitions transaction_partitions(const RequestedTransaction& asked) {
     transaction::Partitions partitions;
     for (const auto& topic : asked.topics) {
         partitions[topic.name].insert(topic.partitions.begin(), topic.partitions.end());
@@ -111,9 +112,9 @@ transaction::Partitions partitions_of(const Asked& asked) {
     return partitions;
 }
 
-port::Task<ErrorCode> verify(node::Core* core, const Asked* asked,
+port::Task<ErrorCode> verify(node::Core* core, const RequestedTransaction* asked,
                              std::vector<TopicResult>* results) {
-    const transaction::Partitions partitions = partitions_of(*asked);
+    const transaction::Partitions partitions = transaction_partitions(*asked);
     const coordinators::TransactionAnswer answer = co_await coordinators::ask_transaction(
         core, asked->transactional_id,
         transaction::Verify{.transactional_id = asked->transactional_id,
@@ -132,8 +133,9 @@ port::Task<ErrorCode> verify(node::Core* core, const Asked* asked,
     co_return verified.error;
 }
 
-port::Task<ErrorCode> add(node::Core* core, const Asked* asked, std::int16_t client_version) {
-    const transaction::Partitions partitions = partitions_of(*asked);
+port::Task<ErrorCode> add(node::Core* core, const RequestedTransaction* asked,
+                          std::int16_t client_version) {
+    const transaction::Partitions partitions = transaction_partitions(*asked);
     const coordinators::TransactionAnswer answer = co_await coordinators::ask_transaction(
         core, asked->transactional_id,
         transaction::Add{.transactional_id = asked->transactional_id,
@@ -144,9 +146,10 @@ port::Task<ErrorCode> add(node::Core* core, const Asked* asked, std::int16_t cli
     co_return std::get<transaction::Outcome>(answer->message).error;
 }
 
-port::Task<std::vector<TopicResult>> add_partitions(const Request* request, const Asked* asked) {
+port::Task<std::vector<TopicResult>> add_to_transaction(const Request* request,
+                                                        const RequestedTransaction* asked) {
     std::vector<TopicResult> results;
-    const bool is_client = request->version < kFirstBatchVersion;
+    const bool is_client = request->version < kFirstAddPartitionsBatchVersion;
     if (is_client && !may_use_transactional_id(*request, asked->transactional_id)) {
         for (const auto& topic : asked->topics) {
             TopicResult& result = results.emplace_back();
@@ -167,7 +170,7 @@ port::Task<std::vector<TopicResult>> add_partitions(const Request* request, cons
         asked->verify_only
             ? co_await verify(request->core, asked, &results)
             : co_await add(request->core, asked, is_raising ? transaction::kRaisingVersion : 0);
-    fill_in(results, known_to_client(error, request->version >= kFirstVersionWithFenced));
+    fill_in(results, known_to_client(error, request->version >= kFirstTxnVersionWithFenced));
     co_return results;
 }
 
@@ -176,15 +179,15 @@ port::Task<std::vector<TopicResult>> add_partitions(const Request* request, cons
 port::Task<Response> handle_add_partitions_to_txn(Request request) {
     auto body = decode_request<AddPartitionsToTxnRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    const bool is_batch = request.version >= kFirstBatchVersion;
+    const bool is_batch = request.version >= kFirstAddPartitionsBatchVersion;
     if (is_batch && !may_use_cluster(request)) {
         co_return refuse_all<AddPartitionsToTxnResponse>(request,
                                                          ErrorCode::kClusterAuthorizationFailed);
     }
     AddPartitionsToTxnResponse response;
-    const std::vector<Asked> all = transactions_of(*body, request.version);
-    for (const Asked& asked : all) {
-        std::vector<TopicResult> results = co_await add_partitions(&request, &asked);
+    const std::vector<RequestedTransaction> all = transactions_of(*body, request.version);
+    for (const RequestedTransaction& asked : all) {
+        std::vector<TopicResult> results = co_await add_to_transaction(&request, &asked);
         if (is_batch) {
             response.results_by_transaction.push_back(
                 {.transactional_id = asked.transactional_id, .topic_results = std::move(results)});
@@ -223,7 +226,7 @@ port::Task<Response> handle_add_offsets_to_txn(Request request) {
     const ErrorCode error =
         answer ? std::get<transaction::Outcome>(answer->message).error : answer.error();
     co_return refuse_all<Answer>(
-        request, known_to_client(error, request.version >= kFirstVersionWithFenced));
+        request, known_to_client(error, request.version >= kFirstTxnVersionWithFenced));
 }
 
 port::Task<Response> handle_end_txn(Request request) {
@@ -252,7 +255,7 @@ port::Task<Response> handle_end_txn(Request request) {
         response.error_code = answer.error();
     }
     response.error_code =
-        known_to_client(response.error_code, request.version >= kFirstVersionWithFenced);
+        known_to_client(response.error_code, request.version >= kFirstTxnVersionWithFenced);
     co_return respond(request, response);
 }
 

@@ -17,7 +17,7 @@ using metadata::Refusal;
 using protocol::ErrorCode;
 
 /// The only feature, if the request asks to raise it.
-Refusal check(const protocol::UpdateFeaturesRequest& request) {
+Refusal check_feature_update(const protocol::UpdateFeaturesRequest& request) {
     if (request.feature_updates.size() != 1) {
         return {ErrorCode::kInvalidRequest, "One feature is updated at a time."};
     }
@@ -41,7 +41,7 @@ port::Task<Response> handle_update_features(Request request) {
         co_return refuse_all<protocol::UpdateFeaturesResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
-    Refusal refusal = check(*body);
+    Refusal refusal = check_feature_update(*body);
     if (refusal.code == ErrorCode::kNone) {
         const metadata::UpgradeFeature wanted{.level =
                                                   body->feature_updates.front().max_version_level};
