@@ -7,7 +7,7 @@ namespace dlog::observe {
 
 namespace {
 
-std::string attributes_of(std::span<const LogField> fields) {
+std::string log_attributes(std::span<const LogField> fields) {
     std::string json;
     for (const LogField& field : fields) {
         json += json.empty() ? '{' : ',';
@@ -26,7 +26,7 @@ std::int32_t severity_number_of(LogLevel level) {
 
 void LogTap::write(LogLevel level, std::string_view message, std::span<const LogField> fields) {
     if (!is_enabled(level)) return;
-    Line line{wall_clock_(), level, std::string(message), attributes_of(fields)};
+    Line line{wall_clock_(), level, std::string(message), log_attributes(fields)};
     const std::size_t size_bytes = sizeof(Line) + line.message.size() + line.attributes.size();
     const std::lock_guard lock(mutex_);
     if (size_bytes_ + size_bytes > kBytesMost) {
@@ -52,7 +52,7 @@ void LogTap::move_to(telemetry::Rows& rows, std::string_view resource) {
         const LogField count("lines", dropped);
         lines.push_back({wall_clock_(), LogLevel::kWarn,
                          "log lines are missing here: standard error has them",
-                         attributes_of({&count, 1})});
+                         log_attributes({&count, 1})});
     }
     for (const Line& line : lines) {
         rows.add(telemetry::LogLine{.time_ns = static_cast<std::uint64_t>(line.time_ns),

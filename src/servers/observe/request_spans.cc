@@ -41,7 +41,7 @@ class Attributes {
     std::string json_ = "{";
 };
 
-std::string_view name_of(kafka::Sampling sampling) {
+std::string_view sampling_name(kafka::Sampling sampling) {
     switch (sampling) {
         case kafka::Sampling::kRandom:
             return "random";
@@ -55,7 +55,7 @@ std::string_view name_of(kafka::Sampling sampling) {
     DLOG_UNREACHABLE();
 }
 
-Attributes attributes_of(const RequestTrace& trace) {
+Attributes span_attributes(const RequestTrace& trace) {
     Attributes attributes;
     attributes.text("messaging.system", "kafka").text("messaging.client.id", trace.client_id);
     attributes.text("network.peer.address", trace.peer).text("user.name", trace.user);
@@ -65,7 +65,7 @@ Attributes attributes_of(const RequestTrace& trace) {
     }
     attributes.number("dlog.version", trace.version).number("dlog.bytes", trace.request_bytes);
     attributes.number("dlog.answer.bytes", trace.response_bytes);
-    return attributes.text("dlog.sampling", name_of(trace.sampling));
+    return attributes.text("dlog.sampling", sampling_name(trace.sampling));
 }
 
 struct Step {
@@ -158,7 +158,7 @@ void add_spans(const RequestTrace& trace, const SpanOrigin& origin, Random& rand
                telemetry::Rows& rows) {
     TraceWriter writer(trace, origin, random, rows);
     writer.add_request({trace.api, trace.arrived, trace.arrived + trace.duration(),
-                        attributes_of(trace), trace.error});
+                        span_attributes(trace), trace.error});
     if (trace.api_key != kafka::kProduceKey) return;
     writer.add_step({"socket", trace.arrived, trace.received});
     for (const AppendTrace& batch : trace.appends) add_append(batch, writer);

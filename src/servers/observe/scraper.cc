@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view kHelp = "# HELP ";
 constexpr std::string_view kType = "# TYPE ";
 
-std::string_view name_of(std::string_view series) {
+std::string_view metric_name(std::string_view series) {
     return series.substr(0, series.find('{'));
 }
 
@@ -62,7 +62,7 @@ void Scraper::scrape(std::string_view text, Timestamp time, telemetry::Rows& sam
         const auto& [series, known] = entry;
         if (known.seen_in == scrape_count_) return false;
         samples.add(telemetry::Sample{
-            .time = time, .name = name_of(series), .labels = known.labels, .is_stale = true});
+            .time = time, .name = metric_name(series), .labels = known.labels, .is_stale = true});
         return true;
     });
 }
@@ -82,13 +82,13 @@ void Scraper::add_sample(std::string_view line, Timestamp time, telemetry::Rows&
     // A group that moves from one core to another may be listed twice.
     if (std::exchange(known->second.seen_in, scrape_count_) == scrape_count_) return;
     samples.add(telemetry::Sample{
-        .time = time, .name = name_of(series), .labels = known->second.labels, .value = value});
+        .time = time, .name = metric_name(series), .labels = known->second.labels, .value = value});
 }
 
 std::string Scraper::labels_of(std::string_view series) const {
     std::vector<std::pair<std::string_view, std::string>> found{{"instance", instance_},
                                                                 {"job", std::string(kService)}};
-    std::string_view rest = series.substr(name_of(series).size());
+    std::string_view rest = series.substr(metric_name(series).size());
     // Each label follows a brace or a comma.
     while (rest.size() > 1) {
         const std::size_t sign = rest.find("=\"");
