@@ -10,7 +10,7 @@ namespace dlog::web {
 
 namespace {
 
-int status_of(const wire::Error& error) {
+int sql_error_status(const wire::Error& error) {
     if (error.sqlstate == "42501") return 403;
     if (error.sqlstate == "72000") return 410;  // snapshot_too_old
     const std::string_view group = std::string_view(error.sqlstate).substr(0, 2);
@@ -32,9 +32,10 @@ std::string error_json(const wire::Error& error) {
     return text + "}\n";
 }
 
-http::Response refusal_of(const wire::Error& error) {
-    return {
-        .status = status_of(error), .content_type = "application/json", .body = error_json(error)};
+http::Response sql_error_response(const wire::Error& error) {
+    return {.status = sql_error_status(error),
+            .content_type = "application/json",
+            .body = error_json(error)};
 }
 
 }  // namespace
@@ -92,10 +93,10 @@ port::Task<std::expected<std::unique_ptr<AnswerStream>, http::Response>> run_sta
     const auto* const format = std::get_if<wire::RowFormat>(&statement.format);
     const auto rows = format == nullptr ? std::nullopt : std::optional(*format);
     auto session = co_await service->connect(*home, std::move(caller), std::move(statement));
-    if (!session) co_return std::unexpected(refusal_of(session.error()));
+    if (!session) co_return std::unexpected(sql_error_response(session.error()));
     auto stream = std::make_unique<AnswerStream>(*home, *std::move(session), std::move(gone), rows);
     const auto begun = co_await stream->begin();
-    if (!begun) co_return std::unexpected(refusal_of(begun.error()));
+    if (!begun) co_return std::unexpected(sql_error_response(begun.error()));
     co_return stream;
 }
 

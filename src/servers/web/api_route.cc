@@ -48,8 +48,8 @@ http::Response response_of(std::string_view path, api::Response made) {
     return json_answer(std::move(made.body), made.status);
 }
 
-port::Task<http::Response> answer(sql::Service* service, const port::Ports* home,
-                                  http::Request request, access::Caller caller) {
+port::Task<http::Response> handle_api(sql::Service* service, const port::Ports* home,
+                                      http::Request request, access::Caller caller) {
     const std::string& path = request.head.path;
     api::Request asked{.path = path, .now = home->clock.wall_now()};
     const std::string* const type = request.head.header("content-type");
@@ -81,7 +81,7 @@ Route api_route(sql::Service& service, const port::Ports& home, std::string meth
             .path = std::move(path),
             .body_bytes_max = body_bytes_max,
             .answer = [&service, &home](http::Request request, access::Caller caller) {
-                return answer(&service, &home, std::move(request), std::move(caller));
+                return handle_api(&service, &home, std::move(request), std::move(caller));
             }};
 }
 

@@ -22,20 +22,20 @@ using http::Response;
 using iceberg::CatalogPath;
 using port::Task;
 
-constexpr std::string_view kPath = "/iceberg/v1/";
+constexpr std::string_view kIcebergPath = "/iceberg/v1/";
 /// Of a report of metrics, or of a write that is refused.
-constexpr std::size_t kBodyBytesMax = 1 << 20;
+constexpr std::size_t kIcebergBodyBytesMax = 1 << 20;
 constexpr std::uint64_t kEntryBytesMax = 64 << 20;
 /// How long a request waits for a table that is not published yet, and how often it looks.
-constexpr Duration kPatience = seconds(5);
+constexpr Duration kPublicationTimeout = seconds(5);
 constexpr Duration kLook = milliseconds(50);
 
-Response tell(std::string json, int status = 200) {
+Response catalog_response(std::string json, int status = 200) {
     return {.status = status, .content_type = "application/json", .body = std::move(json)};
 }
 
 Response refuse(int status, std::string_view type, std::string_view message) {
-    return tell(iceberg::error_json(status, type, message), status);
+    return catalog_response(iceberg::error_json(status, type, message), status);
 }
 
 /// Gives a refusal of the connection the catalog's shape.
@@ -48,8 +48,8 @@ Response reword(Response plain) {
     return response;
 }
 
-bool may(const node::Core& core, const access::Caller& caller, Operation operation,
-         std::string_view topic) {
+bool may_access_topic(const node::Core& core, const access::Caller& caller, Operation operation,
+                      std::string_view topic) {
     return kafka::may({core.view->state().rules(), core.config.access, caller}, operation,
                       access::ResourceType::kTopic, topic);
 }
@@ -59,10 +59,10 @@ Response list_tables(const node::Core& core, const access::Caller& caller) {
     for (const auto& [name, topic] : core.view->state().topics()) {
         const node::TopicView* const view = core.view->find(topic->id);
         if (view != nullptr && sql::is_iceberg_table(*view) &&
-            may(core, caller, Operation::kDescribe, topic->name))
+            may_access_topic(core, caller, Operation::kDescribe, topic->name))
             names.push_back(topic->name);
     }
-    return tell(iceberg::tables_json(names));
+    return catalog_response(iceberg::tables_json(names));
 }
 
 /// Returns the topic's id, or the refusal.
@@ -70,10 +70,10 @@ std::expected<std::string, Response> find_table(const node::Core& core,
                                                 const access::Caller& caller,
                                                 const std::string& name) {
     const node::TopicView* const topic = core.view->find(std::string_view(name));
-    if (topic == nullptr || !may(core, caller, Operation::kDescribe, name))
+    if (topic == nullptr || !may_access_topic(core, caller, Operation::kDescribe, name))
         return std::unexpected(refuse(404, "NoSuchTableException",
                                       "There is no such topic, or you may not know of it."));
-    if (!may(core, caller, Operation::kRead, name))
+    if (!may_access_topic(core, caller, Operation::kRead, name))
         return std::unexpected(
             refuse(403, "ForbiddenException", "You may not read the topic " + name + "."));
     if (sql::is_iceberg_table(*topic)) return sql::id_text(topic->topic->id);
@@ -87,13 +87,14 @@ std::expected<std::string, Response> find_table(const node::Core& core,
 Task<Response> load_table(node::Core* core, std::string folder, access::Caller caller,
                           std::string name) {
     port::Clock& clock = core->ports.clock;
-    const Instant deadline = clock.now() + kPatience;
+    const Instant deadline = clock.now() + kPublicationTimeout;
     do {
         auto id = find_table(*core, caller, name);
         if (!id) co_return std::move(id).error();
         const auto entry = co_await port::read_file(
             core->ports.disk, folder + '/' + iceberg::catalog_entry_name(*id), kEntryBytesMax);
-        if (entry && entry->size() > 0) co_return tell(std::string(as_text(entry->view())));
+        if (entry && entry->size() > 0)
+            co_return catalog_response(std::string(as_text(entry->view())));
         if (!entry && entry.error() != port::DiskError::kNotFound)
             co_return refuse(500, "ServiceFailureException",
                              "The table's metadata cannot be read: " +
@@ -106,12 +107,12 @@ Task<Response> load_table(node::Core* core, std::string folder, access::Caller c
     co_return response;
 }
 
-Task<Response> answer(node::Core* core, std::string folder, http::Request request,
-                      access::Caller caller) {
+Task<Response> handle_iceberg(node::Core* core, std::string folder, http::Request request,
+                              access::Caller caller) {
     using enum CatalogPath::Kind;
     const http::RequestHead& head = request.head;
-    CatalogPath path = iceberg::parse_catalog_path(head.path.substr(kPath.size()));
-    if (head.method == "POST" && path.kind == kMetrics) co_return tell("", 204);
+    CatalogPath path = iceberg::parse_catalog_path(head.path.substr(kIcebergPath.size()));
+    if (head.method == "POST" && path.kind == kMetrics) co_return catalog_response("", 204);
     if (head.method != "GET")
         co_return refuse(406, "UnsupportedOperationException",
                          "This catalog is for reading only, and issues no tokens. Write to the "
@@ -122,13 +123,14 @@ Task<Response> answer(node::Core* core, std::string folder, http::Request reques
                          "The only namespace is " + std::string(iceberg::kNamespace) + ".");
     switch (path.kind) {
         case kConfig:
-            co_return tell(iceberg::config_json());
+            co_return catalog_response(iceberg::config_json());
         case kNamespaces: {
             const std::string* const parent = head.parameter("parent");
-            co_return tell(iceberg::namespaces_json(parent != nullptr && !parent->empty()));
+            co_return catalog_response(
+                iceberg::namespaces_json(parent != nullptr && !parent->empty()));
         }
         case kNamespace:
-            co_return tell(iceberg::namespace_json());
+            co_return catalog_response(iceberg::namespace_json());
         case kTables:
             co_return list_tables(*core, caller);
         case kTable:
@@ -144,11 +146,11 @@ Task<Response> answer(node::Core* core, std::string folder, http::Request reques
 
 Route iceberg_route(node::Core& home, std::string folder, std::string method) {
     return {.method = std::move(method),
-            .path = std::string(kPath),
-            .body_bytes_max = kBodyBytesMax,
+            .path = std::string(kIcebergPath),
+            .body_bytes_max = kIcebergBodyBytesMax,
             .answer =
                 [&home, folder = std::move(folder)](http::Request request, access::Caller caller) {
-                    return answer(&home, folder, std::move(request), std::move(caller));
+                    return handle_iceberg(&home, folder, std::move(request), std::move(caller));
                 },
             .reword = reword};
 }

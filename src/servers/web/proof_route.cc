@@ -33,8 +33,8 @@ using port::Task;
 
 namespace {
 
-constexpr std::string_view kPath = "/v1/proofs/";
-constexpr Duration kPatience = seconds(10);
+constexpr std::string_view kProofsPath = "/v1/proofs/";
+constexpr Duration kProofTimeout = seconds(10);
 constexpr std::size_t kRecordsBytes = 4 << 20;
 
 Response answer_of(ledger::Result<std::string> text) {
@@ -137,7 +137,7 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
     if (what == "changed") co_return tell_changed(*ledger);
     // The answer covers all records that were acknowledged before the question, if the tree gets to
     // them in time.
-    const Instant deadline = core->ports.clock.now() + kPatience;
+    const Instant deadline = core->ports.clock.now() + kProofTimeout;
     const Offset end = ledger->log()->high_watermark();
     (void)co_await ledger->reach(end - 1, deadline);
     const std::optional<std::string_view> older = rest_of(what, "growth/");
@@ -164,7 +164,7 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
         if (!number || *number >= proof::kLeavesMax) co_return say(400, "That is no offset.");
         co_return answer_of(
             co_await ledger::make_receipt(*core, ledger, Offset{static_cast<std::int64_t>(*number)},
-                                          core->ports.clock.now() + kPatience));
+                                          core->ports.clock.now() + kProofTimeout));
     }
     if (const auto offset = rest_of(what, "records/")) {
         const auto number = proof::number_in(*offset);
@@ -200,7 +200,7 @@ struct Asked {
 /// A receipt is signed now, whenever its record was written. So the time only decides which records
 /// there are.
 Task<Response> ask_leader(client::Cluster& cluster, Asked asked) {
-    const Instant deadline = cluster.ports().clock.now() + kPatience;
+    const Instant deadline = cluster.ports().clock.now() + kProofTimeout;
     if (asked.at) {
         const auto later =
             co_await client::list_offsets(cluster, asked.topic, std::vector(1, asked.partition),
@@ -219,8 +219,8 @@ Task<Response> ask_leader(client::Cluster& cluster, Asked asked) {
     co_return receipt ? Response{.body = *std::move(receipt)} : refusal_of(receipt.error());
 }
 
-Task<Response> answer(node::Core* home, http::Request request, access::Caller caller) {
-    std::string_view path = std::string_view(request.head.path).substr(kPath.size());
+Task<Response> handle_proof(node::Core* home, http::Request request, access::Caller caller) {
+    std::string_view path = std::string_view(request.head.path).substr(kProofsPath.size());
     const std::string_view name = take_part(path);
     const auto partition = proof::number_in(take_part(path));
     const node::TopicView* const topic = home->view->find(name);
@@ -230,7 +230,7 @@ Task<Response> answer(node::Core* home, http::Request request, access::Caller ca
                           *partition < static_cast<std::uint64_t>(count);
     if (!is_there) {
         co_return say(404, "There is no such partition, or you may not read it. A path is " +
-                               std::string(kPath) + "TOPIC/PARTITION/checkpoint.");
+                               std::string(kProofsPath) + "TOPIC/PARTITION/checkpoint.");
     }
     auto at = time_asked(request.head, home->ports.clock.wall_now());
     if (!at) co_return std::move(at).error();
@@ -261,9 +261,9 @@ Task<Response> answer(node::Core* home, http::Request request, access::Caller ca
 
 Route proof_route(node::Core& home) {
     return {.method = "GET",
-            .path = std::string(kPath),
+            .path = std::string(kProofsPath),
             .answer = [&home](http::Request request, access::Caller caller) {
-                return answer(&home, std::move(request), std::move(caller));
+                return handle_proof(&home, std::move(request), std::move(caller));
             }};
 }
 

@@ -46,7 +46,7 @@ port::Task<http::Response> tell_health(node::Core* home) {
     co_return http::say(200, "ok");
 }
 
-port::Task<http::Response> tell(int status, std::string text) {
+port::Task<http::Response> text_response(int status, std::string text) {
     co_return http::say(status, std::move(text));
 }
 
@@ -65,7 +65,8 @@ std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string
              .is_open = true,
              .answer =
                  [is_ready = std::move(status.is_ready)](const auto&, const auto&) {
-                     return is_ready() ? tell(200, "ready") : tell(503, "not ready");
+                     return is_ready() ? text_response(200, "ready")
+                                       : text_response(503, "not ready");
                  }},
             sign_in_route(home.part<guard::CoreGuard>()),
             sign_out_route(home.part<guard::CoreGuard>()),
@@ -85,7 +86,7 @@ std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string
             {.method = "GET",
              .path = "/v1/whoami",
              .answer = [](const auto&, const access::Caller& caller) {
-                 return tell(200, caller.principal.text());
+                 return text_response(200, caller.principal.text());
              }}};
 }
 

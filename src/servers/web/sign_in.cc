@@ -22,8 +22,8 @@ using port::Task;
 
 namespace {
 
-constexpr std::string_view kPath = "/v1/sign-in";
-constexpr std::size_t kBodyBytesMax = 16 << 10;
+constexpr std::string_view kSignInPath = "/v1/sign-in";
+constexpr std::size_t kSignInBodyBytesMax = 16 << 10;
 constexpr Duration kCookieLifetime = seconds(12 * 3'600);
 constexpr std::string_view kChallenge = "WWW-Authenticate";
 /// The client's reply to a refused token, to hear the reason (RFC 7628 §3.2.3).
@@ -153,8 +153,8 @@ void remove_cookie(const node::Core& core, Response& response) {
 
 Route sign_in_route(guard::CoreGuard& guard) {
     return {.method = "POST",
-            .path = std::string(kPath),
-            .body_bytes_max = kBodyBytesMax,
+            .path = std::string(kSignInPath),
+            .body_bytes_max = kSignInBodyBytesMax,
             .answer_unknown = [&guard](http::Request request, const guard::AcceptedClient* client) {
                 return give_cookie(&guard, std::move(request), client);
             }};
@@ -163,7 +163,7 @@ Route sign_in_route(guard::CoreGuard& guard) {
 Route sign_out_route(guard::CoreGuard& guard) {
     return {
         .method = "DELETE",
-        .path = std::string(kPath),
+        .path = std::string(kSignInPath),
         .answer_unknown = [&guard](const auto&, const auto*) { return take_cookie(&guard.core); }};
 }
 

@@ -24,7 +24,7 @@ using sparql::ResultFormat;
 
 namespace {
 
-constexpr std::string_view kPath = "/v1/sparql/";
+constexpr std::string_view kSparqlPath = "/v1/sparql/";
 
 /// A request of the protocol (https://www.w3.org/TR/sparql11-protocol/ §2).
 struct Question {
@@ -38,11 +38,11 @@ struct Question {
     std::string at = {};
 };
 
-struct Shape {
+struct SparqlEncoding {
     std::string_view content_type;
     ResultFormat format = ResultFormat::kJson;
 };
-constexpr Shape kOfSolutions[] = {
+constexpr SparqlEncoding kOfSolutions[] = {
     {"application/sparql-results+json", ResultFormat::kJson},
     {"application/json", ResultFormat::kJson},
     {"application/sparql-results+xml", ResultFormat::kXml},
@@ -51,7 +51,7 @@ constexpr Shape kOfSolutions[] = {
     {"text/tab-separated-values", ResultFormat::kTsv},
 };
 /// N-Triples is Turtle as well.
-constexpr Shape kOfTriples[] = {
+constexpr SparqlEncoding kOfTriples[] = {
     {"text/turtle", ResultFormat::kNTriples},
     {"application/n-triples", ResultFormat::kNTriples},
 };
@@ -79,9 +79,9 @@ int take_parameters(const std::vector<std::pair<std::string, std::string>>& para
 }
 
 std::expected<Question, Response> read_question(const http::Request& request) {
-    Question question{.table = request.head.path.substr(kPath.size()), .text = {}};
+    Question question{.table = request.head.path.substr(kSparqlPath.size()), .text = {}};
     if (question.table.empty() || question.table.contains('/'))
-        return std::unexpected(say(404, "A path is " + std::string(kPath) + "TABLE."));
+        return std::unexpected(say(404, "A path is " + std::string(kSparqlPath) + "TABLE."));
     int texts = take_parameters(request.head.query, question);
     if (request.head.method == "POST") {
         const std::string* const type = request.head.header("content-type");
@@ -150,8 +150,8 @@ std::expected<Form, Response> form_of(const Question& question, const http::Requ
                              query->form == sparql::Query::Form::kDescribe;
     const std::string* const header = head.header("accept");
     const std::string_view accept = header == nullptr ? std::string_view() : *header;
-    const Shape* const shape = has_triples ? http::most_wanted(kOfTriples, accept)
-                                           : http::most_wanted(kOfSolutions, accept);
+    const SparqlEncoding* const shape = has_triples ? http::most_wanted(kOfTriples, accept)
+                                                    : http::most_wanted(kOfSolutions, accept);
     if (shape == nullptr) {
         return std::unexpected(say(406, has_triples
                                             ? "There are text/turtle and application/n-triples."
@@ -199,8 +199,8 @@ port::Task<Response> answer_update(sql::Service* service, port::Spawn* home, htt
                        .body = "{\"changed\":" + std::to_string(*changed) + "}\n"};
 }
 
-port::Task<Response> answer(sql::Service* service, port::Spawn* home, http::Request request,
-                            access::Caller caller) {
+port::Task<Response> handle_sparql(sql::Service* service, port::Spawn* home, http::Request request,
+                                   access::Caller caller) {
     auto question = read_question(request);
     if (!question) co_return std::move(question).error();
     const auto respond = question->is_update ? answer_update : answer_query;
@@ -213,10 +213,10 @@ port::Task<Response> answer(sql::Service* service, port::Spawn* home, http::Requ
 Route sparql_route(sql::Service& service, port::Spawn& home, std::string method) {
     const bool has_body = method == "POST";
     return {.method = std::move(method),
-            .path = std::string(kPath),
+            .path = std::string(kSparqlPath),
             .body_bytes_max = has_body ? sparql::kTextBytesMost : 0,
             .answer = [&service, &home](http::Request request, access::Caller caller) {
-                return answer(&service, &home, std::move(request), std::move(caller));
+                return handle_sparql(&service, &home, std::move(request), std::move(caller));
             }};
 }
 

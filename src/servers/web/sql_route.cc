@@ -19,12 +19,12 @@ namespace {
 constexpr std::size_t kStatementBytesMax = 16 << 20;
 
 /// How rows are written, by what the client accepts.
-struct Shape {
+struct RowEncoding {
     std::string_view content_type;
     wire::RowFormat format;
 };
 
-constexpr Shape kShapes[] = {
+constexpr RowEncoding kShapes[] = {
     {"application/json", wire::RowFormat::kJson},
     {"application/x-ndjson", wire::RowFormat::kJsonLines},
     {"application/vnd.dlog.rows", wire::RowFormat::kRows},
@@ -33,10 +33,10 @@ constexpr Shape kShapes[] = {
     {"application/vnd.apache.arrow.stream", wire::RowFormat::kArrow},
 };
 
-port::Task<http::Response> answer(sql::Service* service, const port::Ports* home,
-                                  http::Request request, access::Caller caller) {
+port::Task<http::Response> handle_sql(sql::Service* service, const port::Ports* home,
+                                      http::Request request, access::Caller caller) {
     const std::string* const accept = request.head.header("accept");
-    const Shape* const shape = http::most_wanted(kShapes, accept == nullptr ? "" : *accept);
+    const RowEncoding* const shape = http::most_wanted(kShapes, accept == nullptr ? "" : *accept);
     if (shape == nullptr) {
         co_return http::say(406,
                             "there are application/json, application/x-ndjson, "
@@ -67,7 +67,7 @@ port::Task<http::Response> answer_cypher(sql::Service* service, const port::Port
     }
     request.body = "CALL cypher(" + in_quotes(*graph, '\'') + ", " + in_quotes(request.body, '\'') +
                    ", " + in_quotes(parameters == nullptr ? "{}" : *parameters, '\'') + ')';
-    co_return co_await answer(service, home, std::move(request), std::move(caller));
+    co_return co_await handle_sql(service, home, std::move(request), std::move(caller));
 }
 
 port::Task<http::Response> subscribe(sql::Service* service, const port::Ports* home,
@@ -115,7 +115,7 @@ Route sql_route(sql::Service& service, const port::Ports& home) {
             .path = "/v1/sql",
             .body_bytes_max = kStatementBytesMax,
             .answer = [&service, &home](http::Request request, access::Caller caller) {
-                return answer(&service, &home, std::move(request), std::move(caller));
+                return handle_sql(&service, &home, std::move(request), std::move(caller));
             }};
 }
 

@@ -17,7 +17,7 @@ using protocol::ErrorCode;
 /// Quotas and the audit know requests by HTTP by it.
 constexpr std::string_view kClientId = "dlog-http";
 
-int status_of(const client::Error& error) {
+int client_error_status(const client::Error& error) {
     if (error.kind != client::ErrorKind::kBroker) {
         const bool is_refused = error.kind == client::ErrorKind::kRefused ||
                                 error.kind == client::ErrorKind::kBadRequest;
@@ -73,7 +73,7 @@ bool may(const node::Core& core, const access::Caller& caller, access::Operation
 }
 
 http::Response refusal_of(const client::Error& error) {
-    const int status = status_of(error);
+    const int status = client_error_status(error);
     return json_refusal(status, error.text(),
                         status == 403 ? "`dlog acl test` shows the rule that decides." : "");
 }
