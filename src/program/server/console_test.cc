@@ -72,8 +72,8 @@ struct Answer {
     bool has_ended = false;
 };
 
-Task<void> receive(port::Ports& ports, std::string host, std::string path,
-                   std::shared_ptr<Answer> answer) {
+Task<void> receive_http(port::Ports& ports, std::string host, std::string path,
+                        std::shared_ptr<Answer> answer) {
     auto connection = co_await ports.net.connect({std::move(host), 80});
     if (!connection) co_return;
     const std::string request = "GET " + path + " HTTP/1.1\r\nConnection: close\r\n\r\n";
@@ -117,7 +117,7 @@ struct Site {
     std::shared_ptr<Answer> open(std::int32_t id, std::string path) {
         auto answer = std::make_shared<Answer>();
         browser.ports().spawn.spawn(
-            receive(browser.ports(), host_name(id), std::move(path), answer));
+            receive_http(browser.ports(), host_name(id), std::move(path), answer));
         return answer;
     }
     std::string get(std::int32_t id, std::string path) {
