@@ -38,7 +38,7 @@ std::vector<std::string> values_of(const FakePartition& partition) {
 }
 
 /// Counts outcomes by tag.
-struct Outcomes final : DeliveryListener {
+struct OutcomesByTag final : DeliveryListener {
     void delivered(const Delivery& delivery) override {
         for (const std::uint64_t tag : delivery.tags) {
             (delivery.error == nullptr ? written : failed).push_back(tag);
@@ -59,7 +59,7 @@ struct ProduceRun {
     Duration pause;
     Duration metadata_age_max = seconds(300);
     std::optional<Error> send_error;
-    Outcomes outcomes;
+    OutcomesByTag outcomes;
     bool is_done = false;
 };
 
@@ -467,7 +467,7 @@ port::Task<void> ask(port::Ports& ports, AskRun& run) {
 /// Writes to both partitions in turn and reads them at the same time.
 struct TwoPartitions {
     std::uint64_t records = 0;
-    Outcomes outcomes;
+    OutcomesByTag outcomes;
     std::vector<std::uint64_t> read = std::vector<std::uint64_t>(2);
     std::optional<Error> error;
     bool is_done = false;

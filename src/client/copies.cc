@@ -78,7 +78,7 @@ void fail(Pending& one, Error error) {
     one.result = unexpected(std::move(error));
 }
 
-void take(Pending& one, const AppendCopyResponse::CopyPartitionResponse& answer) {
+void take_copy_response(Pending& one, const AppendCopyResponse::CopyPartitionResponse& answer) {
     CopyAppend& append = one.append;
     if (answer.error_code != ErrorCode::kNone) {
         std::string detail = partition_text(append.topic, append.partition);
@@ -124,7 +124,7 @@ port::Task<Result<void>> call_leader(Cluster* cluster, NodeId leader,
         co_return unexpected(Error{.kind = ErrorKind::kBadResponse, .detail = "AppendCopy"});
     }
     for (std::size_t i = 0; i < share->size(); ++i) {
-        take(*(*share)[i], answer->topics[i].partitions.front());
+        take_copy_response(*(*share)[i], answer->topics[i].partitions.front());
     }
     co_return {};
 }

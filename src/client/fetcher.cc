@@ -20,7 +20,7 @@ namespace {
 
 /// Topic names disappear from the request with this version; names are what this client knows for
 /// certain.
-constexpr std::int16_t kLastWithNames = 12;
+constexpr std::int16_t kLastFetchWithNames = 12;
 
 }  // namespace
 
@@ -155,9 +155,10 @@ port::Task<Result<void>> Fetcher::ask_leader(NodeId leader, std::vector<Wanted> 
     DLOG_CO_TRY_ASSIGN(const ConnectionPtr connection,
                        co_await cluster_.connection_to(leader, Lane::kWaits));
     const Instant deadline = cluster_.default_deadline() + config_.wait_max;
-    DLOG_CO_TRY_ASSIGN(const auto answer, co_await connection->call(
-                                              std::move(request), {.deadline = deadline,
-                                                                   .version_max = kLastWithNames}));
+    DLOG_CO_TRY_ASSIGN(
+        const auto answer,
+        co_await connection->call(std::move(request),
+                                  {.deadline = deadline, .version_max = kLastFetchWithNames}));
     if (answer->error_code != ErrorCode::kNone) {
         co_return unexpected(broker_error(answer->error_code, "Fetch"));
     }

@@ -22,7 +22,7 @@ constexpr Duration kPause = milliseconds(1);
 /// After this time somebody has to look why it does not.
 constexpr Duration kPatience = seconds(10);
 
-struct Question {
+struct RangesQuery {
     const TopicSizes& topics;
     /// The ends of the ranges, and the epochs that are asked for. Null: as they are now.
     const TopicRanges* ends = nullptr;
@@ -31,7 +31,7 @@ struct Question {
     std::optional<std::size_t> only_partition = {};
 };
 
-Result<void> add_topic(Requests& requests, const Question& question, const TopicInfo& topic) {
+Result<void> add_topic(Requests& requests, const RangesQuery& question, const TopicInfo& topic) {
     const auto count = static_cast<std::size_t>(question.topics.at(topic.name));
     if (topic.partitions.size() < count) {
         return unexpected(broker_error(ErrorCode::kUnknownTopicOrPartition,
@@ -58,7 +58,7 @@ Result<void> add_topic(Requests& requests, const Question& question, const Topic
     return {};
 }
 
-Result<void> take(TopicRanges& ranges, const protocol::ListRangesResponse& response) {
+Result<void> take_ranges(TopicRanges& ranges, const protocol::ListRangesResponse& response) {
     for (const auto& topic : response.topics) {
         const auto found = ranges.find(topic.name);
         for (const RangeAnswer& answer : topic.partitions) {
@@ -76,7 +76,7 @@ Result<void> take(TopicRanges& ranges, const protocol::ListRangesResponse& respo
     return {};
 }
 
-port::Task<Result<TopicRanges>> ask_once(Cluster& cluster, const Question* question,
+port::Task<Result<TopicRanges>> ask_once(Cluster& cluster, const RangesQuery* question,
                                          Instant deadline) {
     Requests requests;
     TopicRanges ranges;
@@ -91,13 +91,13 @@ port::Task<Result<TopicRanges>> ask_once(Cluster& cluster, const Question* quest
         DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster.connection_to(leader));
         DLOG_CO_TRY_ASSIGN(const auto answer,
                            co_await connection->call(request, {.deadline = deadline}));
-        DLOG_CO_TRY(take(ranges, answer.message));
+        DLOG_CO_TRY(take_ranges(ranges, answer.message));
     }
     co_return ranges;
 }
 
 /// Asks again while leaders move.
-port::Task<Result<TopicRanges>> ask(Cluster& cluster, Question question, Instant deadline) {
+port::Task<Result<TopicRanges>> ask(Cluster& cluster, RangesQuery question, Instant deadline) {
     Backoff backoff(cluster.config(), cluster.random());
     for (int tries = 1;; ++tries) {
         auto ranges = co_await ask_once(cluster, &question, deadline);

@@ -5,7 +5,7 @@
 namespace dlog::client {
 namespace {
 
-using Progress = protocol::ListRangesResponse::ProducerProgress;
+using ListedProgress = protocol::ListRangesResponse::ProducerProgress;
 
 /// Two topics of one partition each.
 TopicRanges both(RangeAnswer a, RangeAnswer b) {
@@ -15,7 +15,8 @@ TopicRanges both(RangeAnswer a, RangeAnswer b) {
     return ranges;
 }
 
-bool is_torn(const std::vector<Progress>& unseen_in_b, const std::vector<Progress>& seen_in_a) {
+bool is_torn(const std::vector<ListedProgress>& unseen_in_b,
+             const std::vector<ListedProgress>& seen_in_a) {
     return find_torn(both({}, {.unseen = unseen_in_b}), both({.seen = seen_in_a}, {})).has_value();
 }
 

@@ -41,7 +41,7 @@ struct Run {
     bool is_done = false;
 };
 
-port::Task<void> produce(port::Ports& ports, Run& run) {
+port::Task<void> sign_in_and_produce(port::Ports& ports, Run& run) {
     co_await port::sleep_for(ports.clock, milliseconds(10));  // until the broker listens
     Cluster cluster(ports, {.bootstrap = {{"broker", 9092}},
                             .connection = {.sign_in = run.sign_in},
@@ -66,8 +66,8 @@ port::Task<void> produce(port::Ports& ports, Run& run) {
 }
 
 /// The outcome for a client that signs in and writes to a broker that asks for it.
-struct Setup {
-    Setup() {
+struct SignInSetup {
+    SignInSetup() {
         users.add(sasl::ScramMechanism::kSha256, "ann", "sesame");
         broker.sign_in.users = &users;
         broker.topics["orders"].resize(1);
@@ -75,7 +75,7 @@ struct Setup {
     }
     void run(Run& run) {
         port::Ports& ports = world.add_host("client").ports();
-        ports.spawn.spawn(produce(ports, run));
+        ports.spawn.spawn(sign_in_and_produce(ports, run));
         REQUIRE(world.run_until([&] { return run.is_done; }, seconds(600)));
     }
     sim::World world{1};
@@ -84,7 +84,7 @@ struct Setup {
 };
 
 TEST_CASE("a client signs in before it asks for anything") {
-    Setup setup;
+    SignInSetup setup;
     Run run{.sign_in = sign_in_as("ann", "sesame")};
     setup.run(run);
     CHECK(run.error == "");
@@ -103,7 +103,7 @@ TEST_CASE("a client that is refused says so in one sentence") {
          "the file is gone"},
     };
     for (const auto& [how, problem] : refused) {
-        Setup setup;
+        SignInSetup setup;
         Run run{.sign_in = how};
         setup.run(run);
         CHECK(run.error == problem);
@@ -111,7 +111,7 @@ TEST_CASE("a client that is refused says so in one sentence") {
 }
 
 TEST_CASE("a broker that asks for no sign-in is named") {
-    Setup setup;
+    SignInSetup setup;
     setup.broker.sign_in.users = nullptr;
     Run run{.sign_in = sign_in_as("ann", "sesame")};
     setup.run(run);
@@ -119,7 +119,7 @@ TEST_CASE("a broker that asks for no sign-in is named") {
 }
 
 TEST_CASE("a client that does not sign in hears that it may have to") {
-    Setup setup;
+    SignInSetup setup;
     Run run{.sign_in = nullptr};
     setup.run(run);
     CHECK(run.error.contains("it ends like this if the broker asks for a sign-in"));
@@ -127,7 +127,7 @@ TEST_CASE("a client that does not sign in hears that it may have to") {
 }
 
 TEST_CASE("a client signs in again while it writes, and nothing is lost") {
-    Setup setup;
+    SignInSetup setup;
     setup.broker.sign_in.session_lifetime_ms = 500;
     Run run{.sign_in = sign_in_as("ann", "sesame"), .records = 300};
     setup.run(run);

@@ -17,7 +17,7 @@ using test::FakeBroker;
 using test::FakePartition;
 using Asked = std::vector<std::string>;
 
-struct Outcomes final : DeliveryListener {
+struct DeliveryCounts final : DeliveryListener {
     void delivered(const Delivery& delivery) override {
         (delivery.error == nullptr ? written : failed) += delivery.tags.size();
     }
@@ -30,7 +30,7 @@ struct Scene {
     port::Ports& ports;
     Producer& producer;
     Transactions& transactions;
-    Outcomes& outcomes;
+    DeliveryCounts& outcomes;
 
     [[nodiscard]] Instant soon() const { return ports.clock.now() + seconds(20); }
     port::Task<Result<void>> send(std::int32_t partition) {
@@ -42,7 +42,7 @@ using Play = port::Task<void> (*)(Scene*);
 
 port::Task<void> run(port::Ports* ports, Play play, bool* is_done) {
     Cluster cluster(*ports, {.bootstrap = {{"broker", 9092}}, .request_timeout = seconds(5)});
-    Outcomes outcomes;
+    DeliveryCounts outcomes;
     Producer producer(
         cluster,
         {.linger = milliseconds(1), .delivery_timeout = seconds(10), .transactional_id = "billing"},

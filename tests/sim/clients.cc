@@ -22,14 +22,12 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr Duration kRetryPause = milliseconds(100);
-
 std::string code_text(ErrorCode code) {
     return std::to_string(static_cast<int>(code));
 }
 
 /// Whether producers and readers try again after the error.
-bool is_passing(ErrorCode code) {
+bool is_retried(ErrorCode code) {
     switch (code) {
         case ErrorCode::kNotLeaderOrFollower:
         case ErrorCode::kLeaderNotAvailable:
@@ -44,7 +42,7 @@ bool is_passing(ErrorCode code) {
     }
 }
 
-void look_at(Clients& clients, const Wire& wire) {
+void check_not_garbled(Clients& clients, const Wire& wire) {
     if (wire.is_garbled()) clients.history.fail("the node answered with what is no answer");
 }
 
@@ -56,7 +54,7 @@ Aim aim_at(const Target& target) {
 
 bool is_passing(const Clients& clients, ErrorCode code) {
     const bool is_early = clients.nodes.size() > 1 && code == ErrorCode::kUnknownTopicOrPartition;
-    return is_early || is_passing(code);
+    return is_early || is_retried(code);
 }
 
 // --- Topics
@@ -74,7 +72,7 @@ Task<void> make_topic(Clients& clients, TopicToMake topic) {
         }
         request.timeout_ms = 5000;
         const auto reply = co_await Wire::call(wire, 7, std::move(request));
-        look_at(clients, wire);
+        check_not_garbled(clients, wire);
         if (reply) {
             const ErrorCode code = reply->message.topics.at(0).error_code;
             // The topic may be there from a try whose answer was lost.
@@ -82,7 +80,7 @@ Task<void> make_topic(Clients& clients, TopicToMake topic) {
             // Some nodes may still be missing.
             const bool is_early =
                 code == ErrorCode::kInvalidReplicationFactor && clients.nodes.size() > 1;
-            if (!is_passing(code) && !is_early) {
+            if (!is_retried(code) && !is_early) {
                 clients.history.fail("making a topic was refused with " + code_text(code));
                 break;
             }
@@ -98,7 +96,7 @@ Task<TopicId> find_topic_id(Clients& clients, std::string name) {
         protocol::MetadataRequest request;
         request.topics.emplace().emplace_back().name = name;
         const auto reply = co_await Wire::call(wire, 12, std::move(request));
-        look_at(clients, wire);
+        check_not_garbled(clients, wire);
         if (reply && reply->message.topics.at(0).error_code == ErrorCode::kNone) {
             co_return reply->message.topics.at(0).topic_id;
         }
@@ -116,11 +114,11 @@ Task<void> delete_topic(Clients& clients, TopicId id) {
         request.topics.push_back({.name = std::nullopt, .topic_id = id});
         request.timeout_ms = 5000;
         const auto reply = co_await Wire::call(wire, 6, std::move(request));
-        look_at(clients, wire);
+        check_not_garbled(clients, wire);
         if (reply) {
             const ErrorCode code = reply->message.responses.at(0).error_code;
             if (code == ErrorCode::kNone || code == ErrorCode::kUnknownTopicId) co_return;
-            if (!is_passing(code)) {
+            if (!is_retried(code)) {
                 clients.history.fail("deleting a topic was refused with " + code_text(code));
                 co_return;
             }
@@ -173,13 +171,13 @@ Task<void> get_producer_id(Producing& self) {
         protocol::InitProducerIdRequest request;
         request.transactional_id = std::nullopt;
         const auto reply = co_await Wire::call(self.wire, 4, std::move(request));
-        look_at(self.clients, self.wire);
+        check_not_garbled(self.clients, self.wire);
         if (reply && reply->message.error_code == ErrorCode::kNone) {
             self.producer_id = reply->message.producer_id;
             self.producer_epoch = reply->message.producer_epoch;
             co_return;
         }
-        if (reply && !is_passing(reply->message.error_code)) {
+        if (reply && !is_retried(reply->message.error_code)) {
             self.clients.history.fail("a producer id was refused with " +
                                       code_text(reply->message.error_code));
         }
@@ -243,7 +241,7 @@ bool take_answer(Producing& self, const protocol::ProduceResponse& response, boo
 }
 
 /// Sends all that is not acknowledged, in order, and takes the answers.
-Task<bool> send_all(Producing& self) {
+Task<bool> send_unacknowledged(Producing& self) {
     if (!co_await Wire::open(self.wire)) co_return false;
     const std::size_t count = self.unacknowledged.size();
     for (std::size_t at = 0; at < count; ++at) {
@@ -252,7 +250,7 @@ Task<bool> send_all(Producing& self) {
     bool is_well = true;
     for (std::size_t at = 0; at < count; ++at) {
         const auto reply = co_await Wire::receive<protocol::ProduceResponse>(self.wire, 9);
-        look_at(self.clients, self.wire);
+        check_not_garbled(self.clients, self.wire);
         if (!reply) co_return false;
         // Behind a refusal all are sent again. One of them may be acknowledged now when an earlier
         // attempt had written them all: the history tells when it had not.
@@ -275,7 +273,7 @@ Task<void> produce(Clients& clients, ProducerPlan plan) {
         const std::size_t window = self.has_acknowledged ? 1 + self.random.below(5) : 1;
         while (self.has_more() && self.unacknowledged.size() < window) make_next_batch(self);
         if (self.unacknowledged.empty()) break;
-        const bool is_well = co_await send_all(self);
+        const bool is_well = co_await send_unacknowledged(self);
         // A connection that broke leaves it open what was written.
         if (!is_well && !self.wire.is_open() && !self.plan.is_idempotent) {
             self.unacknowledged.clear();
@@ -312,7 +310,7 @@ Task<std::int64_t> list_offset(Clients& clients, Wire& wire, Target target,
     partition.timestamp = timestamp;
     const Instant begun = clients.ports.clock.now();
     const auto reply = co_await Wire::call(wire, 7, std::move(request));
-    look_at(clients, wire);
+    check_not_garbled(clients, wire);
     if (!reply) co_return -1;
     const auto& answer = reply->message.topics.at(0).partitions.at(0);
     if (answer.error_code == ErrorCode::kNone) {
@@ -383,7 +381,7 @@ Task<void> fetch_once(Clients& clients, Wire& wire, Target target, Cursor& curso
     use_session(cursor, request);
     const Instant begun = clients.ports.clock.now();
     const auto reply = co_await Wire::call(wire, cursor.version, std::move(request));
-    look_at(clients, wire);
+    check_not_garbled(clients, wire);
     if (!reply) {
         cursor.end_session();
         co_return;

@@ -13,6 +13,7 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/random.h"
+#include "base/time.h"
 #include "history.h"
 #include "port/net.h"
 #include "port/ports.h"
@@ -22,6 +23,10 @@
 #include "wire.h"
 
 namespace dlog::simtest {
+
+inline constexpr Duration kRetryPause = milliseconds(100);
+
+inline constexpr Duration kShortRetryPause = milliseconds(50);
 
 /// A partition that clients write to and read from.
 struct Target {

@@ -42,7 +42,7 @@ constexpr std::uint16_t kPort = 9190;
 /// How long a producer waits for the outcome of a batch.
 constexpr Duration kPatience = seconds(2);
 
-struct GroupPlan {
+struct RaftGroupPlan {
     LogId log = 0;
     bool is_marked = false;  ///< MarkingProducers write to it
     partition::PartitionKey key;
@@ -57,7 +57,7 @@ class ClusterNode;
 struct ClusterPlan {
     explicit ClusterPlan(History& run_history) : history(run_history), marked(run_history) {}
     History& history;
-    std::vector<GroupPlan> groups;
+    std::vector<RaftGroupPlan> groups;
     std::vector<DirectProducer> producers;
     /// The node that works with each producer now.
     std::vector<const ClusterNode*> held_by;
@@ -210,7 +210,7 @@ class ClusterNode final : public NodeProgram,
         while (!co_await self.mesh_.start({&self})) co_await retry_pause(self);
         self.shard_.start();
         for (std::size_t at = 0; at < self.plan_.groups.size(); ++at) {
-            const GroupPlan& group = self.plan_.groups[at];
+            const RaftGroupPlan& group = self.plan_.groups[at];
             while (true) {
                 auto opened = co_await self.replicas_->open(group.key, group.config,
                                                             {.voters = group.voters});
@@ -412,7 +412,7 @@ class ClusterNode final : public NodeProgram,
     bool has_stopped_ = false;
 };
 
-void make_plan(ClusterPlan& plan, Random& random, int nodes) {
+void make_cluster_plan(ClusterPlan& plan, Random& random, int nodes) {
     plan.shard.data_dir = "data";
     plan.shard.tail_bytes = static_cast<std::size_t>(random.between(0, 64)) * 1024;
     plan.shard.index_bytes = static_cast<std::size_t>(random.between(0, 64)) * 1024;
@@ -425,7 +425,7 @@ void make_plan(ClusterPlan& plan, Random& random, int nodes) {
     }
     const std::uint64_t groups = 1 + random.below(3);
     for (std::uint64_t at = 0; at < groups; ++at) {
-        GroupPlan group;
+        RaftGroupPlan group;
         group.key = {.topic = "t" + std::to_string(at),
                      .topic_id = {.high = 7, .low = at + 1},
                      .partition = PartitionId(static_cast<std::int32_t>(at))};
@@ -458,7 +458,7 @@ void make_plan(ClusterPlan& plan, Random& random, int nodes) {
 
 /// One more group, for transactions. What the others do stays as it is without it.
 void add_marked_group(ClusterPlan& plan, Random random) {
-    GroupPlan group;
+    RaftGroupPlan group;
     group.is_marked = true;
     group.key = {
         .topic = "transactions", .topic_id = {.high = 8, .low = 1}, .partition = PartitionId(0)};
@@ -489,7 +489,7 @@ class ClusterLevel final : public Level {
         quiet_most = milliseconds(1500);
         off_most = milliseconds(1200);
         plan_.canary = options.canary;
-        make_plan(plan_, random, static_cast<int>(3 + 2 * random.below(2)));
+        make_cluster_plan(plan_, random, static_cast<int>(3 + 2 * random.below(2)));
         if (options.seed % 3 == 0) add_marked_group(plan_, Random(options.seed));
     }
 

@@ -74,7 +74,7 @@ Task<bool> follow(Member& self, std::set<std::int32_t> assigned) {
 }
 
 /// One heartbeat and what follows from the answer. False when it is no member any more.
-Task<bool> beat(Member& self) {
+Task<bool> consumer_beat(Member& self) {
     const bool joins = self.generation == kJoiningEpoch;
     ConsumerGroupHeartbeatRequest request = heartbeat(self, self.generation);
     const bool is_full = joins || self.must_report || self.random.chance(1, 5);
@@ -106,7 +106,7 @@ Task<bool> beat(Member& self) {
 }
 
 /// A static member may go for a while only.
-Task<void> leave(Member& self, std::int32_t epoch) {
+Task<void> leave_consumer_group(Member& self, std::int32_t epoch) {
     self.release_all();
     // Whether it arrives or not, the session ends.
     (void)co_await Wire::call(self.wire, 1, heartbeat(self, epoch));
@@ -115,8 +115,8 @@ Task<void> leave(Member& self, std::int32_t epoch) {
 
 Task<void> go(Member& self) {
     const std::uint64_t way = self.random.below(3);
-    if (way == 0) co_await leave(self, kLeavingEpoch);
-    if (way == 1 && self.instance_id()) co_await leave(self, kStaticLeavingEpoch);
+    if (way == 0) co_await leave_consumer_group(self, kLeavingEpoch);
+    if (way == 1 && self.instance_id()) co_await leave_consumer_group(self, kStaticLeavingEpoch);
     self.wire.drop();
     self.forget();
 }
@@ -124,7 +124,7 @@ Task<void> go(Member& self) {
 }  // namespace
 
 Task<void> leave_as_consumer(Member& self) {
-    co_await leave(self, kLeavingEpoch);
+    co_await leave_consumer_group(self, kLeavingEpoch);
 }
 
 Task<void> live_as_consumer(Member& self) {
@@ -136,7 +136,7 @@ Task<void> live_as_consumer(Member& self) {
     while (self.goes_on()) {
         if (self.clients.is_producing && self.random.chance(1, self.beats()))
             co_return co_await go(self);
-        if (!co_await beat(self)) co_return;
+        if (!co_await consumer_beat(self)) co_return;
         if (!self.positions.empty() && self.random.chance(3, 4)) {
             if (co_await begin_at_offsets(self)) (void)co_await commit(self);
             if (self.id.empty()) co_return;

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "clients.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/messages/init_producer_id.h"
@@ -18,8 +19,6 @@ using port::Task;
 using protocol::ErrorCode;
 
 namespace {
-
-constexpr Duration kRetryPause = milliseconds(50);
 
 std::int64_t number_of(ByteView text) {
     std::int64_t number = -1;
@@ -88,7 +87,7 @@ struct CounterReader {
 };
 
 /// Appends the records of one answer, and moves the reader behind them.
-void take_records(ByteView bytes, CounterReader& reader, std::vector<Counted>& found) {
+void take_counted_records(ByteView bytes, CounterReader& reader, std::vector<Counted>& found) {
     record::BatchSplitter batches(bytes);
     record::ReaderScratch scratch;
     while (true) {
@@ -115,7 +114,7 @@ Task<std::vector<Counted>> read_news(CounterReader& reader) {
         if (reply && !reply->message.responses.empty()) {
             const auto& data = reply->message.responses.at(0).partitions.at(0);
             if (data.error_code == ErrorCode::kNone) {
-                take_records(data.records.view(), reader, found);
+                take_counted_records(data.records.view(), reader, found);
                 if (reader.offset >= data.high_watermark) co_return found;
                 continue;
             }
@@ -127,7 +126,7 @@ Task<std::vector<Counted>> read_news(CounterReader& reader) {
             }
             reader.wire.look_again();
         }
-        co_await port::sleep_for(reader.clients.ports.clock, kRetryPause);
+        co_await port::sleep_for(reader.clients.ports.clock, kShortRetryPause);
     }
 }
 
@@ -164,7 +163,7 @@ Task<void> get_identity(Incrementer& self) {
             self.sequence = 0;
             co_return;
         }
-        co_await port::sleep_for(self.clients.ports.clock, kRetryPause);
+        co_await port::sleep_for(self.clients.ports.clock, kShortRetryPause);
     }
 }
 
@@ -186,7 +185,7 @@ Buffer next_batch(Incrementer& self, const std::vector<std::size_t>& counters) {
 }
 
 /// Sends the batch until its fate is known; true if it is written.
-Task<bool> write(Incrementer& self, Buffer batch) {
+Task<bool> write_increment(Incrementer& self, Buffer batch) {
     while (true) {
         const auto reply = co_await Wire::call(
             self.wire, 9, produce_request({.topic = self.reader.topic}, batch.view()));
@@ -204,7 +203,7 @@ Task<bool> write(Incrementer& self, Buffer batch) {
             }
             self.wire.look_again();
         }
-        co_await port::sleep_for(self.clients.ports.clock, kRetryPause);
+        co_await port::sleep_for(self.clients.ports.clock, kShortRetryPause);
     }
 }
 
@@ -216,7 +215,7 @@ Task<void> increment(Incrementer& self) {
     // Two in one batch: both or none.
     const std::size_t other = self.random.below(self.latest.size());
     if (other != counters.front() && self.random.chance(1, 3)) counters.push_back(other);
-    if (!co_await write(self, next_batch(self, counters))) co_return;
+    if (!co_await write_increment(self, next_batch(self, counters))) co_return;
     self.sequence += static_cast<std::int32_t>(counters.size());
     for (const std::size_t counter : counters) self.history.incremented(counter);
 }

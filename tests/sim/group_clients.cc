@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "clients.h"
 #include "group_member.h"
 #include "port/clock.h"
 #include "protocol/error_code.h"
@@ -23,8 +24,6 @@ using port::Task;
 using protocol::ErrorCode;
 
 namespace {
-
-constexpr Duration kRetryPause = milliseconds(100);
 
 /// Whether the error ends a membership as it may. All other errors are failures.
 bool is_lost(ErrorCode code) {
@@ -189,7 +188,7 @@ Task<bool> sync(Member& self) {
     co_return true;
 }
 
-protocol::OffsetFetchRequest fetch_request(const Member& self) {
+protocol::OffsetFetchRequest offset_fetch_request(const Member& self) {
     const GroupPlan& plan = self.plan;
     protocol::OffsetFetchRequest request;
     auto& group = request.groups.emplace_back();
@@ -212,7 +211,7 @@ Task<std::optional<std::vector<Committed>>> fetch_offsets(Member& self) {
     for (std::int32_t at = 0; at < self.plan.partitions; ++at) {
         floors.push_back(self.groups.floor_of(self.plan.group, at));
     }
-    auto reply = co_await Wire::call(self.wire, 9, fetch_request(self));
+    auto reply = co_await Wire::call(self.wire, 9, offset_fetch_request(self));
     if (!reply) {
         lose(self);
         co_return std::nullopt;
@@ -275,7 +274,7 @@ Task<bool> commit(Member& self) {
 
 namespace {
 
-Task<bool> beat(Member& self) {
+Task<bool> classic_beat(Member& self) {
     protocol::HeartbeatRequest request;
     request.group_id = self.plan.group;
     request.generation_id = self.generation;
@@ -292,7 +291,7 @@ Task<bool> beat(Member& self) {
     co_return true;
 }
 
-Task<void> leave(Member& self) {
+Task<void> leave_classic_group(Member& self) {
     self.release_all();
     protocol::LeaveGroupRequest request;
     request.group_id = self.plan.group;
@@ -312,12 +311,12 @@ Task<void> live_one_generation(Member& self) {
         co_await port::sleep_for(self.clients.ports.clock,
                                  milliseconds(self.random.between(2, 120)));
         if (self.clients.is_producing && self.random.chance(1, self.beats())) {
-            if (self.random.chance(1, 2)) co_await leave(self);
+            if (self.random.chance(1, 2)) co_await leave_classic_group(self);
             self.wire.drop();
             self.forget();
             co_return;
         }
-        if (!co_await beat(self)) co_return;
+        if (!co_await classic_beat(self)) co_return;
         if (!self.positions.empty() && self.random.chance(3, 4) && !co_await commit(self)) {
             co_return;
         }
@@ -338,7 +337,8 @@ Task<void> be_member(Clients& clients, GroupHistory& groups, GroupPlan plan) {
         }
         co_await port::sleep_for(clients.ports.clock, kRetryPause);
     }
-    if (!self.id.empty()) co_await (self.is_consumer ? leave_as_consumer(self) : leave(self));
+    if (!self.id.empty())
+        co_await (self.is_consumer ? leave_as_consumer(self) : leave_classic_group(self));
     --clients.busy_producers;
 }
 

@@ -33,8 +33,9 @@ std::string text_of(MarkedHistory::Name name) {
 }
 
 /// Waits until `batch` is committed.
-Task<partition::Result<void>> write(partition::PartitionPtr partition, Buffer batch,
-                                    MarkedHistory* history, port::Clock* clock, Duration patience) {
+Task<partition::Result<void>> append_and_commit(partition::PartitionPtr partition, Buffer batch,
+                                                MarkedHistory* history, port::Clock* clock,
+                                                Duration patience) {
     const auto admitted = partition->append(std::move(batch), clock->wall_now());
     if (!admitted) co_return std::unexpected(admitted.error());
     const auto outcome = co_await partition->committed(*admitted, clock->now() + patience);
@@ -65,7 +66,7 @@ void decide(MarkingProducer& producer, MarkedHistory& history) {
     history.decide(producer.transaction, producer.planned, is_commit);
 }
 
-bool is_passing(Error error) {
+bool is_transient_log_error(Error error) {
     return error == Error::kClosed || error == Error::kNotLeader || error == Error::kTimedOut ||
            error == Error::kStorageFull || error == Error::kStorageFailed;
 }
@@ -104,9 +105,10 @@ Task<bool> write_next(MarkingProducer* producer, partition::PartitionPtr partiti
     if (is_end && !producer->marker) decide(*producer, *history);
     Buffer batch = is_end ? record::build_end_marker(*producer->marker, clock->wall_now())
                           : next_record(*producer, clock->wall_now());
-    const auto outcome = co_await write(partition, std::move(batch), history, clock, patience);
+    const auto outcome =
+        co_await append_and_commit(partition, std::move(batch), history, clock, patience);
     if (!outcome) {
-        if (!is_passing(outcome.error())) {
+        if (!is_transient_log_error(outcome.error())) {
             history->fail("a transactional write in order was refused: " +
                           std::string(error_name(outcome.error())));
         }

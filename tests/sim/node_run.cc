@@ -118,7 +118,7 @@ node::NodeConfig random_node_config(Random& random, const std::string& host_name
 }
 
 /// Keys that are written often and seldom; some logs have so few that whole batches go.
-void make_compacted(PlannedTopic& planned, Random& random) {
+void make_topic_compacted(PlannedTopic& planned, Random& random) {
     constexpr std::int64_t kNever = 3600'000;
     const std::int64_t delete_retention_ms = random.chance(1, 2) ? kNever : random.between(0, 300);
     const auto set = [&planned](std::string name, std::string value) {
@@ -149,7 +149,7 @@ PlannedTopic random_topic(Random& random, std::uint64_t number, std::int32_t nod
     set("index.interval.bytes", random.between(1, 4096));
     if (random.chance(1, 2)) set("segment.ms", random.between(50, 5000));
     const bool is_compacted = random.chance(1, 3);
-    if (is_compacted) make_compacted(planned, random);
+    if (is_compacted) make_topic_compacted(planned, random);
     const bool keeps_old = is_compacted && random.chance(2, 3);
     if (is_compacted) {
         topic.configs.emplace_back("cleanup.policy", keeps_old ? "compact" : "compact,delete");

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "clients.h"
 #include "metadata/features.h"
 #include "port/clock.h"
 #include "protocol/error_code.h"
@@ -18,7 +19,6 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr std::size_t kReplicas = 3;
-constexpr Duration kRetryPause = milliseconds(100);
 
 /// `count` of the nodes in any order.
 std::vector<std::int32_t> any_nodes(Random& random, std::size_t nodes, std::size_t count) {

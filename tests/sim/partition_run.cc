@@ -234,7 +234,7 @@ storage::LogConfig random_config(Random& random) {
 }
 
 /// Every second log is compacted, some of these with few keys, so that whole batches go.
-void make_compacted(PartitionState& state, Random& random) {
+void make_log_compacted(PartitionState& state, Random& random) {
     storage::LogConfig& config = state.config;
     config.compacts = true;
     config.deletes_old = random.chance(1, 4);
@@ -245,7 +245,7 @@ void make_compacted(PartitionState& state, Random& random) {
     state.key_count = static_cast<std::uint32_t>(random.between(1, 4) * random.between(1, 60));
 }
 
-void make_plan(Plan& plan, Random& random) {
+void make_partition_plan(Plan& plan, Random& random) {
     plan.shard.data_dir = "data";
     plan.shard.tail_bytes = static_cast<std::size_t>(random.between(0, 64)) * 1024;
     plan.shard.index_bytes = static_cast<std::size_t>(random.between(0, 64)) * 1024;
@@ -268,7 +268,7 @@ void make_plan(Plan& plan, Random& random) {
                      .partition = PartitionId(static_cast<std::int32_t>(at))};
         state.config = random_config(random);
         state.has_deletions = random.chance(1, 3);
-        if (random.chance(1, 2)) make_compacted(state, random);
+        if (random.chance(1, 2)) make_log_compacted(state, random);
         state.folder = partition::partition_folder(plan.shard.data_dir, state.key);
         const bool drops_old = state.config.deletes_old && (state.config.retention_bytes >= 0 ||
                                                             state.config.retention_ms < 3600'000);
@@ -298,7 +298,7 @@ class PartitionLevel final : public Level {
   public:
     explicit PartitionLevel(const RunOptions& options) : Level(options.seed ^ 0x9a7717104ULL) {
         plan_.canary = options.canary;
-        make_plan(plan_, random);
+        make_partition_plan(plan_, random);
     }
 
     Stage set_up(sim::World& world, const RunOptions& /*options*/) override {

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "clients.h"
 #include "leaves/batch_leaves.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -19,7 +20,6 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr Duration kRetryPause = milliseconds(50);
 constexpr std::int32_t kProofPatienceMs = 3000;
 
 }  // namespace
@@ -84,7 +84,7 @@ struct Holder {
 };
 
 /// Sends the records until they are acknowledged. They may be there more than once then.
-Task<void> write(Holder& self, std::vector<std::string> values) {
+Task<void> write_values(Holder& self, std::vector<std::string> values) {
     record::BatchBuilder builder(record::BatchSpec{});
     for (const std::string& value : values) {
         builder.append(self.clients.ports.clock.wall_now(), std::nullopt, as_bytes(value));
@@ -101,7 +101,7 @@ Task<void> write(Holder& self, std::vector<std::string> values) {
             }
             self.wire.look_again();
         }
-        co_await port::sleep_for(self.clients.ports.clock, kRetryPause);
+        co_await port::sleep_for(self.clients.ports.clock, kShortRetryPause);
     }
 }
 
@@ -130,7 +130,7 @@ Task<void> hold_receipts(Clients& clients, ReceiptHistory& history, ReceiptsPlan
     while (clients.is_producing) {
         std::vector<std::string> values(1 + random.below(8));
         for (std::string& value : values) value = std::to_string(random.next());
-        co_await write(self, std::move(values));
+        co_await write_values(self, std::move(values));
         const auto any =
             std::next(history.values().begin(),
                       static_cast<std::ptrdiff_t>(random.below(history.values().size())));
@@ -142,7 +142,7 @@ Task<void> hold_receipts(Clients& clients, ReceiptHistory& history, ReceiptsPlan
 }
 
 /// Hashes the records of one answer; returns where to go on.
-Offset take_records(ByteView bytes, Offset from, ReceiptHistory& history, proof::Frontier& tree) {
+Offset hash_records(ByteView bytes, Offset from, ReceiptHistory& history, proof::Frontier& tree) {
     proof::LeafHasher hasher;
     record::ReaderScratch scratch;
     auto found = leaves::hash_batches(bytes, from, hasher, scratch);
@@ -172,7 +172,7 @@ Task<void> check_receipts(Clients& clients, ReceiptHistory& history, ReceiptsPla
     // All faults have ended: whatever was acknowledged can be proven.
     while (!history.values().empty() && clients.is_upgraded &&
            !co_await prove(self, history.values().rbegin()->first)) {
-        co_await port::sleep_for(clients.ports.clock, kRetryPause);
+        co_await port::sleep_for(clients.ports.clock, kShortRetryPause);
     }
     proof::Frontier tree(proof::Hashing::kBlake3);
     Offset next;
@@ -182,13 +182,13 @@ Task<void> check_receipts(Clients& clients, ReceiptHistory& history, ReceiptsPla
         if (reply && !reply->message.responses.empty()) {
             const auto& data = reply->message.responses.at(0).partitions.at(0);
             if (data.error_code == ErrorCode::kNone) {
-                next = take_records(data.records.view(), next, history, tree);
+                next = hash_records(data.records.view(), next, history, tree);
                 if (next.value >= data.high_watermark) break;
                 continue;
             }
             self.wire.look_again();
         }
-        co_await port::sleep_for(clients.ports.clock, kRetryPause);
+        co_await port::sleep_for(clients.ports.clock, kShortRetryPause);
     }
     history.check(tree);
     --clients.readings_missing;

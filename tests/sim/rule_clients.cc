@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "access/rule.h"
+#include "clients.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/error_code.h"
@@ -21,7 +22,6 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr std::size_t kRulesMost = 20;
-constexpr Duration kRetryPause = milliseconds(100);
 constexpr const char* kEverybody = "User:*";
 
 /// The state that the administrator and the watchers share.
@@ -98,7 +98,8 @@ Task<std::optional<std::size_t>> count_rules(Clients& clients, Wire& wire) {
 }
 
 /// Looks at one node until it goes by all rules that there are in the end.
-Task<void> watch(Clients& clients, Rulebook& book, std::size_t node, std::uint64_t seed) {
+Task<void> watch_node_rules(Clients& clients, Rulebook& book, std::size_t node,
+                            std::uint64_t seed) {
     Random random(seed);
     Wire wire(clients.ports, book.nodes[node]);
     while (true) {
@@ -138,7 +139,7 @@ Task<void> change_rules(Clients& clients, std::uint64_t seed) {
     (void)co_await create(clients, wires, everything_allowed(), random);
     for (std::size_t node = 0; node < clients.nodes.size(); ++node) {
         ++book.watchers;
-        clients.ports.spawn.spawn(watch(clients, book, node, random.next()));
+        clients.ports.spawn.spawn(watch_node_rules(clients, book, node, random.next()));
     }
     while (clients.is_producing && book.added < kRulesMost) {
         co_await port::sleep_for(clients.ports.clock, milliseconds(random.between(1, 1500)));

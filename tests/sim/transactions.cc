@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/committed.h"
+#include "clients.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/messages/add_offsets_to_txn.h"
@@ -28,7 +29,6 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr Duration kRetryPause = milliseconds(50);
 constexpr std::int8_t kReadCommitted = 1;
 
 std::string id_of(const ApplicationsPlan& plan, std::uint32_t application) {
@@ -173,7 +173,7 @@ Task<std::optional<Reply<typename Request::Response>>> insist(Instance& self, Wi
         if (wire.is_garbled()) self.clients.history.fail("a node answered with what is no answer");
         if (reply && !asks_again(code_of(reply->message))) co_return reply;
         if (reply) wire.look_again();
-        co_await port::sleep_for(self.clients.ports.clock, kRetryPause);
+        co_await port::sleep_for(self.clients.ports.clock, kShortRetryPause);
     }
     co_return std::nullopt;
 }
@@ -348,8 +348,8 @@ struct CommittedReader {
 };
 
 /// Takes one answer of a read_committed fetch.
-void take_records(StepHistory& steps, const protocol::FetchResponse::PartitionData& data,
-                  CommittedReader& reader) {
+void take_committed_records(StepHistory& steps, const protocol::FetchResponse::PartitionData& data,
+                            CommittedReader& reader) {
     client::AbortedTransactions aborted;
     if (data.aborted_transactions) {
         for (const auto& one : *data.aborted_transactions) {
@@ -399,11 +399,12 @@ Task<bool> read_some(Clients& clients, StepHistory& steps, Wire& wire, Target ta
     if (data.last_stable_offset > data.high_watermark) {
         clients.history.fail("the last stable offset is behind the high watermark");
     }
-    take_records(steps, data, reader);
+    take_committed_records(steps, data, reader);
     co_return true;
 }
 
-Task<void> watch(Clients& clients, StepHistory& steps, Target target, std::uint64_t seed) {
+Task<void> watch_committed(Clients& clients, StepHistory& steps, Target target,
+                           std::uint64_t seed) {
     Random random(seed);
     Wire wire(clients.ports, clients.nodes, {.topic = target.topic, .partition = target.partition});
     CommittedReader reader;
@@ -413,7 +414,7 @@ Task<void> watch(Clients& clients, StepHistory& steps, Target target, std::uint6
         reader.records.clear();
         if (random.chance(1, 100)) reader.offset = 0;
         co_await port::sleep_for(clients.ports.clock,
-                                 is_well ? milliseconds(random.between(0, 40)) : kRetryPause);
+                                 is_well ? milliseconds(random.between(0, 40)) : kShortRetryPause);
     }
 }
 
@@ -433,7 +434,7 @@ Task<std::int64_t> end_of_log(Clients& clients, Wire& wire, Target target) {
             if (answer.error_code == ErrorCode::kNone) co_return answer.offset;
             wire.look_again();
         }
-        co_await port::sleep_for(clients.ports.clock, kRetryPause);
+        co_await port::sleep_for(clients.ports.clock, kShortRetryPause);
     }
 }
 
@@ -444,7 +445,7 @@ Task<void> run_applications(Clients& clients, StepHistory& steps, ApplicationsPl
     ++clients.busy_producers;
     // Older programs have no transactions.
     while (!clients.is_upgraded && clients.is_producing) {
-        co_await port::sleep_for(clients.ports.clock, kRetryPause);
+        co_await port::sleep_for(clients.ports.clock, kShortRetryPause);
     }
     if (!clients.is_upgraded) {
         --clients.busy_producers;
@@ -456,7 +457,7 @@ Task<void> run_applications(Clients& clients, StepHistory& steps, ApplicationsPl
                                   .configs = {{"internal.segment.bytes", "16384"}}});
     for (std::int32_t at = 0; at < plan.partitions; ++at) {
         clients.ports.spawn.spawn(
-            watch(clients, steps, {.topic = plan.topic, .partition = at}, random.next()));
+            watch_committed(clients, steps, {.topic = plan.topic, .partition = at}, random.next()));
     }
     for (std::uint32_t application = 0; application < plan.applications; ++application) {
         const std::uint64_t instances = 1 + random.below(2);
@@ -492,7 +493,7 @@ Task<void> check_applications(Clients& clients, StepHistory& steps, Applications
         const std::int64_t end = co_await end_of_log(clients, wire, target);
         while (reader.offset < end) {
             if (!co_await read_some(clients, steps, wire, target, reader, 100'000)) {
-                co_await port::sleep_for(clients.ports.clock, kRetryPause);
+                co_await port::sleep_for(clients.ports.clock, kShortRetryPause);
             }
         }
         all.insert(all.end(), reader.records.begin(), reader.records.end());

@@ -32,16 +32,16 @@ using std::unexpected;
 namespace {
 
 template <class T>
-using Answer = std::expected<T, std::string>;
+using RescueResult = std::expected<T, std::string>;
 
 constexpr std::size_t kReadBytes = 1 << 20;
 constexpr std::uint64_t kMetaBytesMost = 1 << 20;
 /// The lost controllers may have given out producer ids that the survivor never heard of. A second
 /// producer with such an id would have its batches taken for repeats.
 constexpr std::int32_t kSkippedProducerIds = 1 << 26;
-constexpr Duration kTryAgain = milliseconds(50);
+constexpr Duration kRescueRetryPause = milliseconds(50);
 
-Task<Answer<node::DataFolder>> open_folder(port::Ports ports, std::string data_dir) {
+Task<RescueResult<node::DataFolder>> open_folder(port::Ports ports, std::string data_dir) {
     const std::string path = data_dir + "/meta";
     const auto bytes = co_await port::read_file(ports.disk, path, kMetaBytesMost);
     if (!bytes) {
@@ -58,7 +58,7 @@ Task<Answer<node::DataFolder>> open_folder(port::Ports ports, std::string data_d
 }
 
 /// Folds the records from `next` on, and moves `next` behind them.
-Answer<void> fold_batches(ByteView bytes, Offset& next, metadata::LogFold& fold) {
+RescueResult<void> fold_batches(ByteView bytes, Offset& next, metadata::LogFold& fold) {
     record::ReaderScratch scratch;
     record::BatchSplitter batches(bytes);
     for (auto batch = batches.next(); batch && *batch; batch = batches.next()) {
@@ -80,7 +80,7 @@ Answer<void> fold_batches(ByteView bytes, Offset& next, metadata::LogFold& fold)
 }
 
 /// Folds the whole log: the survivor commits all that it has.
-Task<Answer<void>> fold_metadata(partition::PartitionPtr log, metadata::LogFold* fold) {
+Task<RescueResult<void>> fold_metadata(partition::PartitionPtr log, metadata::LogFold* fold) {
     Offset next = log->log_start_offset();
     if (next > Offset{0}) fold->skip();
     while (next < log->log_end_offset()) {
@@ -120,7 +120,7 @@ Task<void> survey_topic(partition::Shard* shard, const metadata::State* state,
     }
 }
 
-Task<Answer<void>> survey_logs(partition::Shard* shard, FolderSurvey* survey) {
+Task<RescueResult<void>> survey_logs(partition::Shard* shard, FolderSurvey* survey) {
     const std::string unreadable = "This node's copy of the cluster's metadata cannot be used: ";
     const auto log = co_await shard->open({.topic = std::string(metadata::kMetadataTopicName),
                                            .topic_id = replicas::kMetadataGroup.topic,
@@ -148,13 +148,13 @@ Task<Answer<void>> survey_logs(partition::Shard* shard, FolderSurvey* survey) {
 
 }  // namespace
 
-Task<Answer<FolderSurvey>> survey_folder(port::Ports ports, std::string data_dir) {
+Task<RescueResult<FolderSurvey>> survey_folder(port::Ports ports, std::string data_dir) {
     DLOG_CO_TRY_ASSIGN(const node::DataFolder folder, co_await open_folder(ports, data_dir));
     FolderSurvey survey{.node = folder.meta.node_id,
                         .cluster_id = folder.meta.cluster_id,
                         .is_refilling = folder.meta.is_refilling};
     partition::Shard shard(ports, {.data_dir = data_dir});
-    const Answer<void> surveyed = co_await survey_logs(&shard, &survey);
+    const RescueResult<void> surveyed = co_await survey_logs(&shard, &survey);
     co_await shard.stop();
     // The task that has resumed this one still holds a partition, which must not outlive the shard.
     co_await port::yield(ports.spawn);
@@ -162,7 +162,7 @@ Task<Answer<FolderSurvey>> survey_folder(port::Ports ports, std::string data_dir
     co_return survey;
 }
 
-Task<Answer<void>> mark_survivor(port::Ports ports, std::string data_dir) {
+Task<RescueResult<void>> mark_survivor(port::Ports ports, std::string data_dir) {
     DLOG_CO_TRY_ASSIGN(node::DataFolder folder, co_await open_folder(ports, data_dir));
     node::NodeMeta& meta = folder.meta;
     meta.rescue = {.count = meta.rescue.count + 1,
@@ -174,12 +174,12 @@ Task<Answer<void>> mark_survivor(port::Ports ports, std::string data_dir) {
     co_return co_await node::write_node_meta(ports, data_dir, meta);
 }
 
-Task<Answer<void>> take_over(node::Core* home) {
+Task<RescueResult<void>> take_over(node::Core* home) {
     node::NodeMeta& meta = home->shared.folder.meta;
     DLOG_ASSERT(meta.is_taking_over && meta.rescue.survivor == meta.node_id, meta.node_id);
     const metadata::AllocateProducerIds skip{.node = meta.node_id, .count = kSkippedProducerIds};
     while (!co_await home->shared.controller->allocate_producer_ids(skip)) {
-        if (co_await home->stopping.pause_for(home->ports.clock, kTryAgain)) continue;
+        if (co_await home->stopping.pause_for(home->ports.clock, kRescueRetryPause)) continue;
         co_return unexpected(std::string("Stopped before this node took the cluster over."));
     }
     home->ports.log.warn(

@@ -36,7 +36,7 @@ namespace {
 
 /// How long a client's request looks for a controller that answers.
 constexpr Duration kClientPatience = seconds(10);
-constexpr Duration kAskAgain = milliseconds(50);
+constexpr Duration kControllerRetryPause = milliseconds(50);
 /// A node that starts without most of the others says so in its log.
 constexpr Duration kBeforeFirstWord = seconds(3);
 constexpr Duration kBetweenWords = seconds(30);
@@ -73,7 +73,8 @@ struct Asked {
     std::optional<Buffer> answer;
 };
 
-Task<Asked> ask(node::Core* core, std::uint16_t kind, Buffer body, Instant deadline) {
+Task<Asked> call_until_deadline(node::Core* core, std::uint16_t kind, Buffer body,
+                                Instant deadline) {
     port::Clock& clock = core->ports.clock;
     peers::Links& links = core->shared.cluster->at(core->id()).links();
     while (!core->stopping.is_raised()) {
@@ -85,7 +86,7 @@ Task<Asked> ask(node::Core* core, std::uint16_t kind, Buffer body, Instant deadl
         // Whether the other did what was asked is not known: only its client can ask again.
         if (answer.error() == CallError::kLost || answer.error() == CallError::kTimedOut) break;
         if (clock.now() >= deadline) break;
-        (void)co_await core->stopping.pause_for(clock, kAskAgain);
+        (void)co_await core->stopping.pause_for(clock, kControllerRetryPause);
     }
     co_return Asked{};
 }
@@ -107,8 +108,8 @@ Task<Offset> folded_by_controller(node::Core& core) {
 
 Task<std::optional<Buffer>> ask_as_client(node::Core& core, ClientCall call, bool* is_learned) {
     const Instant deadline = core.ports.clock.now() + kClientPatience;
-    const Asked asked =
-        co_await ask(&core, replicas::kClientCall, encode_body(std::move(call)), deadline);
+    const Asked asked = co_await call_until_deadline(&core, replicas::kClientCall,
+                                                     encode_body(std::move(call)), deadline);
     const auto answer = asked.answer ? decode_body<ClientCallAnswer>(asked.answer->view())
                                      : std::optional<ClientCallAnswer>();
     if (!answer) co_return std::nullopt;
@@ -210,8 +211,8 @@ Task<std::expected<metadata::ProducerIdBlock, ErrorCode>> allocate_producer_ids(
         call.node_id = request.node.value;
         call.count = request.count;
         const Instant deadline = core.ports.clock.now() + kClientPatience;
-        const Asked asked =
-            co_await ask(&core, replicas::kProducerIdsCall, encode_body(call), deadline);
+        const Asked asked = co_await call_until_deadline(&core, replicas::kProducerIdsCall,
+                                                         encode_body(call), deadline);
         const auto answer = asked.answer ? decode_body<ProducerIdsAnswer>(asked.answer->view())
                                          : std::optional<ProducerIdsAnswer>();
         if (answer && answer->error_code == ErrorCode::kNone) {
@@ -324,11 +325,12 @@ Task<ControllerReply> change_anywhere(node::Core* core, std::uint16_t kind, Buff
         }
         std::optional<ControllerReply> reply = co_await change_here(core, wanted);
         if (core->shared.cluster != nullptr && is_open(*reply)) {
-            const Asked asked = co_await ask(core, kind, call, clock.now() + seconds(2));
+            const Asked asked =
+                co_await call_until_deadline(core, kind, call, clock.now() + seconds(2));
             reply = reply_in(asked.answer);
         }
         if (reply && !is_open(*reply)) co_return *std::move(reply);
-        (void)co_await core->stopping.pause_for(clock, kAskAgain);
+        (void)co_await core->stopping.pause_for(clock, kControllerRetryPause);
     }
     co_return std::unexpected(Refusal{ErrorCode::kNotController, "This node is stopping."});
 }
@@ -359,7 +361,7 @@ Task<void> ask_to_hand_over(node::Core& core, NodeId leader, WantedLeader wanted
 
 namespace {
 
-using Answer = std::expected<Buffer, CallError>;
+using CallResult = std::expected<Buffer, CallError>;
 
 Buffer answer_of(ControllerReply reply) {
     ControllerAnswer answer;
@@ -372,7 +374,7 @@ Buffer answer_of(ControllerReply reply) {
     return encode_body(std::move(answer));
 }
 
-Task<Answer> answer_producer_ids(node::Core* core, ProducerIdsCall call) {
+Task<CallResult> answer_producer_ids(node::Core* core, ProducerIdsCall call) {
     const auto block = co_await allocate_here(
         core, {.node = NodeId(call.node_id), .count = std::max(call.count, 1)});
     ProducerIdsAnswer answer;
@@ -387,7 +389,7 @@ Task<Answer> answer_producer_ids(node::Core* core, ProducerIdsCall call) {
 
 }  // namespace
 
-Task<Answer> answer_node_call(node::Core& core, std::uint16_t kind, Buffer body) {
+Task<CallResult> answer_node_call(node::Core& core, std::uint16_t kind, Buffer body) {
     const port::Gate::Hold hold = core.work.enter();
     if (kind == replicas::kAppendCall)
         co_return co_await answer_append_call(&core, std::move(body));

@@ -19,9 +19,9 @@ using protocol::ErrorCode;
 namespace {
 
 /// How long a partition that has no leader yet may take to get one.
-constexpr Duration kPatience = milliseconds(750);
+constexpr Duration kElectionTimeout = milliseconds(750);
 /// A leader gives up on an heir that does not catch up in time, and is asked again.
-constexpr Duration kAskAgain = milliseconds(500);
+constexpr Duration kHandOverRetryPause = milliseconds(500);
 
 ErrorCode judge(const replicas::Leaders& leaders, const WantedLeader& wanted) {
     const replicas::Lead* const lead = leaders.find(wanted.group);
@@ -34,7 +34,7 @@ ErrorCode judge(const replicas::Leaders& leaders, const WantedLeader& wanted) {
 /// On the controller's core: partitions that were just made are being voted on.
 Task<void> await_elections(node::Core& home, std::vector<WantedLeader> wanted) {
     replicas::Leaders& leaders = home.shared.cluster->leaders();
-    const Instant deadline = home.ports.clock.now() + kPatience;
+    const Instant deadline = home.ports.clock.now() + kElectionTimeout;
     const auto is_voted_on = [&](const WantedLeader& one) {
         return leaders.is_between_leaders(one.group);
     };
@@ -95,7 +95,7 @@ Task<std::vector<ErrorCode>> hand_over_to(node::Core& core, std::vector<WantedLe
         for (std::size_t at = 0; at < wanted.size(); ++at) {
             if (is_open(at)) co_await ask_leader(home, wanted[at]);
         }
-        const Instant next = std::min(deadline, clock.now() + kAskAgain);
+        const Instant next = std::min(deadline, clock.now() + kHandOverRetryPause);
         while (is_any_open() && clock.now() < next) {
             (void)co_await leaders.changed().wait_until(clock, next);
         }

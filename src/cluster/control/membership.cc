@@ -26,7 +26,7 @@ using replicas::ReplicaPtr;
 
 namespace {
 
-constexpr Duration kInterval = milliseconds(500);
+constexpr Duration kMembershipInterval = milliseconds(500);
 
 /// Addresses that this node was started with hold; the cluster knows the others.
 Task<void> meet_nodes(node::Core* home) {
@@ -121,7 +121,7 @@ Task<void> keep_membership(node::Core* home) {
     const port::Gate::Hold hold = home->work.enter();
     port::Clock& clock = home->ports.clock;
     Offset mark;
-    while (co_await home->stopping.pause_for(clock, kInterval)) {
+    while (co_await home->stopping.pause_for(clock, kMembershipInterval)) {
         co_await meet_nodes(home);
         set_catch_up_rate(*home);
         stay_close(*home, *home->view);

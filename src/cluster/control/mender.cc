@@ -18,8 +18,8 @@ using replicas::ReplicaPtr;
 
 namespace {
 
-constexpr Duration kInterval = seconds(1);
-constexpr Duration kTryAgain = seconds(30);
+constexpr Duration kRepairInterval = seconds(1);
+constexpr Duration kRepairRetryPause = seconds(30);
 
 /// The first voter that has the records gives them.
 Task<bool> mend(node::Core* core, ReplicaPtr replica, storage::Damage damage) {
@@ -63,11 +63,11 @@ Task<void> mend_replicas(node::Core* core) {
     port::Clock& clock = core->ports.clock;
     std::uint64_t seen = 0;
     Instant next_try = kNever;
-    while (co_await core->stopping.pause_for(clock, kInterval)) {
+    while (co_await core->stopping.pause_for(clock, kRepairInterval)) {
         const std::uint64_t found = core->shard.damaged_ranges();
         if (found == seen && clock.now() < next_try) continue;
         seen = found;
-        next_try = co_await mend_all(core) ? kNever : clock.now() + kTryAgain;
+        next_try = co_await mend_all(core) ? kNever : clock.now() + kRepairRetryPause;
     }
 }
 

@@ -27,7 +27,7 @@ using replicas::ReplicaPtr;
 
 namespace {
 
-constexpr Duration kPatience = seconds(2);
+constexpr Duration kReplicaCallTimeout = seconds(2);
 static_assert(record::kBatchBytesMost <= consensus::raft::kCallBodyMax);
 
 /// On the partition's core.
@@ -66,7 +66,7 @@ Task<std::optional<Buffer>> ask_for_records(node::Core& core, NodeId node,
     peers::Links& links = core.shared.cluster->at(core.id()).links();
     auto bytes =
         co_await links.call(node, replicas::kRecordsCall, replicas::encode_body(std::move(call)),
-                            core.ports.clock.now() + kPatience);
+                            core.ports.clock.now() + kReplicaCallTimeout);
     if (!bytes) co_return std::nullopt;
     co_return *std::move(bytes);
 }

@@ -23,7 +23,7 @@ constexpr std::size_t kTogether = 10;
 constexpr Duration kPause = milliseconds(100);
 /// The pause before a partition is handed over again that came back at once, because the other node
 /// could not take it. While a partition is handed over, clients cannot write to it.
-constexpr Duration kTryAgain = seconds(30);
+constexpr Duration kLeaderReturnRetryPause = seconds(30);
 
 }  // namespace
 
@@ -81,7 +81,7 @@ Instant PreferredLeaders::hand_over_some() {
         if (due <= now && partition.leadership().accepts_appends &&
             replica->is_held_by(*preferred, partition.high_watermark())) {
             replica->hand_over(*preferred);
-            at->second = now + kTryAgain;
+            at->second = now + kLeaderReturnRetryPause;
             --left;
         }
         ++at;

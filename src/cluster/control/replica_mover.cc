@@ -21,7 +21,7 @@ using port::Task;
 
 namespace {
 
-constexpr Duration kInterval = seconds(1);
+constexpr Duration kMoveInterval = seconds(1);
 /// Partitions that move at a time, whoever asked for it.
 constexpr std::size_t kMovesAtOnce = 20;
 
@@ -101,7 +101,7 @@ Task<void> move_replicas(node::Core* home) {
     const port::Gate::Hold hold = home->work.enter();
     port::Clock& clock = home->ports.clock;
     Controller& controller = *home->shared.controller;
-    while (co_await home->stopping.pause_for(clock, kInterval)) {
+    while (co_await home->stopping.pause_for(clock, kMoveInterval)) {
         if (controller.leader() != home->config.node_id) continue;
         std::vector<NodeId> nodes;
         for (const auto& [node, state] : controller.state().nodes()) nodes.push_back(node);

@@ -29,7 +29,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr Duration kInterval = milliseconds(500);
+constexpr Duration kRescueInterval = milliseconds(500);
 /// How long a partition is without a quorum before an unclean election. Nodes that only restart
 /// are back by then.
 constexpr Duration kUncleanAfter = seconds(5);
@@ -356,7 +356,7 @@ Task<void> Rescues::watch(Rescues* self) {
     const port::Gate::Hold hold = home.work.enter();
     // The view in which no partition awaited replicas: a cluster at rest looks at none.
     std::uint64_t settled_view = 0;
-    while (co_await home.stopping.pause_for(home.ports.clock, kInterval)) {
+    while (co_await home.stopping.pause_for(home.ports.clock, kRescueInterval)) {
         if (home.shared.controller->leader() != home.config.node_id) {
             self->stuck_since_.clear();
             continue;

@@ -27,7 +27,7 @@ using WireReport = SurveyAnswer::SurveyReport;
 namespace {
 
 constexpr std::size_t kPartitionsOfCall = 200;
-constexpr Duration kPatience = seconds(2);
+constexpr Duration kSurveyTimeout = seconds(2);
 
 void put_report(const raft::ReplicaReport& report, WireReport& wire) {
     wire.rescue = report.rescue.value;
@@ -100,8 +100,8 @@ struct Round {
     }
 };
 
-Task<std::optional<SurveyAnswer>> ask(Round* round, NodeId node,
-                                      std::span<const std::size_t> places) {
+Task<std::optional<SurveyAnswer>> survey_node(Round* round, NodeId node,
+                                              std::span<const std::size_t> places) {
     SurveyCall call;
     for (const std::size_t place : places) {
         call.partitions.push_back({.topic_id = round->groups[place].topic,
@@ -114,7 +114,7 @@ Task<std::optional<SurveyAnswer>> ask(Round* round, NodeId node,
         bytes = co_await answer_survey_call(home, std::move(question));
     } else {
         bytes = co_await home.cluster_side->ask(node, replicas::kSurveyCall, std::move(question),
-                                                home.ports.clock.now() + kPatience);
+                                                home.ports.clock.now() + kSurveyTimeout);
     }
     auto answer = bytes ? replicas::decode_body<SurveyAnswer>(bytes->view()) : std::nullopt;
     if (answer && answer->reports.size() != places.size()) answer.reset();
@@ -125,7 +125,7 @@ Task<void> ask_node(Round* round, NodeId node, Places all, port::Gate::Hold /*ho
     std::span<const std::size_t> left(all);
     while (!left.empty()) {
         const auto places = left.first(std::min(left.size(), kPartitionsOfCall));
-        const auto answer = co_await ask(round, node, places);
+        const auto answer = co_await survey_node(round, node, places);
         if (!answer) break;
         const LeaderEpoch epoch(answer->node_epoch);
         if (round->survey.node_epochs.try_emplace(node, epoch).first->second != epoch) break;

@@ -20,8 +20,8 @@ namespace {
 
 /// For an election, mostly: a coordinator answers as soon as the markers of the transaction before
 /// are written. Kafka waits for 100 ms, in steps of 20 (add.partitions.to.txn.retry.backoff.ms).
-constexpr Duration kPatience = milliseconds(500);
-constexpr Duration kAskAgain = milliseconds(1);
+constexpr Duration kJoinTimeout = milliseconds(500);
+constexpr Duration kJoinRetryPause = milliseconds(1);
 constexpr Duration kAskAgainMost = milliseconds(40);
 
 /// The first epoch that a marker of this transaction may have. Where the producer counts on a
@@ -85,8 +85,8 @@ Task<ErrorCode> join_transaction(node::Core* owner, JoinRequest request) {
                         .producer = request.producer.id},
                        end_epoch_of(request));
     port::Clock& clock = owner->ports.clock;
-    const Instant deadline = clock.now() + kPatience;
-    Duration pause = kAskAgain;
+    const Instant deadline = clock.now() + kJoinTimeout;
+    Duration pause = kJoinRetryPause;
     while (true) {
         watch.start();
         const ErrorCode code = co_await ask_coordinator(owner, &request, deadline);

@@ -26,7 +26,7 @@ constexpr Duration kTryAgain = milliseconds(50);
 /// topic counts as deleted.
 constexpr Duration kNewsPatience = seconds(2);
 /// For the markers of one call to be committed.
-constexpr Duration kPatience = seconds(5);
+constexpr Duration kMarkerCommitTimeout = seconds(5);
 /// The most markers in one call.
 constexpr std::size_t kMarkersMost = 5'000;
 
@@ -137,7 +137,7 @@ Task<std::vector<ErrorCode>> MarkerSender::send(NodeId node, const Markers* mark
     for (const Marker& one : *markers) {
         all.push_back(placed(one.of->led, one.of->ended, one.topic, one.partition));
     }
-    const Instant deadline = core_.ports.clock.now() + kPatience;
+    const Instant deadline = core_.ports.clock.now() + kMarkerCommitTimeout;
     if (node == core_.config.node_id) {
         return write_markers(&core_, std::move(all), deadline);
     }

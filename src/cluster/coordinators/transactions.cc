@@ -25,7 +25,7 @@ namespace transaction = coordination::transaction;
 namespace {
 
 /// A leader that others may have replaced takes nothing for a moment.
-constexpr Duration kAskAgain = milliseconds(20);
+constexpr Duration kLeaderRetryPause = milliseconds(20);
 
 }  // namespace
 
@@ -74,7 +74,7 @@ Task<void> Transactions::complete(node::Core* core, std::shared_ptr<TransactionS
         const TransactionAnswer answer = co_await shard->ask(
             transaction::Marked{.transactional_id = transactional_id, .producer = producer});
         if (answer || answer.error() != ErrorCode::kNotCoordinator) co_return;
-        if (!co_await core->stopping.pause_for(core->ports.clock, kAskAgain)) co_return;
+        if (!co_await core->stopping.pause_for(core->ports.clock, kLeaderRetryPause)) co_return;
     }
 }
 

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/nearest.h"
 #include "base/trim.h"
+#include "metadata/controller.h"
 #include "metadata/copies.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
@@ -34,10 +35,6 @@ namespace {
 
 /// Longer than any value that makes sense; a setting is kept in the memory of every node.
 constexpr std::size_t kValueBytesMax = 32'767;
-
-std::unexpected<Refusal> refuse(ErrorCode code, std::string message) {
-    return std::unexpected(Refusal{code, std::move(message)});
-}
 
 /// A setting, as an operation on it needs it.
 struct Setting {
@@ -155,9 +152,9 @@ std::size_t smallest_factor(const TopicState& topic) {
 }
 
 /// Decides one request, resource by resource; each sees what the accepted ones before it changed.
-class Alteration {
+class ConfigAlteration {
   public:
-    Alteration(const State& state, const AlterConfigs& request, const BrokerRules& rules)
+    ConfigAlteration(const State& state, const AlterConfigs& request, const BrokerRules& rules)
         : state_(state),
           replaces_all_(request.replaces_all),
           rules_(rules),
@@ -427,7 +424,7 @@ Decision<AlterConfigsReply> decide(const State& state, const AlterConfigs& reque
     for (const AlteredResource& resource : request.resources) {
         ++times_named[{resource.type, resource.name}];
     }
-    Alteration alteration(state, request, rules);
+    ConfigAlteration alteration(state, request, rules);
     Decision<AlterConfigsReply> decision;
     for (const AlteredResource& resource : request.resources) {
         if (times_named[{resource.type, resource.name}] > 1) {

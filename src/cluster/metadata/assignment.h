@@ -1,6 +1,7 @@
 /// Checks on the replicas of a partition, and the record that states them.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -14,6 +15,12 @@
 #include "metadata/state.h"
 
 namespace dlog::metadata {
+
+using Nodes = std::vector<NodeId>;
+
+[[nodiscard]] inline bool contains(std::span<const NodeId> nodes, NodeId node) {
+    return std::ranges::find(nodes, node) != nodes.end();
+}
 
 /// The nodes of one partition as a client named them: kInvalidReplicaAssignment unless they are
 /// registered, distinct, and active; of `held`, which hold it already, they may be draining.

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view kTypeNames[] = {"user", "client-id", "ip"};
 
-std::unexpected<Refusal> refuse(std::string message) {
+std::unexpected<Refusal> invalid_quota(std::string message) {
     return std::unexpected(Refusal{ErrorCode::kInvalidRequest, std::move(message)});
 }
 
@@ -126,18 +126,19 @@ std::vector<std::pair<QuotaEntity, QuotaValues>> ClientQuotas::matching(
 namespace {
 
 std::expected<QuotaEntity, Refusal> check_entity(const NamedEntity& named) {
-    if (named.empty()) return refuse("Invalid empty client quota entity.");
+    if (named.empty()) return invalid_quota("Invalid empty client quota entity.");
     QuotaEntity entity;
     for (const auto& [type_name, name] : named) {
         const auto type = parse_entity_type(type_name);
-        if (!type) return refuse("Unhandled client quota entity type: " + type_name + ".");
-        if (name && name->empty()) return refuse("Empty " + type_name + " not supported.");
+        if (!type) return invalid_quota("Unhandled client quota entity type: " + type_name + ".");
+        if (name && name->empty()) return invalid_quota("Empty " + type_name + " not supported.");
         if (!entity.emplace(*type, name).second) {
-            return refuse("Invalid client quota entity, duplicate entity entry " + type_name + ".");
+            return invalid_quota("Invalid client quota entity, duplicate entity entry " +
+                                 type_name + ".");
         }
     }
     if (entity.contains(QuotaEntityType::kIp) && entity.size() > 1) {
-        return refuse(
+        return invalid_quota(
             "Invalid quota entity combination: an ip is not combined with a user or client-id.");
     }
     return entity;
@@ -153,16 +154,16 @@ bool is_key_of(const QuotaEntity& entity, std::string_view key) {
 
 std::expected<void, Refusal> check_value(const QuotaEntity& entity, const std::string& key,
                                          double value) {
-    if (!is_key_of(entity, key)) return refuse("Invalid configuration key " + key + ".");
+    if (!is_key_of(entity, key)) return invalid_quota("Invalid configuration key " + key + ".");
     if (!std::isfinite(value) || value <= 0) {
-        return refuse("Quota " + key + " must be greater than 0.");
+        return invalid_quota("Quota " + key + " must be greater than 0.");
     }
     if (key == kRequestPercentage || key == kControllerMutationRate) return {};
     constexpr double kInt64End = 0x1p63;
     const bool is_of_address = entity.contains(QuotaEntityType::kIp);
     const bool is_too_large = is_of_address ? value > INT32_MAX : value >= kInt64End;
-    if (is_too_large) return refuse("The value of " + key + " is too large.");
-    if (std::fmod(value, 1.0) > 1e-6) return refuse(key + " cannot be a fractional value.");
+    if (is_too_large) return invalid_quota("The value of " + key + " is too large.");
+    if (std::fmod(value, 1.0) > 1e-6) return invalid_quota(key + " cannot be a fractional value.");
     return {};
 }
 
@@ -175,7 +176,7 @@ std::expected<std::vector<Record>, Refusal> decide_entity(
     std::set<std::string_view> keys;
     for (const QuotaOperation& operation : operations) {
         if (!keys.insert(operation.key).second) {
-            return refuse("Duplicate quota key " + operation.key + ".");
+            return invalid_quota("Duplicate quota key " + operation.key + ".");
         }
         std::optional<double> old;
         if (current != nullptr) {
@@ -224,7 +225,7 @@ std::expected<QuotaFilter, Refusal> make_filter(const std::vector<QuotaCondition
     QuotaFilter filter{.exact = {}, .any = {}, .is_strict = is_strict};
     std::set<QuotaEntityType> seen;
     for (const QuotaCondition& condition : conditions) {
-        if (condition.entity_type.empty()) return refuse("Invalid empty entity type.");
+        if (condition.entity_type.empty()) return invalid_quota("Invalid empty entity type.");
         const auto type = parse_entity_type(condition.entity_type);
         if (!type) {
             return std::unexpected(
@@ -232,15 +233,16 @@ std::expected<QuotaFilter, Refusal> make_filter(const std::vector<QuotaCondition
                         "Unsupported entity type " + condition.entity_type + "."});
         }
         if (!seen.insert(*type).second) {
-            return refuse("Entity type " + condition.entity_type +
-                          " cannot appear more than once in the filter.");
+            return invalid_quota("Entity type " + condition.entity_type +
+                                 " cannot appear more than once in the filter.");
         }
         if (condition.match_type < kExact || condition.match_type > kAny) {
-            return refuse("Unknown match type " + std::to_string(condition.match_type) + ".");
+            return invalid_quota("Unknown match type " + std::to_string(condition.match_type) +
+                                 ".");
         }
         if ((condition.match_type == kExact) != condition.match.has_value()) {
-            return refuse(condition.match ? "Only an exact match has a match string."
-                                          : "An exact match needs a match string.");
+            return invalid_quota(condition.match ? "Only an exact match has a match string."
+                                                 : "An exact match needs a match string.");
         }
         if (condition.match_type == kAny) {
             filter.any.insert(*type);
@@ -249,7 +251,7 @@ std::expected<QuotaFilter, Refusal> make_filter(const std::vector<QuotaCondition
         }
     }
     if (seen.contains(QuotaEntityType::kIp) && seen.size() > 1) {
-        return refuse(
+        return invalid_quota(
             "Invalid entity filter component combination: ip is not used with user or client-id.");
     }
     return filter;

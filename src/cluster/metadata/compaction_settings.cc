@@ -21,7 +21,7 @@ std::string_view setting_of(const ConfigMap& topic, std::string_view name) {
     return found == topic.end() ? std::string_view() : trim(found->second);
 }
 
-std::string_view fault_of(const ConfigMap& topic, const CompactionStrategy& strategy) {
+std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy& strategy) {
     if (setting_of(topic, kStrategyHeaderSetting).empty() == (strategy.kind == Kind::kHeader)) {
         return "compaction.strategy=header and compaction.strategy.header need each other.";
     }
@@ -64,7 +64,7 @@ CompactionStrategy strategy_of(const ConfigMap& topic) {
 }
 
 std::expected<void, std::string> check_strategy(const ConfigMap& topic) {
-    const std::string_view fault = fault_of(topic, strategy_of(topic));
+    const std::string_view fault = strategy_fault(topic, strategy_of(topic));
     if (fault.empty()) return {};
     return std::unexpected("Configuration " + std::string(fault));
 }

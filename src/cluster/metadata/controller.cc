@@ -26,11 +26,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-std::unexpected<Refusal> refuse(ErrorCode code, std::string message) {
-    return std::unexpected(Refusal{code, std::move(message)});
-}
-
-std::expected<void, Refusal> check_name(const State& state, const std::string& name) {
+std::expected<void, Refusal> check_new_topic_name(const State& state, const std::string& name) {
     if (auto check = check_topic_name(name); !check) {
         return refuse(ErrorCode::kInvalidTopicException, std::move(check.error()));
     }
@@ -171,8 +167,8 @@ void record_partitions(std::vector<Record>& records, const TopicState& topic,
     }
 }
 
-void record_topic(std::vector<Record>& records, const CreatedTopic& created,
-                  const Assignments& assignments, const ConfigMap& broker) {
+void record_created_topic(std::vector<Record>& records, const CreatedTopic& created,
+                          const Assignments& assignments, const ConfigMap& broker) {
     TopicState topic{
         .name = created.name, .id = created.id, .partitions = {}, .configs = created.configs};
     for (const auto& replicas : assignments) {
@@ -230,7 +226,7 @@ std::expected<std::pair<CreatedTopic, Assignments>, Refusal> check_topic(const S
                                                                          const AcceptedNames& names,
                                                                          const Defaults& defaults,
                                                                          Placer& placer) {
-    if (auto check = check_name(state, topic.name); !check) {
+    if (auto check = check_new_topic_name(state, topic.name); !check) {
         return std::unexpected(std::move(check.error()));
     }
     if (names.collides(topic.name)) {
@@ -263,7 +259,7 @@ std::expected<std::pair<CreatedTopic, Assignments>, Refusal> check_topic(const S
     return std::pair{std::move(created), std::move(assignments)};
 }
 
-Refusal check_deletion(const State& state, const TopicReference& topic, TopicPtr& found) {
+Refusal check_topic_deletion(const State& state, const TopicReference& topic, TopicPtr& found) {
     const bool has_id = !topic.id.is_zero();
     if (topic.name.empty() == !has_id) {
         return {ErrorCode::kInvalidRequest,
@@ -362,7 +358,7 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
         accepted.add(topic.name);
         if (!request.validate_only) {
             created.id = ids[i];
-            record_topic(decision.records, created, assignments, defaults.broker);
+            record_created_topic(decision.records, created, assignments, defaults.broker);
         }
         decision.reply.emplace_back(topic.name, std::move(created));
     }
@@ -374,12 +370,13 @@ Decision<DeleteTopicsReply> decide(const State& state, const DeleteTopics& reque
     std::map<TopicId, int> times_named;
     for (const TopicReference& topic : request.topics) {
         TopicPtr found;
-        if (check_deletion(state, topic, found).code == ErrorCode::kNone) ++times_named[found->id];
+        if (check_topic_deletion(state, topic, found).code == ErrorCode::kNone)
+            ++times_named[found->id];
     }
     for (const TopicReference& topic : request.topics) {
         TopicPtr found;
         DeletedTopic deleted{.name = topic.name, .id = topic.id};
-        deleted.refusal = check_deletion(state, topic, found);
+        deleted.refusal = check_topic_deletion(state, topic, found);
         if (found != nullptr && deleted.refusal.code == ErrorCode::kNone) {
             if (times_named[found->id] > 1) {
                 deleted.refusal = {ErrorCode::kInvalidRequest,

@@ -50,6 +50,16 @@ struct Refusal {
     std::string message;
 };
 
+[[nodiscard]] inline std::unexpected<Refusal> refuse(protocol::ErrorCode code,
+                                                     std::string message) {
+    return std::unexpected(Refusal{code, std::move(message)});
+}
+
+/// A decision that writes no records.
+[[nodiscard]] inline Decision<Refusal> rejection(protocol::ErrorCode code, std::string message) {
+    return {.records = {}, .reply = {code, std::move(message)}};
+}
+
 struct NewTopic {
     std::string name;
     std::int32_t partition_count = -1;     ///< -1: the default

@@ -22,7 +22,7 @@ namespace {
 constexpr std::size_t kIdBytes = 16;
 constexpr std::size_t kPasswordBytes = 64;
 
-Decision<TokenReply> refuse(ErrorCode code, std::string message) {
+Decision<TokenReply> reject_token(ErrorCode code, std::string message) {
     return {.records = {}, .reply = {{}, {code, std::move(message)}}};
 }
 
@@ -30,7 +30,7 @@ Decision<TokenReply> put(std::string id, DelegationToken token) {
     return {.records = {Record(token_record(std::move(id), token))}, .reply = {token, {}}};
 }
 
-DelegationTokenRecord removal_of(std::string_view id) {
+DelegationTokenRecord token_removal(std::string_view id) {
     DelegationTokenRecord record;
     record.token_id = id;
     record.is_removed = true;
@@ -48,7 +48,7 @@ std::int64_t bounded_ms(std::int64_t asked_ms, Duration most) {
     return asked_ms > 0 ? std::min(asked_ms, most.ms()) : most.ms();
 }
 
-std::optional<Refusal> fault_of(const CreateToken& request) {
+std::optional<Refusal> token_request_fault(const CreateToken& request) {
     if (request.renewers.size() > kRenewersMax) {
         return Refusal{ErrorCode::kInvalidRequest,
                        "A token has at most " + std::to_string(kRenewersMax) + " renewers."};
@@ -82,15 +82,15 @@ std::optional<std::pair<std::string, DelegationToken>> find(const State& state,
     return std::pair(std::move(id), *token);
 }
 
-Decision<TokenReply> refuse_unknown() {
-    return refuse(ErrorCode::kDelegationTokenNotFound, "There is no such delegation token.");
+Decision<TokenReply> reject_unknown_token() {
+    return reject_token(ErrorCode::kDelegationTokenNotFound, "There is no such delegation token.");
 }
 Decision<TokenReply> refuse_expired() {
-    return refuse(ErrorCode::kDelegationTokenExpired, "The delegation token has expired.");
+    return reject_token(ErrorCode::kDelegationTokenExpired, "The delegation token has expired.");
 }
 Decision<TokenReply> refuse_stranger() {
-    return refuse(ErrorCode::kDelegationTokenOwnerMismatch,
-                  "Only the owner and the renewers of a delegation token may change it.");
+    return reject_token(ErrorCode::kDelegationTokenOwnerMismatch,
+                        "Only the owner and the renewers of a delegation token may change it.");
 }
 
 bool may_change(const TokenClaim& claim, const DelegationToken& token) {
@@ -106,23 +106,24 @@ bool DelegationToken::is_renewed_by(std::string_view principal) const {
 Decision<TokenReply> decide(const State& state, const CreateToken& request) {
     if (std::string fault = fault_of_level(state, kTokensLevel, "A delegation token");
         !fault.empty() || state.secret().empty()) {
-        return refuse(ErrorCode::kUnsupportedVersion, std::move(fault));
+        return reject_token(ErrorCode::kUnsupportedVersion, std::move(fault));
     }
-    if (auto fault = fault_of(request)) return refuse(fault->code, std::move(fault->message));
+    if (auto fault = token_request_fault(request))
+        return reject_token(fault->code, std::move(fault->message));
     DLOG_ASSERT(state.delegation_tokens().find(request.id) == nullptr, request.id);
     // Tokens that have expired are removed when others come.
     std::vector<Record> removals;
     std::size_t living = 0;
     state.delegation_tokens().visit_all([&](std::string_view id, const DelegationToken& token) {
         if (!token.is_good(request.now)) {
-            removals.emplace_back(removal_of(id));
+            removals.emplace_back(token_removal(id));
         } else if (token.owner == request.owner) {
             ++living;
         }
         return removals.size() < kTokensPerOwnerMax;
     });
     if (living >= kTokensPerOwnerMax) {
-        return refuse(
+        return reject_token(
             ErrorCode::kPolicyViolation,
             "A user has at most " + std::to_string(kTokensPerOwnerMax) + " delegation tokens.");
     }
@@ -140,7 +141,7 @@ Decision<TokenReply> decide(const State& state, const CreateToken& request) {
 
 Decision<TokenReply> decide(const State& state, const RenewToken& request) {
     auto found = find(state, request.claim.password);
-    if (!found) return refuse_unknown();
+    if (!found) return reject_unknown_token();
     auto& [id, token] = *found;
     if (!token.is_good(request.now)) return refuse_expired();
     if (!may_change(request.claim, token)) return refuse_stranger();
@@ -151,12 +152,12 @@ Decision<TokenReply> decide(const State& state, const RenewToken& request) {
 
 Decision<TokenReply> decide(const State& state, const ExpireToken& request) {
     auto found = find(state, request.claim.password);
-    if (!found) return refuse_unknown();
+    if (!found) return reject_unknown_token();
     auto& [id, token] = *found;
     if (!may_change(request.claim, token)) return refuse_stranger();
     if (request.period_ms < 0) {
         token.expires = request.now;
-        return {.records = {Record(removal_of(id))}, .reply = {std::move(token), {}}};
+        return {.records = {Record(token_removal(id))}, .reply = {std::move(token), {}}};
     }
     if (!token.is_good(request.now)) return refuse_expired();
     token.expires = after(request.now, request.period_ms, token.ends);

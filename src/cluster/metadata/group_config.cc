@@ -11,7 +11,7 @@ namespace dlog::metadata {
 
 namespace {
 
-constexpr GroupConfigDefinition kTable[] = {
+constexpr GroupConfigDefinition kGroupConfigTable[] = {
     {.definition = {kGroupHeartbeatInterval, ConfigType::kInt, "",
                     "How often members are told to send a heartbeat.", 1},
      .node_setting = "group.consumer.heartbeat.interval.ms",
@@ -38,13 +38,14 @@ std::int64_t number_of_node(const ConfigMap& node, std::span<const BrokerSetting
 }  // namespace
 
 std::span<const GroupConfigDefinition> group_config_table() {
-    return kTable;
+    return kGroupConfigTable;
 }
 
 const GroupConfigDefinition* find_group_config(std::string_view name) {
-    const auto found = std::ranges::find(
-        kTable, name, [](const GroupConfigDefinition& each) { return each.definition.name; });
-    return found == std::end(kTable) ? nullptr : &*found;
+    const auto found =
+        std::ranges::find(kGroupConfigTable, name,
+                          [](const GroupConfigDefinition& each) { return each.definition.name; });
+    return found == std::end(kGroupConfigTable) ? nullptr : &*found;
 }
 
 std::expected<void, std::string> check_group_configs(const ConfigMap& configs,
@@ -54,7 +55,7 @@ std::expected<void, std::string> check_group_configs(const ConfigMap& configs,
         const GroupConfigDefinition* const entry = find_group_config(name);
         if (entry == nullptr) {
             std::vector<std::string> known;
-            for (const auto& each : kTable) known.emplace_back(each.definition.name);
+            for (const auto& each : kGroupConfigTable) known.emplace_back(each.definition.name);
             return std::unexpected(unknown_config_text("group", name, known));
         }
         ConfigDefinition definition = entry->definition;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "metadata/controller.h"
 #include "metadata/features.h"
 
 namespace dlog::metadata {
@@ -22,12 +23,8 @@ std::string name_of(NodeId node) {
     return "Node " + std::to_string(node.value);
 }
 
-Decision<Refusal> refuse(ErrorCode code, std::string message) {
-    return {.records = {}, .reply = {code, std::move(message)}};
-}
-
-Decision<Refusal> refuse_unknown(NodeId node) {
-    return refuse(ErrorCode::kBrokerIdNotRegistered, name_of(node) + " is not registered.");
+Decision<Refusal> reject_unknown_node(NodeId node) {
+    return rejection(ErrorCode::kBrokerIdNotRegistered, name_of(node) + " is not registered.");
 }
 
 bool is_port(std::int32_t port) {
@@ -35,7 +32,7 @@ bool is_port(std::int32_t port) {
 }
 
 /// Checks a registration without the state. Returns an empty text if all is well.
-std::string fault_of(const RegisterNode& request) {
+std::string registration_fault(const RegisterNode& request) {
     if (request.node.value < 0 || request.epoch.value < 0 || request.feature_level < 0) {
         return "Neither a node's id nor its epoch nor its feature level is negative.";
     }
@@ -140,21 +137,21 @@ NodeListener listener_for(const NodeState& node, std::string_view name,
 }
 
 Decision<Refusal> decide(const State& state, const RegisterNode& request) {
-    if (std::string fault = fault_of(request); !fault.empty()) {
-        return refuse(ErrorCode::kInvalidRegistration, std::move(fault));
+    if (std::string fault = registration_fault(request); !fault.empty()) {
+        return rejection(ErrorCode::kInvalidRegistration, std::move(fault));
     }
     const bool is_new_cluster = state.cluster_id().empty();
     if (!is_new_cluster && request.cluster_id != state.cluster_id()) {
-        return refuse(ErrorCode::kInconsistentClusterId,
-                      name_of(request.node) + " belongs to the cluster '" + request.cluster_id +
-                          "', this one is '" + state.cluster_id() + "'.");
+        return rejection(ErrorCode::kInconsistentClusterId,
+                         name_of(request.node) + " belongs to the cluster '" + request.cluster_id +
+                             "', this one is '" + state.cluster_id() + "'.");
     }
     if (request.feature_level < state.feature_level()) {
-        return refuse(ErrorCode::kUnsupportedVersion,
-                      "The cluster has feature level " + std::to_string(state.feature_level()) +
-                          ", but the program of node " + std::to_string(request.node.value) +
-                          " understands only " + std::to_string(request.feature_level) +
-                          ": it is to be upgraded.");
+        return rejection(ErrorCode::kUnsupportedVersion,
+                         "The cluster has feature level " + std::to_string(state.feature_level()) +
+                             ", but the program of node " + std::to_string(request.node.value) +
+                             " understands only " + std::to_string(request.feature_level) +
+                             ": it is to be upgraded.");
     }
     NodeState node{.epoch = request.epoch,
                    .host = request.host,
@@ -168,13 +165,14 @@ Decision<Refusal> decide(const State& state, const RegisterNode& request) {
         node.status = known->second.status;
         if (known->second == node) return {};  // The answer to the first attempt was lost.
         if (request.epoch < known->second.epoch) {
-            return refuse(ErrorCode::kStaleBrokerEpoch,
-                          name_of(request.node) + " has started since, in a later epoch.");
+            return rejection(ErrorCode::kStaleBrokerEpoch,
+                             name_of(request.node) + " has started since, in a later epoch.");
         }
         if (request.epoch == known->second.epoch) {
-            return refuse(ErrorCode::kDuplicateBrokerRegistration,
-                          name_of(request.node) + " is registered already, at " +
-                              known->second.host + ":" + std::to_string(known->second.port) + ".");
+            return rejection(ErrorCode::kDuplicateBrokerRegistration,
+                             name_of(request.node) + " is registered already, at " +
+                                 known->second.host + ":" + std::to_string(known->second.port) +
+                                 ".");
         }
     }
     Decision<Refusal> decision;
@@ -192,35 +190,36 @@ Decision<Refusal> decide(const State& state, const RegisterNode& request) {
 
 Decision<Refusal> decide(const State& state, const DrainNode& request) {
     const auto found = state.nodes().find(request.node);
-    if (found == state.nodes().end()) return refuse_unknown(request.node);
+    if (found == state.nodes().end()) return reject_unknown_node(request.node);
     if (found->second.status == NodeStatus::kDraining) return {};
     if (std::string fault = fault_of_draining(state, request.node); !fault.empty()) {
-        return refuse(ErrorCode::kPolicyViolation, std::move(fault));
+        return rejection(ErrorCode::kPolicyViolation, std::move(fault));
     }
     return change_status(request.node, found->second, NodeStatus::kDraining);
 }
 
 Decision<Refusal> decide(const State& state, const ResumeNode& request) {
     const auto found = state.nodes().find(request.node);
-    if (found == state.nodes().end()) return refuse_unknown(request.node);
+    if (found == state.nodes().end()) return reject_unknown_node(request.node);
     if (found->second.status == NodeStatus::kActive) return {};
     return change_status(request.node, found->second, NodeStatus::kActive);
 }
 
 Decision<Refusal> decide(const State& state, const RemoveNode& request) {
     const auto found = state.nodes().find(request.node);
-    if (found == state.nodes().end()) return refuse_unknown(request.node);
+    if (found == state.nodes().end()) return reject_unknown_node(request.node);
     if (state.nodes().size() == 1) {
-        return refuse(ErrorCode::kPolicyViolation,
-                      name_of(request.node) + " is the last one of the cluster.");
+        return rejection(ErrorCode::kPolicyViolation,
+                         name_of(request.node) + " is the last one of the cluster.");
     }
     if (const std::size_t held = state.load_of(request.node).replicas; held > 0) {
         const bool is_draining = found->second.status == NodeStatus::kDraining;
-        return refuse(ErrorCode::kPolicyViolation,
-                      name_of(request.node) + " holds " + std::to_string(held) +
-                          (held == 1 ? " replica" : " replicas") +
-                          (is_draining ? " yet: wait until they have moved away."
-                                       : ": drain it first, and wait until they have moved away."));
+        return rejection(
+            ErrorCode::kPolicyViolation,
+            name_of(request.node) + " holds " + std::to_string(held) +
+                (held == 1 ? " replica" : " replicas") +
+                (is_draining ? " yet: wait until they have moved away."
+                             : ": drain it first, and wait until they have moved away."));
     }
     return change_status(request.node, found->second, NodeStatus::kRemoved);
 }
@@ -263,15 +262,16 @@ std::vector<NodeId> choose_controllers(const State& state, std::span<const NodeI
 
 Decision<Refusal> decide(const State& state, const UpgradeFeature& request) {
     if (request.level < state.feature_level()) {
-        return refuse(ErrorCode::kInvalidUpdateVersion, "The cluster has feature level " +
-                                                            std::to_string(state.feature_level()) +
-                                                            ", which cannot be lowered.");
+        return rejection(ErrorCode::kInvalidUpdateVersion,
+                         "The cluster has feature level " + std::to_string(state.feature_level()) +
+                             ", which cannot be lowered.");
     }
     for (const auto& [id, node] : state.nodes()) {
         if (node.feature_level >= request.level) continue;
-        return refuse(ErrorCode::kInvalidUpdateVersion,
-                      name_of(id) + " understands feature level " +
-                          std::to_string(node.feature_level) + " at most: upgrade or remove it.");
+        return rejection(ErrorCode::kInvalidUpdateVersion, name_of(id) +
+                                                               " understands feature level " +
+                                                               std::to_string(node.feature_level) +
+                                                               " at most: upgrade or remove it.");
     }
     if (request.level == state.feature_level()) return {};
     Decision<Refusal> decision;

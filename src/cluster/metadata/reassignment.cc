@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "metadata/assignment.h"
+#include "metadata/controller.h"
 #include "metadata/topic_config.h"
 
 namespace dlog::metadata {
@@ -16,16 +17,6 @@ namespace dlog::metadata {
 using protocol::ErrorCode;
 
 namespace {
-
-using Nodes = std::vector<NodeId>;
-
-std::unexpected<Refusal> refuse(ErrorCode code, std::string message) {
-    return std::unexpected(Refusal{code, std::move(message)});
-}
-
-bool contains(std::span<const NodeId> nodes, NodeId node) {
-    return std::ranges::find(nodes, node) != nodes.end();
-}
 
 /// The nodes of `nodes` that `others` lacks.
 Nodes without(std::span<const NodeId> nodes, std::span<const NodeId> others) {

@@ -17,13 +17,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-using Nodes = std::vector<NodeId>;
-
-bool contains(const Nodes& nodes, NodeId node) {
-    return std::ranges::find(nodes, node) != nodes.end();
-}
-
-const PartitionState* find_partition(const State& state, TopicId id, std::int32_t number) {
+const PartitionState* find_partition_by_id(const State& state, TopicId id, std::int32_t number) {
     const TopicPtr topic = state.topic(id);
     const bool is_there =
         topic != nullptr && number >= 0 && std::cmp_less(number, topic->partitions.size());
@@ -109,7 +103,8 @@ Decision<std::vector<Refusal>> decide(const State& state, const RescuePartitions
     std::set<std::pair<TopicId, std::int32_t>> named;
     for (const PartitionRescue& asked : request.partitions) {
         DLOG_ASSERT(asked.rescue.id != consensus::raft::RescueId{}, asked.partition);
-        const PartitionState* const partition = find_partition(state, asked.topic, asked.partition);
+        const PartitionState* const partition =
+            find_partition_by_id(state, asked.topic, asked.partition);
         Refusal& reply = decision.reply.emplace_back();
         if (partition == nullptr) {
             reply = {ErrorCode::kUnknownTopicOrPartition, "There is no such partition."};
@@ -132,7 +127,7 @@ Decision<Refusal> decide(const State& state, const RestoreReplicas& request) {
     Decision<Refusal> decision;
     Restorer restorer(state, request.up);
     for (const auto& [topic, number] : request.partitions) {
-        const PartitionState* const partition = find_partition(state, topic, number);
+        const PartitionState* const partition = find_partition_by_id(state, topic, number);
         if (partition == nullptr || !partition->awaits_replicas()) continue;
         const PartitionState next = restorer.next(*partition);
         if (next != *partition)

@@ -6,6 +6,7 @@
 #include "access/principal.h"
 #include "access/rules.h"
 #include "base/text.h"
+#include "metadata/controller.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "metadata/state.h"
@@ -18,10 +19,6 @@ namespace {
 
 /// The length at which `Role:NAME` is still a principal that rules can have.
 constexpr std::size_t kRoleNameBytesMax = 1'000;
-
-Decision<Refusal> refuse(ErrorCode code, std::string message) {
-    return {.records = {}, .reply = {code, std::move(message)}};
-}
 
 std::string fault_of_role(const std::string& role) {
     if (role.empty()) return "The name of a role is empty.";
@@ -49,8 +46,8 @@ std::string fault_of_member(const std::string& member) {
 Decision<Refusal> create_or_delete(const access::NameSet* members, const AlterRole& request) {
     const bool is_deleted = request.change == RoleChange::kDelete;
     if (!is_deleted && members != nullptr) {
-        return refuse(ErrorCode::kDuplicateResource,
-                      "There is a role '" + request.role + "' already.");
+        return rejection(ErrorCode::kDuplicateResource,
+                         "There is a role '" + request.role + "' already.");
     }
     RoleRecord record;
     record.role = request.role;
@@ -62,8 +59,8 @@ Decision<Refusal> grant_or_revoke(const access::NameSet& members, const AlterRol
     const bool is_revoked = request.change == RoleChange::kRevoke;
     const bool is_member = members.find(request.member) != nullptr;
     if (is_revoked && !is_member) {
-        return refuse(ErrorCode::kResourceNotFound,
-                      request.member + " does not have the role '" + request.role + "'.");
+        return rejection(ErrorCode::kResourceNotFound,
+                         request.member + " does not have the role '" + request.role + "'.");
     }
     if (!is_revoked && is_member) return {};
     RoleMemberRecord record;
@@ -77,23 +74,23 @@ Decision<Refusal> grant_or_revoke(const access::NameSet& members, const AlterRol
 
 Decision<Refusal> decide(const State& state, const AlterRole& request) {
     if (request.change < RoleChange::kCreate || request.change > RoleChange::kRevoke) {
-        return refuse(ErrorCode::kInvalidRequest, "There is no such change of a role.");
+        return rejection(ErrorCode::kInvalidRequest, "There is no such change of a role.");
     }
     if (std::string fault = fault_of_role(request.role); !fault.empty()) {
-        return refuse(ErrorCode::kInvalidRequest, std::move(fault));
+        return rejection(ErrorCode::kInvalidRequest, std::move(fault));
     }
     if (std::string fault = fault_of_level(state, kAccessLevel, "A role"); !fault.empty()) {
-        return refuse(ErrorCode::kUnsupportedVersion, std::move(fault));
+        return rejection(ErrorCode::kUnsupportedVersion, std::move(fault));
     }
     const access::NameSet* const members = state.rules().roles().find(request.role);
     if (request.change != RoleChange::kCreate && members == nullptr) {
-        return refuse(ErrorCode::kResourceNotFound, "There is no role '" + request.role + "'.");
+        return rejection(ErrorCode::kResourceNotFound, "There is no role '" + request.role + "'.");
     }
     if (request.change == RoleChange::kCreate || request.change == RoleChange::kDelete) {
         return create_or_delete(members, request);
     }
     if (std::string fault = fault_of_member(request.member); !fault.empty()) {
-        return refuse(ErrorCode::kInvalidRequest, std::move(fault));
+        return rejection(ErrorCode::kInvalidRequest, std::move(fault));
     }
     return grant_or_revoke(*members, request);
 }

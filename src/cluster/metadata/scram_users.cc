@@ -36,13 +36,13 @@ digest::Bytes bytes_of(std::string_view text) {
 }
 
 /// The changes of one user.
-struct Alteration {
+struct UserAlteration {
     Refusal refusal = {};
     std::set<std::int8_t> mechanisms = {};
     std::vector<Record> records = {};
 };
 
-Refusal check_name(const std::string& user, std::int8_t mechanism) {
+Refusal check_user_and_mechanism(const std::string& user, std::int8_t mechanism) {
     if (user.empty()) {
         return {ErrorCode::kUnacceptableCredential, "Username must not be empty"};
     }
@@ -56,7 +56,7 @@ Refusal check_name(const std::string& user, std::int8_t mechanism) {
     return {};
 }
 
-Refusal check_deletion(const State& state, const ScramDeletion& deletion) {
+Refusal check_credential_deletion(const State& state, const ScramDeletion& deletion) {
     const ScramCredentials* const there = state.scram_users().find(deletion.user);
     if (there != nullptr && there->contains(*mechanism_of(deletion.mechanism))) return {};
     return {ErrorCode::kResourceNotFound,
@@ -80,7 +80,7 @@ Refusal check_upsertion(const ScramUpsertion& upsertion) {
     return {};
 }
 
-ScramCredentialRecord removal_of(const ScramDeletion& deletion) {
+ScramCredentialRecord credential_removal(const ScramDeletion& deletion) {
     ScramCredentialRecord record;
     record.user = deletion.user;
     record.mechanism = deletion.mechanism;
@@ -107,10 +107,10 @@ class Alterations {
     template <class Change, class Check, class Make>
     void add(const Change& change, Check check, Make make) {
         const auto [place, is_new] = places_.emplace(change.user, all_.size());
-        if (is_new) all_.emplace_back(change.user, Alteration());
-        Alteration& user = all_[place->second].second;
+        if (is_new) all_.emplace_back(change.user, UserAlteration());
+        UserAlteration& user = all_[place->second].second;
         if (user.refusal.code != ErrorCode::kNone) return;
-        user.refusal = check_name(change.user, change.mechanism);
+        user.refusal = check_user_and_mechanism(change.user, change.mechanism);
         if (user.refusal.code != ErrorCode::kNone) return;
         if (!fault_.empty()) {
             user.refusal = {ErrorCode::kUnsupportedVersion, fault_};
@@ -137,7 +137,7 @@ class Alterations {
   private:
     std::string fault_;
     std::map<std::string, std::size_t> places_;
-    std::vector<std::pair<std::string, Alteration>> all_;
+    std::vector<std::pair<std::string, UserAlteration>> all_;
 };
 
 }  // namespace
@@ -147,8 +147,8 @@ Decision<AlterUserScramCredentialsReply> decide(const State& state,
     Alterations alterations(state);
     for (const ScramDeletion& deletion : request.deletions) {
         alterations.add(
-            deletion, [&](const auto& change) { return check_deletion(state, change); },
-            removal_of);
+            deletion, [&](const auto& change) { return check_credential_deletion(state, change); },
+            credential_removal);
     }
     for (const ScramUpsertion& upsertion : request.upsertions) {
         alterations.add(upsertion, check_upsertion, record_of);

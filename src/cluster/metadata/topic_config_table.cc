@@ -25,7 +25,7 @@ constexpr std::string_view kNoEffect = "Without effect: there is no remote stora
 // order of name. `clustering.columns`, `columns`, `encryption`, `flush.bytes`, `indexes`, `live.*`,
 // `mirror.*`, `model`, `schema`, `schema.validation`, `verification`, `view`, `write.caching`
 // and `write.quorum` are DLog's. `compaction.strategy` extends KIP-280.
-constexpr TopicConfigDefinition kTable[] = {
+constexpr TopicConfigDefinition kTopicConfigTable[] = {
     {.definition =
          {"cleanup.policy", kList, "delete",
           "What happens to old segments. delete removes those beyond the retention limits; compact "
@@ -311,8 +311,9 @@ constexpr TopicConfigDefinition kTable[] = {
 };
 
 constexpr bool is_ordered() {
-    for (std::size_t i = 1; i < std::size(kTable); ++i) {
-        if (kTable[i - 1].definition.name >= kTable[i].definition.name) return false;
+    for (std::size_t i = 1; i < std::size(kTopicConfigTable); ++i) {
+        if (kTopicConfigTable[i - 1].definition.name >= kTopicConfigTable[i].definition.name)
+            return false;
     }
     return true;
 }
@@ -321,13 +322,14 @@ static_assert(is_ordered(), "find_topic_config searches by halves");
 }  // namespace
 
 std::span<const TopicConfigDefinition> topic_config_table() {
-    return kTable;
+    return kTopicConfigTable;
 }
 
 const TopicConfigDefinition* find_topic_config(std::string_view name) {
     const auto* found = std::ranges::lower_bound(
-        kTable, name, {}, [](const TopicConfigDefinition& entry) { return entry.definition.name; });
-    return found != std::end(kTable) && found->definition.name == name ? found : nullptr;
+        kTopicConfigTable, name, {},
+        [](const TopicConfigDefinition& entry) { return entry.definition.name; });
+    return found != std::end(kTopicConfigTable) && found->definition.name == name ? found : nullptr;
 }
 
 }  // namespace dlog::metadata

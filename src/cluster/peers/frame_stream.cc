@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t kFirstStepBytes = std::size_t{1} << 20;
 
-FrameFault fault_of(consensus::Error error) {
+FrameFault frame_fault_of(consensus::Error error) {
     return error == consensus::Error::kUnsupportedVersion ? FrameFault::kUnsupportedVersion
                                                           : FrameFault::kMalformed;
 }
@@ -76,7 +76,7 @@ port::Task<std::expected<Buffer, FrameFault>> FrameReader::read(std::size_t size
 port::Task<std::expected<Frame, FrameFault>> FrameReader::next(FrameBounds bounds) {
     DLOG_CO_TRY_ASSIGN(const Head head, co_await read_head());
     const auto decoded = raft::decode_frame_head(head);
-    if (!decoded) co_return std::unexpected(fault_of(decoded.error()));
+    if (!decoded) co_return std::unexpected(frame_fault_of(decoded.error()));
     if (decoded->text_bytes > bounds.text_bytes || decoded->records_bytes > bounds.records_bytes) {
         co_return std::unexpected(FrameFault::kMalformed);
     }

@@ -56,7 +56,8 @@ void refuse(CoreState& core_state, NodeId node, const port::Connection& connecti
     core_state.complain("refused a connection between nodes", node, connection.peer(), reason);
 }
 
-std::optional<std::string> fault_of(const CoreState& core_state, const raft::Greeting& greeting) {
+std::optional<std::string> greeting_fault(const CoreState& core_state,
+                                          const raft::Greeting& greeting) {
     const Config& config = core_state.shared.config;
     if (!core_state.is_of_cluster(greeting.cluster_id)) return "of cluster " + greeting.cluster_id;
     if (greeting.to != config.self) return "for node " + std::to_string(greeting.to.value);
@@ -95,7 +96,7 @@ port::Task<std::optional<raft::Greeting>> hear_greeting(CoreState* core_state,
         refuse(*core_state, NodeId(-1), *connection, frame_fault_name(FrameFault::kMalformed));
         co_return std::nullopt;
     }
-    const std::optional<std::string> fault = fault_of(*core_state, *greeting);
+    const std::optional<std::string> fault = greeting_fault(*core_state, *greeting);
     if (!fault) {
         // A node that joins says where it is reached.
         if (!core_state->nodes.contains(greeting->from)) {

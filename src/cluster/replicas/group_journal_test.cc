@@ -26,7 +26,7 @@ namespace raft = consensus::raft;
 using partition::Flusher;
 using port::Task;
 
-const consensus::Configuration kVoters =
+const consensus::Configuration kJournaledVoters =
     consensus::make_configuration(std::vector{NodeId(1), NodeId(2), NodeId(3)});
 
 raft::GroupId group(int number) {
@@ -35,7 +35,7 @@ raft::GroupId group(int number) {
 }
 
 raft::Epoch epoch(std::int32_t term, std::int64_t start) {
-    return {.term = LeaderEpoch(term), .start = Offset(start), .configuration = kVoters};
+    return {.term = LeaderEpoch(term), .start = Offset(start), .configuration = kJournaledVoters};
 }
 
 raft::Note new_group(int number) {
@@ -62,8 +62,8 @@ raft::Note some_note(Random& random, const raft::Groups& groups, std::uint32_t c
                             {epoch(state.epochs.back().term.value + 1, last.start.value + 3)}};
 }
 
-struct Program final : sim::Program {
-    explicit Program(sim::Host& host) {
+struct JournalProgram final : sim::Program {
+    explicit JournalProgram(sim::Host& host) {
         for (std::uint32_t core = 0; core < host.core_count(); ++core) {
             flushers.push_back(std::make_unique<Flusher>(host.ports(CoreId(core))));
         }
@@ -76,14 +76,14 @@ struct Program final : sim::Program {
 constexpr std::uint32_t kCores = 3;
 
 /// One machine, of whose cores a life uses some.
-class Harness {
+class JournalHarness {
   public:
-    explicit Harness(std::uint64_t seed, GroupJournalOptions journal_options = {})
+    explicit JournalHarness(std::uint64_t seed, GroupJournalOptions journal_options = {})
         : options(journal_options), world(seed), host_(world.add_host("node", kCores)) {
-        host_.boot([](sim::Host& host) { return std::make_unique<Program>(host); });
+        host_.boot([](sim::Host& host) { return std::make_unique<JournalProgram>(host); });
         run(make_folder(*this));
     }
-    Program& program() { return static_cast<Program&>(*host_.program()); }
+    JournalProgram& program() { return static_cast<JournalProgram&>(*host_.program()); }
     GroupJournal& journal(std::uint32_t core = 0) { return *program().journals[core]; }
     sim::HostDisk& disk() { return host_.disk(); }
     sim::Host& host() { return host_; }
@@ -130,14 +130,14 @@ class Harness {
     sim::World world;
 
   private:
-    static Task<void> make_folder(Harness& self) {
+    static Task<void> make_folder(JournalHarness& self) {
         port::Disk& disk = self.ports().disk;
         REQUIRE(co_await disk.make_directories("data"));
         REQUIRE(co_await disk.open("data/stranger", port::OpenMode::kCreate));
         std::vector<std::string> directories{".", "data"};
         REQUIRE(co_await disk.sync({}, std::move(directories)));
     }
-    static Task<void> open_task(Harness& self, std::uint32_t count, std::string& error) {
+    static Task<void> open_task(JournalHarness& self, std::uint32_t count, std::string& error) {
         auto opened = co_await open_group_journals(
             self.ports(), "data", count,
             [count](const raft::GroupId& id) { return CoreId(id.topic.low % count); });
@@ -146,17 +146,17 @@ class Harness {
             co_return;
         }
         for (std::uint32_t core = 0; core < count; ++core) {
-            Program& program = self.program();
+            JournalProgram& program = self.program();
             program.journals[core] =
                 std::make_unique<GroupJournal>(self.ports(core), *program.flushers[core],
                                                std::move((*opened)[core]), self.options);
         }
     }
-    static Task<void> note_task(Harness& self, std::uint32_t core, raft::Note note,
+    static Task<void> note_task(JournalHarness& self, std::uint32_t core, raft::Note note,
                                 port::DiskResult<void>& result) {
         result = co_await self.journal(core).note(std::move(note));
     }
-    static Task<void> list_task(Harness& self, std::vector<std::string>& names) {
+    static Task<void> list_task(JournalHarness& self, std::vector<std::string>& names) {
         auto listed = co_await self.ports().disk.list("data");
         REQUIRE(listed);
         names = *std::move(listed);
@@ -166,7 +166,7 @@ class Harness {
 };
 
 TEST_CASE("what was noted is there after a loss of power, and a removed group is not") {
-    Harness harness(1);
+    JournalHarness harness(1);
     REQUIRE(harness.open().empty());
     REQUIRE(harness.note(new_group(1)));
     REQUIRE(harness.note(new_group(2)));
@@ -190,7 +190,7 @@ Task<void> note_and_count(GroupJournal& journal, raft::Note note, int& good, int
 TEST_CASE("a thousand groups that elect at once share a few syncs") {
     int good = 0;
     int bad = 0;
-    Harness harness(2);
+    JournalHarness harness(2);
     REQUIRE(harness.open().empty());
     auto& spawn = harness.ports().spawn;
     for (int i = 0; i < 1'000; ++i) {
@@ -211,7 +211,7 @@ void fail_and_heal(bool is_write) {
     CAPTURE(is_write);
     int good = 0;
     int bad = 0;
-    Harness harness(3);
+    JournalHarness harness(3);
     REQUIRE(harness.open().empty());
     REQUIRE(harness.note(new_group(1)));
     (is_write ? harness.disk().options.write_error : harness.disk().options.sync_error) = {1};
@@ -243,7 +243,7 @@ TEST_CASE(
 }
 
 TEST_CASE("a file that has grown is written anew, and a full disk only puts that off") {
-    Harness harness(4, {.rewrite_bytes = 2'000});
+    JournalHarness harness(4, {.rewrite_bytes = 2'000});
     REQUIRE(harness.open().empty());
     REQUIRE(harness.note(new_group(1)));
     for (int term = 1; term <= 200; ++term) REQUIRE(harness.note(vote(1, term, 1)));
@@ -265,7 +265,7 @@ TEST_CASE("a file that has grown is written anew, and a full disk only puts that
 }
 
 TEST_CASE("a start with other cores gives every group to the one that has it now") {
-    Harness harness(5);
+    JournalHarness harness(5);
     REQUIRE(harness.open(2).empty());
     for (int i = 0; i < 12; ++i) {
         REQUIRE(harness.note(new_group(i), static_cast<std::uint32_t>(i % 2)));
@@ -295,7 +295,7 @@ TEST_CASE("a loss of power at any instant of a start leaves the next what this o
     for (std::uint64_t seed = 0; seed < 150; ++seed) {
         CAPTURE(seed);
         bool is_done = false;
-        Harness harness(seed);
+        JournalHarness harness(seed);
         raft::Groups before;
         const std::uint32_t old_cores = 1 + seed % 3;
         // Every third: the very first start is the one that breaks off.
@@ -321,7 +321,7 @@ TEST_CASE("a loss of power at any instant of a start leaves the next what this o
 }
 
 TEST_CASE("a damaged or missing journal refuses the start with its name and what to do") {
-    Harness harness(6);
+    JournalHarness harness(6);
     REQUIRE(harness.open(2).empty());
     for (std::uint32_t i = 0; i < 6; ++i) {
         REQUIRE(harness.note(new_group(static_cast<int>(i)), i % 2));
@@ -343,7 +343,7 @@ struct Calls {
     std::size_t confirmed = 0;  ///< All up to here have to be there.
 };
 
-Task<void> live(Harness& harness, std::uint32_t core, std::uint32_t cores, Calls& calls,
+Task<void> live(JournalHarness& harness, std::uint32_t core, std::uint32_t cores, Calls& calls,
                 Random random) {
     while (true) {
         GroupJournal& journal = harness.journal(core);
@@ -374,7 +374,7 @@ raft::Groups of_core(const raft::Groups& groups, std::uint32_t core, std::uint32
     return owned;
 }
 
-void live_and_crash(Harness& harness, std::vector<Calls>& calls) {
+void live_and_crash(JournalHarness& harness, std::vector<Calls>& calls) {
     Random& random = harness.world.random();
     const auto cores = static_cast<std::uint32_t>(1 + random.below(kCores));
     const std::string error = harness.open(cores);
@@ -409,7 +409,7 @@ TEST_CASE(
     for (std::uint64_t seed = 0; seed < 60; ++seed) {
         CAPTURE(seed);
         std::vector<Calls> calls;
-        Harness harness(seed, {.rewrite_bytes = 3'000, .backoff = milliseconds(2)});
+        JournalHarness harness(seed, {.rewrite_bytes = 3'000, .backoff = milliseconds(2)});
         for (int life = 0; life < 5; ++life) {
             CAPTURE(life);
             live_and_crash(harness, calls);
@@ -426,7 +426,7 @@ Task<void> stop(GroupJournal& journal) {
 TEST_CASE("a stop waits for what is under way, and not for a broken disk") {
     int good = 0;
     int bad = 0;
-    Harness harness(7);
+    JournalHarness harness(7);
     REQUIRE(harness.open(2).empty());
     harness.ports().spawn.spawn(note_and_count(harness.journal(), new_group(2), good, bad));
     harness.run(stop(harness.journal()));

@@ -31,10 +31,6 @@ namespace {
 constexpr Duration kLoadRetry = seconds(1);
 static_assert(record::kBatchBytesMost <= raft::kFrameRecordsMax);
 
-raft::GroupId id_of(const Partition& partition) {
-    return {.topic = partition.key().topic_id, .partition = partition.key().partition};
-}
-
 /// A group that the journal does not know: all that the log holds was written before it had one.
 raft::GroupState first_state(const Partition& partition, const consensus::Configuration& voters,
                              NodeId self) {
@@ -82,7 +78,7 @@ std::optional<record::BatchRun> batches_of(const raft::Append& append, const Buf
 
 Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
                                                      PartitionPtr partition, GroupStart start) {
-    const raft::GroupId id = id_of(*partition);
+    const raft::GroupId id = group_id_of(partition->key());
     raft::GroupState state;
     const bool is_new = services.journal.find(id) == nullptr;
     const bool is_alone = start.voters.nodes() == std::vector{services.self};
@@ -146,7 +142,7 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
 Replica::Replica(GroupServices& services, PartitionPtr partition, raft::Recovered recovered)
     : services_(services),
       partition_(std::move(partition)),
-      id_(id_of(*partition_)),
+      id_(group_id_of(partition_->key())),
       group_(services.self, services.options, recovered, Random(services.ports.entropy.next())),
       alarm_(*this),
       applied_(std::move(recovered.history)),

@@ -29,6 +29,10 @@
 
 namespace dlog::replicas {
 
+[[nodiscard]] inline consensus::raft::GroupId group_id_of(const partition::PartitionKey& key) {
+    return {.topic = key.topic_id, .partition = key.partition};
+}
+
 class GroupJournal;
 
 /// How a group's messages reach other nodes: in order, or not at all.

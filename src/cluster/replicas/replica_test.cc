@@ -40,8 +40,8 @@ struct Sent {
 };
 
 /// A node's services for its replicas. Notes the messages that they send.
-struct Program final : sim::Program, Outbox, LeadershipListener {
-    explicit Program(sim::Host& host)
+struct ReplicaProgram final : sim::Program, Outbox, LeadershipListener {
+    explicit ReplicaProgram(sim::Host& host)
         : ports(host.ports()), shard(ports, {.data_dir = "data", .cleaner = {}}) {}
     void send(NodeId to, const raft::GroupId& /*group*/, raft::Message message,
               std::vector<Buffer> /*records*/) override {
@@ -58,7 +58,7 @@ struct Program final : sim::Program, Outbox, LeadershipListener {
     std::unique_ptr<Replicas> replicas;
 };
 
-Task<void> start(Program* program) {
+Task<void> start(ReplicaProgram* program) {
     port::Ports& ports = program->ports;
     REQUIRE(co_await ports.disk.make_directories("data"));
     auto parts = co_await open_group_journals(ports, "data", 1,
@@ -77,18 +77,18 @@ Task<void> start(Program* program) {
     program->replicas = std::make_unique<Replicas>(program->shard, *program->services);
 }
 
-Task<void> open_replica(Program* program, storage::LogConfig config = {}) {
+Task<void> open_replica(ReplicaProgram* program, storage::LogConfig config = {}) {
     const auto opened = co_await program->replicas->open(kKey, config, {.voters = kVoters});
     REQUIRE(opened.has_value());
 }
 
-class Harness {
+class ReplicaHarness {
   public:
-    Harness() : world(1), host_(world.add_host("node")) {
-        host_.boot([](sim::Host& host) { return std::make_unique<Program>(host); });
+    ReplicaHarness() : world(1), host_(world.add_host("node")) {
+        host_.boot([](sim::Host& host) { return std::make_unique<ReplicaProgram>(host); });
         run(start(&program()));
     }
-    Program& program() { return static_cast<Program&>(*host_.program()); }
+    ReplicaProgram& program() { return static_cast<ReplicaProgram&>(*host_.program()); }
     Replica& replica() { return *program().replicas->find(kGroup); }
     Partition& partition() { return *replica().partition(); }
     void run(Task<void> task) {
@@ -122,7 +122,7 @@ Buffer records_of(std::int32_t term, Offset from, int count) {
 }
 
 TEST_CASE("who follows a replica that is not here any more is told to look for another leader") {
-    Harness harness;
+    ReplicaHarness harness;
     harness.hear(NodeId(2), raft::AppendReply{.term = LeaderEpoch(3), .is_accepted = true});
     REQUIRE(harness.program().sent.size() == 1);
     CHECK(harness.program().sent[0].to == NodeId(2));
@@ -131,7 +131,7 @@ TEST_CASE("who follows a replica that is not here any more is told to look for a
 }
 
 TEST_CASE("what an earlier leader said of the log's bounds does not count for a later one's log") {
-    Harness harness;
+    ReplicaHarness harness;
     harness.run(open_replica(&harness.program()));
     raft::Append first = first_words(1, {});
     first.log_start = Offset(100);
@@ -169,13 +169,13 @@ Task<void> compact(Partition* partition) {
 }
 
 /// Compacts the log, and returns how many records it has lost to compaction so far.
-std::uint64_t removed_after_compaction(Harness& harness) {
+std::uint64_t removed_after_compaction(ReplicaHarness& harness) {
     harness.run(compact(&harness.partition()));
     return harness.program().shard.metrics().cleaner_removed_records;
 }
 
 /// Node 2 leads in term 1, and commits three batches with ten records of one key each.
-raft::LogPosition hear_thirty_records(Harness& harness) {
+raft::LogPosition hear_thirty_records(ReplicaHarness& harness) {
     const raft::Append first = first_words(1, {});
     harness.hear(NodeId(2), first);
     raft::LogPosition end = first.end;
@@ -191,7 +191,7 @@ raft::LogPosition hear_thirty_records(Harness& harness) {
 }
 
 TEST_CASE("under write.caching a record replaces older ones only when a quorum has synced it") {
-    Harness harness;
+    ReplicaHarness harness;
     harness.run(open_replica(&harness.program(), cached_and_compacted()));
     const raft::LogPosition end = hear_thirty_records(harness);
     CHECK(std::get<raft::AppendReply>(harness.program().sent.back().message).synced >= Offset(20));
@@ -214,7 +214,7 @@ TEST_CASE("under write.caching a record replaces older ones only when a quorum h
 }
 
 /// Node 2 votes for this replica, and then follows it. Returns the term.
-LeaderEpoch elect(Harness& harness) {
+LeaderEpoch elect(ReplicaHarness& harness) {
     const raft::Group& group = harness.replica().group();
     for (int step = 0; step < 1000 && group.role() != raft::Role::kLeader; ++step) {
         harness.world.run_for(milliseconds(10));
@@ -231,7 +231,7 @@ LeaderEpoch elect(Harness& harness) {
 }
 
 TEST_CASE("a leader counts syncs only where a quorum has synced a position of its own term") {
-    Harness harness;
+    ReplicaHarness harness;
     harness.run(open_replica(&harness.program(), cached_and_compacted()));
     const raft::LogPosition inherited = hear_thirty_records(harness);
     harness.partition().keep_house();

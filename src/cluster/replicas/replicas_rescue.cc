@@ -13,6 +13,7 @@
 #include "port/spawn.h"
 #include "replicas/group_journal.h"
 #include "replicas/owner.h"
+#include "replicas/replica.h"
 #include "replicas/replicas.h"
 #include "storage/segment.h"
 
@@ -30,10 +31,6 @@ namespace {
 
 /// Between two looks at a replica that copies its leader's log.
 constexpr Duration kLookAgain = seconds(1);
-
-raft::GroupId id_of(const PartitionKey& key) {
-    return {.topic = key.topic_id, .partition = key.partition};
-}
 
 std::string lost_folder(const std::string& data_dir, const PartitionKey& key, raft::RescueId own,
                         raft::RescueId rescue) {
@@ -120,7 +117,7 @@ Task<void> shrink_when_caught_up(const port::Ports* ports, ReplicaPtr replica, s
 
 Task<std::optional<raft::ReplicaReport>> Replicas::report(PartitionKey key,
                                                           storage::LogConfig config) {
-    const raft::GroupId group = id_of(key);
+    const raft::GroupId group = group_id_of(key);
     if (const ReplicaPtr replica = find(group)) co_return report_of(*replica, services_.self);
     // A partition that is open without its replica has failed to open as one.
     const bool is_closed = shard_.find(key.topic_id, key.partition) == nullptr;
@@ -139,7 +136,7 @@ Task<std::optional<raft::ReplicaReport>> Replicas::report(PartitionKey key,
 
 Task<Result<ReplicaPtr>> Replicas::open_rescued(PartitionPtr partition, GroupStart start) {
     const PartitionKey key = partition->key();
-    const raft::GroupId group = id_of(key);
+    const raft::GroupId group = group_id_of(key);
     const raft::GroupState state = *services_.journal.find(group);
     const Offset end = partition->log_end_offset();
     const storage::LogConfig config = partition->config();
@@ -187,8 +184,8 @@ Task<Result<ReplicaPtr>> Replicas::open_rescued(PartitionPtr partition, GroupSta
 }
 
 Task<Result<void>> Replicas::keep_lost(PartitionKey key, raft::RescueId rescue) {
-    DLOG_ASSERT(!replicas_.contains(id_of(key)));
-    const raft::GroupState* const state = services_.journal.find(id_of(key));
+    DLOG_ASSERT(!replicas_.contains(group_id_of(key)));
+    const raft::GroupState* const state = services_.journal.find(group_id_of(key));
     if (state == nullptr || state->rescue == rescue) co_return {};
     const std::string aside = lost_folder(services_.data_dir, key, state->rescue, rescue);
     const std::string folder = partition::partition_folder(services_.data_dir, key);

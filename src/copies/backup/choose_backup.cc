@@ -15,7 +15,7 @@ namespace {
 
 /// `note_changes` reads at most this many earlier backups to find one of the same cluster and
 /// scope.
-constexpr int kEarlierBackupsMost = 8;
+constexpr int kCandidateBackupsMax = 8;
 
 /// Adds the partitions that `into` lacks.
 Result<void> merge(Manifest& into, Manifest other) {
@@ -119,7 +119,7 @@ std::string change_between(const SavedTopic& before, const SavedTopic* after) {
 Task<void> note_changes(Destination at, std::vector<Listed> all, const Manifest* chosen,
                         const RestoreOptions* options) {
     auto listed = std::ranges::lower_bound(all, make_id(*options->time, 0), {}, &Listed::id);
-    for (int i = 0; i < kEarlierBackupsMost && listed != all.begin(); ++i) {
+    for (int i = 0; i < kCandidateBackupsMax && listed != all.begin(); ++i) {
         --listed;
         const auto earlier = co_await read_manifest(at, *listed);
         if (!earlier || earlier->cluster_id != chosen->cluster_id) continue;

@@ -27,7 +27,7 @@ using transfer::TopicDefinition;
 namespace {
 
 /// A partition is saved whole if it is in none of this many newest backups.
-constexpr std::size_t kEarlierBackupsMost = 32;
+constexpr std::size_t kBaseBackupsMax = 32;
 /// The unfinished backup's manifest is written at this interval even if it has not changed, so that
 /// prune sees that the backup still runs.
 constexpr Duration kSignOfLife = seconds(60);
@@ -178,7 +178,7 @@ Task<Result<void>> Creator::choose_partitions(std::vector<TopicDefinition> topic
 Task<Result<void>> Creator::find_earlier() {
     DLOG_CO_TRY_ASSIGN(std::vector<Listed> all, co_await list_backups(at_));
     std::ranges::reverse(all);
-    all.resize(std::min(all.size(), kEarlierBackupsMost));
+    all.resize(std::min(all.size(), kBaseBackupsMax));
     for (const Listed& listed : all) {
         if (std::ranges::all_of(jobs_, &Job::has_finished_one)) break;
         auto earlier = co_await read_manifest(at_, listed);

@@ -30,7 +30,7 @@ bool is_to_copy(Relation relation) {
 }
 
 /// A node may know a moment late that another mirror, or an earlier try, has made the copy.
-bool may_pass(const Error& error) {
+bool is_transient_setup_error(const Error& error) {
     return error.is_retriable() || error.code == protocol::ErrorCode::kTopicAlreadyExists ||
            error.code == protocol::ErrorCode::kPolicyViolation;
 }
@@ -100,7 +100,7 @@ bool Mirror::is_worth_retrying(Duty duty) const {
         return found->second.is_retriable();
     }
     return duty == Duty::kTopics && std::ranges::any_of(topics_, [](const auto& named) {
-               return named.second.error && may_pass(*named.second.error);
+               return named.second.error && is_transient_setup_error(*named.second.error);
            });
 }
 

@@ -23,7 +23,7 @@ constexpr Duration kLongPause = seconds(10);
 constexpr Duration kEmptyPause = milliseconds(200);
 
 /// A node may take a moment to learn that the topic is a copy.
-bool may_pass(const Error& error) {
+bool is_transient_copy_error(const Error& error) {
     return error.is_retriable() || error.code == ErrorCode::kPolicyViolation;
 }
 
@@ -54,7 +54,7 @@ port::Task<void> PartitionCopy::run([[maybe_unused]] port::Gate::Hold hold,
             backoff.reset();
         }
         self->error_ = std::move(followed).error();
-        const bool passes = may_pass(*self->error_);
+        const bool passes = is_transient_copy_error(*self->error_);
         const bool is_late = self->now() - self->failing_since_ > target.config().request_timeout;
         if (self->link_.is_once && (!passes || is_late)) break;
         static_cast<void>(co_await self->stopping_.pause_for(target.ports().clock,
@@ -196,7 +196,8 @@ void PartitionCopy::note_progress(const Page& page) {
 PartitionStatus PartitionCopy::status() const {
     PartitionStatus status{.source_end = source_end_, .copy_end = copy_.end, .missed = missed_};
     if (!is_done_) status.behind = now() - caught_up_at_;
-    if (error_ && (has_ended_ || !may_pass(*error_) || now() - failing_since_ > kQuietFailure)) {
+    if (error_ && (has_ended_ || !is_transient_copy_error(*error_) ||
+                   now() - failing_since_ > kQuietFailure)) {
         status.problem = error_->text();
     }
     return status;

@@ -25,7 +25,7 @@ namespace {
 
 constexpr std::int32_t kProbeBytes = 64 << 10;
 constexpr std::int32_t kBulkBytes = 2 << 20;
-constexpr std::int32_t kRequestBytes = 8 << 20;
+constexpr std::int32_t kFetchRequestBytes = 8 << 20;
 constexpr std::size_t kHeldBytesMax = 128 << 20;
 constexpr std::int16_t kLastVersionWithNames = 12;
 
@@ -56,7 +56,7 @@ FetchRequest request_for(const std::vector<Reader::ReadPtr>& reads, ReadKind kin
     FetchRequest request;
     request.max_wait_ms = client::wire_ms(wait, 0);
     request.min_bytes = kind == ReadKind::kWait ? 1 : 0;
-    request.max_bytes = kRequestBytes;
+    request.max_bytes = kFetchRequestBytes;
     request.isolation_level =
         std::to_underlying(kind == ReadKind::kProbe ? client::Isolation::kReadUncommitted
                                                     : client::Isolation::kReadCommitted);

@@ -34,8 +34,8 @@ port::Task<Result<Duration>> age_at(const LogView* log, Offset offset) {
     co_return Duration();
 }
 
-port::Task<Result<void>> inspect(Readers* readers, const TopicPair* pair, std::int32_t partition,
-                                 PartitionStatus* status) {
+port::Task<Result<void>> inspect_partition(Readers* readers, const TopicPair* pair,
+                                           std::int32_t partition, PartitionStatus* status) {
     // The copy comes first, so that it cannot have passed the source's end that is read.
     LogView copy{.range = {Offset{0}, Offset{0}}};
     if (partition < pair->target.partition_count()) {
@@ -62,7 +62,7 @@ port::Task<Result<void>> inspect(Readers* readers, const TopicPair* pair, std::i
 
 port::Task<void> fill(Readers* readers, const TopicPair* pair, std::int32_t partition,
                       PartitionStatus* status) {
-    const auto inspected = co_await inspect(readers, pair, partition, status);
+    const auto inspected = co_await inspect_partition(readers, pair, partition, status);
     if (!inspected) status->problem = inspected.error().text();
 }
 

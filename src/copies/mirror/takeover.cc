@@ -291,7 +291,7 @@ port::Task<Result<TakenOver>> Takeover::run(Duration quiet) {
     co_return TakenOver{.topics = names_of(pairs_), .is_source_fenced = can_fence_};
 }
 
-port::Task<Result<CopyAtRisk>> inspect(Reader* reader, const Side* side) {
+port::Task<Result<CopyAtRisk>> inspect_copy(Reader* reader, const Side* side) {
     client::Cluster& cluster = reader->cluster();
     CopyAtRisk copy{.topic = side->info->name};
     DLOG_CO_TRY(co_await read_ends(&cluster, copy.topic, &copy.ends));
@@ -337,7 +337,7 @@ port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& targ
     Reader reader(target);
     Result<std::vector<CopyAtRisk>> copies;
     for (const auto& [name, side] : site.topics) {
-        auto copy = co_await inspect(&reader, &side);
+        auto copy = co_await inspect_copy(&reader, &side);
         if (!copy) {
             copies = unexpected(std::move(copy).error());
             break;

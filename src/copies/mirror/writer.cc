@@ -14,7 +14,7 @@ namespace dlog::mirror {
 
 namespace {
 
-constexpr std::size_t kRequestBytes = 8 << 20;
+constexpr std::size_t kAppendRequestBytes = 8 << 20;
 
 }  // namespace
 
@@ -46,7 +46,7 @@ port::Task<void> Writer::serve([[maybe_unused]] port::Gate::Hold hold, Line* lin
         for (std::size_t size_bytes = 0; !line->queue.empty(); line->queue.pop_front()) {
             client::CopyAppend& append = line->queue.front()->append;
             size_bytes += append.batches.size();
-            if (size_bytes > kRequestBytes && !writes.empty()) break;
+            if (size_bytes > kAppendRequestBytes && !writes.empty()) break;
             if (!named.emplace(append.topic, append.partition).second) break;
             appends.push_back(std::move(append));
             writes.push_back(line->queue.front());

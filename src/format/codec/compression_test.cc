@@ -10,11 +10,11 @@
 
 #include "base/random.h"
 #include "base/testing_files.h"
+#include "codec/testing_bytes.h"
 
 namespace dlog::codec {
 namespace {
 
-using Bytes = std::vector<std::uint8_t>;
 constexpr std::size_t kNoLimit = std::size_t{1} << 30;
 constexpr Compression kAll[] = {Compression::kNone, Compression::kGzip, Compression::kSnappy,
                                 Compression::kLz4, Compression::kZstd};

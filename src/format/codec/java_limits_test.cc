@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "codec/testing_bytes.h"
+
 namespace dlog::codec {
 namespace {
-
-using Bytes = std::vector<std::uint8_t>;
 
 /// More than a block of text.
 Bytes frame_of(const LZ4F_frameInfo_t& info) {

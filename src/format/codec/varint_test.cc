@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/random.h"
+#include "codec/testing_bytes.h"
 
 namespace dlog::codec {
 namespace {
@@ -16,8 +17,6 @@ std::vector<std::uint8_t> encode_unsigned(std::uint64_t value) {
         static_cast<std::size_t>(write_unsigned_varlong(bytes.data(), value) - bytes.data()));
     return bytes;
 }
-
-using Bytes = std::vector<std::uint8_t>;
 
 TEST_CASE("varints are written as in Kafka's ByteUtils") {
     struct {

@@ -40,7 +40,7 @@ std::vector<std::uint64_t> build_level(std::vector<std::uint64_t>& left, std::si
     return hit;
 }
 
-std::optional<PartBytes> build(Hashes hashes) {
+std::optional<PartBytes> build_bbhash(Hashes hashes) {
     std::vector<std::uint64_t> left(hashes.begin(), hashes.end());
     std::vector<std::uint64_t> words;
     PartBytes bytes(sizeof(std::uint16_t));
@@ -56,7 +56,7 @@ std::optional<PartBytes> build(Hashes hashes) {
     return bytes;
 }
 
-std::uint32_t find(Part part, std::uint64_t hash) {
+std::uint32_t find_in_bbhash(Part part, std::uint64_t hash) {
     const std::size_t level_count = part.load<std::uint16_t>(0);
     const Levels levels(part, sizeof(std::uint16_t) * (1 + level_count));
     std::size_t first_word = 0;
@@ -72,6 +72,6 @@ std::uint32_t find(Part part, std::uint64_t hash) {
 
 }  // namespace
 
-const Algorithm kBbHashAlgorithm{"bbhash", build, look_up<find>};
+const Algorithm kBbHashAlgorithm{"bbhash", build_bbhash, look_up<find_in_bbhash>};
 
 }  // namespace dlog::hashing

@@ -71,7 +71,7 @@ std::vector<Peeled> peel(Hashes hashes, std::uint32_t set_size) {
     return peeled;
 }
 
-std::optional<PartBytes> build(Hashes hashes) {
+std::optional<PartBytes> build_bdz(Hashes hashes) {
     const std::uint32_t set_size = set_size_of(hashes.size());
     std::vector<Peeled> peeled = peel(hashes, set_size);
     if (peeled.size() < hashes.size()) return std::nullopt;
@@ -91,7 +91,7 @@ std::optional<PartBytes> build(Hashes hashes) {
     return bytes;
 }
 
-std::uint32_t find(Part part, std::uint64_t hash) {
+std::uint32_t find_in_bdz(Part part, std::uint64_t hash) {
     const Values values(part, 0);
     const Edge edge = edge_of(hash, set_size_of(part.key_count));
     std::uint64_t sum = 0;
@@ -103,6 +103,6 @@ std::uint32_t find(Part part, std::uint64_t hash) {
 
 }  // namespace
 
-const Algorithm kBdzAlgorithm{"bdz", build, look_up<find>};
+const Algorithm kBdzAlgorithm{"bdz", build_bdz, look_up<find_in_bdz>};
 
 }  // namespace dlog::hashing

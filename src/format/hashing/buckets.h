@@ -9,6 +9,11 @@
 
 namespace dlog::hashing {
 
+/// Spreads hashes evenly over `count` buckets.
+[[nodiscard]] inline std::uint32_t uniform_bucket_of(std::uint64_t hash, std::uint32_t count) {
+    return static_cast<std::uint32_t>(scale(hash, count));
+}
+
 class Buckets {
   public:
     /// `bucket_of(hash, count)` is below `count`.

@@ -20,12 +20,8 @@ constexpr std::uint32_t kWordBuckets = 64 / kLengthBits;
 constexpr std::uint32_t kBlockBuckets = 2 * kWordBuckets;
 constexpr std::size_t kBlockBytes = sizeof(std::uint16_t) + 2 * sizeof(std::uint64_t);
 
-std::uint32_t bucket_count_of(std::uint32_t key_count) {
+std::uint32_t chd_bucket_count(std::uint32_t key_count) {
     return key_count / 5 + 1;
-}
-
-std::uint32_t bucket_of(std::uint64_t hash, std::uint32_t count) {
-    return static_cast<std::uint32_t>(scale(hash, count));
 }
 
 std::uint32_t sum_of_lengths(std::uint64_t lengths) {
@@ -52,9 +48,9 @@ std::optional<PartBytes> compress(const std::vector<std::uint32_t>& displacement
     return bytes;
 }
 
-std::optional<PartBytes> build(Hashes hashes) {
+std::optional<PartBytes> build_chd(Hashes hashes) {
     const auto key_count = static_cast<std::uint32_t>(hashes.size());
-    const Buckets buckets(hashes, bucket_count_of(key_count), bucket_of);
+    const Buckets buckets(hashes, chd_bucket_count(key_count), uniform_bucket_of);
     Slots slots(key_count);
     std::vector<std::uint32_t> displacements(buckets.count());
     for (const std::uint32_t bucket : buckets.largest_first()) {
@@ -68,9 +64,9 @@ std::optional<PartBytes> build(Hashes hashes) {
     return compress(displacements, slots.spare_table());
 }
 
-std::uint32_t find(Part part, std::uint64_t hash) {
-    const std::uint32_t count = bucket_count_of(part.key_count);
-    const std::uint32_t bucket = bucket_of(hash, count);
+std::uint32_t find_in_chd(Part part, std::uint64_t hash) {
+    const std::uint32_t count = chd_bucket_count(part.key_count);
+    const std::uint32_t bucket = uniform_bucket_of(hash, count);
     const std::size_t blocks = spare_table_bytes(part.key_count);
     const std::size_t block = blocks + bucket / kBlockBuckets * kBlockBytes;
     const std::size_t bits = blocks + (count + kBlockBuckets - 1) / kBlockBuckets * kBlockBytes;
@@ -88,6 +84,6 @@ std::uint32_t find(Part part, std::uint64_t hash) {
 
 }  // namespace
 
-const Algorithm kChdAlgorithm{"chd", build, look_up<find>};
+const Algorithm kChdAlgorithm{"chd", build_chd, look_up<find_in_chd>};
 
 }  // namespace dlog::hashing

@@ -16,12 +16,12 @@ namespace {
 constexpr std::uint32_t kPilots = 256;
 
 /// 3.5 keys a bucket.
-std::uint32_t bucket_count_of(std::uint32_t key_count) {
+std::uint32_t pthash_bucket_count(std::uint32_t key_count) {
     return key_count * 2 / 7 + 4;
 }
 
 /// Makes a few large buckets and many small ones, by (x² + x³) / 2 and a little of x.
-std::uint32_t bucket_of(std::uint64_t hash, std::uint32_t count) {
+std::uint32_t skewed_bucket_of(std::uint64_t hash, std::uint32_t count) {
     const std::uint64_t square = scale(hash, hash);
     const std::uint64_t curve = square / 2 + scale(square, hash) / 2;
     return static_cast<std::uint32_t>(scale(curve / 256 * 255 + hash / 256, count));
@@ -31,7 +31,7 @@ class PilotSearch {
   public:
     explicit PilotSearch(Hashes hashes)
         : key_count_(static_cast<std::uint32_t>(hashes.size())),
-          buckets_(hashes, bucket_count_of(key_count_), bucket_of),
+          buckets_(hashes, pthash_bucket_count(key_count_), skewed_bucket_of),
           slots_(key_count_),
           pilots_(buckets_.count()) {
         recent_.fill(Slots::kFree);
@@ -133,18 +133,18 @@ class PilotSearch {
     std::uint32_t evictions_ = 0;
 };
 
-std::optional<PartBytes> build(Hashes hashes) {
+std::optional<PartBytes> build_pthash(Hashes hashes) {
     return PilotSearch(hashes).run();
 }
 
-std::uint32_t find(Part part, std::uint64_t hash) {
-    const std::uint32_t bucket = bucket_of(hash, bucket_count_of(part.key_count));
+std::uint32_t find_in_pthash(Part part, std::uint64_t hash) {
+    const std::uint32_t bucket = skewed_bucket_of(hash, pthash_bucket_count(part.key_count));
     const auto pilot = part.load<std::uint8_t>(spare_table_bytes(part.key_count) + bucket);
     return number_by_pilot(part, hash, pilot);
 }
 
 }  // namespace
 
-const Algorithm kPtHashAlgorithm{"pthash", build, look_up<find>};
+const Algorithm kPtHashAlgorithm{"pthash", build_pthash, look_up<find_in_pthash>};
 
 }  // namespace dlog::hashing

@@ -67,12 +67,8 @@ constexpr std::array<Shape, kBucketKeysMax + 1> make_shapes() {
 }
 constexpr auto kShapes = make_shapes();
 
-std::uint32_t bucket_count_of(std::uint32_t key_count) {
+std::uint32_t recsplit_bucket_count(std::uint32_t key_count) {
     return (key_count + kBucketKeys - 1) / kBucketKeys;
-}
-
-std::uint32_t bucket_of(std::uint64_t hash, std::uint32_t count) {
-    return static_cast<std::uint32_t>(scale(hash, count));
 }
 
 struct Split {
@@ -147,9 +143,9 @@ std::size_t skip_ones(Part part, std::size_t bit, std::uint32_t count) {
     return bit;
 }
 
-std::optional<PartBytes> build(Hashes hashes) {
-    const Buckets buckets(hashes, bucket_count_of(static_cast<std::uint32_t>(hashes.size())),
-                          bucket_of);
+std::optional<PartBytes> build_recsplit(Hashes hashes) {
+    const Buckets buckets(hashes, recsplit_bucket_count(static_cast<std::uint32_t>(hashes.size())),
+                          uniform_bucket_of);
     PartBytes bytes;
     BitWriter bits;
     std::size_t keys_before = 0;
@@ -170,9 +166,9 @@ std::optional<PartBytes> build(Hashes hashes) {
     return bytes;
 }
 
-std::uint32_t find(Part part, std::uint64_t hash) {
-    const std::uint32_t count = bucket_count_of(part.key_count);
-    const std::size_t entry = bucket_of(hash, count) * kEntryBytes;
+std::uint32_t find_in_recsplit(Part part, std::uint64_t hash) {
+    const std::uint32_t count = recsplit_bucket_count(part.key_count);
+    const std::size_t entry = uniform_bucket_of(hash, count) * kEntryBytes;
     std::uint32_t number = part.load<std::uint16_t>(entry);
     Split split{.keys = part.load<std::uint16_t>(entry + kEntryBytes) - number};
     if (split.keys > kBucketKeysMax) return 0;
@@ -197,6 +193,6 @@ std::uint32_t find(Part part, std::uint64_t hash) {
 
 }  // namespace
 
-const Algorithm kRecSplitAlgorithm{"recsplit", build, look_up<find>};
+const Algorithm kRecSplitAlgorithm{"recsplit", build_recsplit, look_up<find_in_recsplit>};
 
 }  // namespace dlog::hashing

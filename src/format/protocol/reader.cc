@@ -3,13 +3,12 @@
 #include <bit>
 
 #include "base/assert.h"
+#include "protocol/types.h"
 
 namespace dlog::protocol {
 
 namespace {
 
-/// Kafka refuses longer strings in both forms.
-constexpr std::int64_t kStringSizeMax = 32767;
 constexpr int kVarintSizeMax = 5;
 
 }  // namespace

@@ -12,6 +12,9 @@
 
 namespace dlog::protocol {
 
+/// Kafka refuses longer strings in both forms.
+inline constexpr std::int64_t kStringSizeMax = 32767;
+
 /// Bytes inside a frame, which outlives this view. Compared by content.
 struct Bytes : ByteView {
     constexpr Bytes() = default;

@@ -7,12 +7,12 @@
 
 #include "base/assert.h"
 #include "codec/varint.h"
+#include "protocol/types.h"
 
 namespace dlog::protocol {
 
 namespace {
 
-constexpr std::size_t kStringSizeMax = 32767;
 constexpr std::size_t kSizeMax = 0x7ffffffe;
 constexpr std::size_t kTagsMax = 127;
 

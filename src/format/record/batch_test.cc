@@ -12,12 +12,11 @@
 #include "codec/crc32c.h"
 #include "record/builder.h"
 #include "record/reader.h"
+#include "record/testing_batches.h"
 #include "record/validate.h"
 
 namespace dlog::record {
 namespace {
-
-using Bytes = std::vector<std::uint8_t>;
 
 /// A batch that a real client made, and what it holds, a line a record.
 struct ClientBatch {
@@ -70,11 +69,6 @@ std::string describe(ByteView batch) {
         }
         text += "\n";
     }
-}
-
-Result<CheckedBatch> validate(ByteView batch) {
-    static codec::Decompressor decompressor;
-    return validate_for_produce(batch, {}, decompressor);
 }
 
 TEST_CASE("batches of real clients are read as they were meant, and validated") {

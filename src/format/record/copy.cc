@@ -17,7 +17,7 @@ namespace {
 /// The offsets that one batch can cover.
 constexpr std::int64_t kBatchOffsetsMost = std::int64_t{1} << 31;
 
-Result<void> check_header(const BatchHeader& header) {
+Result<void> check_copied_header(const BatchHeader& header) {
     if (header.is_outline()) return unexpected(Error::kBadAttributes);
     if (header.record_count - 1 > header.last_offset_delta) return unexpected(Error::kBadCount);
     if (!header.has_producer()) {
@@ -70,7 +70,7 @@ Result<std::size_t> validate_for_copy(ByteView batch, ReaderScratch& scratch) {
     if (header.size_bytes() > batch.size()) return unexpected(Error::kTruncated);
     if (header.size_bytes() < batch.size()) return unexpected(Error::kBadLength);
     DLOG_TRY(verify_crc(batch));
-    DLOG_TRY(check_header(header));
+    DLOG_TRY(check_copied_header(header));
     DLOG_TRY_ASSIGN(const std::size_t size_bytes, check_records(batch, scratch));
     if (header.record_count == 0) return size_bytes;
     if (header.is_control()) DLOG_TRY(read_end_marker(batch));

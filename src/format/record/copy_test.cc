@@ -11,7 +11,7 @@
 namespace dlog::record {
 namespace {
 
-Buffer batch_at(std::int64_t base, int records, BatchSpec spec = {}) {
+Buffer keyed_batch_at(std::int64_t base, int records, BatchSpec spec = {}) {
     spec.base_offset = Offset(base);
     BatchBuilder builder(spec);
     for (int i = 0; i < records; ++i) builder.append(Timestamp{1000}, as_bytes("k"), as_bytes("v"));
@@ -20,7 +20,7 @@ Buffer batch_at(std::int64_t base, int records, BatchSpec spec = {}) {
 
 /// A batch of the offsets 10 to 14 with the records that `deltas` name, in that order.
 Buffer compacted(const std::vector<std::int64_t>& deltas) {
-    const Buffer whole = batch_at(10, 5);
+    const Buffer whole = keyed_batch_at(10, 5);
     std::vector<Record> records;
     for (const std::int64_t delta : deltas) {
         records.push_back({.offset = Offset(10 + delta), .timestamp = Timestamp{1000}});
@@ -46,23 +46,24 @@ std::string split(const std::vector<Buffer>& batches, std::int64_t from, std::in
 }
 
 TEST_CASE("empty batches fill the gaps of a copy") {
-    CHECK(split({batch_at(3, 2), batch_at(5, 1)}, 3, 6) == "3-5:2 5-6:1 ");
-    CHECK(split({batch_at(3, 2), batch_at(9, 1)}, 0, 12) == "0-3:0 3-5:2 5-9:0 9-10:1 10-12:0 ");
+    CHECK(split({keyed_batch_at(3, 2), keyed_batch_at(5, 1)}, 3, 6) == "3-5:2 5-6:1 ");
+    CHECK(split({keyed_batch_at(3, 2), keyed_batch_at(9, 1)}, 0, 12) ==
+          "0-3:0 3-5:2 5-9:0 9-10:1 10-12:0 ");
     CHECK(split({}, 0, 3'000'000'000) == "0-2147483648:0 2147483648-3000000000:0 ");
     CHECK(split({}, 7, 7).empty());
     const Buffer emptied = make_empty_batch(Offset(0), Offset(8), LeaderEpoch(1));
-    CHECK(split({emptied, batch_at(8, 1)}, 5, 9) == "5-8:0 8-9:1 ");
+    CHECK(split({emptied, keyed_batch_at(8, 1)}, 5, 9) == "5-8:0 8-9:1 ");
 }
 
 TEST_CASE("the batches of a copy lie within its range, in order") {
-    CHECK(split({batch_at(3, 2)}, 4, 5) == "bad offsets");
-    CHECK(split({batch_at(3, 2)}, 3, 4) == "bad offsets");
-    CHECK(split({batch_at(3, 2), batch_at(4, 2)}, 3, 6) == "bad offsets");
-    CHECK(split({batch_at(INT64_MAX, 2)}, 0, 9) == "bad offsets");
-    CHECK(split({batch_at(-1, 2)}, 0, 9) == "bad offsets");
+    CHECK(split({keyed_batch_at(3, 2)}, 4, 5) == "bad offsets");
+    CHECK(split({keyed_batch_at(3, 2)}, 3, 4) == "bad offsets");
+    CHECK(split({keyed_batch_at(3, 2), keyed_batch_at(4, 2)}, 3, 6) == "bad offsets");
+    CHECK(split({keyed_batch_at(INT64_MAX, 2)}, 0, 9) == "bad offsets");
+    CHECK(split({keyed_batch_at(-1, 2)}, 0, 9) == "bad offsets");
     CHECK(split({}, 5, 4) == "bad offsets");
     CHECK(split({}, 0, kCopiedOffsetsMost + 1) == "bad offsets");
-    CHECK(split({batch_at(0, 2).slice(0, 65)}, 0, 2) == "other error");
+    CHECK(split({keyed_batch_at(0, 2).slice(0, 65)}, 0, 2) == "other error");
 }
 
 TEST_CASE("a copy may have all batches that a log may have, and no others") {
@@ -70,20 +71,20 @@ TEST_CASE("a copy may have all batches that a log may have, and no others") {
     const auto check = [&](const Buffer& batch) {
         return validate_for_copy(batch.view(), scratch);
     };
-    CHECK(check(batch_at(7, 3, {.compression = Compression::kZstd})).has_value());
-    CHECK(check(batch_at(7, 3, {.log_append_time = Timestamp{5}})).has_value());
+    CHECK(check(keyed_batch_at(7, 3, {.compression = Compression::kZstd})).has_value());
+    CHECK(check(keyed_batch_at(7, 3, {.log_append_time = Timestamp{5}})).has_value());
     CHECK(check(compacted({1, 4})).has_value());
     CHECK(check(compacted({})).has_value());
     CHECK(check(build_end_marker({ProducerId(4), ProducerEpoch(0)}, Timestamp{1})).has_value());
 
-    CHECK(check(*outline_of(batch_at(0, 1).view())).error() == Error::kBadAttributes);
-    CHECK(check(batch_at(0, 1, {.is_transactional = true})).error() == Error::kBadProducer);
-    CHECK_FALSE(check(batch_at(0, 1,
-                               {.producer_id = ProducerId(4),
-                                .producer_epoch = ProducerEpoch(0),
-                                .is_transactional = true,
-                                .is_control = true})));
-    Buffer flipped = batch_at(0, 1);
+    CHECK(check(*outline_of(keyed_batch_at(0, 1).view())).error() == Error::kBadAttributes);
+    CHECK(check(keyed_batch_at(0, 1, {.is_transactional = true})).error() == Error::kBadProducer);
+    CHECK_FALSE(check(keyed_batch_at(0, 1,
+                                     {.producer_id = ProducerId(4),
+                                      .producer_epoch = ProducerEpoch(0),
+                                      .is_transactional = true,
+                                      .is_control = true})));
+    Buffer flipped = keyed_batch_at(0, 1);
     flipped.mutable_view().back() ^= 1;
     CHECK(check(flipped).error() == Error::kBadCrc);
 }

@@ -225,7 +225,7 @@ Result<std::size_t> walk_compressed(ByteView records, const BatchHeader& header,
 
 /// The rules for a client's header (Kafka's LogValidator.validateBatch, and where it is silent: no
 /// producer epoch below 0, no transaction without a producer, no delete horizon).
-Result<void> check_header(const BatchHeader& header) {
+Result<void> check_produced_header(const BatchHeader& header) {
     if (header.is_control()) return unexpected(Error::kControlBatch);
     if (header.has_log_append_time()) return unexpected(Error::kBadTimestampType);
     if (header.has_delete_horizon() || header.is_outline()) {
@@ -256,7 +256,7 @@ Result<CheckedBatch> validate_for_produce(ByteView batch, const ProduceLimits& l
     if (header.size_bytes() > batch.size()) return unexpected(Error::kTruncated);
     if (header.size_bytes() < batch.size()) return unexpected(Error::kBadLength);
     DLOG_TRY(verify_crc(batch));
-    DLOG_TRY(check_header(header));
+    DLOG_TRY(check_produced_header(header));
 
     const ByteView records = batch.subspan(kBatchHeaderSize);
     Tally tally(header, observer);

@@ -11,18 +11,13 @@
 #include "codec/varint.h"
 #include "record/builder.h"
 #include "record/reader.h"
+#include "record/testing_batches.h"
 
 namespace dlog::record {
 namespace {
 
-using Bytes = std::vector<std::uint8_t>;
 constexpr Compression kAll[] = {Compression::kNone, Compression::kGzip, Compression::kSnappy,
                                 Compression::kLz4, Compression::kZstd};
-
-Result<CheckedBatch> validate(ByteView batch, const ProduceLimits& limits = {}) {
-    static codec::Decompressor decompressor;
-    return validate_for_produce(batch, limits, decompressor);
-}
 
 void write_crc(MutableBytes batch) {
     store_big_endian(batch.data() + kCrcAt, codec::crc32c(batch.subspan(kCrcCoversFrom)));

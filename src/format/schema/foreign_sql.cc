@@ -5,6 +5,7 @@
 
 #include "base/ascii.h"
 #include "base/sql_lexer.h"
+#include "schema/text_cast.h"
 
 namespace dlog::schema {
 
@@ -20,10 +21,6 @@ constexpr std::string_view kPlainCalls =
     "abs array_agg avg bool_and bool_or ceil coalesce concat count date_part date_trunc dense_rank "
     "extract floor greatest lag lead least length lower max min now rank round row_number "
     "string_agg substr substring sum trim upper ";
-
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
 
 bool is_in_word(char c) {
     return (lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z') || is_digit(c) || c == '_';

@@ -12,7 +12,7 @@ namespace dlog::schema {
 
 namespace {
 
-std::optional<IndexColumn> read_column(SqlReader& reader) {
+std::optional<IndexColumn> read_index_column(SqlReader& reader) {
     auto name = reader.take_name();
     if (!name) return std::nullopt;
     IndexColumn column{.name = *std::move(name)};
@@ -29,7 +29,7 @@ std::optional<Index> read_index(SqlReader& reader) {
                 .label = reader.take_name().value_or("")};
     if (!reader.take_sign('(')) return std::nullopt;
     do {
-        auto column = read_column(reader);
+        auto column = read_index_column(reader);
         if (!column) return std::nullopt;
         index.columns.push_back(*std::move(column));
     } while (reader.take_sign(','));

@@ -73,7 +73,7 @@ bool is_written_float(std::string_view text) {
 }
 
 /// Takes `2024-01-05` or `0044-03-15 (BC)` off the front of `text`.
-bool take_date(std::string_view& text) {
+bool skip_written_date(std::string_view& text) {
     constexpr std::size_t kYearDigits = 4;
     const std::size_t year = std::min(text.find('-'), text.size());
     const std::string_view digits = text.substr(0, year);
@@ -109,7 +109,7 @@ bool is_written_time(std::string_view text) {
 }
 
 bool is_written_timestamp(std::string_view text, bool has_zone) {
-    if (!take_date(text)) return false;
+    if (!skip_written_date(text)) return false;
     constexpr std::string_view kZone = "+00";
     if (has_zone && !text.ends_with(kZone)) return false;
     if (has_zone) text.remove_suffix(kZone.size());
@@ -152,7 +152,7 @@ bool is_written(std::string_view text, const ColumnType& type) {
         case TypeKind::kText:
             return is_utf8(text) && (type.name != "JSON" || is_json(text));
         case TypeKind::kDate:
-            return is_infinite(text) || (take_date(text) && text.empty());
+            return is_infinite(text) || (skip_written_date(text) && text.empty());
         case TypeKind::kTimestamp:
             return is_infinite(text) || is_written_timestamp(text, type.name != "TIMESTAMP");
         case TypeKind::kUuid:

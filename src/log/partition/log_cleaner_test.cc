@@ -25,12 +25,6 @@ namespace {
 
 using port::Task;
 
-const PartitionKey kKey{"orders", {7, 42}, PartitionId(0)};
-
-Task<void> stop_shard(Shard& shard) {
-    co_await shard.stop();
-}
-
 storage::LogConfig compacted() {
     storage::LogConfig config;
     config.segment_bytes = 4'000;
@@ -47,9 +41,10 @@ storage::LogConfig uncompacted() {
     return config;
 }
 
-class Harness {
+class CleanerHarness {
   public:
-    explicit Harness(std::uint64_t seed, CleanerConfig cleaner = {.backoff = milliseconds(20)})
+    explicit CleanerHarness(std::uint64_t seed,
+                            CleanerConfig cleaner = {.backoff = milliseconds(20)})
         : world(seed), host_(world.add_host("node")) {
         ShardConfig config{.data_dir = "data", .tail_bytes = 0, .cleaner = cleaner};
         host_.boot([config](sim::Host& host) { return start_shard(host, config); });
@@ -116,13 +111,13 @@ class Harness {
     int reads_in_vain = 0;
 
   private:
-    static Task<void> open_task(Harness& self, storage::LogConfig config, PartitionKey key) {
+    static Task<void> open_task(CleanerHarness& self, storage::LogConfig config, PartitionKey key) {
         auto opened =
             co_await self.shard().open(std::move(key), config, LeaderEpoch(++self.epoch_));
         REQUIRE(opened.has_value());
         self.partition = *opened;
     }
-    static Task<void> append_task(Harness& self, std::string key,
+    static Task<void> append_task(CleanerHarness& self, std::string key,
                                   std::optional<std::string> value) {
         record::BatchBuilder builder{record::BatchSpec{}};
         std::optional<ByteView> bytes;
@@ -134,7 +129,7 @@ class Harness {
         const auto committed = co_await self.partition->committed(*admitted);
         REQUIRE(committed.has_value());
     }
-    static Task<void> read_task(Harness& self) {
+    static Task<void> read_task(CleanerHarness& self) {
         Offset from = self.partition->log_start_offset();
         record::ReaderScratch scratch;
         while (from < self.partition->high_watermark()) {
@@ -153,7 +148,7 @@ class Harness {
             if (self.read.size() == before) ++self.reads_in_vain;
         }
     }
-    static Task<void> copy_task(Harness& self, bool& is_whole) {
+    static Task<void> copy_task(CleanerHarness& self, bool& is_whole) {
         const Offset end = self.partition->high_watermark();
         for (Offset from = self.partition->log_start_offset(); is_whole && from < end;) {
             auto result = co_await self.partition->read(
@@ -193,7 +188,7 @@ class Harness {
 };
 
 TEST_CASE("a compacted partition keeps the latest value of each key and gives space back") {
-    Harness harness(1);
+    CleanerHarness harness(1);
     harness.open();
     harness.fill(20);
     // The log has more than 60,000 bytes.
@@ -216,7 +211,7 @@ TEST_CASE("a compacted partition keeps the latest value of each key and gives sp
 }
 
 TEST_CASE("a read goes on behind segments that compaction left nothing of") {
-    Harness harness(11, {.backoff = seconds(30)});
+    CleanerHarness harness(11, {.backoff = seconds(30)});
     harness.open();
     // Each segment has one key again and again: all but the last are empty when they are cleaned.
     for (int i = 0; i < 400; ++i) harness.append("key", std::string(100, '.'));
@@ -232,7 +227,7 @@ TEST_CASE("a read goes on behind segments that compaction left nothing of") {
 }
 
 TEST_CASE("damage behind segments that compaction left nothing of is told from there on only") {
-    Harness harness(12, {.backoff = seconds(30)});
+    CleanerHarness harness(12, {.backoff = seconds(30)});
     harness.open();
     for (int i = 0; i < 400; ++i) harness.append("key", std::string(100, '.'));
     harness.append("end", std::string(3'900, 'e'));
@@ -260,7 +255,7 @@ TEST_CASE("damage behind segments that compaction left nothing of is told from t
 
 TEST_CASE("a partition that is not compacted, and a cleaner that is off, leave everything") {
     for (const bool is_enabled : {true, false}) {
-        Harness harness(2, {.is_enabled = is_enabled, .backoff = milliseconds(20)});
+        CleanerHarness harness(2, {.is_enabled = is_enabled, .backoff = milliseconds(20)});
         harness.open(is_enabled ? uncompacted() : compacted());
         harness.fill(5);
         harness.world.run_for(seconds(2));
@@ -271,7 +266,7 @@ TEST_CASE("a partition that is not compacted, and a cleaner that is off, leave e
 TEST_CASE("power loss or a kill at any moment of a compaction loses no latest value") {
     for (int moment = 0; moment < 120; ++moment) {
         CAPTURE(moment);
-        Harness harness(3);
+        CleanerHarness harness(3);
         harness.open();
         harness.fill(6);
         harness.world.run_for(microseconds(400 * moment));
@@ -295,7 +290,7 @@ TEST_CASE("power loss or a kill at any moment of a compaction loses no latest va
 TEST_CASE("a disk that fails or is full holds compaction up and harms nothing") {
     for (std::uint64_t seed = 10; seed < 30; ++seed) {
         CAPTURE(seed);
-        Harness harness(seed);
+        CleanerHarness harness(seed);
         harness.open();
         harness.fill(6);
         if (seed % 3 == 0) harness.disk().options.write_error = {3};
@@ -319,7 +314,7 @@ TEST_CASE("a disk that fails or is full holds compaction up and harms nothing") 
 }
 
 TEST_CASE("damage stops compaction, is counted and stays, and is looked at more and more seldom") {
-    Harness harness(4, {.backoff = milliseconds(100)});
+    CleanerHarness harness(4, {.backoff = milliseconds(100)});
     harness.open(uncompacted());
     harness.fill(6);
     harness.restart(true);
@@ -341,7 +336,7 @@ TEST_CASE("damage stops compaction, is counted and stays, and is looked at more 
 }
 
 TEST_CASE("a partition whose data can be read again is compacted without a restart") {
-    Harness harness(4, {.backoff = milliseconds(100)});
+    CleanerHarness harness(4, {.backoff = milliseconds(100)});
     harness.open(uncompacted());
     harness.fill(6);
     harness.restart(true);
@@ -359,7 +354,7 @@ TEST_CASE("a partition whose data can be read again is compacted without a resta
 }
 
 TEST_CASE("a partition that cannot be compacted does not keep another from it") {
-    Harness harness(8, {.backoff = milliseconds(100)});
+    CleanerHarness harness(8, {.backoff = milliseconds(100)});
     harness.open(uncompacted());
     harness.fill(6);
     harness.restart(true);
@@ -380,7 +375,7 @@ TEST_CASE("a partition that cannot be compacted does not keep another from it") 
 
 TEST_CASE("memory for a few keys cleans a partition of many in several rounds") {
     // Nine keys fit, and there are twenty-one.
-    Harness harness(9, {.map_bytes = 24 * 10, .backoff = milliseconds(20)});
+    CleanerHarness harness(9, {.map_bytes = 24 * 10, .backoff = milliseconds(20)});
     harness.open();
     harness.fill(10);
     harness.wait_for_rounds(3);
@@ -393,7 +388,7 @@ TEST_CASE("memory for a few keys cleans a partition of many in several rounds") 
 }
 
 TEST_CASE("an idle segment is closed and compacted when max.compaction.lag.ms has passed") {
-    Harness harness(5);
+    CleanerHarness harness(5);
     storage::LogConfig config = compacted();
     config.min_cleanable_dirty_ratio = 1;
     config.max_compaction_lag_ms = 2'000;
@@ -401,7 +396,7 @@ TEST_CASE("an idle segment is closed and compacted when max.compaction.lag.ms ha
     for (int i = 0; i < 10; ++i) harness.append("key", std::to_string(i));
     REQUIRE(harness.world.run_until([&] { return harness.metrics().cleaner_removed_records == 9; },
                                     seconds(60)));
-    CHECK(harness.read_all() == Harness::Records{{Offset{9}, "key"}});
+    CHECK(harness.read_all() == CleanerHarness::Records{{Offset{9}, "key"}});
     harness.append("key", "10");
     CHECK(harness.read_all().size() == 2);
     harness.restart(true);
@@ -410,7 +405,7 @@ TEST_CASE("an idle segment is closed and compacted when max.compaction.lag.ms ha
 }
 
 TEST_CASE("a throttled compaction moves no more than it may, and a stop does not wait for it") {
-    Harness harness(6, {.io_bytes_per_second = 2'000, .backoff = milliseconds(20)});
+    CleanerHarness harness(6, {.io_bytes_per_second = 2'000, .backoff = milliseconds(20)});
     harness.open();
     harness.fill(10);
     const ShardMetrics before = harness.metrics();

@@ -25,8 +25,6 @@ namespace {
 
 using port::Task;
 
-const PartitionKey kKey{"orders", {7, 42}, PartitionId(0)};
-
 /// Leaves every decision to the test.
 class Deaf final : public Consensus {
   public:
@@ -53,10 +51,10 @@ storage::LogConfig small_segments() {
 /// The contents of a log: the text of each offset's record.
 using Records = std::vector<std::string>;
 
-class Harness {
+class CutterHarness {
   public:
-    explicit Harness(std::uint64_t seed, storage::LogConfig config = small_segments(),
-                     std::size_t tail_bytes = 0)
+    explicit CutterHarness(std::uint64_t seed, storage::LogConfig config = small_segments(),
+                           std::size_t tail_bytes = 0)
         : world(seed), config_(config), host_(world.add_host("node")) {
         const ShardConfig shard_config{.data_dir = "data",
                                        .tail_bytes = tail_bytes,
@@ -65,9 +63,9 @@ class Harness {
         host_.boot([shard_config](sim::Host& host) { return start_shard(host, shard_config); });
         open();
     }
-    ~Harness() { leave(); }
-    Harness(const Harness&) = delete;
-    Harness& operator=(const Harness&) = delete;
+    ~CutterHarness() { leave(); }
+    CutterHarness(const CutterHarness&) = delete;
+    CutterHarness& operator=(const CutterHarness&) = delete;
 
     [[nodiscard]] Shard& shard() { return shard_on(host_); }
     [[nodiscard]] sim::HostDisk& disk() { return host_.disk(); }
@@ -147,15 +145,15 @@ class Harness {
         return producers.empty() ? -1 : producers.front().last_sequence;
     }
 
-    static Task<void> truncate_task(Harness& self, Offset to) {
+    static Task<void> truncate_task(CutterHarness& self, Offset to) {
         const PartitionPtr partition = self.partition;
         self.answer = co_await partition->truncate_to(to);
     }
-    static Task<void> reset_task(Harness& self, Offset to) {
+    static Task<void> reset_task(CutterHarness& self, Offset to) {
         const PartitionPtr partition = self.partition;
         self.answer = co_await partition->reset_to(to);
     }
-    static Task<void> read_task(Harness& self, Offset from, Offset limit, Records* records) {
+    static Task<void> read_task(CutterHarness& self, Offset from, Offset limit, Records* records) {
         const PartitionPtr partition = self.partition;
         while (from < limit) {
             auto result = co_await partition->read(
@@ -171,13 +169,13 @@ class Harness {
         }
     }
 
-    static Task<void> mend(Harness& self, storage::Damage damage, Buffer bytes) {
+    static Task<void> mend(CutterHarness& self, storage::Damage damage, Buffer bytes) {
         const PartitionPtr partition = self.partition;
         REQUIRE(co_await partition->mend(damage, std::move(bytes)));
     }
 
     /// As a consumer does.
-    static Task<void> read_on(Harness& self, Offset from) {
+    static Task<void> read_on(CutterHarness& self, Offset from) {
         const PartitionPtr partition = self.partition;
         const auto result = co_await partition->read({.from = from, .max_bytes = 900});
         if (!result) self.errors.push_back(result.error());
@@ -193,7 +191,7 @@ class Harness {
     void leave() {
         if (partition != nullptr) partition->leave();
     }
-    static Task<void> open_task(Harness& self) {
+    static Task<void> open_task(CutterHarness& self) {
         auto opened = co_await self.shard().open(kKey, self.config_, kNoEpoch);
         REQUIRE(opened.has_value());
         self.partition = *opened;
@@ -221,19 +219,19 @@ class Harness {
 };
 
 TEST_CASE("a follower serves what the leader sent it, also after a crash") {
-    Harness harness(1);
+    CutterHarness harness(1);
     harness.fill(20, 1);
     CHECK(harness.partition->high_watermark() == Offset{0});
     harness.partition->set_committed(Offset{20});
-    CHECK(harness.read_all() == Harness::records_of(Offset{20}, 1, Offset{20}));
+    CHECK(harness.read_all() == CutterHarness::records_of(Offset{20}, 1, Offset{20}));
     harness.restart(true);
-    CHECK(harness.read_all() == Harness::records_of(Offset{20}, 1, Offset{20}));
+    CHECK(harness.read_all() == CutterHarness::records_of(Offset{20}, 1, Offset{20}));
     CHECK(harness.errors.empty());
     CHECK(harness.last_sequence() == 19);
 }
 
 TEST_CASE("a follower refuses what does not continue its log") {
-    Harness harness(2);
+    CutterHarness harness(2);
     harness.fill(3, 2);
     record::BatchBuilder builder({.base_offset = Offset{4}, .leader_epoch = LeaderEpoch{2}});
     builder.append(Timestamp{1000}, std::nullopt, as_bytes("text"));
@@ -245,7 +243,7 @@ TEST_CASE("a follower refuses what does not continue its log") {
 TEST_CASE("what lies on a page that the device cannot read is damaged and is written anew") {
     storage::LogConfig config = small_segments();
     config.segment_bytes = 20'000;
-    Harness harness(5, config);
+    CutterHarness harness(5, config);
     harness.fill(100, 1);
     harness.partition->set_committed(Offset{100});
     const std::string file = partition_folder("data", kKey) + "/00000000000000000000.log";
@@ -262,7 +260,7 @@ TEST_CASE("what lies on a page that the device cannot read is damaged and is wri
         const storage::Damage damage = harness.partition->damages().front();
         const Buffer bytes = Buffer::copy_of(
             ByteView(intact).subspan(damage.position, damage.end_position - damage.position));
-        harness.run(Harness::mend(harness, damage, bytes));
+        harness.run(CutterHarness::mend(harness, damage, bytes));
     }
     CHECK(mended > 1);
     CHECK(harness.disk().contents(file) == intact);
@@ -273,7 +271,7 @@ TEST_CASE("what lies on a page that the device cannot read is damaged and is wri
 TEST_CASE("a reader never gets what lies behind records that only others have") {
     storage::LogConfig config = small_segments();
     config.spreads_records = true;
-    Harness harness(3, config);
+    CutterHarness harness(3, config);
     harness.fill(1, 1);
     record::BatchBuilder builder({.base_offset = Offset{1}, .leader_epoch = LeaderEpoch{1}});
     builder.append(Timestamp{1000}, std::nullopt, as_bytes("elsewhere"));
@@ -283,17 +281,17 @@ TEST_CASE("a reader never gets what lies behind records that only others have") 
     REQUIRE(harness.append(std::string(800, '.'), 1));
     harness.wait_stored();
     harness.partition->set_committed(harness.end());
-    harness.run(Harness::read_on(harness, Offset{1}));
+    harness.run(CutterHarness::read_on(harness, Offset{1}));
     CHECK(harness.errors == std::vector{Error::kOutOfReach});
     harness.errors.clear();
-    harness.run(Harness::read_on(harness, Offset{2}));
+    harness.run(CutterHarness::read_on(harness, Offset{2}));
     CHECK(harness.errors.empty());
 }
 
 TEST_CASE("an epoch's records give way to another's, wherever the log is cut") {
     for (std::int64_t to = 4; to <= 24; ++to) {
         CAPTURE(to);
-        Harness harness(static_cast<std::uint64_t>(to));
+        CutterHarness harness(static_cast<std::uint64_t>(to));
         harness.fill(to % 2 == 0 ? 12 : 20, 1);
         // A checkpoint that vouches for more than is kept, or for less.
         if (to % 3 != 0) harness.world.run_for(milliseconds(50));
@@ -307,13 +305,13 @@ TEST_CASE("an epoch's records give way to another's, wherever the log is cut") {
         CHECK(harness.end() == Offset{to});
         CHECK_FALSE(harness.partition->is_end_unsettled());
         CHECK(harness.last_sequence() == to - 1);
-        const Records kept = Harness::records_of(Offset{to}, 1, Offset{to});
+        const Records kept = CutterHarness::records_of(Offset{to}, 1, Offset{to});
         CHECK(harness.read_all() == kept);
         harness.restart(to % 4 != 0);
         REQUIRE(harness.end() == Offset{to});
         CHECK(harness.read_all() == kept);
         harness.fill(10, 2);
-        const Records all = Harness::records_of(Offset{to}, 2, Offset{to + 10});
+        const Records all = CutterHarness::records_of(Offset{to}, 2, Offset{to + 10});
         CHECK(harness.read_all() == all);
         CHECK(harness.partition->epoch_of(Offset{to}) == LeaderEpoch{2});
         CHECK(harness.partition->epoch_of(Offset{to - 1}) == LeaderEpoch{1});
@@ -325,20 +323,20 @@ TEST_CASE("an epoch's records give way to another's, wherever the log is cut") {
 }
 
 /// A crash `after` a cut began: what the node finds is what it had, or a part of it.
-void crash_in_a_cut(Harness& harness, Offset to, Duration after, bool with_power_loss) {
+void crash_in_a_cut(CutterHarness& harness, Offset to, Duration after, bool with_power_loss) {
     harness.fill(24, 1);
-    harness.start(Harness::truncate_task(harness, to));
+    harness.start(CutterHarness::truncate_task(harness, to));
     harness.world.run_for(after);
     const bool is_done = harness.answer.has_value();
     if (is_done) REQUIRE(*harness.answer == Result<void>());
     harness.restart(with_power_loss);
     REQUIRE(harness.end() >= to);
     if (is_done) REQUIRE(harness.end() == to);
-    REQUIRE(harness.read_all() == Harness::records_of(Offset{24}, 1, harness.end()));
+    REQUIRE(harness.read_all() == CutterHarness::records_of(Offset{24}, 1, harness.end()));
     REQUIRE(harness.truncate(to) == Result<void>());
     harness.fill(8, 2);
     harness.restart(true);
-    REQUIRE(harness.read_all() == Harness::records_of(to, 2, to + 8));
+    REQUIRE(harness.read_all() == CutterHarness::records_of(to, 2, to + 8));
     REQUIRE(harness.last_sequence() == to.value + 7);
     REQUIRE(harness.errors.empty());
 }
@@ -347,7 +345,7 @@ TEST_CASE("a crash at any moment of a cut leaves no hole, and nothing comes back
     int moments_done = 0;
     for (int moment = 0; moment < 150; ++moment) {
         CAPTURE(moment);
-        Harness harness(static_cast<std::uint64_t>(moment + 1));
+        CutterHarness harness(static_cast<std::uint64_t>(moment + 1));
         crash_in_a_cut(harness, Offset{3 + moment % 19}, microseconds(60 * moment),
                        moment % 4 != 0);
         moments_done += harness.answer ? 1 : 0;
@@ -359,7 +357,7 @@ TEST_CASE("a disk that fails or is full does not let a cut end, and appends wait
     int refusals = 0;
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
         CAPTURE(seed);
-        Harness harness(seed);
+        CutterHarness harness(seed);
         harness.fill(24, 1);
         if (seed % 3 == 0) harness.disk().options.write_error = {3};
         if (seed % 3 == 1) harness.disk().options.sync_error = {2};
@@ -376,23 +374,24 @@ TEST_CASE("a disk that fails or is full does not let a cut end, and appends wait
                 harness.disk().set_capacity(1 << 30);
                 harness.restart(true);
                 REQUIRE(harness.end() >= to);
-                REQUIRE(harness.read_all() == Harness::records_of(Offset{24}, 1, harness.end()));
+                REQUIRE(harness.read_all() ==
+                        CutterHarness::records_of(Offset{24}, 1, harness.end()));
             }
         }
         harness.world.heal();
         harness.disk().set_capacity(1 << 30);
         REQUIRE(harness.truncate(to) == Result<void>());
         harness.fill(8, 2);
-        REQUIRE(harness.read_all() == Harness::records_of(to, 2, to + 8));
+        REQUIRE(harness.read_all() == CutterHarness::records_of(to, 2, to + 8));
         harness.restart(true);
-        REQUIRE(harness.read_all() == Harness::records_of(to, 2, to + 8));
+        REQUIRE(harness.read_all() == CutterHarness::records_of(to, 2, to + 8));
         REQUIRE(harness.errors.empty());
     }
     CHECK(refusals > 10);
 }
 
 TEST_CASE("an append that a cut takes is told that another leads") {
-    Harness harness(3);
+    CutterHarness harness(3);
     harness.fill(5, 1);
     const Admitted admitted{.base_offset = Offset{3},
                             .next_offset = Offset{4},
@@ -405,7 +404,7 @@ TEST_CASE("an append that a cut takes is told that another leads") {
 }
 
 TEST_CASE("a cut outside the log is refused, and one at its end changes nothing") {
-    Harness harness(4);
+    CutterHarness harness(4);
     harness.fill(5, 1);
     CHECK(harness.truncate(Offset{6})->error() == Error::kOffsetOutOfRange);
     CHECK(harness.truncate(Offset{5}) == Result<void>());
@@ -420,7 +419,7 @@ TEST_CASE("readers of what is committed go on while the end of the log is cut") 
         CAPTURE(seed);
         storage::LogConfig config = small_segments();
         config.index_interval_bytes = 4'096;  // Reads then check more than they serve.
-        Harness harness(seed, config, seed % 2 == 0 ? 0 : 64 << 10);
+        CutterHarness harness(seed, config, seed % 2 == 0 ? 0 : 64 << 10);
         harness.fill(24, 1);
         // Records that a start finds are checked when they are first read.
         harness.restart(false);
@@ -429,21 +428,21 @@ TEST_CASE("readers of what is committed go on while the end of the log is cut") 
         std::vector<Records> read(30);
         const Offset to{15 + static_cast<std::int64_t>(seed % 5)};
         for (std::size_t i = 0; i < read.size(); ++i) {
-            harness.start(Harness::read_task(harness, Offset{13}, Offset{15}, &read[i]));
-            if (i == 12) harness.start(Harness::truncate_task(harness, to));
+            harness.start(CutterHarness::read_task(harness, Offset{13}, Offset{15}, &read[i]));
+            if (i == 12) harness.start(CutterHarness::truncate_task(harness, to));
             harness.world.run_for(microseconds(10 * static_cast<int>(seed)));
         }
         REQUIRE(harness.world.run_until([&] { return harness.answer.has_value(); }, seconds(60)));
         harness.fill(5, 2);
         harness.world.run_for(seconds(1));
-        const Records all = Harness::records_of(Offset{15}, 1, Offset{15});
+        const Records all = CutterHarness::records_of(Offset{15}, 1, Offset{15});
         for (const Records& records : read) CHECK(records == Records(all.begin() + 13, all.end()));
-        CHECK(harness.read_all() == Harness::records_of(to, 2, to + 5));
+        CHECK(harness.read_all() == CutterHarness::records_of(to, 2, to + 5));
         CHECK(harness.errors.empty());
     }
 }
 
-Task<void> delete_records(PartitionPtr partition, Offset before, int& deletions) {
+Task<void> delete_and_count(PartitionPtr partition, Offset before, int& deletions) {
     const auto done = co_await partition->delete_records(before);
     REQUIRE(done.has_value());
     ++deletions;
@@ -459,13 +458,13 @@ TEST_CASE("records are deleted and old segments dropped while the end of the log
         CAPTURE(seed);
         storage::LogConfig config = small_segments();
         config.retention_bytes = 2'000;
-        Harness harness(seed, config);
+        CutterHarness harness(seed, config);
         harness.fill(24, 1);
         harness.partition->set_committed(Offset{14});
         int deletions = 0;
-        harness.start(Harness::truncate_task(harness, Offset{16}));
+        harness.start(CutterHarness::truncate_task(harness, Offset{16}));
         harness.world.run_for(microseconds(50 * static_cast<int>(seed)));
-        harness.start(delete_records(harness.partition, Offset{9}, deletions));
+        harness.start(delete_and_count(harness.partition, Offset{9}, deletions));
         harness.start(keep_house(harness.partition));
         REQUIRE(harness.world.run_until(
             [&] { return harness.answer.has_value() && deletions == 1; }, seconds(60)));
@@ -475,7 +474,7 @@ TEST_CASE("records are deleted and old segments dropped while the end of the log
         const Offset start = harness.partition->log_start_offset();
         REQUIRE(start >= Offset{9});
         REQUIRE(start <= Offset{14});
-        Records expected = Harness::records_of(Offset{16}, 2, Offset{21});
+        Records expected = CutterHarness::records_of(Offset{16}, 2, Offset{21});
         Records read = harness.read_all();
         REQUIRE(read.size() <= expected.size());
         expected.erase(expected.begin(), expected.end() - static_cast<std::ptrdiff_t>(read.size()));
@@ -490,11 +489,11 @@ TEST_CASE("a log that begins anew is the old one or the new one after a crash at
     int moments_old = 0;
     for (int moment = 0; moment < 150; ++moment) {
         CAPTURE(moment);
-        Harness harness(static_cast<std::uint64_t>(moment + 1));
+        CutterHarness harness(static_cast<std::uint64_t>(moment + 1));
         harness.fill(24, 1);
         // Within the log, where one of its segments begins, at its end, or behind it.
         const Offset start{moment % 3 == 0 ? 24 + moment % 9 : 4 + moment % 20};
-        harness.start(Harness::reset_task(harness, start));
+        harness.start(CutterHarness::reset_task(harness, start));
         harness.world.run_for(microseconds(90 * moment));
         const bool is_done = harness.answer.has_value();
         if (is_done) REQUIRE(*harness.answer == Result<void>());
@@ -505,7 +504,7 @@ TEST_CASE("a log that begins anew is the old one or the new one after a crash at
         if (is_old) {
             REQUIRE_FALSE(is_done);
             REQUIRE(harness.end() >= std::min(start, Offset{24}));
-            REQUIRE(harness.read_all() == Harness::records_of(Offset{24}, 1, harness.end()));
+            REQUIRE(harness.read_all() == CutterHarness::records_of(Offset{24}, 1, harness.end()));
         } else {
             REQUIRE(harness.partition->log_start_offset() == start);
             REQUIRE(harness.end() == start);
@@ -517,7 +516,7 @@ TEST_CASE("a log that begins anew is the old one or the new one after a crash at
         REQUIRE(harness.partition->log_start_offset() == start);
         Records expected;
         for (Offset at = start; at < start + 8; at = at + 1) {
-            expected.push_back(Harness::text_at(at, 2));
+            expected.push_back(CutterHarness::text_at(at, 2));
         }
         REQUIRE(harness.read_all() == expected);
         REQUIRE(harness.errors.empty());
@@ -534,7 +533,7 @@ TEST_CASE("a log that is being compacted begins anew") {
     int rounds = 0;
     for (int moment = 0; moment < 60; ++moment) {
         CAPTURE(moment);
-        Harness harness(static_cast<std::uint64_t>(moment + 1), config);
+        CutterHarness harness(static_cast<std::uint64_t>(moment + 1), config);
         for (int i = 0; i < 40; ++i) REQUIRE(harness.append(std::string(150, '.'), 1));
         harness.wait_stored();
         harness.partition->set_committed(Offset{40});

@@ -132,10 +132,6 @@ Task<void> read_all(sim::Host& host, PartitionPtr partition, Offset from, Read& 
     }
 }
 
-Task<void> stop_shard(Shard& shard) {
-    co_await shard.stop();
-}
-
 TEST_CASE("what was acknowledged is read back, in order, from memory") {
     Acks acks;
     Read read;

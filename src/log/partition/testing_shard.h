@@ -24,4 +24,10 @@ inline Shard& shard_on(sim::Host& host) {
     return static_cast<ShardProgram&>(*host.program()).shard;
 }
 
+inline const PartitionKey kKey{"orders", {7, 42}, PartitionId(0)};
+
+[[nodiscard]] inline port::Task<void> stop_shard(Shard& shard) {
+    co_await shard.stop();
+}
+
 }  // namespace dlog::partition

@@ -20,14 +20,13 @@ namespace {
 
 using port::Task;
 
-const PartitionKey kKey{"orders", {7, 42}, PartitionId(0)};
 constexpr ProducerId kAnna{5};
 constexpr ProducerId kBert{6};
 
-class Harness {
+class TransactionHarness {
   public:
     /// Without bytes in memory every read goes to the files.
-    explicit Harness(std::size_t tail_bytes) : world(1), host_(world.add_host("node")) {
+    explicit TransactionHarness(std::size_t tail_bytes) : world(1), host_(world.add_host("node")) {
         const ShardConfig config{.data_dir = "data", .tail_bytes = tail_bytes};
         host_.boot([config](sim::Host& host) { return start_shard(host, config); });
         run(open(*this));
@@ -68,7 +67,7 @@ class Harness {
     PartitionPtr partition;
 
   private:
-    static Task<void> open(Harness& self) {
+    static Task<void> open(TransactionHarness& self) {
         auto opened = co_await shard_on(self.host_).open(kKey, {}, LeaderEpoch(0));
         REQUIRE(opened.has_value());
         self.partition = *std::move(opened);
@@ -84,7 +83,7 @@ class Harness {
 
 TEST_CASE("a reader of committed records stops at the oldest open transaction") {
     for (const std::size_t tail_bytes : {std::size_t{0}, std::size_t{1} << 20}) {
-        Harness harness(tail_bytes);
+        TransactionHarness harness(tail_bytes);
         Partition& partition = *harness.partition;
         harness.write(kAnna);
         harness.end(kAnna, false);
@@ -115,7 +114,7 @@ TEST_CASE("a reader of committed records stops at the oldest open transaction") 
 }
 
 TEST_CASE("committed records are counted up to the oldest open transaction") {
-    Harness harness(1 << 20);
+    TransactionHarness harness(1 << 20);
     const Partition& partition = *harness.partition;
     harness.write(kAnna);
     harness.end(kAnna, true);
@@ -129,7 +128,7 @@ TEST_CASE("committed records are counted up to the oldest open transaction") {
 }
 
 TEST_CASE("a marker that is not committed ends no transaction for readers") {
-    Harness harness(1 << 20);
+    TransactionHarness harness(1 << 20);
     Partition& partition = *harness.partition;
     const Offset first = harness.write(kAnna);
     const auto marker = partition.append(
@@ -145,7 +144,7 @@ TEST_CASE("a marker that is not committed ends no transaction for readers") {
 }
 
 TEST_CASE("refusals of transactions say what is wrong") {
-    Harness harness(1 << 20);
+    TransactionHarness harness(1 << 20);
     Partition& partition = *harness.partition;
     harness.write(kAnna);
     const auto end = [&](int epoch, int coordinator) {

@@ -13,13 +13,13 @@ namespace {
 
 // docs/formats/checkpoint.md
 constexpr std::uint32_t kMagic = 0x50'43'4c'44;  // "DLCP"
-constexpr std::uint16_t kVersion = 1;
+constexpr std::uint16_t kCheckpointVersion = 1;
 /// There is a section about transactions. A log that has none is written as version 1.
 constexpr std::uint16_t kVersionWithTransactions = 2;
 constexpr std::uint16_t kCleanFlag = 1;
 /// Each segment and transaction ends with the number of its records.
 constexpr std::uint16_t kCountedFlag = 2;
-constexpr std::size_t kHeaderSize = 64;
+constexpr std::size_t kCheckpointHeaderSize = 64;
 constexpr std::size_t kSegmentSize = 48;
 constexpr std::size_t kRecordCountSize = 8;
 constexpr std::size_t kEpochSize = 12;
@@ -260,11 +260,11 @@ struct Counts {
 
 /// Checks everything that can be checked before the sections are read.
 Result<Counts> take_header(ByteView file, LogImage& image) {
-    if (file.size() < kHeaderSize) return unexpected(Error::kBadLength);
-    Reader in(file.first(kHeaderSize));
+    if (file.size() < kCheckpointHeaderSize) return unexpected(Error::kBadLength);
+    Reader in(file.first(kCheckpointHeaderSize));
     if (in.take<std::uint32_t>() != kMagic) return unexpected(Error::kBadMagic);
     const auto version = in.take<std::uint16_t>();
-    if (version != kVersion && version != kVersionWithTransactions) {
+    if (version != kCheckpointVersion && version != kVersionWithTransactions) {
         return unexpected(Error::kBadVersion);
     }
     const auto flags = in.take<std::uint16_t>();
@@ -291,7 +291,7 @@ Result<Counts> take_header(ByteView file, LogImage& image) {
     const std::uint64_t least = std::uint64_t{counts.segments} * segment_size +
                                 std::uint64_t{counts.epochs} * kEpochSize +
                                 std::uint64_t{counts.producers} * kProducerSize;
-    if (least > file.size() - kHeaderSize) return unexpected(Error::kBadLength);
+    if (least > file.size() - kCheckpointHeaderSize) return unexpected(Error::kBadLength);
     return counts;
 }
 
@@ -302,8 +302,8 @@ Buffer encode_checkpoint(const LogImage& image) {
     std::vector<ProducerId> ids;
     const bool has_counts = has_record_counts(image);
     const std::size_t segment_size = kSegmentSize + (has_counts ? kRecordCountSize : 0);
-    std::size_t size =
-        kHeaderSize + image.segments.size() * segment_size + image.epochs.size() * kEpochSize;
+    std::size_t size = kCheckpointHeaderSize + image.segments.size() * segment_size +
+                       image.epochs.size() * kEpochSize;
     for (const auto& [id, state] : image.producers) {
         ids.push_back(id);
         size += kProducerSize + state.batch_count * kProducerBatchSize;
@@ -315,7 +315,7 @@ Buffer encode_checkpoint(const LogImage& image) {
     Buffer file = Buffer::allocate(size);
     Writer out(file.mutable_data());
     out.put(kMagic);
-    out.put(transactions.size_bytes == 0 ? kVersion : kVersionWithTransactions);
+    out.put(transactions.size_bytes == 0 ? kCheckpointVersion : kVersionWithTransactions);
     out.put(static_cast<std::uint16_t>((image.is_clean ? kCleanFlag : 0) |
                                        (has_counts ? kCountedFlag : 0)));
     out.put(std::uint32_t{0});
@@ -342,7 +342,7 @@ Buffer encode_checkpoint(const LogImage& image) {
 Result<LogImage> decode_checkpoint(ByteView file) {
     LogImage image;
     DLOG_TRY_ASSIGN(const Counts counts, take_header(file, image));
-    Reader in(file.subspan(kHeaderSize));
+    Reader in(file.subspan(kCheckpointHeaderSize));
 
     image.segments.reserve(counts.segments);
     for (std::uint32_t i = 0; i < counts.segments; ++i) {

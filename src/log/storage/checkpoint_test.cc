@@ -9,7 +9,7 @@
 namespace dlog::storage {
 namespace {
 
-LogImage sample() {
+LogImage sample_image() {
     LogImage image;
     image.log_start_offset = Offset{100};
     image.segments = {
@@ -33,7 +33,7 @@ LogImage sample() {
 
 /// With numbers of records, as far as a log can know them.
 LogImage counted_sample() {
-    LogImage image = sample();
+    LogImage image = sample_image();
     image.segments[0].record_count = 110;
     image.segments[2].record_count = 7;
     image.producers[ProducerId{42}].transaction_start = Offset{305};
@@ -44,7 +44,7 @@ LogImage counted_sample() {
 }
 
 LogImage sample_with_transactions() {
-    LogImage image = sample();
+    LogImage image = sample_image();
     image.producers[ProducerId{42}].transaction_start = Offset{305};
     image.producers[ProducerId{7}].marker_offset = Offset{140};
     image.producers[ProducerId{7}].coordinator_epoch = 3;
@@ -53,27 +53,27 @@ LogImage sample_with_transactions() {
     return image;
 }
 
-bool is_same(const LogImage& a, const LogImage& b) {
+bool is_same_image(const LogImage& a, const LogImage& b) {
     return a.log_start_offset == b.log_start_offset && a.segments == b.segments &&
            a.active_first_timestamp == b.active_first_timestamp && a.is_clean == b.is_clean &&
            a.epochs == b.epochs && a.producers == b.producers && a.aborted == b.aborted;
 }
 
 TEST_CASE("a checkpoint says again what went into it") {
-    const auto image = decode_checkpoint(encode_checkpoint(sample()).view());
+    const auto image = decode_checkpoint(encode_checkpoint(sample_image()).view());
     REQUIRE(image);
-    CHECK(is_same(*image, sample()));
+    CHECK(is_same_image(*image, sample_image()));
     CHECK(image->recovery_point() == LogPosition{Offset{310}, Offset{300}, 700});
     const auto with_transactions =
         decode_checkpoint(encode_checkpoint(sample_with_transactions()).view());
     REQUIRE(with_transactions);
-    CHECK(is_same(*with_transactions, sample_with_transactions()));
+    CHECK(is_same_image(*with_transactions, sample_with_transactions()));
     const auto counted = decode_checkpoint(encode_checkpoint(counted_sample()).view());
     REQUIRE(counted);
-    CHECK(is_same(*counted, counted_sample()));
+    CHECK(is_same_image(*counted, counted_sample()));
     const auto empty = decode_checkpoint(encode_checkpoint(empty_image()).view());
     REQUIRE(empty);
-    CHECK(is_same(*empty, empty_image()));
+    CHECK(is_same_image(*empty, empty_image()));
 }
 
 TEST_CASE("every flipped bit of a checkpoint is noticed") {
@@ -148,9 +148,9 @@ TEST_CASE("the bytes of a checkpoint are those that docs/formats/checkpoint.md d
 }
 
 TEST_CASE("only a log with transactions has a checkpoint of version 2") {
-    const Buffer plain = encode_checkpoint(sample());
+    const Buffer plain = encode_checkpoint(sample_image());
     CHECK(hex(plain.view()).substr(8, 4) == "0100");
-    LogImage image = sample();
+    LogImage image = sample_image();
     image.producers[ProducerId{7}].marker_offset = Offset{140};
     image.producers[ProducerId{7}].coordinator_epoch = 3;
     image.aborted = {{ProducerId{42}, Offset{110}, Offset{130}, Offset{120}}};
@@ -170,7 +170,7 @@ TEST_CASE("only a log with transactions has a checkpoint of version 2") {
 }
 
 TEST_CASE("where any number of records is known, each segment and transaction ends with its own") {
-    LogImage image = sample();
+    LogImage image = sample_image();
     image.producers[ProducerId{7}].transaction_start = Offset{305};
     image.producers[ProducerId{7}].transaction_records = kNotCounted;
     image.aborted = {{ProducerId{42}, Offset{110}, Offset{130}, Offset{120}}};
@@ -234,7 +234,7 @@ TEST_CASE("a checkpoint of 100,000 segments is read back whole") {
     }
     const auto again = decode_checkpoint(encode_checkpoint(image).view());
     REQUIRE(again);
-    CHECK(is_same(*again, image));
+    CHECK(is_same_image(*again, image));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "storage/testing_compaction.h"
+#include "storage/testing_partition.h"
 
 namespace dlog::storage {
 namespace {
@@ -12,11 +13,10 @@ namespace {
 using testing::CompactOptions;
 using testing::CompactOutcome;
 using testing::KeyedRecord;
+using testing::kVeryFar;
 using testing::make_keyed_batch;
 using testing::records_of;
 using testing::TestPartition;
-
-constexpr Offset kFar{1'000'000'000};
 
 LogConfig compacted(std::int64_t segment_bytes = 400) {
     LogConfig config;
@@ -49,14 +49,14 @@ void roll(TestPartition& partition) {
 
 std::map<Offset, KeyedRecord> contents(TestPartition& partition) {
     const Offset start = partition.log().log_start_offset();
-    const auto read = partition.read_all(start, kFar);
+    const auto read = partition.read_all(start, kVeryFar);
     REQUIRE_FALSE(read.damage);
     REQUIRE(read.next_offset == partition.log().log_end_offset());
     return records_of(read.bytes, start);
 }
 
 std::vector<record::BatchHeader> headers_of(TestPartition& partition) {
-    const auto read = partition.read_all(partition.log().log_start_offset(), kFar);
+    const auto read = partition.read_all(partition.log().log_start_offset(), kVeryFar);
     std::vector<record::BatchHeader> headers;
     BatchWalker walker(read.bytes, partition.log().log_start_offset(), CrcCheck::kYes);
     while (const auto item = walker.next()) headers.push_back(item->header);
@@ -129,7 +129,7 @@ TEST_CASE("an empty batch covers the offsets of batches that went, one for each 
     CHECK(headers[1].next_offset() == last);
     CHECK(headers[2].base_offset == last);
     // A read in a gap begins with the batch that covers it.
-    const auto read = partition.read({Offset{7}, kFar, 1, true});
+    const auto read = partition.read({Offset{7}, kVeryFar, 1, true});
     CHECK(read->first_offset == Offset{5});
     // No work is left: another round changes nothing.
     put(partition, {{"z", "1"}});
@@ -352,9 +352,10 @@ TEST_CASE("time is found in a compacted segment, and a segment without records h
 
 // --- Random lives
 
-class Life {
+class CleanerLife {
   public:
-    explicit Life(std::uint64_t seed) : random_(seed), partition_(random_config(random_), seed) {
+    explicit CleanerLife(std::uint64_t seed)
+        : random_(seed), partition_(random_config(random_), seed) {
         partition_.checkpoint();
     }
 
@@ -472,7 +473,7 @@ class Life {
 TEST_CASE("of random logs, the latest value per key is always that of the full log") {
     for (std::uint64_t seed = 1; seed <= 200; ++seed) {
         INFO("seed ", seed);
-        Life(seed).run(150);
+        CleanerLife(seed).run(150);
     }
 }
 

@@ -11,11 +11,10 @@ namespace dlog::storage {
 namespace {
 
 using testing::Bytes;
+using testing::kFar;
 using testing::TestPartition;
 
-constexpr Offset kFar{1'000'000};
-
-LogConfig config_of(std::int64_t segment_bytes) {
+LogConfig fetch_config(std::int64_t segment_bytes) {
     LogConfig config;
     config.segment_bytes = segment_bytes;
     config.index_interval_bytes = 500;
@@ -29,7 +28,7 @@ struct Filled {
     Bytes all;
     std::vector<IndexEntry> starts;  ///< offset and position within `all`
 
-    explicit Filled(std::int64_t segment_bytes = 4'000) : partition(config_of(segment_bytes)) {
+    explicit Filled(std::int64_t segment_bytes = 4'000) : partition(fetch_config(segment_bytes)) {
         for (int i = 0; i < 300; ++i) {
             const auto appended = partition.append({.record_count = i % 3 + 1,
                                                     .value_bytes = static_cast<std::size_t>(i % 50),
@@ -118,7 +117,7 @@ TEST_CASE("what has been verified is served again without being read") {
 }
 
 TEST_CASE("what this process has written is served without being read") {
-    TestPartition partition(config_of(4'000));
+    TestPartition partition(fetch_config(4'000));
     for (int i = 0; i < 100; ++i) REQUIRE(partition.append({.value_bytes = 100}));
     partition.write();
     partition.log().evict_tail(0);

@@ -11,8 +11,8 @@ namespace {
 // docs/formats/index.md and time-index.md: both files begin with the same 64 bytes.
 constexpr std::uint32_t kOffsetMagic = 0x49'4f'4c'44;  // "DLOI"
 constexpr std::uint32_t kTimeMagic = 0x49'54'4c'44;    // "DLTI"
-constexpr std::uint16_t kVersion = 1;
-constexpr std::size_t kHeaderSize = 64;
+constexpr std::uint16_t kIndexVersion = 1;
+constexpr std::size_t kIndexHeaderSize = 64;
 constexpr std::size_t kOffsetEntrySize = 8;
 constexpr std::size_t kTimeEntrySize = 12;
 
@@ -38,10 +38,10 @@ struct Header {
 };
 
 Buffer make_file(std::uint32_t magic, std::size_t entry_size, const Header& header) {
-    Buffer file = Buffer::allocate(kHeaderSize + header.entry_count * entry_size);
+    Buffer file = Buffer::allocate(kIndexHeaderSize + header.entry_count * entry_size);
     std::uint8_t* at = file.mutable_data();
     store_little_endian(at + kMagicAt, magic);
-    store_little_endian(at + kVersionAt, kVersion);
+    store_little_endian(at + kVersionAt, kIndexVersion);
     store_little_endian(at + kEntrySizeAt, static_cast<std::uint16_t>(entry_size));
     store_little_endian(at + kEntryCountAt, header.entry_count);
     store_little_endian(at + kBaseOffsetAt, header.base_offset);
@@ -54,12 +54,12 @@ Buffer make_file(std::uint32_t magic, std::size_t entry_size, const Header& head
 }
 
 Result<Header> read_header(ByteView file, std::uint32_t magic, std::size_t entry_size) {
-    if (file.size() < kHeaderSize) return unexpected(Error::kBadLength);
+    if (file.size() < kIndexHeaderSize) return unexpected(Error::kBadLength);
     const std::uint8_t* at = file.data();
     if (load_little_endian<std::uint32_t>(at + kMagicAt) != magic) {
         return unexpected(Error::kBadMagic);
     }
-    if (load_little_endian<std::uint16_t>(at + kVersionAt) != kVersion) {
+    if (load_little_endian<std::uint16_t>(at + kVersionAt) != kIndexVersion) {
         return unexpected(Error::kBadVersion);
     }
     const Header header{
@@ -70,7 +70,7 @@ Result<Header> read_header(ByteView file, std::uint32_t magic, std::size_t entry
         .max_timestamp_ms = load_little_endian<std::int64_t>(at + kMaxTimestampAt),
         .max_timestamp_offset = load_little_endian<std::int64_t>(at + kMaxTimestampOffsetAt),
     };
-    if (file.size() != kHeaderSize + header.entry_count * entry_size) {
+    if (file.size() != kIndexHeaderSize + header.entry_count * entry_size) {
         return unexpected(Error::kBadLength);
     }
     if (load_little_endian<std::uint32_t>(at + kCrcAt) != file_crc(file)) {
@@ -176,7 +176,7 @@ void SegmentIndex::prepend(const SegmentIndex& prefix) {
 }
 
 std::size_t SegmentIndex::file_bytes() const {
-    return kHeaderSize +
+    return kIndexHeaderSize +
            std::max(offsets_.size() * kOffsetEntrySize, times_.size() * kTimeEntrySize);
 }
 
@@ -227,7 +227,7 @@ Buffer SegmentIndex::start_file(std::uint32_t magic, std::size_t entry_size,
 
 Buffer SegmentIndex::encode_offsets() const {
     Buffer file = start_file(kOffsetMagic, kOffsetEntrySize, offsets_.size());
-    std::uint8_t* at = file.mutable_data() + kHeaderSize;
+    std::uint8_t* at = file.mutable_data() + kIndexHeaderSize;
     for (const OffsetEntry& entry : offsets_) {
         store_little_endian(at, entry.relative_offset);
         store_little_endian(at + 4, entry.position);
@@ -239,7 +239,7 @@ Buffer SegmentIndex::encode_offsets() const {
 
 Buffer SegmentIndex::encode_times() const {
     Buffer file = start_file(kTimeMagic, kTimeEntrySize, times_.size());
-    std::uint8_t* at = file.mutable_data() + kHeaderSize;
+    std::uint8_t* at = file.mutable_data() + kIndexHeaderSize;
     for (const TimeEntry& entry : times_) {
         store_little_endian(at, entry.timestamp_ms);
         store_little_endian(at + 8, entry.relative_offset);
@@ -268,7 +268,7 @@ Result<SegmentIndex> SegmentIndex::decode(ByteView offset_file, ByteView time_fi
     std::uint32_t last_offset = 0;
     std::uint32_t last_position = 0;
     for (std::uint32_t i = 0; i < header.entry_count; ++i) {
-        const std::uint8_t* at = offset_file.data() + kHeaderSize + i * kOffsetEntrySize;
+        const std::uint8_t* at = offset_file.data() + kIndexHeaderSize + i * kOffsetEntrySize;
         const OffsetEntry entry{load_little_endian<std::uint32_t>(at),
                                 load_little_endian<std::uint32_t>(at + 4)};
         if (entry.relative_offset <= last_offset || entry.position <= last_position ||
@@ -282,7 +282,7 @@ Result<SegmentIndex> SegmentIndex::decode(ByteView offset_file, ByteView time_fi
     }
     index.times_.reserve(times.entry_count);
     for (std::uint32_t i = 0; i < times.entry_count; ++i) {
-        const std::uint8_t* at = time_file.data() + kHeaderSize + i * kTimeEntrySize;
+        const std::uint8_t* at = time_file.data() + kIndexHeaderSize + i * kTimeEntrySize;
         const TimeEntry entry{load_little_endian<std::int64_t>(at),
                               load_little_endian<std::uint32_t>(at + 8)};
         if (!index.times_.empty() &&

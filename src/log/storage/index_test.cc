@@ -11,7 +11,7 @@ namespace dlog::storage {
 namespace {
 
 /// 100 batches of 10 records and 100 bytes from offset 1000 on, an entry every 300 bytes or so.
-SegmentIndex sample(int batches = 100) {
+SegmentIndex sample_index(int batches = 100) {
     SegmentIndex index(Offset{1'000});
     for (int i = 0; i < batches; ++i) {
         index.add({.base_offset = Offset{1'000 + i * 10},
@@ -25,7 +25,7 @@ SegmentIndex sample(int batches = 100) {
 }
 
 TEST_CASE("an index finds the last entry before an offset or a position") {
-    const SegmentIndex index = sample();
+    const SegmentIndex index = sample_index();
     CHECK(index.entry_count() == 33);  // at 300, 600, ... 9900
     CHECK(index.floor(Offset{1'000}) == IndexEntry{Offset{1'000}, 0});
     CHECK(index.floor(Offset{1'029}) == IndexEntry{Offset{1'000}, 0});
@@ -60,7 +60,7 @@ TEST_CASE("nothing at or after a time lies before its entry") {
 }
 
 TEST_CASE("the files of an index say again what went into it") {
-    const SegmentIndex index = sample();
+    const SegmentIndex index = sample_index();
     const auto again =
         SegmentIndex::decode(index.encode_offsets().view(), index.encode_times().view());
     REQUIRE(again);
@@ -87,7 +87,7 @@ TEST_CASE("the files of an index say again what went into it") {
 }
 
 TEST_CASE("every flipped bit and missing byte of an index file is noticed") {
-    const SegmentIndex index = sample(20);
+    const SegmentIndex index = sample_index(20);
     Buffer files[] = {index.encode_offsets(), index.encode_times()};
     const auto decode = [&] { return SegmentIndex::decode(files[0].view(), files[1].view()); };
     REQUIRE(decode());
@@ -108,8 +108,8 @@ TEST_CASE("every flipped bit and missing byte of an index file is noticed") {
 }
 
 TEST_CASE("two index files that do not belong together are refused") {
-    const SegmentIndex one = sample(20);
-    const SegmentIndex other = sample(21);
+    const SegmentIndex one = sample_index(20);
+    const SegmentIndex other = sample_index(21);
     CHECK(SegmentIndex::decode(one.encode_offsets().view(), other.encode_times().view()).error() ==
           Error::kBadContent);
     CHECK(SegmentIndex::decode(one.encode_times().view(), one.encode_times().view()).error() ==
@@ -118,8 +118,8 @@ TEST_CASE("two index files that do not belong together are refused") {
 
 TEST_CASE("cutting an index leaves what it was at that point") {
     for (const int keep : {0, 1, 3, 4, 50, 99, 100}) {
-        SegmentIndex index = sample();
-        const SegmentIndex expected = sample(keep);
+        SegmentIndex index = sample_index();
+        const SegmentIndex expected = sample_index(keep);
         index.truncate(
             {.base_offset = Offset{1'000},
              .end_offset = Offset{1'000 + keep * 10},
@@ -136,7 +136,7 @@ TEST_CASE("cutting an index leaves what it was at that point") {
 }
 
 TEST_CASE("an index that began in the middle is completed by the part before") {
-    const SegmentIndex whole = sample();
+    const SegmentIndex whole = sample_index();
     SegmentIndex late(Segment{.base_offset = Offset{1'000},
                               .end_offset = Offset{1'400},
                               .size_bytes = 4'000,
@@ -152,7 +152,7 @@ TEST_CASE("an index that began in the middle is completed by the part before") {
     }
     CHECK_FALSE(late.is_complete());
     CHECK(late.floor(Offset{1'005}) == IndexEntry{Offset{1'400}, 4'000});
-    late.prepend(sample(60));  // It may reach further than needed.
+    late.prepend(sample_index(60));  // It may reach further than needed.
     CHECK(late.is_complete());
     CHECK(late.covers_to() == whole.covers_to());
     for (int i = 1'000; i < 2'000; ++i) {

@@ -9,7 +9,7 @@ namespace dlog::storage {
 
 namespace {
 
-constexpr std::size_t kFirstSlots = 4;
+constexpr std::size_t kKeyTableFirstSlots = 4;
 constexpr std::size_t kSlotsMost = 4096;
 constexpr std::uint8_t kDepthMost = 32;
 
@@ -17,7 +17,7 @@ constexpr std::uint8_t kDepthMost = 32;
 constexpr std::size_t keys_most(std::size_t slots) {
     return slots * 17 / 20;
 }
-static_assert(keys_most(kFirstSlots) < kFirstSlots, "a search ends at a free slot");
+static_assert(keys_most(kKeyTableFirstSlots) < kKeyTableFirstSlots, "a search ends at a free slot");
 
 std::uint64_t pack(LatestRecord record) {
     return (static_cast<std::uint64_t>(record.offset.value) + 1) << 1 |
@@ -160,7 +160,7 @@ void BasicKeyTable<Slot>::split(std::uint32_t at, const std::vector<Slot>& kept)
 /// Gives the bucket these keys only, and a quarter more room than they need.
 template <class Slot>
 void BasicKeyTable<Slot>::fill(Bucket& bucket, const std::vector<Slot>& kept) {
-    std::size_t count = kFirstSlots;
+    std::size_t count = kKeyTableFirstSlots;
     while (keys_most(count) <= kept.size() + kept.size() / 4) count += count / 4;
     count = std::min(count, kSlotsMost);
     memory_bytes_ -= bucket.slots.size() * sizeof(Slot);

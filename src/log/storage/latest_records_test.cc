@@ -7,11 +7,13 @@
 
 #include "record/builder.h"
 #include "record/end_marker.h"
+#include "storage/testing_compaction.h"
 
 namespace dlog::storage {
 namespace {
 
-constexpr HashKey kSecret{.low = 5, .high = 6};
+using testing::kSecret;
+
 constexpr ProducerId kAnn{1};
 constexpr ProducerId kBob{2};
 
@@ -19,7 +21,7 @@ KeyHash hash_of(const std::string& key) {
     return hash_key(as_bytes(key), kSecret);
 }
 
-struct Log {
+struct KeyedLog {
     LatestRecords records;
     std::int64_t end = 0;
 
@@ -56,77 +58,77 @@ struct Log {
 };
 
 TEST_CASE("an expectation holds if the key's latest record has the offset") {
-    Log log;
-    CHECK(log.judge("a", kNoOffset) == Log::kMet);
+    KeyedLog log;
+    CHECK(log.judge("a", kNoOffset) == KeyedLog::kMet);
     CHECK(log.judge("a", Offset(0)) == kNoOffset);
     const Offset first = log.write("a");
-    CHECK(log.judge("a", first) == Log::kMet);
+    CHECK(log.judge("a", first) == KeyedLog::kMet);
     CHECK(log.judge("a", kNoOffset) == first);
     const Offset second = log.write("a");
     CHECK(log.judge("a", first) == second);
-    CHECK(log.judge("b", kNoOffset) == Log::kMet);
+    CHECK(log.judge("b", kNoOffset) == KeyedLog::kMet);
 }
 
 TEST_CASE("a deleted key is not there; its deletion may be expected too") {
-    Log log;
+    KeyedLog log;
     const Offset first = log.write("a");
     const Offset deletion = log.write("-a");
-    CHECK(log.judge("a", kNoOffset) == Log::kMet);
-    CHECK(log.judge("a", deletion) == Log::kMet);
+    CHECK(log.judge("a", kNoOffset) == KeyedLog::kMet);
+    CHECK(log.judge("a", deletion) == KeyedLog::kMet);
     CHECK(log.judge("a", first) == kNoOffset);
     // Until compaction has been there.
     log.records.forget_before(Offset(0), deletion + 1);
     CHECK(log.judge("a", deletion) == kNoOffset);
-    CHECK(log.judge("a", kNoOffset) == Log::kMet);
+    CHECK(log.judge("a", kNoOffset) == KeyedLog::kMet);
 }
 
 TEST_CASE("records before the log's start are not there") {
-    Log log;
+    KeyedLog log;
     const Offset first = log.write("a");
     log.write("b");
-    CHECK(log.judge("a", first, kNoProducer, first) == Log::kMet);
+    CHECK(log.judge("a", first, kNoProducer, first) == KeyedLog::kMet);
     CHECK(log.judge("a", first, kNoProducer, first + 1) == kNoOffset);
-    CHECK(log.judge("a", kNoOffset, kNoProducer, first + 1) == Log::kMet);
+    CHECK(log.judge("a", kNoOffset, kNoProducer, first + 1) == KeyedLog::kMet);
 }
 
 TEST_CASE("a key of an open transaction is its own; an abort gives back what was before") {
-    Log log;
+    KeyedLog log;
     const Offset before = log.write("a");
     const Offset written = log.write("a", kAnn);
-    CHECK(log.judge("a", written, kAnn) == Log::kMet);
+    CHECK(log.judge("a", written, kAnn) == KeyedLog::kMet);
     CHECK(log.judge("a", before, kAnn) == written);
     CHECK(log.judge("a", before) == std::nullopt);
     CHECK(log.judge("a", written, kBob) == std::nullopt);
-    CHECK(log.judge("b", kNoOffset, kBob) == Log::kMet);
+    CHECK(log.judge("b", kNoOffset, kBob) == KeyedLog::kMet);
     log.finish(kAnn, false);
-    CHECK(log.judge("a", before) == Log::kMet);
-    CHECK(log.judge("a", before, kAnn) == Log::kMet);
+    CHECK(log.judge("a", before) == KeyedLog::kMet);
+    CHECK(log.judge("a", before, kAnn) == KeyedLog::kMet);
 }
 
 TEST_CASE("after a commit the transaction's records count, unless later ones do") {
-    Log log;
+    KeyedLog log;
     const Offset a = log.write("a", kAnn);
     log.write("b", kAnn);
     const Offset later = log.write("b");
     log.write("c", kBob);
     log.finish(kAnn, true);
-    CHECK(log.judge("a", a) == Log::kMet);
-    CHECK(log.judge("b", later) == Log::kMet);
+    CHECK(log.judge("a", a) == KeyedLog::kMet);
+    CHECK(log.judge("b", later) == KeyedLog::kMet);
     CHECK(log.judge("c", kNoOffset) == std::nullopt);
     log.finish(kBob, true);
     CHECK(log.judge("c", kNoOffset) == Offset(3));
 }
 
 TEST_CASE("a large transaction counts at once and is settled bit by bit") {
-    Log log;
+    KeyedLog log;
     constexpr int kKeys = 20'000;
     for (int i = 0; i < kKeys; ++i) log.write(std::to_string(i), kAnn);
     log.finish(kAnn, true);
     const Offset deletion = log.write("-7");
     for (int round = 0; round < 30; ++round) {
-        CHECK(log.judge("0", Offset(0)) == Log::kMet);
-        CHECK(log.judge("19999", Offset(19'999)) == Log::kMet);
-        CHECK(log.judge("7", kNoOffset) == Log::kMet);
+        CHECK(log.judge("0", Offset(0)) == KeyedLog::kMet);
+        CHECK(log.judge("19999", Offset(19'999)) == KeyedLog::kMet);
+        CHECK(log.judge("7", kNoOffset) == KeyedLog::kMet);
         // The deletion stays as long as the record before it could come back.
         log.records.forget_before(Offset(0), deletion + 1);
         log.write("x");
@@ -135,7 +137,7 @@ TEST_CASE("a large transaction counts at once and is settled bit by bit") {
 }
 
 TEST_CASE("transactions whose markers compaction has dropped are not open") {
-    Log log;
+    KeyedLog log;
     log.write("a", kAnn);
     log.write("b", kBob);
     const Offset start = log.write("c", kBob);
@@ -143,8 +145,8 @@ TEST_CASE("transactions whose markers compaction has dropped are not open") {
     producers[kAnn] = {};
     producers[kBob].transaction_start = start;
     log.records.finish(producers);
-    CHECK(log.judge("a", kNoOffset) == Log::kMet);
-    CHECK(log.judge("b", kNoOffset) == Log::kMet);
+    CHECK(log.judge("a", kNoOffset) == KeyedLog::kMet);
+    CHECK(log.judge("b", kNoOffset) == KeyedLog::kMet);
     CHECK(log.judge("c", kNoOffset) == std::nullopt);
 }
 

@@ -20,7 +20,7 @@ bool has_damage(const VerifiedRanges& verified, Offset from, Offset to) {
 }
 
 /// The records in what was read; kNotCounted if a header is not sound.
-std::int64_t count_records(const MemoryRead& read) {
+std::int64_t count_records_read(const MemoryRead& read) {
     Segment counted{.base_offset = read.first_offset, .end_offset = read.first_offset};
     for (const Buffer& part : read.parts) {
         record::BatchSplitter splitter(part.view());
@@ -72,7 +72,7 @@ std::optional<std::int64_t> Log::count_in(const Segment& segment, Offset from, O
     if (rest == nullptr || rest->first_offset != to || rest->next_offset != segment.end_offset) {
         return std::nullopt;
     }
-    const std::int64_t rest_count = count_records(*rest);
+    const std::int64_t rest_count = count_records_read(*rest);
     if (rest_count == kNotCounted) return std::nullopt;
     return segment.record_count - rest_count;
 }

@@ -6,18 +6,19 @@
 
 #include "record/builder.h"
 #include "storage/testing_compaction.h"
+#include "storage/testing_partition.h"
 
 namespace dlog::storage {
 namespace {
 
+using testing::kAnna;
 using testing::make_batch;
 using testing::make_keyed_batch;
 using testing::TestPartition;
 
-constexpr ProducerId kAnna{5};
 using Count = std::optional<std::int64_t>;
 
-LogConfig small_segments() {
+LogConfig tiny_segments() {
     LogConfig config;
     config.segment_bytes = 600;
     return config;
@@ -40,7 +41,7 @@ void end(TestPartition& partition, bool is_commit) {
 }
 
 TEST_CASE("a log without gaps counts the records between any two offsets") {
-    TestPartition partition(small_segments());
+    TestPartition partition(tiny_segments());
     for (int i = 0; i < 20; ++i) REQUIRE(partition.append({.record_count = 3}));
     partition.flush();
     partition.log().evict_tail(0);
@@ -55,7 +56,7 @@ TEST_CASE("a log without gaps counts the records between any two offsets") {
 }
 
 TEST_CASE("neither end markers nor aborted records are counted") {
-    TestPartition partition(small_segments());
+    TestPartition partition(tiny_segments());
     write(partition, 2);
     end(partition, true);
     CHECK(count_all(partition) == 2);
@@ -90,7 +91,7 @@ TEST_CASE("what is not committed yet is left out as long as it is in memory") {
 
 TEST_CASE("a start knows the numbers of records from the checkpoint, or by reading") {
     for (const bool has_checkpoint : {true, false}) {
-        TestPartition partition(small_segments());
+        TestPartition partition(tiny_segments());
         for (int i = 0; i < 10; ++i) {
             write(partition, 3);
             write(partition, 1);
@@ -108,7 +109,7 @@ TEST_CASE("a start knows the numbers of records from the checkpoint, or by readi
 }
 
 TEST_CASE("a checkpoint of an earlier version leaves its segments uncounted, not later ones") {
-    TestPartition partition(small_segments());
+    TestPartition partition(tiny_segments());
     const auto fill = [&] {
         const std::size_t before = partition.log().segments().size();
         while (partition.log().segments().size() < before + 2) {
@@ -132,7 +133,7 @@ TEST_CASE("a checkpoint of an earlier version leaves its segments uncounted, not
 }
 
 TEST_CASE("compaction leaves a segment with the number of records that it kept") {
-    LogConfig config = small_segments();
+    LogConfig config = tiny_segments();
     config.compacts = true;
     TestPartition partition(config);
     const auto put = [&](const char* key) {
@@ -156,7 +157,7 @@ TEST_CASE("outlines count like the batches whose records other replicas hold") {
 }
 
 TEST_CASE("damage leaves a log uncounted, also when another replica has repaired it") {
-    TestPartition partition(small_segments());
+    TestPartition partition(tiny_segments());
     while (partition.log().segments().size() < 3) REQUIRE(partition.append());
     partition.flush();
     CHECK(count_all(partition).has_value());
@@ -199,7 +200,7 @@ TEST_CASE("a cut leaves the number of records that were before it") {
 
 TEST_CASE("a cut that could not read all of an open transaction leaves it uncounted") {
     for (const bool is_readable : {true, false}) {
-        TestPartition partition(small_segments());
+        TestPartition partition(tiny_segments());
         REQUIRE(partition.append({.record_count = 5}));
         while (partition.log().segments().size() < 4) write(partition, 2);
         const Offset cut = partition.log().log_end_offset();

@@ -12,9 +12,8 @@ namespace {
 
 using testing::BatchOptions;
 using testing::Bytes;
+using testing::kFar;
 using testing::TestPartition;
-
-constexpr Offset kFar{1'000'000};
 
 LogConfig small_segments(std::int64_t segment_bytes = 1'000) {
     LogConfig config;

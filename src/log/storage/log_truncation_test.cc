@@ -12,13 +12,12 @@ namespace dlog::storage {
 namespace {
 
 using testing::BatchOptions;
+using testing::CutStep;
+using testing::kFar;
 using testing::make_batch;
 using testing::TestPartition;
-using CutStep = TestPartition::CutStep;
 
-constexpr Offset kFar{1'000'000};
-
-LogConfig small_segments() {
+LogConfig densely_indexed() {
     LogConfig config;
     config.segment_bytes = 1'000;
     config.index_interval_bytes = 100;
@@ -85,7 +84,7 @@ TEST_CASE("a leader's batch that does not continue the log is refused and change
 }
 
 TEST_CASE("a leader's batch larger than segment.bytes has a segment of its own") {
-    TestPartition partition(small_segments());
+    TestPartition partition(densely_indexed());
     REQUIRE(partition.append_replicated({.value_bytes = 5'000}));
     REQUIRE(partition.append_replicated({.value_bytes = 10}));
     REQUIRE(partition.append_replicated({.value_bytes = 5'000}));
@@ -110,7 +109,7 @@ TEST_CASE("a cut at any offset leaves what was before it, and the log goes on be
         for (const bool has_checkpoint : {false, true}) {
             CAPTURE(end);
             CAPTURE(has_checkpoint);
-            TestPartition partition(small_segments());
+            TestPartition partition(densely_indexed());
             partition.checkpoint();
             fill(partition, 6);
             partition.epoch = LeaderEpoch{2};
@@ -139,7 +138,7 @@ TEST_CASE("a cut at any offset leaves what was before it, and the log goes on be
 }
 
 TEST_CASE("a cut inside a batch takes the whole batch") {
-    TestPartition partition(small_segments());
+    TestPartition partition(densely_indexed());
     partition.checkpoint();
     for (int i = 0; i < 5; ++i) REQUIRE(partition.append_replicated({.record_count = 3}));
     partition.truncate(Offset{10});
@@ -163,7 +162,7 @@ TEST_CASE("a cut behind the checkpoint reads the log from there on only") {
 }
 
 TEST_CASE("the index of a segment that grows again tells nothing of what was cut off") {
-    TestPartition partition(small_segments());
+    TestPartition partition(densely_indexed());
     partition.checkpoint();
     fill(partition, 8);
     REQUIRE(partition.folder.indexes.contains(Offset{0}));
@@ -173,7 +172,7 @@ TEST_CASE("the index of a segment that grows again tells nothing of what was cut
 }
 
 TEST_CASE("damage that a cut would lie in is told, and what lies before does not hold it up") {
-    TestPartition partition(small_segments());
+    TestPartition partition(densely_indexed());
     partition.checkpoint();
     fill(partition, 8);
     auto& bytes = partition.folder.logs.at(Offset{0}).bytes;
@@ -195,7 +194,7 @@ TEST_CASE("damage that a cut would lie in is told, and what lies before does not
 }
 
 TEST_CASE("a checkpoint under way while the log is cut does not let the cut begin") {
-    TestPartition partition(small_segments());
+    TestPartition partition(densely_indexed());
     partition.checkpoint();
     fill(partition, 8);
     const LogImage under_way = partition.log().image(false);
@@ -215,7 +214,7 @@ TEST_CASE("a checkpoint under way while the log is cut does not let the cut begi
 TEST_CASE("a log that begins anew is empty at its start, and nothing of the old one comes back") {
     for (const std::int64_t start : {4, 8, 11, 30}) {
         CAPTURE(start);
-        TestPartition partition(small_segments());
+        TestPartition partition(densely_indexed());
         partition.checkpoint();
         fill(partition, 8);
         partition.reset(Offset{start});
@@ -239,7 +238,7 @@ TEST_CASE("a log that begins anew is empty at its start, and nothing of the old 
 TEST_CASE("a crash while a log begins anew finds all of the old one or nothing of it") {
     for (const CutStep last : {CutStep::kMemory, CutStep::kCheckpoint, CutStep::kSomeRepairs}) {
         for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-            TestPartition partition(small_segments());
+            TestPartition partition(densely_indexed());
             partition.checkpoint();
             fill(partition, 8);
             partition.reset(Offset{9}, last);

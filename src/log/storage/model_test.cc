@@ -16,10 +16,9 @@ namespace {
 
 using testing::BatchOptions;
 using testing::Bytes;
+using testing::CutStep;
+using testing::kVeryFar;
 using testing::TestPartition;
-using CutStep = TestPartition::CutStep;
-
-constexpr Offset kFar{1'000'000'000};
 
 LogConfig random_config(Random& random) {
     LogConfig config;
@@ -52,9 +51,10 @@ struct ModelTransaction {
     Offset marker_offset = kNoOffset;
 };
 
-class Life {
+class ModelLife {
   public:
-    explicit Life(std::uint64_t seed) : random_(seed), partition_(random_config(random_), seed) {
+    explicit ModelLife(std::uint64_t seed)
+        : random_(seed), partition_(random_config(random_), seed) {
         partition_.checkpoint();  // As the driver writes one when it makes the folder.
     }
 
@@ -326,7 +326,7 @@ class Life {
     /// Records that were not acknowledged may or may not be there, also those of a failed write:
     /// its outcome was never known. But they were appended once, and in order.
     void take_over_recovered() {
-        const auto read = partition_.read_all(persisted_, kFar);
+        const auto read = partition_.read_all(persisted_, kVeryFar);
         REQUIRE_FALSE(read.damage);
         forget_from(persisted_);
         BatchWalker walker(read.bytes, persisted_, CrcCheck::kYes);
@@ -480,8 +480,8 @@ class Life {
 
     void check_contents(Offset from) {
         from = std::max(from, start_);
-        const auto read =
-            partition_.read_all(from, kFar, static_cast<std::size_t>(random_.between(1, 3'000)));
+        const auto read = partition_.read_all(from, kVeryFar,
+                                              static_cast<std::size_t>(random_.between(1, 3'000)));
         REQUIRE_FALSE(read.damage);
         REQUIRE(read.next_offset == std::max(from, end()));
         auto model = std::ranges::upper_bound(batches_, from, {}, &ModelBatch::next_offset);
@@ -530,7 +530,7 @@ TEST_CASE("random lives of a partition lose nothing acknowledged and serve nothi
     double counted_share = 0;
     for (std::uint64_t seed = 1; seed <= kLives; ++seed) {
         INFO("seed ", seed);
-        Life life(seed);
+        ModelLife life(seed);
         life.run(400);
         counted_share += life.counted_share() / kLives;
     }

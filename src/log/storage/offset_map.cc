@@ -11,7 +11,7 @@ namespace dlog::storage {
 namespace {
 
 /// 384 KiB.
-constexpr std::size_t kFirstSlots = std::size_t{1} << 14;
+constexpr std::size_t kOffsetMapFirstSlots = std::size_t{1} << 14;
 constexpr std::uint64_t kWordBits = 64;
 /// The share of the memory that the bits may take.
 constexpr std::size_t kBitsShare = 16;
@@ -49,7 +49,7 @@ OffsetMap::OffsetMap(std::size_t bytes_max, std::uint64_t keys_max, HashKey secr
     slots_max_ = static_cast<std::size_t>(std::min(fitting_slots, keys_max_ + keys_max_ / 9 + 1));
     // While it grows there are two.
     const bool can_grow = slots_max_ * 2 <= fitting_slots;
-    allocate(can_grow ? std::min(slots_max_, kFirstSlots) : slots_max_);
+    allocate(can_grow ? std::min(slots_max_, kOffsetMapFirstSlots) : slots_max_);
 }
 
 std::size_t OffsetMap::slot_bytes(bool is_ranked) {

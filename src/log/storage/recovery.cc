@@ -8,7 +8,7 @@
 namespace dlog::storage {
 namespace {
 
-constexpr IndexEntry kUnknownEnd{Offset{INT64_MAX}, UINT64_MAX};
+constexpr IndexEntry kUnknownEndEntry{Offset{INT64_MAX}, UINT64_MAX};
 
 /// Files that other parts of the storage leave and clean up themselves.
 bool is_known_name(std::string_view name) {
@@ -96,7 +96,7 @@ bool Recovery::is_listed(Offset base) const {
 
 Offset Recovery::next_listed(Offset base) const {
     const auto next = std::ranges::upper_bound(listed_, base);
-    return next == listed_.end() ? kUnknownEnd.offset : *next;
+    return next == listed_.end() ? kUnknownEndEntry.offset : *next;
 }
 
 void Recovery::leave_hole(Offset begin, Offset end) {
@@ -131,7 +131,7 @@ void Recovery::begin_from_checkpoint() {
         return set_aside_from(active().end_offset);
     }
     const LogPosition from = out_.image.recovery_point();
-    scanner_.emplace(from.segment, IndexEntry{from.offset, from.position}, kUnknownEnd);
+    scanner_.emplace(from.segment, IndexEntry{from.offset, from.position}, kUnknownEndEntry);
     is_probing_ = from.position > 0;
 }
 
@@ -178,7 +178,7 @@ void Recovery::lose_active(DamageReason reason) {
     }
     // A later segment may have been begun since the checkpoint.
     const Offset next = next_listed(lost.end_offset - 1);
-    if (next != kUnknownEnd.offset) {
+    if (next != kUnknownEndEntry.offset) {
         if (next > lost.end_offset) leave_hole(lost.end_offset, next);
         enter_segment(next);
         return start_scan(next);
@@ -199,8 +199,8 @@ void Recovery::enter_segment(Offset base) {
 }
 
 void Recovery::start_scan(Offset base) {
-    const Offset end = has_checkpoint_ ? kUnknownEnd.offset : next_listed(base);
-    scanner_.emplace(base, IndexEntry{base, 0}, IndexEntry{end, kUnknownEnd.position});
+    const Offset end = has_checkpoint_ ? kUnknownEndEntry.offset : next_listed(base);
+    scanner_.emplace(base, IndexEntry{base, 0}, IndexEntry{end, kUnknownEndEntry.position});
 }
 
 /// The segment that was the log's end has been read.
@@ -258,7 +258,7 @@ void Recovery::end_of_listed_segment() {
     out_.scanned_bytes += scanner_->scanned_bytes();
     out_.unsynced.push_back({segment.base_offset, 0, file_size});
     out_.has_active_file = true;
-    if (next == kUnknownEnd.offset) return end_of_last_listed_segment(segment);
+    if (next == kUnknownEndEntry.offset) return end_of_last_listed_segment(segment);
 
     // Not the last one: what is damaged at its end reaches to the next one's beginning.
     if (end_damage_) {
@@ -404,7 +404,7 @@ void Recovery::feed_unreadable() {
     DLOG_ASSERT(scanner_.has_value());
     const Offset segment = scanner_->need()->segment;
     const Offset next = next_listed(segment);
-    const bool is_end = has_checkpoint_ || next == kUnknownEnd.offset;
+    const bool is_end = has_checkpoint_ || next == kUnknownEndEntry.offset;
     add_note(RecoveryNote::Kind::kDamage, segment, scanner_->need()->position, 0,
              DamageReason::kUnreadable);
     scanner_.reset();

@@ -12,12 +12,11 @@ namespace {
 
 using testing::BatchOptions;
 using testing::Bytes;
+using testing::kFar;
 using testing::TestPartition;
-using Kind = RecoveryNote::Kind;
+using NoteKind = RecoveryNote::Kind;
 
-constexpr Offset kFar{1'000'000};
-
-LogConfig config_of(std::int64_t segment_bytes = 1'000) {
+LogConfig recovery_config(std::int64_t segment_bytes = 1'000) {
     LogConfig config;
     config.segment_bytes = segment_bytes;
     config.index_interval_bytes = 200;
@@ -34,8 +33,8 @@ BatchOptions produced(std::int32_t sequence) {
 }
 
 /// `before` batches, a checkpoint, `after` more that are flushed but not in the checkpoint.
-TestPartition filled(int before, int after, std::int64_t segment_bytes = 1'000) {
-    TestPartition partition{config_of(segment_bytes)};
+TestPartition checkpointed_partition(int before, int after, std::int64_t segment_bytes = 1'000) {
+    TestPartition partition{recovery_config(segment_bytes)};
     for (int i = 0; i < before; ++i) REQUIRE(partition.append(produced(i)));
     partition.flush();
     partition.checkpoint();
@@ -45,11 +44,11 @@ TestPartition filled(int before, int after, std::int64_t segment_bytes = 1'000) 
     return partition;
 }
 
-std::size_t count(const RecoveredLog& recovered, Kind kind) {
+std::size_t count(const RecoveredLog& recovered, NoteKind kind) {
     return static_cast<std::size_t>(std::ranges::count(recovered.notes, kind, &RecoveryNote::kind));
 }
 
-bool is_same(const LogImage& a, const LogImage& b) {
+bool is_same_after_recovery(const LogImage& a, const LogImage& b) {
     const auto is_same_segment = [](const Segment& one, const Segment& other) {
         Segment copy = other;
         copy.last_append = one.last_append;  // Scanning does not know it.
@@ -72,10 +71,10 @@ bool is_same(const LogImage& a, const LogImage& b) {
 TEST_CASE("recovery makes the log that was, from the checkpoint and what came after") {
     for (const int before : {0, 1, 7, 8, 9, 30}) {
         for (const int after : {0, 1, 2, 7, 8, 9, 30}) {
-            TestPartition partition = filled(before, after);
+            TestPartition partition = checkpointed_partition(before, after);
             const LogImage expected = partition.log().image(false);
             partition.recover();
-            CHECK(is_same(partition.log().image(false), expected));
+            CHECK(is_same_after_recovery(partition.log().image(false), expected));
             CHECK(partition.recovered.notes.empty());
             CHECK(partition.recovered.repairs.empty());
             CHECK(partition.read_all(Offset{0}, kFar).next_offset == Offset{before + after});
@@ -91,7 +90,7 @@ TEST_CASE("recovery makes the log that was, from the checkpoint and what came af
 
 TEST_CASE("without a checkpoint, or with a damaged one, every segment is read") {
     for (const bool is_damaged : {false, true}) {
-        TestPartition partition = filled(20, 20);
+        TestPartition partition = checkpointed_partition(20, 20);
         const LogImage expected = partition.log().image(false);
         if (is_damaged) {
             partition.folder.checkpoint->mutable_data()[100] ^= 1;
@@ -99,9 +98,9 @@ TEST_CASE("without a checkpoint, or with a damaged one, every segment is read") 
             partition.folder.checkpoint.reset();
         }
         partition.recover();
-        CHECK(is_same(partition.log().image(false), expected));
+        CHECK(is_same_after_recovery(partition.log().image(false), expected));
         CHECK(count(partition.recovered,
-                    is_damaged ? Kind::kCheckpointDamaged : Kind::kCheckpointMissing) == 1);
+                    is_damaged ? NoteKind::kCheckpointDamaged : NoteKind::kCheckpointMissing) == 1);
         CHECK(partition.recovered.notes.size() == 1);
         CHECK(partition.recovered.needs_checkpoint);
         CHECK(partition.read_all(Offset{0}, kFar).next_offset == Offset{40});
@@ -109,7 +108,7 @@ TEST_CASE("without a checkpoint, or with a damaged one, every segment is read") 
 }
 
 TEST_CASE("a good checkpoint saves reading the segments, however many there are") {
-    TestPartition partition{config_of(300)};
+    TestPartition partition{recovery_config(300)};
     for (int i = 0; i < 2'000; ++i) REQUIRE(partition.append(produced(i)));
     partition.flush();
     partition.checkpoint(true);
@@ -150,11 +149,13 @@ TEST_CASE("a start with 100,000 segments reads the end of one") {
 }
 
 TEST_CASE("a tail torn at any byte ends at its last whole batch") {
-    const std::uint64_t whole = filled(3, 0).folder.logs.begin()->second.bytes.size();
-    const std::uint64_t full = filled(3, 3).folder.logs.begin()->second.bytes.size();
-    REQUIRE(filled(3, 3).folder.logs.size() == 1);
+    const std::uint64_t whole =
+        checkpointed_partition(3, 0).folder.logs.begin()->second.bytes.size();
+    const std::uint64_t full =
+        checkpointed_partition(3, 3).folder.logs.begin()->second.bytes.size();
+    REQUIRE(checkpointed_partition(3, 3).folder.logs.size() == 1);
     for (std::uint64_t size = whole; size <= full; ++size) {
-        TestPartition partition = filled(3, 3);
+        TestPartition partition = checkpointed_partition(3, 3);
         Bytes& file = partition.folder.logs.begin()->second.bytes;
         file.resize(size);
         const Verified expected = verify_range(file, Offset{0});
@@ -162,7 +163,7 @@ TEST_CASE("a tail torn at any byte ends at its last whole batch") {
         CHECK(partition.log().log_end_offset() == expected.next_offset);
         CHECK(partition.log().log_end_offset() >= Offset{3});
         const std::size_t dropped = size - expected.size_bytes;
-        CHECK(count(partition.recovered, Kind::kTornTail) == (dropped > 0 ? 1 : 0));
+        CHECK(count(partition.recovered, NoteKind::kTornTail) == (dropped > 0 ? 1 : 0));
         if (dropped > 0) {
             const RecoveryNote& note = partition.recovered.notes[0];
             CHECK(note.file == "00000000000000000000.log");
@@ -178,23 +179,23 @@ TEST_CASE("a tail torn at any byte ends at its last whole batch") {
 }
 
 TEST_CASE("a bit that flipped behind the recovery point ends the log there and says what follows") {
-    TestPartition sample = filled(3, 3);
+    TestPartition sample = checkpointed_partition(3, 3);
     const Bytes& intact = sample.folder.logs.begin()->second.bytes;
     const std::size_t batch = intact.size() / 6;
     for (std::size_t at = batch * 3; at < batch * 5; at += 5) {
         // The leader epoch lies outside the CRC.
         if (at % batch >= record::kLeaderEpochAt && at % batch < record::kMagicAt) continue;
-        TestPartition partition = filled(3, 3);
+        TestPartition partition = checkpointed_partition(3, 3);
         partition.folder.logs.begin()->second.bytes[at] ^= 0x10;
         partition.recover();
         CHECK(partition.log().log_end_offset() == Offset{static_cast<std::int64_t>(at / batch)});
-        REQUIRE(count(partition.recovered, Kind::kTornTail) == 1);
+        REQUIRE(count(partition.recovered, NoteKind::kTornTail) == 1);
         CHECK(partition.recovered.notes[0].has_intact_after);
     }
 }
 
 TEST_CASE("damage below the recovery point is not looked for at the start and never cut off") {
-    TestPartition partition = filled(6, 1);
+    TestPartition partition = checkpointed_partition(6, 1);
     const std::size_t size = partition.folder.logs.begin()->second.bytes.size();
     partition.folder.logs.begin()->second.bytes[70] ^= 1;
     partition.recover();
@@ -209,7 +210,7 @@ TEST_CASE("damage below the recovery point is not looked for at the start and ne
 TEST_CASE(
     "without a checkpoint damage in the middle is kept and reported, also in the last segment") {
     for (const bool in_last : {false, true}) {
-        TestPartition partition = filled(40, 0);
+        TestPartition partition = checkpointed_partition(40, 0);
         partition.folder.checkpoint.reset();
         const auto& segments = partition.log().segments();
         REQUIRE(segments.size() > 3);
@@ -219,7 +220,7 @@ TEST_CASE(
         const std::size_t size = file.size();
         file[file.size() / 3] ^= 1;
         partition.recover();
-        REQUIRE(count(partition.recovered, Kind::kDamage) == 1);
+        REQUIRE(count(partition.recovered, NoteKind::kDamage) == 1);
         CHECK(partition.folder.logs[base].bytes.size() == size);
         CHECK(partition.log().log_end_offset() == Offset{40});
         const auto before = partition.read_all(Offset{0}, kFar);
@@ -237,14 +238,14 @@ TEST_CASE(
 }
 
 TEST_CASE("a log too young for a checkpoint ends at its first torn batch") {
-    TestPartition partition{config_of(1 << 20)};
+    TestPartition partition{recovery_config(1 << 20)};
     for (int i = 0; i < 6; ++i) REQUIRE(partition.append(produced(i)));
     partition.flush();
     Bytes& file = partition.folder.logs[Offset{0}].bytes;
     file[file.size() / 2 + 70] ^= 1;
     partition.recover();
     CHECK(partition.log().log_end_offset() == Offset{3});
-    CHECK(count(partition.recovered, Kind::kTornTail) == 1);
+    CHECK(count(partition.recovered, NoteKind::kTornTail) == 1);
     CHECK(partition.recovered.needs_checkpoint);
     REQUIRE(partition.append());
     partition.flush();
@@ -252,7 +253,7 @@ TEST_CASE("a log too young for a checkpoint ends at its first torn batch") {
 }
 
 TEST_CASE("a torn end of a segment in the middle reaches to the next segment") {
-    TestPartition partition = filled(40, 0);
+    TestPartition partition = checkpointed_partition(40, 0);
     partition.folder.checkpoint.reset();
     const Segment hurt = partition.log().segments()[1];
     partition.folder.logs[hurt.base_offset].bytes.resize(hurt.size_bytes - 5);
@@ -266,16 +267,16 @@ TEST_CASE("a torn end of a segment in the middle reaches to the next segment") {
 
 TEST_CASE("a missing sealed segment is a hole, with a checkpoint and without") {
     for (const bool has_checkpoint : {true, false}) {
-        TestPartition partition = filled(40, 0);
+        TestPartition partition = checkpointed_partition(40, 0);
         const Segment lost = partition.log().segments()[1];
         partition.folder.logs.erase(lost.base_offset);
         if (!has_checkpoint) partition.folder.checkpoint.reset();
         for (int round = 0; round < 2; ++round) {
             partition.recover();
             if (has_checkpoint || round == 0) {
-                REQUIRE(count(partition.recovered, Kind::kMissingSegment) == 1);
+                REQUIRE(count(partition.recovered, NoteKind::kMissingSegment) == 1);
                 const auto note = std::ranges::find(partition.recovered.notes,
-                                                    Kind::kMissingSegment, &RecoveryNote::kind);
+                                                    NoteKind::kMissingSegment, &RecoveryNote::kind);
                 CHECK(note->file == segment_file_name(lost.base_offset, FileKind::kLog));
             }
             const auto before = partition.read_all(Offset{0}, kFar);
@@ -290,11 +291,11 @@ TEST_CASE("a missing sealed segment is a hole, with a checkpoint and without") {
 }
 
 TEST_CASE("the log goes on behind a missing active segment") {
-    TestPartition partition = filled(12, 3);
+    TestPartition partition = checkpointed_partition(12, 3);
     const Segment lost = partition.log().segments().back();
     partition.folder.logs.erase(lost.base_offset);
     partition.recover();
-    CHECK(count(partition.recovered, Kind::kMissingSegment) == 1);
+    CHECK(count(partition.recovered, NoteKind::kMissingSegment) == 1);
     CHECK(partition.log().log_end_offset() == Offset{12});
     REQUIRE(partition.append());
     partition.flush();
@@ -304,12 +305,12 @@ TEST_CASE("the log goes on behind a missing active segment") {
 }
 
 TEST_CASE("nothing is written into a file that ends before the recovery point") {
-    TestPartition partition = filled(6, 0);
+    TestPartition partition = checkpointed_partition(6, 0);
     Bytes& file = partition.folder.logs.begin()->second.bytes;
     file.resize(file.size() - 10);
     const Bytes before = file;
     partition.recover();
-    CHECK(count(partition.recovered, Kind::kDamage) == 1);
+    CHECK(count(partition.recovered, NoteKind::kDamage) == 1);
     CHECK(partition.log().log_end_offset() == Offset{6});
     REQUIRE(partition.append());
     partition.flush();
@@ -321,14 +322,14 @@ TEST_CASE("nothing is written into a file that ends before the recovery point") 
 }
 
 TEST_CASE("segments behind a torn one cannot be part of the log and are set aside") {
-    TestPartition partition = filled(3, 40);
+    TestPartition partition = checkpointed_partition(3, 40);
     REQUIRE(partition.folder.logs.size() > 3);
     Bytes& first = partition.folder.logs[Offset{0}].bytes;
     first.resize(first.size() - 3);
     const std::size_t others = partition.folder.logs.size() - 1;
     partition.recover();
-    CHECK(count(partition.recovered, Kind::kTornTail) == 1);
-    CHECK(count(partition.recovered, Kind::kSetAside) == others);
+    CHECK(count(partition.recovered, NoteKind::kTornTail) == 1);
+    CHECK(count(partition.recovered, NoteKind::kSetAside) == others);
     CHECK(partition.folder.logs.size() == 1);
     CHECK(partition.folder.aside.size() == others);
     const Offset end = partition.log().log_end_offset();
@@ -339,29 +340,29 @@ TEST_CASE("segments behind a torn one cannot be part of the log and are set asid
 }
 
 TEST_CASE("foreign files are left alone, leftovers of retention are removed") {
-    TestPartition partition = filled(40, 0);
+    TestPartition partition = checkpointed_partition(40, 0);
     partition.folder.foreign = {"lost+found", "readme.txt", "0001.log", "99999999999999999999.log",
                                 "log.checkpoint.tmp"};
-    LogConfig config = config_of();
+    LogConfig config = recovery_config();
     config.retention_ms = 0;
     partition.log().set_config(config);
     const Offset keep = partition.log().segments()[2].base_offset;
     CHECK(partition.log().apply_retention(Timestamp{INT64_MAX / 2}, keep).segments.size() == 2);
     partition.checkpoint();  // The crash comes before the files are removed.
     partition.recover();
-    CHECK(count(partition.recovered, Kind::kForeignFile) == 4);
-    CHECK(count(partition.recovered, Kind::kLeftover) == 2);
+    CHECK(count(partition.recovered, NoteKind::kForeignFile) == 4);
+    CHECK(count(partition.recovered, NoteKind::kLeftover) == 2);
     CHECK(partition.folder.logs.begin()->first == keep);
     CHECK(partition.log().log_start_offset() == keep);
     CHECK(partition.read_all(keep, kFar).next_offset == Offset{40});
 }
 
 TEST_CASE("a device that cannot read the log's end keeps the partition offline") {
-    TestPartition partition = filled(3, 3);
+    TestPartition partition = checkpointed_partition(3, 3);
     partition.unreadable.insert(Offset{0});
     partition.recover();
     CHECK(partition.recovered.must_stay_offline);
-    TestPartition other = filled(40, 0);
+    TestPartition other = checkpointed_partition(40, 0);
     other.folder.checkpoint.reset();
     const Segment hurt = other.log().segments()[1];
     other.unreadable.insert(hurt.base_offset);
@@ -373,7 +374,7 @@ TEST_CASE("a device that cannot read the log's end keeps the partition offline")
 }
 
 TEST_CASE("a folder of garbage gives an empty log and loses nothing") {
-    TestPartition partition{config_of()};
+    TestPartition partition{recovery_config()};
     Random random(7);
     Bytes garbage(5'000);
     for (std::uint8_t& byte : garbage) byte = static_cast<std::uint8_t>(random.next());
@@ -389,7 +390,7 @@ TEST_CASE("a folder of garbage gives an empty log and loses nothing") {
 }
 
 TEST_CASE("an empty folder, or none, gives an empty log") {
-    TestPartition partition{config_of()};
+    TestPartition partition{recovery_config()};
     partition.recover();
     CHECK(partition.log().log_end_offset() == Offset{0});
     CHECK(partition.recovered.notes.empty());
@@ -399,7 +400,7 @@ TEST_CASE("an empty folder, or none, gives an empty log") {
 }
 
 TEST_CASE("an index from the recovery point on is removed: its segment may be another one now") {
-    TestPartition partition = filled(40, 40);
+    TestPartition partition = checkpointed_partition(40, 40);
     const auto image = decode_checkpoint(partition.folder.checkpoint->view());
     REQUIRE(image.has_value());
     const Offset first_read = image->segments.back().base_offset;
@@ -417,7 +418,7 @@ TEST_CASE("an index from the recovery point on is removed: its segment may be an
 }
 
 TEST_CASE("the index of the active segment is completed when somebody reads from before it") {
-    TestPartition partition = filled(40, 10, 1 << 20);
+    TestPartition partition = checkpointed_partition(40, 10, 1 << 20);
     partition.recover();
     CHECK_FALSE(partition.log().active_index()->is_complete());
     CHECK(partition.read_all(Offset{45}, kFar).next_offset == Offset{50});

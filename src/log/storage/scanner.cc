@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kFirstReadBytes = std::size_t{64} << 10;
 constexpr std::size_t kReadBytes = std::size_t{1} << 20;
-constexpr Offset kUnknownEnd{INT64_MAX};
+constexpr Offset kUnknownEndOffset{INT64_MAX};
 
 std::optional<record::EndMarker> read_marker(ByteView batch) {
     const auto marker = record::read_end_marker(batch);
@@ -25,7 +25,7 @@ SegmentScanner::SegmentScanner(Offset segment, IndexEntry from, IndexEntry end)
       // Indexes hold 32-bit distances.
       end_{std::min(end.offset, segment + UINT32_MAX),
            std::min<std::uint64_t>(end.position, UINT32_MAX)},
-      is_end_known_(end.offset != kUnknownEnd),
+      is_end_known_(end.offset != kUnknownEndOffset),
       begin_(from.position),
       position_(from.position),
       expected_(from.offset),

@@ -16,6 +16,8 @@
 
 namespace dlog::storage::testing {
 
+inline constexpr HashKey kSecret{.low = 5, .high = 6};
+
 struct KeyedRecord {
     std::optional<std::string> key;
     std::optional<std::string> value;

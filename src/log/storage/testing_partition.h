@@ -17,6 +17,14 @@
 
 namespace dlog::storage::testing {
 
+/// An offset after the end of a test log.
+inline constexpr Offset kFar{1'000'000};
+
+/// An offset after the end of the logs of randomized tests.
+inline constexpr Offset kVeryFar{1'000'000'000};
+
+inline constexpr ProducerId kAnna{5};
+
 struct ReadOutcome {
     Bytes bytes;
     Offset first_offset;
@@ -262,5 +270,7 @@ class TestPartition {
     std::uint64_t seed_;
     std::unique_ptr<Log> log_;
 };
+
+using CutStep = TestPartition::CutStep;
 
 }  // namespace dlog::storage::testing

@@ -10,19 +10,20 @@
 
 #include "record/end_marker.h"
 #include "storage/testing_compaction.h"
+#include "storage/testing_partition.h"
 
 namespace dlog::storage {
 namespace {
 
 using testing::Bytes;
+using testing::kAnna;
 using testing::KeyedRecord;
 using testing::make_keyed_batch;
 using testing::TestPartition;
 
 constexpr std::int64_t kRetentionMs = 1'000;
-constexpr ProducerId kAnna{5};
 
-LogConfig compacted() {
+LogConfig cleaning_config() {
     LogConfig config;
     config.segment_bytes = 600;
     config.index_interval_bytes = 100;
@@ -80,7 +81,7 @@ std::size_t count_markers(TestPartition& partition) {
 }
 
 TEST_CASE("an end marker goes delete.retention.ms after the last record of its transaction") {
-    TestPartition partition(compacted());
+    TestPartition partition(cleaning_config());
     const auto put = [&](Buffer batch) {
         REQUIRE(partition.log().append(std::move(batch), partition.epoch, partition.now));
     };
@@ -125,9 +126,10 @@ struct Producer {
     std::vector<Offset> open;  ///< records of its open transaction
 };
 
-class Life {
+class TransactionalLife {
   public:
-    explicit Life(std::uint64_t seed) : random_(seed), partition_(compacted(), seed) {
+    explicit TransactionalLife(std::uint64_t seed)
+        : random_(seed), partition_(cleaning_config(), seed) {
         partition_.checkpoint();
     }
 
@@ -235,7 +237,7 @@ class Life {
 
     /// A replica that copies the log as it is now.
     void replicate() {
-        TestPartition other(compacted());
+        TestPartition other(cleaning_config());
         const auto read = partition_.read_all(Offset{0}, partition_.log().log_end_offset());
         const Buffer bytes = Buffer::copy_of(read.bytes);
         BatchWalker walker(bytes.view(), Offset{0}, CrcCheck::kYes);
@@ -291,7 +293,7 @@ TEST_CASE("of random transactions, readers see the latest committed value of eac
     double counted_share = 0;
     for (std::uint64_t seed = 1; seed <= kLives; ++seed) {
         INFO("seed ", seed);
-        Life life(seed);
+        TransactionalLife life(seed);
         life.run(200);
         counted_share += life.counted_share() / kLives;
     }

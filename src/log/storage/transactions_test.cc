@@ -11,12 +11,12 @@ namespace dlog::storage {
 namespace {
 
 using testing::BatchOptions;
+using testing::kAnna;
 using testing::TestPartition;
 
-constexpr ProducerId kAnna{5};
 constexpr ProducerId kBert{6};
 
-LogConfig config_of(std::int64_t segment_bytes) {
+LogConfig segments_of_size(std::int64_t segment_bytes) {
     LogConfig config;
     config.segment_bytes = segment_bytes;
     return config;
@@ -25,7 +25,7 @@ LogConfig config_of(std::int64_t segment_bytes) {
 /// A partition whose producers write one record at a time.
 struct Transactional : TestPartition {
     explicit Transactional(std::int64_t segment_bytes = 1'000)
-        : TestPartition(config_of(segment_bytes)) {}
+        : TestPartition(segments_of_size(segment_bytes)) {}
 
     std::map<ProducerId, std::int32_t> sequences;
     bool is_follower = false;
@@ -58,7 +58,7 @@ struct Transactional : TestPartition {
 };
 
 /// Offsets 0 to 9: Anna aborts [1, 5] and [6, 9], Bert commits [2, 7].
-Transactional filled(bool is_follower = false) {
+Transactional interleaved_transactions(bool is_follower = false) {
     Transactional log;
     log.is_follower = is_follower;
     log.write_plain();
@@ -106,7 +106,7 @@ TEST_CASE("a transaction is over for readers only when its end marker is committ
 
 TEST_CASE("the records of aborted transactions are known, on leaders and on followers") {
     for (const bool is_follower : {false, true}) {
-        Transactional log = filled(is_follower);
+        Transactional log = interleaved_transactions(is_follower);
         CHECK(log.aborted() == kAborted);
         const EndedTransactions& ended = log.log().transactions();
         CHECK(ended.aborted_in(Offset{0}, Offset{1}).empty());
@@ -158,7 +158,7 @@ TEST_CASE("a restart finds transactions again, with a checkpoint of any moment a
 
 TEST_CASE("where a log is cut off, transactions are open again") {
     for (const bool has_checkpoint : {false, true}) {
-        Transactional log = filled();
+        Transactional log = interleaved_transactions();
         log.flush();
         if (has_checkpoint) log.checkpoint();
         log.truncate(Offset{9});
@@ -192,7 +192,7 @@ TEST_CASE("what a failed write takes, its transactions lose too") {
 }
 
 TEST_CASE("aborted transactions are forgotten with their records") {
-    Transactional log = filled();
+    Transactional log = interleaved_transactions();
     log.flush();
     (void)log.log().delete_before(Offset{5});
     CHECK(log.aborted() == kAborted);

@@ -12,18 +12,18 @@
 namespace dlog::storage {
 namespace {
 
-using Kind = CompactionStrategy::Kind;
+using StrategyKind = CompactionStrategy::Kind;
 using testing::KeyedRecord;
+using testing::kSecret;
 using Records = std::map<Offset, KeyedRecord>;
 using Table = std::map<std::string, Offset>;
 
 constexpr std::uint64_t kKeys = 12;
-constexpr HashKey kSecret{5, 6};
 
 /// The rule as the guide states it, without ranks.
-Table winners_of(const Records& records, Kind kind) {
+Table winners_of(const Records& records, StrategyKind kind) {
     const auto number = [&](const KeyedRecord& record) -> std::int64_t {
-        if (kind == Kind::kTimestamp) return record.timestamp.ms;
+        if (kind == StrategyKind::kTimestamp) return record.timestamp.ms;
         return record.value == "odd" ? INT64_MIN : std::stoi(record.value.value());
     };
     Table table;
@@ -31,8 +31,8 @@ Table winners_of(const Records& records, Kind kind) {
         const auto held = table.find(record.key.value());
         if (!record.value) {
             table.erase(*record.key);
-        } else if (held == table.end() ||
-                   (kind != Kind::kFirst && number(record) >= number(records.at(held->second)))) {
+        } else if (held == table.end() || (kind != StrategyKind::kFirst &&
+                                           number(record) >= number(records.at(held->second)))) {
             table[*record.key] = offset;
         }
     }
@@ -42,7 +42,7 @@ Table winners_of(const Records& records, Kind kind) {
 /// Random batches of plain writers and of two transactional producers.
 class History {
   public:
-    History(std::uint64_t seed, Kind kind, std::int64_t delete_retention_ms)
+    History(std::uint64_t seed, StrategyKind kind, std::int64_t delete_retention_ms)
         : random(seed),
           partition({.segment_bytes = 400,
                      .retention_ms = -1,
@@ -144,13 +144,13 @@ class History {
         return appended->base_offset;
     }
 
-    const Kind kind_;
+    const StrategyKind kind_;
     std::array<Open, 2> open_;
     LatestRecords latest_;
     record::ReaderScratch scratch_;
 };
 
-constexpr std::array kKinds{Kind::kFirst, Kind::kTimestamp, Kind::kValue};
+constexpr std::array kKinds{StrategyKind::kFirst, StrategyKind::kTimestamp, StrategyKind::kValue};
 
 TEST_CASE("a conditional record expects its key's winner, however transactions interleave") {
     for (std::uint64_t seed = 0; seed < 60; ++seed) {
@@ -166,7 +166,7 @@ TEST_CASE("a conditional record expects its key's winner, however transactions i
 TEST_CASE("compaction with any map keeps the winners and nothing else, for slow readers too") {
     for (std::uint64_t seed = 0; seed < 60; ++seed) {
         CAPTURE(seed);
-        const Kind kind = kKinds.at(seed % kKinds.size());
+        const StrategyKind kind = kKinds.at(seed % kKinds.size());
         const bool keeps_deletions = seed % 2 == 0;
         History history(seed, kind, keeps_deletions ? 1'000'000 : 15);
         for (int round = 0; round < 25; ++round) {
@@ -200,7 +200,7 @@ TEST_CASE("compaction with any map keeps the winners and nothing else, for slow 
 
 TEST_CASE("a map of ranks keeps them when it grows") {
     constexpr std::int64_t kCount = 40'000;
-    OffsetMap map(std::size_t{64} << 20, kCount, kSecret, {}, {Kind::kValue});
+    OffsetMap map(std::size_t{64} << 20, kCount, kSecret, {}, {StrategyKind::kValue});
     const auto key = [&](std::int64_t number) {
         return map.hash(as_bytes(std::to_string(number)));
     };

@@ -24,7 +24,7 @@ using port::Task;
 namespace {
 
 /// How long one attempt to write may take. A stop of the node waits for it too.
-constexpr Duration kPatience = seconds(2);
+constexpr Duration kWriteTimeout = seconds(2);
 constexpr std::size_t kEntriesOfBatch = 100;
 
 bool say_the_same(const SignedHeadPtr& one, const SignedHeadPtr& other) {
@@ -108,7 +108,7 @@ Task<bool> CheckpointLog::write(std::vector<SignedHeadPtr> heads) {
         control::own_topic(core_.config, metadata::kCheckpointsTopicName,
                            {{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
     const auto written = co_await control::write_own_topic(
-        &core_, std::move(topic), std::move(checkpoints), core_.ports.clock.now() + kPatience);
+        &core_, std::move(topic), std::move(checkpoints), core_.ports.clock.now() + kWriteTimeout);
     if (!written) {
         core_.ports.log.warn("checkpoints are not written to their log yet; tried again",
                              {{"reason", written.error()}});

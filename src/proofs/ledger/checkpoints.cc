@@ -28,8 +28,8 @@ namespace {
 /// The time for which a checkpoint serves all who ask for no more leaves than it has.
 constexpr Duration kServesFor = milliseconds(100);
 /// A cluster that has just lost a node has no quorum for a moment.
-constexpr Duration kPatience = seconds(5);
-constexpr Duration kTryAgain = milliseconds(100);
+constexpr Duration kQuorumTimeout = seconds(5);
+constexpr Duration kQuorumRetryPause = milliseconds(100);
 
 Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
                                const proof::TreeHead& head, const proof::SignerKey& signer) {
@@ -67,7 +67,7 @@ Task<std::expected<Countersignatures, CountersignFailure>> have_signed(node::Cor
 
 Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
     port::Clock& clock = core.ports.clock;
-    const Instant deadline = clock.now() + kPatience;
+    const Instant deadline = clock.now() + kQuorumTimeout;
     while (true) {
         const std::string origin = origin_of(core, ledger->log()->key());
         // Replicas refuse another key than the newest, which this node may hear of later.
@@ -95,7 +95,8 @@ Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
         const std::uint64_t ahead = others.error().signed_size;
         const bool is_behind =
             ahead > head.size && std::cmp_less_equal(ahead, ledger->log()->high_watermark().value);
-        const bool is_over = clock.now() + kTryAgain >= deadline || core.stopping.is_raised();
+        const bool is_over =
+            clock.now() + kQuorumRetryPause >= deadline || core.stopping.is_raised();
         if (is_over || (others.error().is_final && !is_behind)) {
             co_return unexpected(others.error().reason);
         }
@@ -103,7 +104,7 @@ Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
             const Offset last(static_cast<std::int64_t>(ahead) - 1);
             DLOG_CO_TRY(co_await ledger->reach(last, deadline));
         } else {
-            co_await port::sleep_for(clock, kTryAgain);
+            co_await port::sleep_for(clock, kQuorumRetryPause);
         }
     }
 }

@@ -16,7 +16,7 @@ using port::Task;
 
 namespace {
 
-constexpr Duration kCompareAgain = milliseconds(50);
+constexpr Duration kCopyComparePause = milliseconds(50);
 
 }  // namespace
 
@@ -77,10 +77,10 @@ Task<Result<void>> Ledger::keep_on_most(proof::TreeHead head, Instant deadline) 
     DLOG_CO_TRY(co_await keep(head.size));
     port::Clock& clock = core_.ports.clock;
     while (!(co_await compare_trees(core_, log_, head)).is_confirmed) {
-        if (is_over() || clock.now() + kCompareAgain >= deadline) {
+        if (is_over() || clock.now() + kCopyComparePause >= deadline) {
             co_return unexpected(std::string("most replicas do not have its leaves yet"));
         }
-        co_await port::sleep_for(clock, kCompareAgain);
+        co_await port::sleep_for(clock, kCopyComparePause);
     }
     co_return {};
 }

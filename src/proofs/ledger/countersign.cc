@@ -29,7 +29,7 @@ using port::Task;
 namespace {
 
 /// How long a checkpoint waits for the slowest replica that it needs.
-constexpr Duration kPatience = seconds(1);
+constexpr Duration kCountersignTimeout = seconds(1);
 /// A replica hears a little later than its leader what is committed.
 constexpr Duration kLagMost = milliseconds(500);
 
@@ -118,7 +118,7 @@ std::optional<Countersignature> take(const CountersignAnswer& answer, std::strin
 }
 
 /// The answers to one checkpoint. The calls share it: the last may answer when nobody waits.
-struct Round {
+struct CountersignRound {
     std::string checkpoint;
     std::string text;  ///< what is signed of it
     Countersignatures given;
@@ -137,15 +137,16 @@ struct Round {
     }
 };
 
-Task<void> ask(node::Core* core, NodeId node, LedgerPtr ledger, std::shared_ptr<Round> round) {
+Task<void> request_countersignature(node::Core* core, NodeId node, LedgerPtr ledger,
+                                    std::shared_ptr<CountersignRound> round) {
     const partition::PartitionKey& partition = ledger->log()->key();
     CountersignCall call;
     call.topic_id = partition.topic_id;
     call.partition = partition.partition.value;
     call.checkpoint = round->checkpoint;
-    const auto bytes = co_await core->cluster_side->ask(node, replicas::kCountersignCall,
-                                                        replicas::encode_body(std::move(call)),
-                                                        core->ports.clock.now() + kPatience);
+    const auto bytes = co_await core->cluster_side->ask(
+        node, replicas::kCountersignCall, replicas::encode_body(std::move(call)),
+        core->ports.clock.now() + kCountersignTimeout);
     std::optional<CountersignAnswer> answer;
     if (bytes) answer = replicas::decode_body<CountersignAnswer>(bytes->view());
     if (answer && answer->signed_size < 0) answer.reset();
@@ -167,14 +168,15 @@ Task<std::expected<Countersignatures, CountersignFailure>> countersign(node::Cor
     const std::vector<NodeId> others = other_holders(core, *ledger->log());
     if (others.empty()) co_return Countersignatures{};
     const Quorum quorum = quorum_of(core, ledger->log()->key());
-    const auto round = std::make_shared<Round>();
+    const auto round = std::make_shared<CountersignRound>();
     // The signatures of a note stand behind a blank line.
     DLOG_ASSERT(checkpoint.contains("\n\n"), checkpoint);
     round->text = checkpoint.substr(0, checkpoint.rfind("\n\n") + 1);
     round->checkpoint = std::move(checkpoint);
     round->asked = others.size() + 1;
-    const Instant deadline = core.ports.clock.now() + kPatience;
-    for (const NodeId node : others) core.ports.spawn.spawn(ask(&core, node, ledger, round));
+    const Instant deadline = core.ports.clock.now() + kCountersignTimeout;
+    for (const NodeId node : others)
+        core.ports.spawn.spawn(request_countersignature(&core, node, ledger, round));
     round->note(co_await sign_here(core, ledger, round->checkpoint),
                 witness_name(core, core.config.node_id));
     while (round->given.signatures.size() < quorum.wanted && round->asked > 0) {

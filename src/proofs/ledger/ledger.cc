@@ -21,8 +21,6 @@ using port::Task;
 
 namespace {
 
-/// The bytes that are hashed in one turn of the core's loop, half a millisecond of it.
-constexpr std::size_t kTurnBytes = 256 << 10;
 constexpr std::size_t kPermits = 16;
 /// The busiest trees have some three files each.
 constexpr std::size_t kOpenFiles = 1024;

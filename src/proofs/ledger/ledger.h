@@ -29,6 +29,9 @@ struct Core;
 
 namespace dlog::ledger {
 
+/// The bytes that are hashed in one turn of the core's loop, half a millisecond of it.
+inline constexpr std::size_t kTurnBytes = 256 << 10;
+
 /// The objects that the ledgers of one core share. It outlives them.
 struct LedgerResources {
     explicit LedgerResources(const port::Ports& ports);

@@ -25,7 +25,7 @@ using port::Task;
 
 const TopicId kOrders{7, 2};
 const partition::PartitionKey kKey{"orders", kOrders, PartitionId(0)};
-constexpr char kFolder[] = "data/topics/orders/0-00000000";
+constexpr char kPartitionDirectory[] = "data/topics/orders/0-00000000";
 
 node::ViewPtr view_of_topics() {
     metadata::State state;
@@ -39,14 +39,14 @@ node::ViewPtr view_of_topics() {
                                               node::Viewer{}, nullptr);
 }
 
-struct Program final : sim::Program {
-    explicit Program(sim::Host& host) : core(host.ports(), config, shared) {
+struct LedgerProgram final : sim::Program {
+    explicit LedgerProgram(sim::Host& host) : core(host.ports(), config, shared) {
         shared.cores = {&core};
         core.view = view_of_topics();
         core.shard.start();
         core.ports.spawn.spawn(open(*this));
     }
-    static Task<void> open(Program& self) {
+    static Task<void> open(LedgerProgram& self) {
         storage::LogConfig small;
         small.segment_bytes = 4'000;
         small.retention_ms = -1;
@@ -65,13 +65,13 @@ struct Program final : sim::Program {
     Ledgers& ledgers{core.parts.add<Ledgers>(core)};
 };
 
-struct Notes {
+struct LedgerNotes {
     bool is_done = false;
     std::string error;
     std::vector<std::string> names;
 };
 
-Task<void> append(Program& program, int count, Notes& notes) {
+Task<void> append_batches(LedgerProgram& program, int count, LedgerNotes& notes) {
     for (int i = 0; i < count && notes.error.empty(); i += 10) {
         record::BatchBuilder builder(record::BatchSpec{});
         for (int j = i; j < i + 10; ++j) {
@@ -83,7 +83,7 @@ Task<void> append(Program& program, int count, Notes& notes) {
     notes.is_done = true;
 }
 
-Task<void> reach(Program& program, Offset offset, Notes& notes) {
+Task<void> reach(LedgerProgram& program, Offset offset, LedgerNotes& notes) {
     const Instant deadline = program.core.ports.clock.now() + seconds(30);
     const auto reached = co_await program.ledger()->reach(offset, deadline);
     notes.error = reached ? std::string() : reached.error();
@@ -91,7 +91,7 @@ Task<void> reach(Program& program, Offset offset, Notes& notes) {
 }
 
 /// Proves the leaf, and what the tree was when it had so many.
-Task<void> prove(Program& program, std::uint64_t leaf, Notes& notes) {
+Task<void> prove(LedgerProgram& program, std::uint64_t leaf, LedgerNotes& notes) {
     const LedgerPtr ledger = program.ledger();
     const proof::TreeHead head = ledger->head();
     const auto inclusion = co_await ledger->prove({leaf, leaf + 1}, head);
@@ -101,50 +101,50 @@ Task<void> prove(Program& program, std::uint64_t leaf, Notes& notes) {
 }
 
 /// Proves the leaves of the tree's second tile.
-Task<void> prove_tile(Program& program, Notes& notes) {
+Task<void> prove_tile(LedgerProgram& program, LedgerNotes& notes) {
     const LedgerPtr ledger = program.ledger();
     const auto proven = co_await ledger->prove_leaves({256, 512}, ledger->head());
     notes.error = proven ? std::string() : proven.error();
     notes.is_done = true;
 }
 
-Task<void> delete_before(Program& program, Offset offset, Notes& notes) {
+Task<void> delete_before(LedgerProgram& program, Offset offset, LedgerNotes& notes) {
     CHECK((co_await program.partition->delete_records(offset)).has_value());
     notes.is_done = true;
 }
 
-Task<void> apply_retention(Program& program, Notes& notes) {
+Task<void> apply_retention(LedgerProgram& program, LedgerNotes& notes) {
     co_await program.partition->apply_retention();
     notes.is_done = true;
 }
 
-Task<void> remove_topic(Program& program, Notes& notes) {
+Task<void> remove_topic(LedgerProgram& program, LedgerNotes& notes) {
     CHECK((co_await program.core.shard.remove(kOrders, PartitionId(0))).has_value());
     notes.is_done = true;
 }
 
 /// For good.
-Task<void> remove_file(Program& program, std::string name, Notes& notes) {
+Task<void> remove_file(LedgerProgram& program, std::string name, LedgerNotes& notes) {
     port::Disk& disk = program.core.ports.disk;
-    CHECK((co_await disk.remove(std::string(kFolder) + "/" + name)).has_value());
+    CHECK((co_await disk.remove(std::string(kPartitionDirectory) + "/" + name)).has_value());
     std::vector<std::string> folders;
-    folders.emplace_back(kFolder);
+    folders.emplace_back(kPartitionDirectory);
     CHECK((co_await disk.sync({}, std::move(folders))).has_value());
     notes.is_done = true;
 }
 
-Task<void> list_folder(Program& program, Notes& notes) {
-    auto listed = co_await program.core.ports.disk.list(kFolder);
+Task<void> list_folder(LedgerProgram& program, LedgerNotes& notes) {
+    auto listed = co_await program.core.ports.disk.list(kPartitionDirectory);
     notes.names = listed ? *std::move(listed) : std::vector<std::string>();
     notes.is_done = true;
 }
 
-struct Harness {
-    explicit Harness(std::uint64_t seed = 1) : world(seed), host(world.add_host("node")) {
-        host.boot([](sim::Host& booted) { return std::make_unique<Program>(booted); });
+struct LedgerHarness {
+    explicit LedgerHarness(std::uint64_t seed = 1) : world(seed), host(world.add_host("node")) {
+        host.boot([](sim::Host& booted) { return std::make_unique<LedgerProgram>(booted); });
         wait_until_open();
     }
-    Program& program() { return static_cast<Program&>(*host.program()); }
+    LedgerProgram& program() { return static_cast<LedgerProgram&>(*host.program()); }
     void wait_until_open() {
         REQUIRE(world.run_until([&] { return program().partition != nullptr; }, seconds(60)));
     }
@@ -154,7 +154,7 @@ struct Harness {
         REQUIRE(world.run_until([&] { return notes.is_done; }, seconds(60)));
     }
     void append_records(int count) {
-        run(append(program(), count, notes));
+        run(append_batches(program(), count, notes));
         CHECK(notes.error.empty());
     }
     proof::TreeHead head_at(std::int64_t size) {
@@ -168,16 +168,17 @@ struct Harness {
         wait_until_open();
     }
 
-    Notes notes;
+    LedgerNotes notes;
     sim::World world;
     sim::Host& host;
 };
 
 TEST_CASE("a hash that the disk has changed is found by the first proof, and made again") {
-    Harness harness;
+    LedgerHarness harness;
     harness.append_records(1000);
     const proof::TreeHead head = harness.head_at(1000);
-    REQUIRE(harness.host.disk().flip_bit(std::string(kFolder) + "/leaves.tree", 32 * 300, 1));
+    REQUIRE(harness.host.disk().flip_bit(std::string(kPartitionDirectory) + "/leaves.tree",
+                                         32 * 300, 1));
     harness.run(prove(harness.program(), 301, harness.notes));
     CHECK(harness.notes.error == "the hashes that would prove it are damaged");
     CHECK(harness.head_at(1000) == head);
@@ -186,12 +187,13 @@ TEST_CASE("a hash that the disk has changed is found by the first proof, and mad
 }
 
 TEST_CASE("hashes of neighbours that the disk has changed are made again, and not given out") {
-    Harness harness;
+    LedgerHarness harness;
     harness.append_records(1000);
     const proof::TreeHead head = harness.head_at(1000);
     harness.run(prove_tile(harness.program(), harness.notes));
     CHECK_MESSAGE(harness.notes.error.empty(), harness.notes.error);
-    REQUIRE(harness.host.disk().flip_bit(std::string(kFolder) + "/leaves.tree", 32 * 300, 1));
+    REQUIRE(harness.host.disk().flip_bit(std::string(kPartitionDirectory) + "/leaves.tree",
+                                         32 * 300, 1));
     harness.run(prove_tile(harness.program(), harness.notes));
     CHECK(harness.notes.error == "the hashes that would prove it are damaged");
     CHECK(harness.head_at(1000) == head);
@@ -213,13 +215,13 @@ void forge(sim::HostDisk& disk, const std::string& path) {
 }
 
 TEST_CASE("a record that was changed with its checksum is found after the next start") {
-    Harness harness;
+    LedgerHarness harness;
     harness.append_records(1000);
     (void)harness.head_at(1000);
     harness.world.run_for(seconds(10));
     CHECK_FALSE(harness.program().ledger()->has_changed_record());
     harness.world.crash(harness.host);
-    forge(harness.host.disk(), std::string(kFolder) + "/00000000000000000000.log");
+    forge(harness.host.disk(), std::string(kPartitionDirectory) + "/00000000000000000000.log");
     harness.world.restart(harness.host);
     harness.wait_until_open();
     const auto is_found = [&] { return harness.program().ledger()->has_changed_record(); };
@@ -229,11 +231,12 @@ TEST_CASE("a record that was changed with its checksum is found after the next s
 }
 
 TEST_CASE("a changed hash is no changed record, and is made again before anybody needs it") {
-    Harness harness;
+    LedgerHarness harness;
     harness.append_records(1000);
     (void)harness.head_at(1000);
     harness.world.run_for(seconds(10));
-    REQUIRE(harness.host.disk().flip_bit(std::string(kFolder) + "/leaves.tree", 32 * 300, 1));
+    REQUIRE(harness.host.disk().flip_bit(std::string(kPartitionDirectory) + "/leaves.tree",
+                                         32 * 300, 1));
     harness.restart();
     harness.world.run_for(seconds(10));
     CHECK_FALSE(harness.program().ledger()->has_changed_record());
@@ -244,7 +247,7 @@ TEST_CASE("a changed hash is no changed record, and is made again before anybody
 TEST_CASE("deleted records keep their hashes where another file of the tree is lost") {
     for (const std::string name : {"edge.tree", "nodes-1.tree"}) {
         CAPTURE(name);
-        Harness harness;
+        LedgerHarness harness;
         harness.append_records(1000);
         const proof::TreeHead head = harness.head_at(1000);
         harness.world.run_for(seconds(10));
@@ -258,7 +261,7 @@ TEST_CASE("deleted records keep their hashes where another file of the tree is l
 }
 
 TEST_CASE("retention waits for the hashes of what it would delete") {
-    Harness harness;
+    LedgerHarness harness;
     harness.append_records(1000);
     (void)harness.head_at(1000);
     // They are not on stable storage yet.
@@ -270,7 +273,7 @@ TEST_CASE("retention waits for the hashes of what it would delete") {
 }
 
 TEST_CASE("a log that has lost records proves nothing more") {
-    Harness harness;
+    LedgerHarness harness;
     harness.append_records(1000);
     (void)harness.head_at(1000);
     harness.world.run_for(seconds(10));
@@ -289,9 +292,9 @@ TEST_CASE("a log that has lost records proves nothing more") {
 TEST_CASE("a topic that is deleted while its tree grows leaves no files") {
     for (std::uint64_t seed = 0; seed < 60; ++seed) {
         CAPTURE(seed);
-        Harness harness(seed);
-        Notes appended;
-        harness.host.ports().spawn.spawn(append(harness.program(), 5000, appended));
+        LedgerHarness harness(seed);
+        LedgerNotes appended;
+        harness.host.ports().spawn.spawn(append_batches(harness.program(), 5000, appended));
         harness.world.run_for(milliseconds(harness.world.random().between(1, 100)));
         const LedgerPtr ledger = harness.program().ledger();
         harness.run(remove_topic(harness.program(), harness.notes));
@@ -304,11 +307,11 @@ TEST_CASE("a topic that is deleted while its tree grows leaves no files") {
 }
 
 TEST_CASE("a tree goes on once the disk takes writes again") {
-    Harness harness;
+    LedgerHarness harness;
     harness.append_records(100);
     const std::uint64_t size = harness.head_at(100).size;
     harness.host.disk().options.write_error = {2};
-    harness.run(append(harness.program(), 1000, harness.notes));
+    harness.run(append_batches(harness.program(), 1000, harness.notes));
     harness.host.disk().options.write_error = {};
     harness.world.run_for(seconds(20));
     const Offset end = harness.program().partition->high_watermark();

@@ -26,7 +26,7 @@ using proof::Hash;
 
 namespace {
 
-constexpr Duration kPatience = seconds(5);
+constexpr Duration kTreeCallTimeout = seconds(5);
 
 /// The id of the last rescue that the replica here has adopted. On the partition's core.
 std::int64_t rescue_of(const node::Core& core, TopicId topic, PartitionId partition) {
@@ -72,7 +72,7 @@ Task<std::optional<TreePiece>> ask_for_tree(node::Core& core, NodeId node,
     call.rescue = rescue_of(core, partition.topic_id, partition.partition);
     const auto answer = co_await core.cluster_side->ask(node, replicas::kTreeCall,
                                                         replicas::encode_body(std::move(call)),
-                                                        core.ports.clock.now() + kPatience);
+                                                        core.ports.clock.now() + kTreeCallTimeout);
     const std::uint64_t count = leaves.end - leaves.begin;
     if (!answer || answer->size() != (count + 1) * sizeof(Hash)) co_return std::nullopt;
     TreePiece piece{.leaves = proof::hashes_in(answer->view().subspan(sizeof(Hash)))};

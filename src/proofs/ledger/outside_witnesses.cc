@@ -26,14 +26,14 @@ using port::Task;
 namespace {
 
 /// How long a checkpoint waits for the witnesses that it needs, and then for the others.
-constexpr Duration kPatience = seconds(3);
+constexpr Duration kWitnessTimeout = seconds(3);
 constexpr Duration kPatienceForMore = milliseconds(200);
 /// A witness tells where to go on from, takes the newest key, and may have signed for another node
 /// meanwhile.
 constexpr int kAttemptsMost = 5;
 
 /// The answers to one checkpoint. The calls share it: the last may answer when nobody waits.
-struct Round {
+struct WitnessRound {
     std::string checkpoint;
     proof::TreeHead head;
     Countersignatures given;
@@ -51,7 +51,8 @@ std::string first_line(std::string_view text) {
 }
 
 /// The body of a question to `add-checkpoint`.
-Task<Result<std::string>> prove_growth(LedgerPtr ledger, const Round* round, std::uint64_t size) {
+Task<Result<std::string>> add_checkpoint_body(LedgerPtr ledger, const WitnessRound* round,
+                                              std::uint64_t size) {
     proof::Growth growth{.old_size = size, .proof = {}, .checkpoint = round->checkpoint};
     if (size > 0 && size < round->head.size) {
         DLOG_CO_TRY_ASSIGN(growth.proof, co_await ledger->prove({0, size}, round->head));
@@ -59,7 +60,7 @@ Task<Result<std::string>> prove_growth(LedgerPtr ledger, const Round* round, std
     co_return growth.to_text();
 }
 
-Reason take_signature(Round& round, const proof::VerifierKey& key, std::string_view lines) {
+Reason take_signature(WitnessRound& round, const proof::VerifierKey& key, std::string_view lines) {
     const auto note = proof::parse_note(round.checkpoint + std::string(lines));
     const auto signers = note ? proof::verify(*note, std::array{key})
                               : proof::Result<std::vector<proof::NoteSigner>>();
@@ -77,11 +78,11 @@ Task<bool> tell_keys(node::Core* core, LedgerPtr ledger, const OutsideWitnesses:
     const auto chain = core->part<Ledgers>().keys().get(origin_of(*core, ledger->log()->key()));
     if (!chain || (*chain)->rotations().empty()) co_return false;
     const auto answer = co_await core->config.proofs.poster->post(
-        &core->ports, place->url + "/add-keys", (*chain)->text(), kPatience);
+        &core->ports, place->url + "/add-keys", (*chain)->text(), kWitnessTimeout);
     co_return answer && answer->status == 200;
 }
 
-Task<Reason> ask_until_signed(node::Core* core, LedgerPtr ledger, Round* round,
+Task<Reason> ask_until_signed(node::Core* core, LedgerPtr ledger, WitnessRound* round,
                               const OutsideWitnesses::Place* place) {
     const auto key = proof::VerifierKey::parse(place->key);
     DLOG_ASSERT(key.has_value(), place->key);
@@ -95,10 +96,10 @@ Task<Reason> ask_until_signed(node::Core* core, LedgerPtr ledger, Round* round,
             known_size = 0;
             co_return "has signed " + std::to_string(size) + " records already";
         }
-        const auto question = co_await prove_growth(ledger, round, size);
+        const auto question = co_await add_checkpoint_body(ledger, round, size);
         if (!question) co_return "cannot be asked: " + question.error();
         const auto answer = co_await core->config.proofs.poster->post(
-            &core->ports, place->url + "/add-checkpoint", *question, kPatience);
+            &core->ports, place->url + "/add-checkpoint", *question, kWitnessTimeout);
         if (!answer) co_return answer.error();
         if (answer->status == 200) {
             known_size = std::max(known_size, round->head.size);
@@ -123,8 +124,8 @@ Task<Reason> ask_until_signed(node::Core* core, LedgerPtr ledger, Round* round,
     co_return "was asked several times and has not signed";
 }
 
-Task<void> ask(node::Core* core, LedgerPtr ledger, std::shared_ptr<Round> round,
-               const OutsideWitnesses::Place* place) {
+Task<void> call_witness(node::Core* core, LedgerPtr ledger, std::shared_ptr<WitnessRound> round,
+                        const OutsideWitnesses::Place* place) {
     const port::Gate::Hold hold = core->work.enter();
     const Reason reason = co_await ask_until_signed(core, ledger, round.get(), place);
     --round->asked;
@@ -143,14 +144,14 @@ Task<std::expected<Countersignatures, CountersignFailure>> ask_witnesses(node::C
                                             ? config.checkpoints_witnesses
                                             : config.witnesses;
     if (witnesses.places.empty()) co_return Countersignatures{};
-    const auto round = std::make_shared<Round>();
+    const auto round = std::make_shared<WitnessRound>();
     round->checkpoint = std::move(checkpoint);
     round->head = head;
     round->asked = witnesses.places.size();
     port::Clock& clock = core.ports.clock;
-    const Instant deadline = clock.now() + kPatience;
+    const Instant deadline = clock.now() + kWitnessTimeout;
     for (const OutsideWitnesses::Place& place : witnesses.places) {
-        core.ports.spawn.spawn(ask(&core, ledger, round, &place));
+        core.ports.spawn.spawn(call_witness(&core, ledger, round, &place));
     }
     const auto count = [&] { return round->given.signatures.size(); };
     while (count() < witnesses.required && round->asked > 0) {

@@ -22,7 +22,7 @@ using proof::Frontier;
 using proof::Hash;
 using proof::Hashing;
 
-constexpr char kFolder[] = "data";
+constexpr char kTreeDirectory[] = "data";
 
 std::vector<Hash> leaves_of(std::uint64_t from, std::uint64_t to) {
     std::vector<Hash> leaves;
@@ -39,18 +39,18 @@ Frontier tree_of(std::uint64_t size) {
 }
 
 /// One life of a host, with the files of one tree.
-struct Program final : sim::Program {
-    explicit Program(sim::Host& host)
+struct TreeProgram final : sim::Program {
+    explicit TreeProgram(sim::Host& host)
         : flusher(host.ports()),
           open_files(host.ports().disk, 2),
-          files(host.ports().disk, flusher, open_files, kFolder) {}
+          files(host.ports().disk, flusher, open_files, kTreeDirectory) {}
     partition::Flusher flusher;
     partition::OpenFiles open_files;
     TreeFiles files;
 };
 
 /// Outlives the world, as what its coroutines write to must.
-struct Notes {
+struct TreeNotes {
     Frontier tree{Hashing::kBlake3};  ///< with all that was appended
     std::uint64_t saved_size = 0;     ///< of the last tree that `save` has saved
     int failures = 0;
@@ -61,14 +61,14 @@ struct Notes {
 
 /// As the log beside the tree does it.
 Task<void> make_folder(port::Disk* disk) {
-    CHECK((co_await disk->make_directories(kFolder)).has_value());
+    CHECK((co_await disk->make_directories(kTreeDirectory)).has_value());
     std::vector<std::string> above;
-    above.push_back(port::parent_path(kFolder));
+    above.push_back(port::parent_path(kTreeDirectory));
     while (!co_await disk->sync({}, above)) {
     }
 }
 
-Task<void> append(Program& program, Notes& notes, std::uint64_t size) {
+Task<void> grow_tree(TreeProgram& program, TreeNotes& notes, std::uint64_t size) {
     Frontier grown = notes.tree;
     std::vector<Hash> leaves = leaves_of(grown.size(), size);
     std::vector<proof::NewNode> nodes;
@@ -79,7 +79,7 @@ Task<void> append(Program& program, Notes& notes, std::uint64_t size) {
     if (!written) ++notes.failures;
 }
 
-Task<void> save(Program& program, Notes& notes) {
+Task<void> save(TreeProgram& program, TreeNotes& notes) {
     const std::uint64_t size = notes.tree.size();
     if (co_await program.files.save(notes.tree)) {
         notes.saved_size = size;
@@ -88,24 +88,24 @@ Task<void> save(Program& program, Notes& notes) {
     }
 }
 
-Task<void> append_and_save(Program& program, Notes& notes, std::uint64_t size) {
-    co_await append(program, notes, size);
+Task<void> append_and_save(TreeProgram& program, TreeNotes& notes, std::uint64_t size) {
+    co_await grow_tree(program, notes, size);
     co_await save(program, notes);
     notes.is_done = true;
 }
 
 /// For ever, in steps of all sizes.
-Task<void> grow(sim::Host& host, Program& program, Notes& notes, Random& random) {
+Task<void> grow(sim::Host& host, TreeProgram& program, TreeNotes& notes, Random& random) {
     co_await make_folder(&host.ports().disk);
     while (true) {
-        co_await append(program, notes, notes.tree.size() + random.between(1, 700));
+        co_await grow_tree(program, notes, notes.tree.size() + random.between(1, 700));
         if (random.chance(1, 3)) co_await save(program, notes);
         co_await port::sleep_for(host.ports().clock, microseconds(100));
     }
 }
 
 /// The saved tree with all of its leaves.
-Task<void> open(Program& program, Notes& notes) {
+Task<void> open(TreeProgram& program, TreeNotes& notes) {
     notes.opened = co_await program.files.open();
     notes.leaves.clear();
     if (notes.opened && notes.opened->is_whole) {
@@ -119,11 +119,11 @@ Task<void> open(Program& program, Notes& notes) {
     notes.is_done = true;
 }
 
-struct Harness {
-    explicit Harness(std::uint64_t seed = 1) : world(seed), host(world.add_host("node")) {
-        host.boot([](sim::Host& booted) { return std::make_unique<Program>(booted); });
+struct TreeHarness {
+    explicit TreeHarness(std::uint64_t seed = 1) : world(seed), host(world.add_host("node")) {
+        host.boot([](sim::Host& booted) { return std::make_unique<TreeProgram>(booted); });
     }
-    Program& program() { return static_cast<Program&>(*host.program()); }
+    TreeProgram& program() { return static_cast<TreeProgram&>(*host.program()); }
     void run(Task<void> task) {
         notes.is_done = false;
         host.ports().spawn.spawn(std::move(task));
@@ -158,7 +158,7 @@ struct Harness {
         return notes.opened;
     }
 
-    Notes notes;
+    TreeNotes notes;
     sim::World world;
     sim::Host& host;
 };
@@ -166,7 +166,7 @@ struct Harness {
 TEST_CASE("a loss of power at any moment leaves the tree that was saved last, or a later one") {
     for (std::uint64_t seed = 0; seed < 100; ++seed) {
         CAPTURE(seed);
-        Harness harness(seed);
+        TreeHarness harness(seed);
         if (seed % 2 == 1) harness.host.disk().options.sync_error = {5};
         for (int life = 0; life < 3; ++life) {
             harness.host.ports().spawn.spawn(
@@ -194,15 +194,16 @@ TEST_CASE("a loss of power at any moment leaves the tree that was saved last, or
 TEST_CASE("files that are lost, cut short or changed are not believed") {
     constexpr std::uint64_t kSize = 256 * 3 + 5;
     for (const std::string name : {"leaves", "nodes-1", "edge"}) {
-        const std::string path = std::string(kFolder) + "/" + name + ".tree";
+        const std::string path = std::string(kTreeDirectory) + "/" + name + ".tree";
         for (const int damage : {0, 1, 2}) {
             CAPTURE(path);
             CAPTURE(damage);
-            Harness harness;
+            TreeHarness harness;
             harness.save_tree(kSize);
             port::Disk* const disk = &harness.host.ports().disk;
-            if (damage == 0) harness.run(Harness::remove(disk, path, &harness.notes.is_done));
-            if (damage == 1) harness.run(Harness::shorten(disk, path, 1, &harness.notes.is_done));
+            if (damage == 0) harness.run(TreeHarness::remove(disk, path, &harness.notes.is_done));
+            if (damage == 1)
+                harness.run(TreeHarness::shorten(disk, path, 1, &harness.notes.is_done));
             if (damage == 2) {
                 const std::size_t last = harness.host.disk().contents(path).size() - 1;
                 REQUIRE(harness.host.disk().flip_bit(path, last, 3));
@@ -217,7 +218,7 @@ TEST_CASE("files that are lost, cut short or changed are not believed") {
 }
 
 TEST_CASE("a full disk takes no leaves, and goes on once there is space") {
-    Harness harness;
+    TreeHarness harness;
     harness.save_tree(300);
     harness.host.disk().set_capacity(0);
     harness.run(append_and_save(harness.program(), harness.notes, 20'000));

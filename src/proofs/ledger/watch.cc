@@ -17,8 +17,6 @@ using port::Task;
 
 namespace {
 
-/// The bytes that are hashed again in one turn of the core's loop.
-constexpr std::size_t kTurnBytes = 256 << 10;
 /// The first pause after other nodes did not answer, and the longest.
 constexpr Duration kCompareAgain = seconds(1);
 constexpr Duration kCompareAgainMost = seconds(60);

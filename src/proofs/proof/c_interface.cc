@@ -46,7 +46,7 @@ struct AnswerBuffer {
     }
 };
 
-Result<Trust> trust_in(const char* key) {
+Result<Trust> parse_optional_trust(const char* key) {
     if (key == nullptr) return Trust{};
     return parse_trust(key);
 }
@@ -58,7 +58,7 @@ std::optional<ByteView> view_of(const dlog_bytes& bytes) {
 
 Result<std::string> check_file(std::string_view text, const Hash& file, const char* key) {
     DLOG_TRY_ASSIGN(const Receipt receipt, parse_receipt(text));
-    DLOG_TRY_ASSIGN(const Trust trust, trust_in(key));
+    DLOG_TRY_ASSIGN(const Trust trust, parse_optional_trust(key));
     DLOG_TRY_ASSIGN(const ProvenRecord proven, verify_receipt(receipt, trust, file));
     DLOG_TRY(expect_file(proven.content.record, file));
     return describe(proven);
@@ -67,7 +67,7 @@ Result<std::string> check_file(std::string_view text, const Hash& file, const ch
 Result<std::string> check_record(std::string_view text, const dlog_record* record,
                                  const char* key) {
     DLOG_TRY_ASSIGN(const Receipt receipt, parse_receipt(text));
-    DLOG_TRY_ASSIGN(const Trust trust, trust_in(key));
+    DLOG_TRY_ASSIGN(const Trust trust, parse_optional_trust(key));
     if (record == nullptr) {
         DLOG_TRY_ASSIGN(const ProvenRecord proven, verify_receipt(receipt, trust));
         return describe(proven);
@@ -88,7 +88,7 @@ Result<std::string> check_record(std::string_view text, const dlog_record* recor
 
 Result<std::string> check_growth(std::string_view older, std::string_view growth, const char* key) {
     if (key == nullptr) return malformed("the log's key is missing");
-    DLOG_TRY_ASSIGN(const Trust trust, trust_in(key));
+    DLOG_TRY_ASSIGN(const Trust trust, parse_optional_trust(key));
     DLOG_TRY_ASSIGN(const SignedCheckpoint before, open_checkpoint(older, trust));
     DLOG_TRY_ASSIGN(const Growth parsed, parse_growth(growth));
     DLOG_TRY_ASSIGN(const SignedCheckpoint after, verify_growth(before.checkpoint, parsed, trust));

@@ -15,7 +15,6 @@ namespace {
 constexpr std::string_view kTree = "tree";
 constexpr std::string_view kBlake3Name = "blake3";
 constexpr std::string_view kEpoch = "epoch";
-constexpr std::string_view kTime = "time";
 constexpr std::string_view kFirst = "first";
 constexpr std::string_view kStart = "start";
 
@@ -50,7 +49,7 @@ Result<void> read_extension(Checkpoint& checkpoint, std::string_view text) {
             return LeaderEpoch(static_cast<std::int32_t>(number));
         });
     }
-    if (const auto time = field_in(text, kTime)) {
+    if (const auto time = field_in(text, kTimeField)) {
         return set_once(checkpoint.time, *time, INT64_MAX,
                         [](std::int64_t number) { return Timestamp{number}; });
     }
@@ -86,7 +85,7 @@ std::string Checkpoint::text() const {
     if (hashing == Hashing::kBlake3)
         all += std::string(kTree) + ' ' + std::string(kBlake3Name) + '\n';
     if (epoch) all += line(kEpoch, epoch->value);
-    if (time) all += line(kTime, time->ms);
+    if (time) all += line(kTimeField, time->ms);
     if (first_leaf_offset) all += line(kFirst, first_leaf_offset->value);
     if (log_start_offset) all += line(kStart, log_start_offset->value);
     for (const std::string& other : other_lines) {

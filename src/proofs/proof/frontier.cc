@@ -13,7 +13,7 @@ namespace dlog::proof {
 
 namespace {
 
-constexpr std::size_t kFixedBytes = 9;
+constexpr std::size_t kFrontierFixedBytes = 9;
 
 std::size_t edge_hashes(std::uint64_t size) {
     return static_cast<std::size_t>(std::popcount(size));
@@ -72,17 +72,17 @@ Hash Frontier::root() const {
 }
 
 std::vector<std::uint8_t> Frontier::to_bytes() const {
-    std::vector<std::uint8_t> bytes(kFixedBytes + edge_.size() * sizeof(Hash));
+    std::vector<std::uint8_t> bytes(kFrontierFixedBytes + edge_.size() * sizeof(Hash));
     bytes[0] = static_cast<std::uint8_t>(hashing_);
     store_little_endian(bytes.data() + 1, size_);
     if (!edge_.empty()) {
-        std::memcpy(bytes.data() + kFixedBytes, edge_.data(), edge_.size() * sizeof(Hash));
+        std::memcpy(bytes.data() + kFrontierFixedBytes, edge_.data(), edge_.size() * sizeof(Hash));
     }
     return bytes;
 }
 
 Result<Frontier> Frontier::of_bytes(ByteView bytes) {
-    if (bytes.size() < kFixedBytes) return malformed("a tree's edge has 9 bytes at least");
+    if (bytes.size() < kFrontierFixedBytes) return malformed("a tree's edge has 9 bytes at least");
     if (bytes[0] > static_cast<std::uint8_t>(Hashing::kSha256)) {
         return malformed("the tree's edge has an unknown hashing, " + std::to_string(bytes[0]));
     }
@@ -92,7 +92,7 @@ Result<Frontier> Frontier::of_bytes(ByteView bytes) {
         return malformed("no tree has " + std::to_string(frontier.size_) + " leaves");
     }
     frontier.edge_.resize(edge_hashes(frontier.size_));
-    const ByteView hashes = bytes.subspan(kFixedBytes);
+    const ByteView hashes = bytes.subspan(kFrontierFixedBytes);
     if (hashes.size() != frontier.edge_.size() * sizeof(Hash)) {
         return malformed("the edge of a tree of " + std::to_string(frontier.size_) +
                          " leaves does not have " + std::to_string(hashes.size()) +

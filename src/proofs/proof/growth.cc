@@ -9,12 +9,12 @@ namespace dlog::proof {
 
 namespace {
 
-constexpr std::string_view kOld = "old";
+constexpr std::string_view kOldSizeField = "old";
 
 }  // namespace
 
 std::string Growth::to_text() const {
-    std::string text = std::string(kOld) + ' ' + std::to_string(old_size) + '\n';
+    std::string text = std::string(kOldSizeField) + ' ' + std::to_string(old_size) + '\n';
     for (const Hash& hash : proof) text += text_of(hash) + '\n';
     return text + '\n' + checkpoint;
 }
@@ -22,7 +22,7 @@ std::string Growth::to_text() const {
 Result<Growth> parse_growth(std::string_view text) {
     Growth growth;
     const auto first = take_line(text);
-    const auto size = first ? field_in(*first, kOld) : std::nullopt;
+    const auto size = first ? field_in(*first, kOldSizeField) : std::nullopt;
     const auto leaves = size ? number_in(*size) : std::nullopt;
     if (!leaves) return malformed("a proof of growth begins with the line \"old SIZE\"");
     growth.old_size = *leaves;

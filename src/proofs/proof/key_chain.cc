@@ -17,14 +17,13 @@ namespace {
 
 /// No checkpoint begins with this line: a log's name has no blank.
 constexpr std::string_view kRotationLine = "dlog key rotation 1";
-constexpr std::string_view kTime = "time";
-constexpr std::string_view kOld = "old";
-constexpr std::string_view kNew = "new";
+constexpr std::string_view kOldKeyField = "old";
+constexpr std::string_view kNewKeyField = "new";
 
 std::string text_of_rotation(const VerifierKey& before, const VerifierKey& after, Timestamp time) {
-    return std::string(kRotationLine) + '\n' + std::string(kTime) + ' ' + std::to_string(time.ms) +
-           '\n' + std::string(kOld) + ' ' + before.text() + '\n' + std::string(kNew) + ' ' +
-           after.text() + '\n';
+    return std::string(kRotationLine) + '\n' + std::string(kTimeField) + ' ' +
+           std::to_string(time.ms) + '\n' + std::string(kOldKeyField) + ' ' + before.text() + '\n' +
+           std::string(kNewKeyField) + ' ' + after.text() + '\n';
 }
 
 Result<VerifierKey> take_key(std::string_view& text, std::string_view name) {
@@ -79,11 +78,11 @@ Result<KeyRotation> parse_key_rotation(std::string_view text) {
                          '"');
     }
     const auto line = take_line(rest);
-    const auto field = line ? field_in(*line, kTime) : std::nullopt;
+    const auto field = line ? field_in(*line, kTimeField) : std::nullopt;
     const auto time = field ? number_in(*field) : std::nullopt;
     if (!time || *time > INT64_MAX) return malformed("the change of a key does not say its time");
-    DLOG_TRY_ASSIGN(VerifierKey before, take_key(rest, kOld));
-    DLOG_TRY_ASSIGN(VerifierKey after, take_key(rest, kNew));
+    DLOG_TRY_ASSIGN(VerifierKey before, take_key(rest, kOldKeyField));
+    DLOG_TRY_ASSIGN(VerifierKey after, take_key(rest, kNewKeyField));
     if (!rest.empty()) return malformed("the change of a key has more lines than it should");
     if (before.name() != after.name() || before == after) {
         return malformed("the change of " + printable(before.name()) + "'s key is to " +

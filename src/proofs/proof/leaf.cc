@@ -15,7 +15,7 @@ namespace {
 /// Tags begin the encodings of two kinds of records, and name their version.
 constexpr std::string_view kDataTag = "DLR1";
 constexpr std::string_view kControlTag = "DLC1";
-constexpr std::size_t kFixedBytes = 32;
+constexpr std::size_t kLeafFixedBytes = 32;
 constexpr std::size_t kHeaderFixedBytes = 8;
 constexpr std::uint32_t kNull = UINT32_MAX;
 /// Longer encodings are hashed where their parts lie.
@@ -33,7 +33,7 @@ std::size_t size_of(const std::optional<ByteView>& bytes) {
 
 /// The bytes of the encoding that come before the value's.
 std::size_t head_bytes_of(const RecordFields& record) {
-    std::size_t bytes = kFixedBytes + size_of(record.key);
+    std::size_t bytes = kLeafFixedBytes + size_of(record.key);
     for (const HeaderFields& header : record.headers) {
         bytes += kHeaderFixedBytes + header.key.size() + size_of(header.value);
     }
@@ -54,7 +54,7 @@ std::uint8_t* put_head(std::uint8_t* at, const RecordFields& record) {
     store_little_endian(at + 16, record.timestamp.ms);
     store_little_endian(at + 24, size_field(record.key));
     store_little_endian(at + 28, size_field(record.value));
-    at = put(at + kFixedBytes, record.key.value_or(ByteView()));
+    at = put(at + kLeafFixedBytes, record.key.value_or(ByteView()));
     for (const HeaderFields& header : record.headers) {
         store_little_endian(at, size_field(header.key));
         store_little_endian(at + 4, size_field(header.value));
@@ -188,7 +188,7 @@ Result<std::vector<HeaderFields>> take_headers(Reader& reader, std::uint32_t cou
 }  // namespace
 
 Result<LeafContent> decode_leaf(ByteView encoding) {
-    if (encoding.size() < kFixedBytes) return too_short("first 32 bytes");
+    if (encoding.size() < kLeafFixedBytes) return too_short("first 32 bytes");
     const std::string_view tag = as_text(encoding.first(kDataTag.size()));
     if (tag != kDataTag && tag != kControlTag) {
         return malformed("the record in it begins with neither DLR1 nor DLC1");
@@ -200,7 +200,7 @@ Result<LeafContent> decode_leaf(ByteView encoding) {
     Reader sizes{encoding.subspan(24)};
     const std::uint32_t key_bytes = sizes.take_size();
     const std::uint32_t value_bytes = sizes.take_size();
-    Reader reader{encoding.subspan(kFixedBytes)};
+    Reader reader{encoding.subspan(kLeafFixedBytes)};
     const auto key = reader.take(key_bytes == kNull ? 0 : key_bytes);
     if (!key) return too_short("key");
     if (key_bytes != kNull) content.record.key = key;

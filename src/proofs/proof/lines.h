@@ -13,6 +13,8 @@
 
 namespace dlog::proof {
 
+inline constexpr std::string_view kTimeField = "time";
+
 /// A number in decimal digits without leading zeros.
 [[nodiscard]] inline std::optional<std::uint64_t> number_in(std::string_view text) {
     std::uint64_t number = 0;

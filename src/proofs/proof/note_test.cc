@@ -11,7 +11,7 @@
 namespace dlog::proof {
 namespace {
 
-std::string reason_of(std::string_view text) {
+std::string parse_error_of(std::string_view text) {
     const auto note = parse_note(text);
     return note ? std::string() : note.error().reason;
 }
@@ -101,20 +101,22 @@ TEST_CASE(
 TEST_CASE("a text that is no signed note is refused in words") {
     const std::string good = std::string(kExample);
     const std::string line = good.substr(good.find("\u2014"));
-    CHECK(reason_of("") == "the note has no empty line between its text and its signatures");
-    CHECK(reason_of("text\n\n") == "the note is not signed, or ends within a line");
-    CHECK(reason_of(good.substr(0, good.size() - 1)) ==
+    CHECK(parse_error_of("") == "the note has no empty line between its text and its signatures");
+    CHECK(parse_error_of("text\n\n") == "the note is not signed, or ends within a line");
+    CHECK(parse_error_of(good.substr(0, good.size() - 1)) ==
           "the note is not signed, or ends within a line");
-    CHECK(reason_of("a\tb\n\n" + line) == "the note is not UTF-8, or has control characters");
-    CHECK(reason_of("a\xff\n\n" + line) == "the note is not UTF-8, or has control characters");
-    CHECK(reason_of("text\n\n- a AAAAAAA=\n").contains("does not begin with a dash"));
-    CHECK(reason_of("text\n\n\u2014 a+b AAAAAAA=\n") == "a signature under the note has no name");
-    CHECK(reason_of("text\n\n\u2014 a AAAAAA==\n").contains("is not in base64, or too short"));
-    CHECK(reason_of("text\n\n\u2014 a AAAAAAA\n").contains("is not in base64, or too short"));
+    CHECK(parse_error_of("a\tb\n\n" + line) == "the note is not UTF-8, or has control characters");
+    CHECK(parse_error_of("a\xff\n\n" + line) == "the note is not UTF-8, or has control characters");
+    CHECK(parse_error_of("text\n\n- a AAAAAAA=\n").contains("does not begin with a dash"));
+    CHECK(parse_error_of("text\n\n\u2014 a+b AAAAAAA=\n") ==
+          "a signature under the note has no name");
+    CHECK(parse_error_of("text\n\n\u2014 a AAAAAA==\n").contains("is not in base64, or too short"));
+    CHECK(parse_error_of("text\n\n\u2014 a AAAAAAA\n").contains("is not in base64, or too short"));
     std::string many = "text\n\n";
     for (std::size_t i = 0; i <= kSignaturesMax; ++i) many += line;
-    CHECK(reason_of(many) == "the note has more than 100 signatures");
-    CHECK(reason_of(std::string(kNoteBytesMax + 1, 'a')) == "the note has more than a mebibyte");
+    CHECK(parse_error_of(many) == "the note has more than 100 signatures");
+    CHECK(parse_error_of(std::string(kNoteBytesMax + 1, 'a')) ==
+          "the note has more than a mebibyte");
 }
 
 TEST_CASE("a key whose text is wrong is refused in words") {

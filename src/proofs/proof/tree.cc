@@ -70,7 +70,7 @@ Path path_to(LeafRange part, std::uint64_t size) {
     return path;
 }
 
-std::string text_of(LeafRange range) {
+std::string range_text(LeafRange range) {
     return std::to_string(range.begin) + " to " + std::to_string(range.end);
 }
 
@@ -144,10 +144,10 @@ Result<void> verify_part(Hashing hashing, LeafRange part, const Hash& part_root,
         return malformed("no tree has " + std::to_string(tree.size) + " leaves");
     }
     if (!is_subtree(part)) {
-        return malformed("the leaves " + text_of(part) + " are no subtree");
+        return malformed("the leaves " + range_text(part) + " are no subtree");
     }
     if (part.end > tree.size) {
-        return malformed("the leaves " + text_of(part) + " are not in a tree of " +
+        return malformed("the leaves " + range_text(part) + " are not in a tree of " +
                          std::to_string(tree.size));
     }
     if (part.begin == part.end) {

@@ -20,7 +20,7 @@ constexpr std::string_view kBranches = "dlog key tree branches, version1";
 constexpr std::string_view kLeaf = "dlog key tree data key, version1";
 constexpr std::size_t kNodeBytes = 1 + sizeof(Seed);
 /// Id, locator, number of destroyed leaves, number of nodes.
-constexpr std::size_t kHeadBytes = 8 + 32 + 4 + 4;
+constexpr std::size_t kTreeHeadBytes = 8 + 32 + 4 + 4;
 
 proof::Hash key_of(std::string_view text) {
     proof::Hash key;
@@ -185,7 +185,7 @@ std::vector<std::uint64_t> KeyTree::destroyed() const {
 }
 
 std::size_t KeyTree::size_bytes() const {
-    return kHeadBytes + destroyed_count_ * sizeof(std::uint64_t) + nodes_.size() * kNodeBytes;
+    return kTreeHeadBytes + destroyed_count_ * sizeof(std::uint64_t) + nodes_.size() * kNodeBytes;
 }
 
 void KeyTree::encode(std::vector<std::uint8_t>& bytes) const {
@@ -209,16 +209,16 @@ void KeyTree::encode(std::vector<std::uint8_t>& bytes) const {
 }
 
 std::expected<KeyTree, std::string> KeyTree::decode(ByteView& bytes) {
-    if (bytes.size() < kHeadBytes) return unexpected("a tree is cut off");
+    if (bytes.size() < kTreeHeadBytes) return unexpected("a tree is cut off");
     KeyTree tree;
     tree.id_ = load_little_endian<std::uint64_t>(bytes.data());
     std::memcpy(tree.locator_.data(), bytes.data() + 8, tree.locator_.size());
     tree.destroyed_count_ = load_little_endian<std::uint32_t>(bytes.data() + 40);
     const std::size_t node_count = load_little_endian<std::uint32_t>(bytes.data() + 44);
     const std::size_t size =
-        kHeadBytes + tree.destroyed_count_ * sizeof(std::uint64_t) + node_count * kNodeBytes;
+        kTreeHeadBytes + tree.destroyed_count_ * sizeof(std::uint64_t) + node_count * kNodeBytes;
     if (bytes.size() < size) return unexpected("a tree is cut off");
-    const std::uint8_t* leaf = bytes.data() + kHeadBytes;
+    const std::uint8_t* leaf = bytes.data() + kTreeHeadBytes;
     const std::uint8_t* const leaves_end = leaf + tree.destroyed_count_ * sizeof(std::uint64_t);
     const std::uint8_t* node = leaves_end;
     const std::uint8_t* const nodes_end = bytes.data() + size;

@@ -13,12 +13,12 @@ namespace dlog::sealing {
 
 namespace {
 
-constexpr char kMagic[] = {'D', 'L', 'K', '1'};
+constexpr char kKeyringMagic[] = {'D', 'L', 'K', '1'};
 /// Begins a keyring with retired keys: programs that know none refuse it.
 constexpr char kRetiringMagic[] = {'D', 'L', 'K', '2'};
-static_assert(sizeof(kMagic) == sizeof(kRetiringMagic));
+static_assert(sizeof(kKeyringMagic) == sizeof(kRetiringMagic));
 /// The magic, the CRC-32C of what follows, and the number of trees.
-constexpr std::size_t kHeadBytes = 12;
+constexpr std::size_t kKeyringHeadBytes = 12;
 constexpr std::size_t kCrcCoversFrom = 8;
 /// Each node of a cluster could have begun one.
 constexpr std::uint32_t kTreesMost = 1000;
@@ -33,7 +33,7 @@ std::pair<std::uint32_t, DataKey> newest_in(const KeyTree& tree, ByteView record
     }
 }
 
-bool begins_with(ByteView bytes, const char (&magic)[sizeof(kMagic)]) {
+bool begins_with(ByteView bytes, const char (&magic)[sizeof(kKeyringMagic)]) {
     return std::memcmp(bytes.data(), magic, sizeof(magic)) == 0;
 }
 
@@ -216,7 +216,7 @@ bool Keyring::has_retired() const {
 }
 
 std::size_t Keyring::size_bytes() const {
-    std::size_t size = kHeadBytes;
+    std::size_t size = kKeyringHeadBytes;
     for (const KeyTree& tree : trees_) size += tree.size_bytes();
     if (!has_retired()) return size;
     for (const KeyTree& tree : trees_) {
@@ -226,9 +226,10 @@ std::size_t Keyring::size_bytes() const {
 }
 
 std::vector<std::uint8_t> Keyring::encode() const {
-    std::vector<std::uint8_t> bytes(kHeadBytes);
+    std::vector<std::uint8_t> bytes(kKeyringHeadBytes);
     bytes.reserve(size_bytes());
-    std::memcpy(bytes.data(), has_retired() ? kRetiringMagic : kMagic, sizeof(kMagic));
+    std::memcpy(bytes.data(), has_retired() ? kRetiringMagic : kKeyringMagic,
+                sizeof(kKeyringMagic));
     store_little_endian(bytes.data() + kCrcCoversFrom, static_cast<std::uint32_t>(trees_.size()));
     for (const KeyTree& tree : trees_) tree.encode(bytes);
     for (const KeyTree& tree : trees_) {
@@ -236,22 +237,23 @@ std::vector<std::uint8_t> Keyring::encode() const {
         put(bytes, static_cast<std::uint32_t>(tree.retired().size()));
         for (const std::uint64_t leaf : tree.retired()) put(bytes, leaf);
     }
-    store_little_endian(bytes.data() + sizeof(kMagic),
+    store_little_endian(bytes.data() + sizeof(kKeyringMagic),
                         codec::crc32c(ByteView(bytes).subspan(kCrcCoversFrom)));
     return bytes;
 }
 
 std::expected<Keyring, std::string> Keyring::decode(ByteView bytes) {
-    const bool is_retiring = bytes.size() >= kHeadBytes && begins_with(bytes, kRetiringMagic);
-    if (bytes.size() < kHeadBytes || (!is_retiring && !begins_with(bytes, kMagic))) {
+    const bool is_retiring =
+        bytes.size() >= kKeyringHeadBytes && begins_with(bytes, kRetiringMagic);
+    if (bytes.size() < kKeyringHeadBytes || (!is_retiring && !begins_with(bytes, kKeyringMagic))) {
         return unexpected("it is no keyring, or one of a later version");
     }
-    const auto crc = load_little_endian<std::uint32_t>(bytes.data() + sizeof(kMagic));
+    const auto crc = load_little_endian<std::uint32_t>(bytes.data() + sizeof(kKeyringMagic));
     if (crc != codec::crc32c(bytes.subspan(kCrcCoversFrom))) return unexpected("its CRC is wrong");
     const auto count = load_little_endian<std::uint32_t>(bytes.data() + kCrcCoversFrom);
     if (count > kTreesMost) return unexpected("it has too many trees");
     Keyring keyring;
-    bytes = bytes.subspan(kHeadBytes);
+    bytes = bytes.subspan(kKeyringHeadBytes);
     for (std::uint32_t i = 0; i < count; ++i) {
         DLOG_TRY_ASSIGN(KeyTree tree, KeyTree::decode(bytes));
         const bool is_next = keyring.trees_.empty() || keyring.trees_.back().id() < tree.id();

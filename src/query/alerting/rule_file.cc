@@ -17,10 +17,6 @@ namespace dlog::alerting {
 
 namespace {
 
-using Kind = YamlNode::Kind;
-template <class T>
-using Read = std::expected<T, Mistake>;
-
 constexpr std::size_t kMistakesMax = 20;
 constexpr std::size_t kGroupsMax = 1'000;
 constexpr std::size_t kRulesMax = 10'000;
@@ -28,44 +24,46 @@ constexpr std::size_t kLabelsMax = 64;
 constexpr Duration kIntervalMin = milliseconds(100);
 constexpr Duration kSpanMax = seconds(365 * 86'400);
 
-std::unexpected<Mistake> refuse(std::size_t line, std::string text) {
+std::unexpected<Mistake> mistake_at(std::size_t line, std::string text) {
     return unexpected(Mistake{line, std::move(text)});
 }
 
 /// Returns null if the map has no such member, or one without a value.
 const YamlMember* find(const YamlNode& map, std::string_view name) {
     const auto found = std::ranges::find(map.members, name, &YamlMember::name);
-    return found == map.members.end() || found->value->kind == Kind::kNull ? nullptr : &*found;
+    return found == map.members.end() || found->value->kind == YamlNode::Kind::kNull ? nullptr
+                                                                                     : &*found;
 }
 
 Read<void> check_fields(const YamlNode& map, const std::string& what,
                         const std::vector<std::string_view>& known) {
     const std::string all = what + " has the fields " + joined(known);
-    if (map.kind != Kind::kMap) return refuse(map.line, all);
+    if (map.kind != YamlNode::Kind::kMap) return mistake_at(map.line, all);
     for (const YamlMember& member : map.members) {
         if (std::ranges::count(known, member.name) > 0) continue;
-        return refuse(member.line, member.name + " is unknown: " + all);
+        return mistake_at(member.line, member.name + " is unknown: " + all);
     }
     return {};
 }
 
 Read<std::string> text_in(const YamlMember& member) {
-    if (member.value->kind <= Kind::kText) return member.value->text;
-    return refuse(member.line, member.name + " must be a text; one with {{ needs quotes");
+    if (member.value->kind <= YamlNode::Kind::kText) return member.value->text;
+    return mistake_at(member.line, member.name + " must be a text; one with {{ needs quotes");
 }
 
 Read<std::string> required_text(const YamlNode& map, const std::string& name) {
     const YamlMember* const member = find(map, name);
-    if (member == nullptr) return refuse(map.line, name + " is missing");
+    if (member == nullptr) return mistake_at(map.line, name + " is missing");
     DLOG_TRY_ASSIGN(std::string text, text_in(*member));
-    if (trim(text).empty()) return refuse(member->line, name + " is empty");
+    if (trim(text).empty()) return mistake_at(member->line, name + " is empty");
     return text;
 }
 
 Read<std::vector<YamlPtr>> list_in(const YamlNode& map, const std::string& name) {
     const YamlMember* const member = find(map, name);
     if (member == nullptr) return {};
-    if (member->value->kind != Kind::kList) return refuse(member->line, name + " must be a list");
+    if (member->value->kind != YamlNode::Kind::kList)
+        return mistake_at(member->line, name + " must be a list");
     return member->value->items;
 }
 
@@ -75,24 +73,24 @@ Read<Duration> duration_in(const YamlNode& map, const std::string& name) {
     if (member == nullptr) return Duration{};
     DLOG_TRY_ASSIGN(const std::string text, text_in(*member));
     if (const auto ms = promql::parse_duration(text)) return milliseconds(*ms);
-    return refuse(member->line, name + " must be a duration such as 30s or 1h30m, not " + text);
+    return mistake_at(member->line, name + " must be a duration such as 30s or 1h30m, not " + text);
 }
 
 /// `field` is "labels" or "annotations".
 Read<Templates> templates_in(const YamlNode& map, const std::string& field, bool are_constant) {
     const YamlMember* const member = find(map, field);
     if (member == nullptr) return {};
-    if (member->value->kind != Kind::kMap || member->value->members.size() > kLabelsMax) {
-        return refuse(member->line, field + " must be a map of at most 64 names and values");
+    if (member->value->kind != YamlNode::Kind::kMap || member->value->members.size() > kLabelsMax) {
+        return mistake_at(member->line, field + " must be a map of at most 64 names and values");
     }
     Templates templates;
     for (const YamlMember& one : member->value->members) {
         if (one.name.empty() || one.name == kNameLabel) {
-            return refuse(one.line, '"' + one.name + "\" cannot be a name in " + field);
+            return mistake_at(one.line, '"' + one.name + "\" cannot be a name in " + field);
         }
         DLOG_TRY_ASSIGN(const std::string text, text_in(one));
         auto made = are_constant ? Template::constant(text) : Template::parse(text);
-        if (!made) return refuse(one.line, "the template of " + one.name + ": " + made.error());
+        if (!made) return mistake_at(one.line, "the template of " + one.name + ": " + made.error());
         templates.emplace(one.name, *std::move(made));
     }
     return templates;
@@ -109,12 +107,12 @@ Read<Rule> read_rule(const YamlNode& node, const YamlNode& group) {
     }
     DLOG_TRY_ASSIGN(rule.name, required_text(node, rule.is_alert ? "alert" : "record"));
     if (!rule.is_alert && rule.name.find_first_of("{}") != std::string::npos) {
-        return refuse(find(node, "record")->line, "record must be the name of a metric");
+        return mistake_at(find(node, "record")->line, "record must be the name of a metric");
     }
     DLOG_TRY_ASSIGN(const std::string query, required_text(node, "expr"));
     rule.query = trim(query);
     if (const auto checked = promql::parse(rule.query); !checked) {
-        return refuse(find(node, "expr")->line, "expr: " + checked.error());
+        return mistake_at(find(node, "expr")->line, "expr: " + checked.error());
     }
     DLOG_TRY_ASSIGN(rule.pending_for, duration_in(node, "for"));
     DLOG_TRY_ASSIGN(rule.keep_firing_for, duration_in(node, "keep_firing_for"));
@@ -135,16 +133,16 @@ Read<Group> read_group(const YamlNode& node) {
     DLOG_TRY_ASSIGN(const Duration interval, duration_in(node, "interval"));
     if (interval != Duration{}) group.interval = interval;
     if (group.interval < kIntervalMin || group.interval > kSpanMax) {
-        return refuse(find(node, "interval")->line, "interval must be from 100ms to 1y");
+        return mistake_at(find(node, "interval")->line, "interval must be from 100ms to 1y");
     }
     if (group.query_offset > kSpanMax) {
-        return refuse(find(node, "query_offset")->line, "query_offset must be at most 1y");
+        return mistake_at(find(node, "query_offset")->line, "query_offset must be at most 1y");
     }
     if (const YamlMember* const limit = find(node, "limit")) {
         const std::string& text = limit->value->text;
         const auto read = std::from_chars(text.data(), text.data() + text.size(), group.limit);
         if (read.ec != std::errc() || read.ptr != text.data() + text.size()) {
-            return refuse(limit->line, "limit must be a whole number");
+            return mistake_at(limit->line, "limit must be a whole number");
         }
     }
     DLOG_TRY(templates_in(node, "labels", false));
@@ -170,10 +168,10 @@ class FileReader {
 
     Read<void> read_groups(std::string_view text) {
         DLOG_TRY_ASSIGN(const YamlPtr root, parse_yaml(text));
-        if (root->kind == Kind::kNull) return {};
+        if (root->kind == YamlNode::Kind::kNull) return {};
         DLOG_TRY(check_fields(*root, "a file", {"groups"}));
         DLOG_TRY_ASSIGN(const auto nodes, list_in(*root, "groups"));
-        if (nodes.size() > kGroupsMax) return refuse(root->line, "there are over 1000 groups");
+        if (nodes.size() > kGroupsMax) return mistake_at(root->line, "there are over 1000 groups");
         for (const YamlPtr& node : nodes) {
             if (auto added = add_group(*node); !added) note(added.error());
         }
@@ -184,16 +182,16 @@ class FileReader {
         DLOG_TRY_ASSIGN(Group group, read_group(node));
         group.file = file_;
         if (!names_.insert(group.name).second) {
-            return refuse(node.line, "the group " + group.name + " is there twice");
+            return mistake_at(node.line, "the group " + group.name + " is there twice");
         }
         DLOG_TRY_ASSIGN(const auto nodes, list_in(node, "rules"));
         rule_count_ += nodes.size();
-        if (rule_count_ > kRulesMax) return refuse(node.line, "there are over 10000 rules");
+        if (rule_count_ > kRulesMax) return mistake_at(node.line, "there are over 10000 rules");
         // Each rule gets a copy of the group's labels.
         if (const YamlMember* const labels = find(node, "labels")) {
             inherited_bytes_ += labels->value->expanded_bytes * nodes.size();
             if (inherited_bytes_ > 4 * kYamlBytesMax) {
-                return refuse(labels->line, "these labels are too large for so many rules");
+                return mistake_at(labels->line, "these labels are too large for so many rules");
             }
         }
         for (const YamlPtr& one : nodes) {

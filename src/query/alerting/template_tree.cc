@@ -12,11 +12,11 @@ namespace dlog::alerting {
 
 namespace {
 
-constexpr std::size_t kDepthMax = 32;
+constexpr std::size_t kTemplateDepthMax = 32;
 constexpr std::string_view kBlanks = " \t\r\n";
 constexpr std::string_view kDataFields[] = {"Labels", "Value", "ExternalLabels", "ExternalURL"};
 
-std::unexpected<std::string> refuse(std::string reason) {
+std::unexpected<std::string> syntax_error(std::string reason) {
     return unexpected(std::move(reason));
 }
 
@@ -37,7 +37,7 @@ class Parser {
     Result<TemplateTree> whole() {
         TemplateTree tree;
         DLOG_TRY_ASSIGN(const std::string_view ending, block(tree.actions, 0));
-        if (!ending.empty()) return refuse(std::string(ending) + " has no if, with or range");
+        if (!ending.empty()) return syntax_error(std::string(ending) + " has no if, with or range");
         tree.slot_count = slot_count_;
         return tree;
     }
@@ -57,7 +57,7 @@ class Parser {
         const auto found =
             std::ranges::find(variables_.rbegin(), variables_.rend(), name, &Variable::name);
         if (found != variables_.rend()) return found->slot;
-        return refuse("there is no variable " + std::string(name));
+        return syntax_error("there is no variable " + std::string(name));
     }
 
     void skip_blanks() {
@@ -92,9 +92,9 @@ class Parser {
     bool take_word(std::string_view word) { return is_at_word(word) && take(word); }
 
     [[nodiscard]] std::unexpected<std::string> expected_here(std::string_view what) const {
-        if (rest_.empty()) return refuse(std::string(what) + " is missing at the end");
-        return refuse(std::string(what) + " is expected before \"" +
-                      std::string(rest_.substr(0, 20)) + '"');
+        if (rest_.empty()) return syntax_error(std::string(what) + " is missing at the end");
+        return syntax_error(std::string(what) + " is expected before \"" +
+                            std::string(rest_.substr(0, 20)) + '"');
     }
 
     Result<void> close_action() {
@@ -125,7 +125,7 @@ class Parser {
         while (open_action(actions)) {
             if (take("/*")) {
                 const std::size_t end = rest_.find("*/");
-                if (end == std::string_view::npos) return refuse("a comment has no end");
+                if (end == std::string_view::npos) return syntax_error("a comment has no end");
                 rest_.remove_prefix(end + 2);
                 DLOG_TRY(close_action());
                 continue;
@@ -159,9 +159,9 @@ class Parser {
         if (ending == "else" && !is_at_word("if") && !is_at_word("with")) {
             DLOG_TRY(close_action());
             DLOG_TRY_ASSIGN(ending, block(made.otherwise, depth));
-            if (ending == "else") return refuse("else is there twice");
+            if (ending == "else") return syntax_error("else is there twice");
         }
-        if (ending.empty()) return refuse("{{ end }} is missing");
+        if (ending.empty()) return syntax_error("{{ end }} is missing");
         if (ending == "end") {
             DLOG_TRY(close_action());
         } else {
@@ -189,7 +189,7 @@ class Parser {
             rest_ = beginning;
         }
         if (names.size() > (made.kind == Action::Kind::kRange ? 2 : 1)) {
-            return refuse("too many variables are set at once");
+            return syntax_error("too many variables are set at once");
         }
         DLOG_TRY_ASSIGN(made.term, pipeline(depth));
         for (const std::string_view name : names) {
@@ -206,7 +206,8 @@ class Parser {
             skip_blanks();
             if (rest_.starts_with('(')) return expected_here("a function");
             DLOG_TRY_ASSIGN(Term next, command(++depth));
-            if (next.kind != Term::Kind::kCall) return refuse("a function is expected after |");
+            if (next.kind != Term::Kind::kCall)
+                return syntax_error("a function is expected after |");
             next.arguments.push_back(std::move(term));
             term = std::move(next);
             DLOG_TRY(check_arguments(term));
@@ -219,12 +220,12 @@ class Parser {
         const Function& function = *term.function;
         const std::size_t count = term.arguments.size();
         if (count >= function.arguments_min && count <= function.arguments_max) return {};
-        return refuse(std::string(function.name) + " has too " +
-                      (count < function.arguments_min ? "few" : "many") + " arguments");
+        return syntax_error(std::string(function.name) + " has too " +
+                            (count < function.arguments_min ? "few" : "many") + " arguments");
     }
 
     Result<Term> command(std::size_t depth) {
-        if (depth > kDepthMax) return refuse("it is nested too deeply");
+        if (depth > kTemplateDepthMax) return syntax_error("it is nested too deeply");
         skip_blanks();
         Term call{.kind = Term::Kind::kCall, .function = find_function(next_name())};
         if (call.function == nullptr) return operand(depth);
@@ -267,7 +268,7 @@ class Parser {
         // Only inside `with` and `range` is the dot something else than the alert.
         const bool is_of_data = first == '.' && depth == 0;
         if (is_of_data && std::ranges::count(kDataFields, term.fields.at(0)) == 0) {
-            return refuse("there is no ." + term.fields[0] + "; a label is $labels.NAME");
+            return syntax_error("there is no ." + term.fields[0] + "; a label is $labels.NAME");
         }
         return term;
     }
@@ -277,10 +278,10 @@ class Parser {
         if (name.empty()) return expected_here("a value");
         if (name == "true" || name == "false") return Term{.constant = name == "true"};
         if (find_function(name) != nullptr) {
-            return refuse("a call of " + std::string(name) + " needs parentheses here");
+            return syntax_error("a call of " + std::string(name) + " needs parentheses here");
         }
-        return refuse(std::string(name) + " is not supported; there are if, with, range, " +
-                      function_names());
+        return syntax_error(std::string(name) + " is not supported; there are if, with, range, " +
+                            function_names());
     }
 
     Result<Term> number() {
@@ -312,11 +313,11 @@ class Parser {
             }
             const std::size_t escape = kEscapes.find(rest_[++at]);
             if (escape == std::string_view::npos) {
-                return refuse(R"(the escapes in a string are \n, \r, \t, \" and \\)");
+                return syntax_error(R"(the escapes in a string are \n, \r, \t, \" and \\)");
             }
             text += kEscaped[escape];
         }
-        return refuse("a string has no end");
+        return syntax_error("a string has no end");
     }
 
     std::string_view rest_;
@@ -328,7 +329,7 @@ class Parser {
 }  // namespace
 
 Result<TemplateTree> parse_template(std::string_view text) {
-    if (text.size() > kTextBytesMax) return refuse("it has more than 16 KiB");
+    if (text.size() > kTextBytesMax) return syntax_error("it has more than 16 KiB");
     return Parser(text).whole();
 }
 

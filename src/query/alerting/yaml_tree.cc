@@ -14,16 +14,12 @@ namespace dlog::alerting {
 
 namespace {
 
-using Kind = YamlNode::Kind;
-template <class T>
-using Read = std::expected<T, Mistake>;
-
-constexpr std::size_t kDepthMax = 16;
+constexpr std::size_t kYamlDepthMax = 16;
 constexpr std::size_t kExpandedBytesMax = 4 * kYamlBytesMax;
 /// Counted for each node, so that many empty ones are bounded too.
 constexpr std::size_t kNodeBytes = 32;
 
-std::string text_of(const yaml_char_t* text) {
+std::string from_yaml_chars(const yaml_char_t* text) {
     return text == nullptr ? "" : reinterpret_cast<const char*>(text);
 }
 
@@ -76,30 +72,30 @@ class Reader {
 
     /// Reads from the node's first event, which is the present one, to its last.
     Read<YamlPtr> node(std::size_t depth) {
-        if (depth > kDepthMax) return refuse("the YAML is nested too deeply");
+        if (depth > kYamlDepthMax) return refuse("the YAML is nested too deeply");
         if (event_.type == YAML_ALIAS_EVENT) return alias();
         YamlNode made{.line = line(), .expanded_bytes = kNodeBytes};
         std::string anchor;
         if (event_.type == YAML_SCALAR_EVENT) {
-            anchor = text_of(event_.data.scalar.anchor);
+            anchor = from_yaml_chars(event_.data.scalar.anchor);
             read_scalar(made);
             DLOG_TRY(count(made.expanded_bytes));
         } else if (event_.type == YAML_SEQUENCE_START_EVENT) {
-            anchor = text_of(event_.data.sequence_start.anchor);
+            anchor = from_yaml_chars(event_.data.sequence_start.anchor);
             DLOG_TRY(read_list(made, depth));
         } else {
             DLOG_ASSERT(event_.type == YAML_MAPPING_START_EVENT);
-            anchor = text_of(event_.data.mapping_start.anchor);
+            anchor = from_yaml_chars(event_.data.mapping_start.anchor);
             DLOG_TRY(read_map(made, depth));
         }
-        if (made.height > kDepthMax) return refuse("the YAML is nested too deeply");
+        if (made.height > kYamlDepthMax) return refuse("the YAML is nested too deeply");
         YamlPtr whole = std::make_shared<const YamlNode>(std::move(made));
         if (!anchor.empty()) anchors_[anchor] = whole;
         return whole;
     }
 
     Read<YamlPtr> alias() {
-        const std::string name = text_of(event_.data.alias.anchor);
+        const std::string name = from_yaml_chars(event_.data.alias.anchor);
         const auto found = anchors_.find(name);
         if (found == anchors_.end()) return refuse("there is no anchor &" + name + " before this");
         DLOG_TRY(count(found->second->expanded_bytes));
@@ -118,7 +114,7 @@ class Reader {
         const bool is_null_word =
             text.empty() || text == "~" || text == "null" || text == "Null" || text == "NULL";
         if (is_null_word && scalar.plain_implicit != 0) return;
-        made.kind = Kind::kText;
+        made.kind = YamlNode::Kind::kText;
         made.text = text;
         made.expanded_bytes += text.size();
     }
@@ -131,7 +127,7 @@ class Reader {
     }
 
     Read<void> read_list(YamlNode& made, std::size_t depth) {
-        made.kind = Kind::kList;
+        made.kind = YamlNode::Kind::kList;
         DLOG_TRY(count(kNodeBytes));
         while (true) {
             DLOG_TRY(advance());
@@ -142,7 +138,7 @@ class Reader {
     }
 
     Read<void> read_map(YamlNode& made, std::size_t depth) {
-        made.kind = Kind::kMap;
+        made.kind = YamlNode::Kind::kMap;
         DLOG_TRY(count(kNodeBytes));
         std::set<std::string> names;
         std::vector<YamlPtr> merged;
@@ -151,21 +147,22 @@ class Reader {
             if (event_.type == YAML_MAPPING_END_EVENT) break;
             const std::size_t name_line = line();
             DLOG_TRY_ASSIGN(const YamlPtr name, child(made, depth));
-            if (name->kind != Kind::kText) {
+            if (name->kind != YamlNode::Kind::kText) {
                 return refuse("a name is expected here; a value that begins with { needs quotes");
             }
             if (!names.insert(name->text).second) return refuse(name->text + " is there twice");
             DLOG_TRY(advance());
             DLOG_TRY_ASSIGN(YamlPtr value, child(made, depth));
             if (name->text == "<<") {
-                merged = value->kind == Kind::kList ? value->items : std::vector{value};
+                merged = value->kind == YamlNode::Kind::kList ? value->items : std::vector{value};
             } else {
                 made.members.push_back({name->text, name_line, std::move(value)});
             }
         }
         // The map's own members win, then those of earlier maps (yaml.org/type/merge.html).
         for (const YamlPtr& other : merged) {
-            if (other->kind != Kind::kMap) return unexpected(Mistake{made.line, "<< takes maps"});
+            if (other->kind != YamlNode::Kind::kMap)
+                return unexpected(Mistake{made.line, "<< takes maps"});
             for (const YamlMember& member : other->members) {
                 if (names.insert(member.name).second) made.members.push_back(member);
             }

@@ -17,6 +17,9 @@ struct Mistake {
     std::string text;
 };
 
+template <class T>
+using Read = std::expected<T, Mistake>;
+
 struct YamlNode;
 using YamlPtr = std::shared_ptr<const YamlNode>;
 

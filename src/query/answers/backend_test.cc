@@ -15,10 +15,9 @@ namespace {
 
 using wire::testing::lines_of;
 using wire::testing::Says;
-using Lines = std::vector<std::string>;
 
 /// The server's answers to messages that come in one piece.
-struct Talk {
+struct BackendTalk {
     Lines say(Says& says) {
         const Buffer input = says.take();
         ByteView rest = input.view();
@@ -49,7 +48,7 @@ struct Talk {
 };
 
 TEST_CASE("a simple query is answered with its columns, rows and tag") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("SELECT series 2") == Lines{"T n:20", "D 0", "D 1", "C SELECT 2", "Z I"});
     CHECK(talk.query("INSERT 3") == Lines{"C INSERT 0 3", "Z I"});
     CHECK(talk.query(" ; ") == Lines{"I", "Z I"});
@@ -58,7 +57,7 @@ TEST_CASE("a simple query is answered with its columns, rows and tag") {
 }
 
 TEST_CASE("an error ends a query, and what stands behind it is not run") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("INSERT 1; nonsense; INSERT 2") == Lines{"C INSERT 0 1", "E 42601", "Z I"});
     CHECK(talk.query("BEGIN; nonsense") == Lines{"C BEGIN", "E 42601", "Z E"});
     CHECK(talk.query("INSERT 1") == Lines{"E 25P02", "Z E"});
@@ -66,17 +65,17 @@ TEST_CASE("an error ends a query, and what stands behind it is not run") {
 }
 
 TEST_CASE("a session that is over ends its connection") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("SELECT gone; INSERT 1") == Lines{"E 57P01"});
     CHECK(talk.has_ended);
-    Talk extended;
+    BackendTalk extended;
     CHECK(extended.say(Says().parse("", "SELECT gone").bind("", "", {}).execute("").sync()) ==
           Lines{"1", "2", "E 57P01"});
     CHECK(extended.has_ended);
 }
 
 TEST_CASE("a prepared statement runs with its parameters, in text and in binary") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.say(Says()
                        .parse("s", "SELECT echo $1", {23})
                        .describe('S', "s")
@@ -98,7 +97,7 @@ TEST_CASE("a prepared statement runs with its parameters, in text and in binary"
 }
 
 TEST_CASE("after an error everything up to the next Sync is left out") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.say(Says()
                        .bind("", "unknown")
                        .execute("")
@@ -111,7 +110,7 @@ TEST_CASE("after an error everything up to the next Sync is left out") {
 }
 
 TEST_CASE("a portal goes on where it was suspended") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.say(Says()
                        .parse("", "SELECT series 3")
                        .bind("p", "")
@@ -124,7 +123,7 @@ TEST_CASE("a portal goes on where it was suspended") {
 }
 
 TEST_CASE("rows that are left are kept when another statement runs, unless they are too many") {
-    Talk talk;
+    BackendTalk talk;
     const auto read_around = [&](std::string_view text) {
         (void)talk.query("BEGIN");
         (void)talk.say(Says().parse("", text).bind("p", "").execute("p", 1).sync());
@@ -143,7 +142,7 @@ TEST_CASE("rows that are left are kept when another statement runs, unless they 
 }
 
 TEST_CASE("a large result is said in pieces") {
-    Talk talk;
+    BackendTalk talk;
     const Lines lines = talk.query("SELECT series 100000");
     CHECK(lines.size() == 100'003);
     CHECK(lines[100'000] == "D 99999");
@@ -151,7 +150,7 @@ TEST_CASE("a large result is said in pieces") {
 }
 
 TEST_CASE("cursors are declared, fetched from and closed") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("BEGIN; DECLARE c CURSOR FOR SELECT series 5") ==
           Lines{"C BEGIN", "C DECLARE CURSOR", "Z T"});
     CHECK(talk.query("FETCH FORWARD 2 FROM c") ==
@@ -164,7 +163,7 @@ TEST_CASE("cursors are declared, fetched from and closed") {
 }
 
 TEST_CASE("a cursor with SCROLL goes both ways, and others only forward") {
-    Talk talk;
+    BackendTalk talk;
     (void)talk.query("BEGIN; DECLARE c SCROLL CURSOR FOR SELECT series 1000");
     const auto rows = [&](std::string_view way) {
         std::string all;
@@ -188,7 +187,7 @@ TEST_CASE("a cursor with SCROLL goes both ways, and others only forward") {
 }
 
 TEST_CASE("only a cursor WITH HOLD outlives its transaction, and only a commit") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("DECLARE a CURSOR FOR SELECT series 2") == Lines{"E 25P01", "Z I"});
     (void)talk.query(
         "BEGIN; DECLARE a CURSOR FOR SELECT series 2; "
@@ -200,7 +199,7 @@ TEST_CASE("only a cursor WITH HOLD outlives its transaction, and only a commit")
 }
 
 TEST_CASE("statements that come together are one transaction, and one alone needs none") {
-    Talk talk;
+    BackendTalk talk;
     const auto ends = [&](Says& says) {
         talk.state.prepared.clear();
         CHECK(talk.say(says).back() == "Z I");
@@ -222,7 +221,7 @@ TEST_CASE("statements that come together are one transaction, and one alone need
 TEST_CASE("rows are copied from the client in binary, in whatever pieces") {
     const std::string data = std::string(kBinaryCopyHead) +
                              std::string("\0\2\0\0\0\1x\xff\xff\xff\xff", 11) + "\xff\xff";
-    Talk talk;
+    BackendTalk talk;
     const auto copied = [&](std::string_view bytes) {
         Says says;
         says.query("COPY t (a, b) FROM STDIN BINARY");
@@ -237,7 +236,7 @@ TEST_CASE("rows are copied from the client in binary, in whatever pieces") {
 }
 
 TEST_CASE("parameters of the session are set, shown and reset") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("SET application_name TO 'x'; SHOW application_name") ==
           Lines{"C SET", "T application_name:25", "D x", "C SHOW", "Z I"});
     CHECK(talk.query("RESET application_name; SHOW application_name")[2] == "D ");
@@ -256,7 +255,7 @@ TEST_CASE("the engine is told the modes of a transaction, however the client nam
                                    "BEGIN; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE",
                                    "BEGIN; SET transaction_isolation = serializable"}) {
         CAPTURE(text);
-        Talk talk;
+        BackendTalk talk;
         CHECK(talk.query(text).back() == "Z T");
         CHECK(talk.state.prepared.back().starts_with("BEGIN ISOLATION LEVEL serializable"));
         CHECK(talk.query("SHOW transaction_isolation")[1] == "D serializable");
@@ -266,7 +265,7 @@ TEST_CASE("the engine is told the modes of a transaction, however the client nam
 }
 
 TEST_CASE("what is set for a transaction is set back at its end") {
-    Talk talk;
+    BackendTalk talk;
     (void)talk.query("SET statement_timeout TO '9s'");
     // As in PostgreSQL, BEGIN takes what came before it in the same query into its transaction.
     CHECK(talk.query("SET statement_timeout TO '8s'; BEGIN; SET LOCAL statement_timeout = 5000; "
@@ -281,14 +280,14 @@ TEST_CASE("what is set for a transaction is set back at its end") {
 }
 
 TEST_CASE("a search path has the schema of topics") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("SET search_path TO tenant7") == Lines{"E 3F000", "Z I"});
     CHECK(talk.query("SET search_path TO \"$user\", public; SHOW search_path")[2] ==
           "D \"$user\", public");
 }
 
 TEST_CASE("rows are copied to the client") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("COPY (SELECT series 2) TO STDOUT WITH (FORMAT csv, HEADER)") ==
           Lines{"H", "d n\n", "d 0\n", "d 1\n", "c", "C COPY 2", "Z I"});
     const Lines lines = talk.query("COPY (SELECT types) TO STDOUT");
@@ -301,7 +300,7 @@ TEST_CASE("rows are copied to the client") {
 }
 
 TEST_CASE("rows are copied to the client as a file") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("COPY (SELECT series 2) TO STDOUT (FORMAT parquet)") ==
           Lines{"H", "d parquet", "d end", "c", "C COPY 2", "Z I"});
     CHECK(talk.query("COPY (SELECT series 3) TO STDOUT WITH (FORMAT 'arrow')") ==
@@ -313,7 +312,7 @@ TEST_CASE("rows are copied to the client as a file") {
 }
 
 TEST_CASE("a copy to the client takes parameters") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.say(Says()
                        .parse("", "COPY (SELECT echo $1) TO STDOUT (FORMAT csv)")
                        .bind("", "", {"x"})
@@ -326,19 +325,19 @@ TEST_CASE("FETCH and EXECUTE run queries, and no copy and none of each other") {
     for (const char* const text :
          {"COPY (SELECT series 3) TO STDOUT (FORMAT parquet)", "FETCH 1 FROM c"}) {
         CAPTURE(text);
-        Talk talk;
+        BackendTalk talk;
         talk.query("BEGIN; DECLARE c CURSOR FOR SELECT series 5");
         talk.say(Says().parse("s", text).bind("p", "s").sync());
         CHECK(talk.query("FETCH 1 FROM p") == Lines{"E 55000", "Z E"});
     }
-    Talk talk;
+    BackendTalk talk;
     talk.say(Says().parse("s", "SELECT series 1").parse("e", "EXECUTE s").sync());
     CHECK(talk.query("EXECUTE s") == Lines{"T n:20", "D 0", "C SELECT 1", "Z I"});
     CHECK(talk.query("EXECUTE e") == Lines{"E 42601", "Z I"});
 }
 
 TEST_CASE("a statement that SQL prepares runs with the values that EXECUTE selects") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.query("PREPARE s AS SELECT echo $1") == Lines{"C PREPARE", "Z I"});
     CHECK(talk.query("EXECUTE s (series 1)") == Lines{"T text:25", "D 0", "C SELECT 1", "Z I"});
     CHECK(talk.query("EXECUTE s (series 2)") == Lines{"T text:25", "E 42601", "Z I"});
@@ -352,7 +351,7 @@ TEST_CASE("a statement that SQL prepares runs with the values that EXECUTE selec
 }
 
 TEST_CASE("rows are copied from the client, all or none") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.say(Says()
                        .query("COPY t (a, b) FROM STDIN")
                        .copy_data("1\t\\N\n2")
@@ -373,7 +372,7 @@ TEST_CASE("rows are copied from the client, all or none") {
 }
 
 TEST_CASE("each option of COPY has its effect, or is refused") {
-    Talk talk;
+    BackendTalk talk;
     const auto copied = [&](std::string_view options, std::string_view data) {
         talk.state.inserted.clear();
         const Lines lines = talk.say(Says()
@@ -413,7 +412,7 @@ TEST_CASE("each option of COPY has its effect, or is refused") {
 }
 
 TEST_CASE("values of all types are said in text and in binary") {
-    Talk talk;
+    BackendTalk talk;
     const Lines text = talk.query("SELECT types");
     CHECK(text[0] ==
           "T b:16|i2:21|i4:23|i8:20|f4:700|f8:701|d:1082|t:1083|ts:1114|tz:1184|num:1700|"
@@ -430,7 +429,7 @@ TEST_CASE("values of all types are said in text and in binary") {
 }
 
 TEST_CASE("who breaks the protocol is told so") {
-    Talk talk;
+    BackendTalk talk;
     CHECK(talk.say(Says().with_text('B', "x").sync()) == Lines{"E 08P01", "Z I"});
     CHECK(talk.say(Says().with_text('Q', "SELECT series 1").bare('F')) ==
           Lines{"T n:20", "D 0", "C SELECT 1", "Z I", "E 0A000", "Z I"});

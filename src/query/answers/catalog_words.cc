@@ -8,9 +8,8 @@ namespace dlog::answers {
 
 namespace {
 
-using Kind = SqlToken::Kind;
 bool is_name(const SqlToken& token, std::string_view name) {
-    return token.is(name) || (token.kind == Kind::kName && token.value() == name);
+    return token.is(name) || (token.kind == SqlToken::Kind::kName && token.value() == name);
 }
 
 /// The engine's texts have no order but that of their bytes.

@@ -18,7 +18,6 @@ namespace {
 using wire::Next;
 using wire::testing::lines_of;
 using wire::testing::Says;
-using Lines = std::vector<std::string>;
 
 struct Talk {
     explicit Talk(wire::SessionKind kind) : conversation(make_conversation(std::move(kind))) {}
@@ -33,7 +32,7 @@ struct Talk {
     std::unique_ptr<Conversation> conversation;
 };
 
-Lines lines_of(const wire::Answer& answer) {
+Lines response_lines(const wire::Answer& answer) {
     ByteView bytes = answer.bytes.view();
     return lines_of(bytes);
 }
@@ -44,14 +43,14 @@ TEST_CASE("a client of PostgreSQL is greeted, and then answered") {
     const wire::Answer greeting = talk.say();
     CHECK(greeting.next == Next::kInput);
     CHECK(greeting.statement_timeout == milliseconds(300));
-    const Lines lines = lines_of(greeting);
+    const Lines lines = response_lines(greeting);
     REQUIRE(lines.size() > 2);
     CHECK(lines[lines.size() - 2] == "K");
     CHECK(lines.back() == "Z I");
 
     const wire::Answer begun =
         talk.say(Says().query("SET statement_timeout TO 0; BEGIN; SELECT series 1").take());
-    CHECK(lines_of(begun) == Lines{"C SET", "C BEGIN", "T n:20", "D 0", "C SELECT 1", "Z T"});
+    CHECK(response_lines(begun) == Lines{"C SET", "C BEGIN", "T n:20", "D 0", "C SELECT 1", "Z T"});
     CHECK(begun.is_in_transaction);
     CHECK(begun.statement_timeout == Duration());
     const wire::Answer ended = talk.say(Says().query("ROLLBACK").bare('X').take());
@@ -62,7 +61,7 @@ TEST_CASE("a client of PostgreSQL is greeted, and then answered") {
 TEST_CASE("a client whose parameters the engine refuses is told so, and let go") {
     Talk talk(wire::PostgresClient{.parameters = {{"timezone", "Atlantis"}}, .cancel_key = {}});
     const wire::Answer answer = talk.say();
-    CHECK(lines_of(answer) == Lines{"E 22023"});
+    CHECK(response_lines(answer) == Lines{"E 22023"});
     CHECK(answer.next == Next::kEnd);
 }
 
@@ -70,10 +69,10 @@ TEST_CASE("a large answer comes in pieces, without further input") {
     Talk talk(wire::PostgresClient{});
     (void)talk.say();
     wire::Answer answer = talk.say(Says().query("SELECT series 100000").take());
-    std::size_t count = lines_of(answer).size();
+    std::size_t count = response_lines(answer).size();
     while (answer.next == Next::kOutput) {
         answer = talk.say();
-        count += lines_of(answer).size();
+        count += response_lines(answer).size();
     }
     CHECK(answer.next == Next::kInput);
     CHECK(count == 100'003);

@@ -9,7 +9,7 @@ namespace dlog::answers {
 namespace {
 
 constexpr std::size_t kSignatureBytes = 11;
-constexpr std::size_t kRowBytesMax = std::size_t{64} << 20;
+constexpr std::size_t kCopyRowBytesMax = std::size_t{64} << 20;
 
 std::unexpected<engine::Error> malformed(std::string message) {
     return unexpected(engine::Error{.sqlstate = "22P04", .message = std::move(message)});
@@ -28,7 +28,7 @@ engine::Result<void> BinaryCopyReader::feed(std::string_view bytes, std::vector<
         rest.remove_prefix(taken);
     }
     unread_.erase(0, unread_.size() - rest.size());
-    if (unread_.size() <= kRowBytesMax) return {};
+    if (unread_.size() <= kCopyRowBytesMax) return {};
     return unexpected(engine::Error{.sqlstate = "54000", .message = "a row is longer than 64 MiB"});
 }
 

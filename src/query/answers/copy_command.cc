@@ -13,9 +13,6 @@ namespace dlog::answers {
 
 namespace {
 
-using Token = SqlToken;
-using Kind = Token::Kind;
-
 engine::Error wrong_option(std::string message) {
     return {.sqlstate = "22023", .message = std::move(message)};
 }
@@ -25,8 +22,8 @@ class Tokens {
   public:
     explicit Tokens(std::string_view text) : lexer_(text), now_(lexer_.next()) {}
 
-    [[nodiscard]] const Token& now() const { return now_; }
-    Token take() { return std::exchange(now_, lexer_.next()); }
+    [[nodiscard]] const SqlToken& now() const { return now_; }
+    SqlToken take() { return std::exchange(now_, lexer_.next()); }
     [[nodiscard]] bool take(std::string_view word) {
         if (!now_.is(word)) return false;
         (void)take();
@@ -36,8 +33,8 @@ class Tokens {
     [[nodiscard]] std::string_view take_parentheses() {
         if (!now_.is_sign('(')) return {};
         const char* const start = now_.text.data();
-        for (int depth = 0; now_.kind != Kind::kEnd;) {
-            const Token token = take();
+        for (int depth = 0; now_.kind != SqlToken::Kind::kEnd;) {
+            const SqlToken token = take();
             if (token.is_sign('(')) ++depth;
             if (token.is_sign(')') && --depth == 0) {
                 return {start, token.text.data() + 1};
@@ -48,7 +45,7 @@ class Tokens {
 
   private:
     SqlLexer lexer_;
-    Token now_;
+    SqlToken now_;
 };
 
 engine::Error refused(std::string message, std::string hint = {}) {
@@ -56,20 +53,21 @@ engine::Error refused(std::string message, std::string hint = {}) {
 }
 
 /// A string as it is meant: E'\t' is a tab.
-std::string text_of(const Token& token) {
+std::string text_of(const SqlToken& token) {
     std::string text = token.value();
-    const bool has_escapes = token.kind == Kind::kString && lower_ascii(token.text[0]) == 'e';
+    const bool has_escapes =
+        token.kind == SqlToken::Kind::kString && lower_ascii(token.text[0]) == 'e';
     return has_escapes ? without_escapes(text) : text;
 }
 
 /// One sign, as in DELIMITER ';'.
-engine::Result<char> one_byte(const Token& token, std::string_view option) {
+engine::Result<char> one_byte(const SqlToken& token, std::string_view option) {
     const std::string value = text_of(token);
-    const bool is_one = token.kind == Kind::kString && value.size() == 1 && value[0] != '\n' &&
-                        value[0] != '\r' && value[0] != '\0';
+    const bool is_one = token.kind == SqlToken::Kind::kString && value.size() == 1 &&
+                        value[0] != '\n' && value[0] != '\r' && value[0] != '\0';
     if (is_one) return value[0];
     // Clients forget the E.
-    if (token.kind == Kind::kString && value == "\\t") return '\t';
+    if (token.kind == SqlToken::Kind::kString && value == "\\t") return '\t';
     return unexpected(wrong_option("COPY " + std::string(option) + " must be one character"));
 }
 
@@ -83,12 +81,12 @@ class OptionReader {
         (void)tokens_.take("with");
         const bool is_list = tokens_.now().is_sign('(');
         if (is_list) (void)tokens_.take();
-        while (tokens_.now().kind != Kind::kEnd && !tokens_.now().is_sign(')')) {
+        while (tokens_.now().kind != SqlToken::Kind::kEnd && !tokens_.now().is_sign(')')) {
             DLOG_TRY(read_one(is_list));
             if (is_list && tokens_.now().is_sign(',')) (void)tokens_.take();
         }
         if (is_list) (void)tokens_.take();
-        if (tokens_.now().kind != Kind::kEnd) {
+        if (tokens_.now().kind != SqlToken::Kind::kEnd) {
             return unexpected(engine::Error{
                 .sqlstate = "42601",
                 .message = "syntax error at or near \"" + std::string(tokens_.now().text) + "\""});
@@ -98,7 +96,7 @@ class OptionReader {
 
   private:
     engine::Result<void> read_one(bool is_list) {
-        const Token name = tokens_.take();
+        const SqlToken name = tokens_.take();
         const bool is_format = name.is("csv") || name.is("binary") || name.is("text");
         const std::string option = is_format ? "format" : name.value();
         if (!given_.insert(option).second) {
@@ -121,7 +119,7 @@ class OptionReader {
             return {};
         }
         (void)tokens_.take("as");
-        const Token value = tokens_.take();
+        const SqlToken value = tokens_.take();
         if (name.is("null")) {
             null_ = text_of(value);
             return {};
@@ -140,8 +138,9 @@ class OptionReader {
         return {};
     }
 
-    engine::Result<void> set_header(const Token& value) {
-        const std::string word = Token{.kind = Kind::kWord, .text = value.value()}.value();
+    engine::Result<void> set_header(const SqlToken& value) {
+        const std::string word =
+            SqlToken{.kind = SqlToken::Kind::kWord, .text = value.value()}.value();
         if (word == "true" || word == "on" || word == "1") return {};
         format_.has_header = word == "match";
         format_.must_match_header = word == "match";
@@ -157,7 +156,7 @@ class OptionReader {
                                   "Convert the text, as iconv -f " + name + " -t UTF-8 does."));
     }
 
-    engine::Result<void> set_format(const Token& format) {
+    engine::Result<void> set_format(const SqlToken& format) {
         const std::string name = format.value();
         format_.is_csv = name == "csv";
         format_.is_binary = name == "binary";
@@ -241,8 +240,8 @@ engine::Result<std::optional<CopyCommand>> parse_copy(std::string_view text) {
     } else {
         const char* const start = tokens.now().text.data();
         const char* end = start;
-        while (tokens.now().kind == Kind::kWord || tokens.now().kind == Kind::kName ||
-               tokens.now().is_sign('.')) {
+        while (tokens.now().kind == SqlToken::Kind::kWord ||
+               tokens.now().kind == SqlToken::Kind::kName || tokens.now().is_sign('.')) {
             if (tokens.now().is("to") || tokens.now().is("from")) break;
             end = tokens.now().text.data() + tokens.now().text.size();
             (void)tokens.take();

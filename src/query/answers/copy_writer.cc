@@ -12,7 +12,7 @@ namespace dlog::answers {
 namespace {
 
 /// A type of which every value's text can be an element; the table's own type follows from it.
-std::string element_type(const engine::Column& column) {
+std::string element_type_name(const engine::Column& column) {
     // A numeric without its precision would lose digits, and an array may have more dimensions.
     const bool is_cast_later = column.type == engine::Type::kNumeric ||
                                (column.is_list && column.type != engine::Type::kJson);
@@ -26,8 +26,8 @@ std::string insert_text(const CopyCommand& command, std::span<const engine::Colu
                        std::string(command.columns) + " OVERRIDING SYSTEM VALUE SELECT ";
     for (std::size_t at = 0; at < columns.size(); ++at) {
         if (at > 0) text += ", ";
-        text +=
-            "unnest(CAST($" + std::to_string(at + 1) + " AS " + element_type(columns[at]) + "[]))";
+        text += "unnest(CAST($" + std::to_string(at + 1) + " AS " + element_type_name(columns[at]) +
+                "[]))";
     }
     return text;
 }

@@ -12,8 +12,6 @@ namespace dlog::answers {
 
 namespace {
 
-using Kind = SqlToken::Kind;
-
 /// The words of a FETCH. The last is the cursor's name, even if it is NEXT.
 class FetchWords {
   public:
@@ -32,13 +30,15 @@ class FetchWords {
 
     /// Returns nothing if more is left than a name.
     [[nodiscard]] std::optional<std::string> name() const {
-        const bool is_name = now_.kind == Kind::kWord || now_.kind == Kind::kName;
-        return is_name && next_.kind == Kind::kEnd ? std::optional(now_.value()) : std::nullopt;
+        const bool is_name =
+            now_.kind == SqlToken::Kind::kWord || now_.kind == SqlToken::Kind::kName;
+        return is_name && next_.kind == SqlToken::Kind::kEnd ? std::optional(now_.value())
+                                                             : std::nullopt;
     }
 
   private:
     bool step() {
-        if (next_.kind == Kind::kEnd) return false;
+        if (next_.kind == SqlToken::Kind::kEnd) return false;
         now_ = std::exchange(next_, lexer_.next());
         return true;
     }
@@ -55,7 +55,7 @@ engine::Result<Declare> parse_declare(std::string_view text) {
     (void)lexer.next();
     Declare declare{.name = lexer.next().value(), .options = {}, .query = {}};
     SqlToken before;
-    for (SqlToken token = lexer.next(); token.kind != Kind::kEnd && !token.is("for");
+    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd && !token.is("for");
          before = std::exchange(token, lexer.next())) {
         if (token.is("binary")) declare.options.is_binary = true;
         if (token.is("scroll")) declare.options.is_scrollable = !before.is("no");
@@ -63,7 +63,8 @@ engine::Result<Declare> parse_declare(std::string_view text) {
     }
     const SqlToken start = lexer.next();
     // Statements within statements would have no end.
-    if (start.kind == Kind::kEnd || start.is("declare") || start.is("fetch") || start.is("move")) {
+    if (start.kind == SqlToken::Kind::kEnd || start.is("declare") || start.is("fetch") ||
+        start.is("move")) {
         return unexpected(engine::Error{.sqlstate = "42601",
                                         .message = "DECLARE has no query",
                                         .hint = "DECLARE name CURSOR FOR SELECT ..."});

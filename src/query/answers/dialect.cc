@@ -14,12 +14,10 @@ namespace dlog::answers {
 
 namespace {
 
-using Kind = SqlToken::Kind;
-
 // ---- Parameters and lists
 
 bool type_parameter(Rewriter& words, std::span<const std::int32_t> types) {
-    if (words.at(0).kind != Kind::kParameter) return false;
+    if (words.at(0).kind != SqlToken::Kind::kParameter) return false;
     const std::string_view name = words.at(0).text;
     std::size_t number = 0;
     std::from_chars(name.data() + 1, name.data() + name.size(), number);
@@ -37,7 +35,7 @@ bool type_parameter(Rewriter& words, std::span<const std::int32_t> types) {
 /// engine gives its elements that of x.
 bool read_list(Rewriter& words) {
     if (!words.at(0).is("any") && !words.at(0).is("all")) return false;
-    if (!words.at(1).is_sign('(') || words.at(2).kind != Kind::kString) return false;
+    if (!words.at(1).is_sign('(') || words.at(2).kind != SqlToken::Kind::kString) return false;
     const std::size_t end = words.at(3).is_sign(':') && words.at(6).is_sign('[') ? 8 : 3;
     if (!words.at(end).is_sign(')')) return false;
     const auto array = forms::parse_array(words.at(2).value());
@@ -56,7 +54,7 @@ bool read_list(Rewriter& words) {
 bool say_operator(Rewriter& words) {
     if (!words.at(0).is("operator") || !words.at(1).is_sign('(')) return false;
     std::size_t next = 2;
-    while (words.at(next).kind == Kind::kSign && !words.at(next).is_sign(')')) ++next;
+    while (words.at(next).kind == SqlToken::Kind::kSign && !words.at(next).is_sign(')')) ++next;
     if (next == 2 || !words.at(next).is_sign(')')) return false;
     const std::string_view sign = words.text(2, next);
     return words.replace(next + 1, " " + std::string(sign) + " ");

@@ -13,9 +13,6 @@ namespace dlog::answers {
 
 namespace {
 
-using Kind = SqlToken::Kind;
-using Table = LocalStatement::Table;
-
 /// Takes the name of a setting, which may have points in it or words of its own.
 std::string take_name(SqlLexer& lexer) {
     const SqlToken first = lexer.next();
@@ -52,10 +49,10 @@ std::optional<std::string> take_value(SqlLexer& lexer, std::string_view name) {
     if (token.is("default") || (name == "timezone" && token.is("local"))) return std::nullopt;
     if (name == "timezone" && token.is("interval")) return "INTERVAL " + lexer.next().value();
     std::string value;
-    for (; token.kind != Kind::kEnd; token = lexer.next()) {
+    for (; token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
         if (token.is_sign(',')) {
             value += ", ";
-        } else if (token.kind == Kind::kName && name == "search_path") {
+        } else if (token.kind == SqlToken::Kind::kName && name == "search_path") {
             value += token.text;
         } else {
             value += token.value();
@@ -102,11 +99,12 @@ std::shared_ptr<engine::Statement> Backend::show_statement(std::string_view text
     (void)lexer.next();
     if (SqlLexer(lexer).next().is("all")) {
         (void)lexer.next();
-        if (lexer.next().kind != Kind::kEnd) return nullptr;
+        if (lexer.next().kind != SqlToken::Kind::kEnd) return nullptr;
         const std::vector<std::string> columns = {"name", "setting", "description"};
         return std::make_shared<LocalStatement>(
-            "SHOW", columns, [this](LocalStatement::Values /*values*/) -> engine::Result<Table> {
-                Table table;
+            "SHOW", columns,
+            [this](LocalStatement::Values /*values*/) -> engine::Result<LocalStatement::Table> {
+                LocalStatement::Table table;
                 for (const engine::Setting& row : client_.settings()) {
                     table.push_back({row.name, *client_.setting(row.name), row.category});
                 }
@@ -118,11 +116,11 @@ std::shared_ptr<engine::Statement> Backend::show_statement(std::string_view text
     const forms::SettingFacts* const facts = forms::find_setting(name);
     return std::make_shared<LocalStatement>(
         "SHOW", std::vector{facts != nullptr ? std::string(facts->name) : name},
-        [this, name](LocalStatement::Values /*values*/) -> engine::Result<Table> {
+        [this, name](LocalStatement::Values /*values*/) -> engine::Result<LocalStatement::Table> {
             DLOG_TRY(expect_no_failure());
             const auto value = client_.setting(name);
             if (!value) return unexpected(wire::no_such_setting(name));
-            return Table{{*value}};
+            return LocalStatement::Table{{*value}};
         });
 }
 

@@ -14,8 +14,6 @@
 
 namespace dlog::answers {
 
-using Token = SqlToken;
-using Kind = Token::Kind;
 using Table = LocalStatement::Table;
 
 namespace {
@@ -33,8 +31,8 @@ std::vector<std::string_view> read_types(SqlLexer& lexer) {
     std::vector<std::string_view> types;
     const char* start = nullptr;
     for (int depth = 0; depth >= 0;) {
-        const Token token = lexer.next();
-        if (token.kind == Kind::kEnd) break;
+        const SqlToken token = lexer.next();
+        if (token.kind == SqlToken::Kind::kEnd) break;
         if (start == nullptr) start = token.text.data();
         depth += token.is_sign('(') ? 1 : token.is_sign(')') ? -1 : 0;
         if (depth < 0 || (depth == 0 && token.is_sign(','))) {
@@ -50,8 +48,8 @@ std::string with_types(std::string_view query, const std::vector<std::string_vie
     std::string said;
     const char* done = query.data();
     SqlLexer lexer(query);
-    for (Token token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
-        if (token.kind != Kind::kParameter) continue;
+    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
+        if (token.kind != SqlToken::Kind::kParameter) continue;
         const char* const end = token.text.data() + token.text.size();
         std::size_t number = 0;
         std::from_chars(token.text.data() + 1, end, number);
@@ -116,7 +114,7 @@ class ExecuteStatement final : public engine::Statement {
 /// CREATE [OR REPLACE] [LOCAL | GLOBAL] TEMP
 bool creates_temporary(SqlLexer lexer) {
     if (!lexer.next().is("create")) return false;
-    Token token = lexer.next();
+    SqlToken token = lexer.next();
     while (token.is("or") || token.is("replace") || token.is("local") || token.is("global")) {
         token = lexer.next();
     }
@@ -152,8 +150,8 @@ engine::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_vi
     prepared->made_us =
         std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
     may_have_temporary_ = may_have_temporary_ || creates_temporary(SqlLexer(text));
-    const Token first = SqlLexer(text).next();
-    if (first.kind == Kind::kEnd) return prepared;
+    const SqlToken first = SqlLexer(text).next();
+    if (first.kind == SqlToken::Kind::kEnd) return prepared;
     if (first.is("copy")) {
         DLOG_TRY_ASSIGN(prepared->copy, parse_copy(text));
         if (prepared->copy && prepared->copy->is_from_client) return prepared;
@@ -210,7 +208,7 @@ Backend::Done Backend::prepare_copy(Turn& turn, Prepared& prepared,
 engine::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
     const std::string_view text = prepared.text;
     SqlLexer lexer(text);
-    const Token first = lexer.next();
+    const SqlToken first = lexer.next();
     DLOG_TRY_ASSIGN(prepared.statement, transaction_statement(text));
     if (prepared.statement != nullptr) return true;
     DLOG_TRY_ASSIGN(prepared.statement, node_.prepare(turn.session, first, text));
@@ -240,8 +238,8 @@ engine::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
 /// DEALLOCATE and CLOSE.
 std::shared_ptr<engine::Statement> Backend::forget_statement(std::string_view text) {
     SqlLexer lexer(text);
-    const Token verb = lexer.next();
-    Token token = lexer.next();
+    const SqlToken verb = lexer.next();
+    SqlToken token = lexer.next();
     if (token.is("prepare")) token = lexer.next();
     const bool is_all = token.is("all");
     const bool is_close = verb.is("close");
@@ -268,15 +266,15 @@ engine::Result<std::shared_ptr<engine::Statement>> Backend::prepare_statement(
     SqlLexer lexer(text);
     (void)lexer.next();
     const std::string name = lexer.next().value();
-    Token token = lexer.next();
+    SqlToken token = lexer.next();
     std::vector<std::string_view> types;
     if (token.is_sign('(')) {
         types = read_types(lexer);
         token = lexer.next();
     }
-    const Token start = lexer.next();
+    const SqlToken start = lexer.next();
     const bool is_other = start.is("declare") || start.is("fetch") || start.is("prepare");
-    if (!token.is("as") || start.kind == Kind::kEnd || is_other) {
+    if (!token.is("as") || start.kind == SqlToken::Kind::kEnd || is_other) {
         return unexpected(
             no_syntax("PREPARE has no statement that it can keep", "PREPARE name AS SELECT ..."));
     }
@@ -306,10 +304,10 @@ engine::Result<std::shared_ptr<engine::Statement>> Backend::execute_statement(
     SqlLexer lexer(text);
     (void)lexer.next();
     const std::string name = lexer.next().value();
-    const Token open = lexer.next();
-    Token last = open;
-    for (Token next = open; next.kind != Kind::kEnd; next = lexer.next()) last = next;
-    const bool has_values = open.kind != Kind::kEnd;
+    const SqlToken open = lexer.next();
+    SqlToken last = open;
+    for (SqlToken next = open; next.kind != SqlToken::Kind::kEnd; next = lexer.next()) last = next;
+    const bool has_values = open.kind != SqlToken::Kind::kEnd;
     if (has_values && (!open.is_sign('(') || !last.is_sign(')'))) {
         return unexpected(no_syntax("EXECUTE takes a name, and values between parentheses",
                                     "EXECUTE name (1, 'text')"));

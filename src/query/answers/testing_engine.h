@@ -28,6 +28,8 @@
 
 namespace dlog::answers::testing {
 
+using Lines = std::vector<std::string>;
+
 using engine::Chunk;
 using engine::Column;
 using engine::Result;

@@ -14,7 +14,6 @@ namespace dlog::answers {
 using engine::TransactionCommand;
 using engine::TransactionModes;
 using engine::TransactionState;
-using Kind = TransactionCommand::Kind;
 
 namespace {
 
@@ -84,18 +83,20 @@ std::size_t bytes_of(const wire::Settings::Changes& changes) {
 engine::Result<std::shared_ptr<engine::Statement>> Backend::transaction_statement(
     std::string_view text) {
     DLOG_TRY_ASSIGN(auto command, engine::parse_transaction_command(text));
-    if (!command || command->kind == Kind::kLock) return nullptr;
+    if (!command || command->kind == TransactionCommand::Kind::kLock) return nullptr;
     const std::string_view tag = command->tag;
     return std::make_shared<TransactionStatement>(
         tag, [this, what = *std::move(command)]() -> engine::Result<std::string_view> {
             detach_rows();
-            if (what.kind == Kind::kCommit || what.kind == Kind::kRollback) return finish(what);
-            if (what.kind != Kind::kRollbackTo) DLOG_TRY(expect_no_failure());
-            if (what.kind == Kind::kSetDefaults) {
+            if (what.kind == TransactionCommand::Kind::kCommit ||
+                what.kind == TransactionCommand::Kind::kRollback)
+                return finish(what);
+            if (what.kind != TransactionCommand::Kind::kRollbackTo) DLOG_TRY(expect_no_failure());
+            if (what.kind == TransactionCommand::Kind::kSetDefaults) {
                 DLOG_TRY(show_modes(client_, what.modes, true));
-            } else if (what.kind == Kind::kBegin) {
+            } else if (what.kind == TransactionCommand::Kind::kBegin) {
                 DLOG_TRY(begin(what.modes));
-            } else if (what.kind == Kind::kSetModes) {
+            } else if (what.kind == TransactionCommand::Kind::kSetModes) {
                 DLOG_TRY(set_modes(what.modes));
             } else {
                 DLOG_TRY(use_savepoint(what));
@@ -164,12 +165,13 @@ engine::Result<std::string_view> Backend::finish(const TransactionCommand& comma
 }
 
 Backend::Done Backend::use_savepoint(const TransactionCommand& command) {
-    const std::string verb = command.kind == Kind::kSavepoint ? "SAVEPOINT"
-                             : command.kind == Kind::kRelease ? "RELEASE SAVEPOINT"
-                                                              : "ROLLBACK TO SAVEPOINT";
+    const std::string verb = command.kind == TransactionCommand::Kind::kSavepoint ? "SAVEPOINT"
+                             : command.kind == TransactionCommand::Kind::kRelease
+                                 ? "RELEASE SAVEPOINT"
+                                 : "ROLLBACK TO SAVEPOINT";
     if (!is_in_block()) return unexpected(needs_block(verb));
     const std::string text = verb + ' ' + in_quotes(command.savepoint, '"');
-    if (command.kind == Kind::kSavepoint) {
+    if (command.kind == TransactionCommand::Kind::kSavepoint) {
         DLOG_TRY_ASSIGN(Savepoint savepoint, new_savepoint(command.savepoint));
         DLOG_TRY(run_text(*session_, text));
         savepoints_.push_back(std::move(savepoint));
@@ -182,7 +184,7 @@ Backend::Done Backend::use_savepoint(const TransactionCommand& command) {
     if (found != savepoints_.rend()) savepoints_.erase(found.base(), savepoints_.end());
     DLOG_TRY(run_text(*session_, text));
     if (savepoints_.empty()) return {};
-    if (command.kind == Kind::kRelease) {
+    if (command.kind == TransactionCommand::Kind::kRelease) {
         savepoints_.pop_back();
         return {};
     }

@@ -23,7 +23,7 @@ using forms::Style;
 
 namespace {
 
-constexpr std::size_t kRowBytesMax = std::size_t{1} << 30;
+constexpr std::size_t kDataRowBytesMax = std::size_t{1} << 30;
 
 /// In the order of engine::Type.
 constexpr std::array<std::string_view, 16> kSqlNames = {
@@ -268,7 +268,7 @@ engine::Result<void> append_row(wire::Output& output, std::span<const Column> co
         const std::size_t value = output.begin_value();
         DLOG_TRY(append_value(output, columns[at], values, row, is_binary(formats, at), style));
         output.end_value(value);
-        if (output.size() - start > kRowBytesMax) {
+        if (output.size() - start > kDataRowBytesMax) {
             return unexpected(
                 engine::Error{.sqlstate = "54000", .message = "a row is larger than 1 GiB"});
         }

@@ -8,12 +8,12 @@
 #include "base/hex.h"
 #include "builtins/characters.h"
 #include "builtins/decimal.h"
+#include "builtins/result.h"
 
 namespace dlog::builtins {
 namespace {
 
 using enum JsonKind;
-using Done = Result<void>;
 
 /// Exponents may add so many digits to one value: 1e99999 is short, and its digits are not.
 constexpr std::size_t kAddedDigitsMost = std::size_t{1} << 20;

@@ -9,17 +9,16 @@
 
 #include "builtins/characters.h"
 #include "builtins/decimal.h"
+#include "builtins/result.h"
 #include "builtins/time_fields.h"
 
 namespace dlog::builtins {
 namespace {
 
-using Done = Result<void>;
-
-constexpr std::size_t kPatternBytesMost = 100'000;
+constexpr std::size_t kNumberPatternBytesMax = 100'000;
 
 enum class Mark : std::uint8_t {
-    kLiteral,
+    kLiteralMark,
     kNine,
     kZero,
     kPoint,
@@ -39,7 +38,7 @@ enum class Mark : std::uint8_t {
 };
 using enum Mark;
 
-constexpr std::pair<std::string_view, Mark> kKeywords[] = {
+constexpr std::pair<std::string_view, Mark> kNumberKeywords[] = {
     {"9", kNine},   {"0", kZero},        {".", kPoint},     {"D", kPoint},    {",", kComma},
     {"G", kComma},  {"L", kCurrency},    {"SG", kSign},     {"SP", kIgnored}, {"S", kAnchoredSign},
     {"MI", kMinus}, {"PL", kPlus},       {"PR", kBrackets}, {"RN", kRoman},   {"TH", kOrdinal},
@@ -85,7 +84,7 @@ struct Template {
 
     Done add(const Part& part) {
         parts.push_back(part);
-        if (part.mark == kLiteral) return {};
+        if (part.mark == kLiteralMark) return {};
         if (const char* const conflict = conflict_with(part.mark)) return fail("42601", conflict);
         if (part.mark == kZero && !has(kPoint) && !first_zero) first_zero = whole;
         if (part.mark == kNine && has(kShift))
@@ -100,14 +99,14 @@ struct Template {
 };
 
 Result<Template> parse_template(std::string_view rest) {
-    if (rest.size() > kPatternBytesMost) return fail("54000", "the template is too long");
+    if (rest.size() > kNumberPatternBytesMax) return fail("54000", "the template is too long");
     Template shape;
     bool is_quoted = false;
     while (!rest.empty()) {
-        const auto* const keyword = std::ranges::find_if(kKeywords, [&](const auto& each) {
+        const auto* const keyword = std::ranges::find_if(kNumberKeywords, [&](const auto& each) {
             return rest.starts_with(each.first) || rest.starts_with(lower_ascii(each.first));
         });
-        if (!is_quoted && keyword != std::end(kKeywords)) {
+        if (!is_quoted && keyword != std::end(kNumberKeywords)) {
             DLOG_TRY(shape.add({keyword->second, rest.substr(0, keyword->first.size())}));
             rest.remove_prefix(keyword->first.size());
         } else if (rest[0] == '"') {
@@ -116,7 +115,7 @@ Result<Template> parse_template(std::string_view rest) {
         } else {
             if (rest[0] == '\\' && rest.size() > 1 && (is_quoted || rest[1] == '"'))
                 rest.remove_prefix(1);
-            DLOG_TRY(shape.add({kLiteral, take_character(rest).bytes}));
+            DLOG_TRY(shape.add({kLiteralMark, take_character(rest).bytes}));
         }
     }
     return shape;
@@ -204,7 +203,7 @@ class Writer {
     void write_part(const Part& part) {
         const bool is_upper = part.text[0] == upper_ascii(part.text[0]);
         switch (part.mark) {
-            case kLiteral:
+            case kLiteralMark:
                 text_ += part.text;
                 return;
             case kNine:
@@ -310,9 +309,9 @@ class Writer {
     std::string text_;
 };
 
-class Reader {
+class NumberReader {
   public:
-    Reader(const Template& shape, std::string_view text) : shape_(shape), rest_(text) {}
+    NumberReader(const Template& shape, std::string_view text) : shape_(shape), rest_(text) {}
 
     Result<std::string> read() {
         for (const Part& part : shape_.parts) {
@@ -344,7 +343,7 @@ class Reader {
     }
 
     void read_part(Mark mark) {
-        if (mark == kLiteral) return skip();
+        if (mark == kLiteralMark) return skip();
         if (mark <= kPoint) return read_place(mark != kPoint);
         if (mark == kComma && !shape_.has(kFill) && rest_[0] == ',') return skip();
         if (mark == kCurrency) return skip_other();
@@ -410,7 +409,7 @@ Result<std::string> parse_number(std::string_view text, std::string_view pattern
     DLOG_TRY_ASSIGN(const Template shape, parse_template(pattern));
     if (shape.has(kExponent) || shape.has(kRoman))
         return fail("0A000", "\"EEEE\" and \"RN\" are not supported for input");
-    return Reader(shape, text).read();
+    return NumberReader(shape, text).read();
 }
 
 }  // namespace dlog::builtins

@@ -4,14 +4,13 @@
 
 #include "base/hex.h"
 #include "builtins/characters.h"
+#include "builtins/result.h"
 #include "builtins/texts.h"
 
 namespace dlog::builtins {
 namespace {
 
-using Done = Result<void>;
-
-constexpr std::size_t kPatternBytesMost = std::size_t{1} << 20;
+constexpr std::size_t kRegexpBytesMax = std::size_t{1} << 20;
 
 struct Flags {
     bool is_global = false;
@@ -206,7 +205,7 @@ std::size_t offset_in(std::string_view text, std::string_view part) {
 }  // namespace
 
 Result<Regexp> Regexp::make(std::string_view pattern, std::string_view flags) {
-    if (pattern.size() > kPatternBytesMost) return invalid("regular expression is too complex");
+    if (pattern.size() > kRegexpBytesMax) return invalid("regular expression is too complex");
     Flags given;
     while (!flags.empty()) {
         const std::string_view flag = take_character(flags).bytes;

@@ -14,6 +14,8 @@ namespace dlog::builtins {
 
 using engine::Result;
 
+using Done = Result<void>;
+
 [[nodiscard]] inline std::unexpected<engine::Error> fail(const char* sqlstate, std::string message,
                                                          std::string hint = {}) {
     return unexpected(engine::Error{

@@ -18,7 +18,7 @@ namespace dlog::builtins {
 namespace {
 
 /// The key words that are not "non-reserved" in PostgreSQL 15 appendix C, each between blanks.
-constexpr std::string_view kKeywords =
+constexpr std::string_view kQuotedKeywords =
     " "
     "all analyse analyze and any array as asc asymmetric authorization between bigint binary bit "
     "boolean both case cast char character check coalesce collate collation column concurrently "
@@ -229,7 +229,7 @@ std::string quote_ident(std::string_view name) {
     const bool is_plain =
         !name.empty() && !is_digit(name[0]) &&
         name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == name.npos &&
-        !kKeywords.contains(' ' + std::string(name) + ' ');
+        !kQuotedKeywords.contains(' ' + std::string(name) + ' ');
     return is_plain ? std::string(name) : in_quotes(name, '"');
 }
 

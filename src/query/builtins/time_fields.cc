@@ -18,7 +18,7 @@ struct Keyword {
 };
 
 /// A keyword stands before those that it begins with.
-constexpr Keyword kKeywords[] = {
+constexpr Keyword kTimeKeywords[] = {
     {"A.D.", kEra},
     {"A.M.", kMeridiem},
     {"AD", kEra},
@@ -93,7 +93,7 @@ std::string_view take(std::string_view& text, std::string_view word) {
 std::optional<TimePart> TimeParts::take_keyword() {
     const bool is_unpadded = !take(rest_, "FM").empty() || !take(rest_, "TM").empty();
     if (rest_.empty()) return std::nullopt;
-    for (const Keyword& keyword : kKeywords) {
+    for (const Keyword& keyword : kTimeKeywords) {
         if (keyword.name[0] != upper_ascii(rest_[0])) continue;
         const std::string_view text = take(rest_, keyword.name);
         if (text.empty()) continue;

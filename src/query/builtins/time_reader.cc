@@ -5,6 +5,7 @@
 
 #include "base/calendar.h"
 #include "builtins/characters.h"
+#include "builtins/result.h"
 #include "builtins/time_fields.h"
 #include "builtins/time_template.h"
 
@@ -12,7 +13,6 @@ namespace dlog::builtins {
 namespace {
 
 using enum TimeField;
-using Done = Result<void>;
 
 /// Microseconds since 1970 have room for these years.
 constexpr std::int64_t kYearLeast = -4713;
@@ -60,9 +60,9 @@ bool is_separator(char c) {
     return is_blank(c) || (c > ' ' && c < 0x7f && !is_letter(c) && !is_digit(c));
 }
 
-class Reader {
+class TimeReader {
   public:
-    Reader(std::string_view text, std::string_view pattern)
+    TimeReader(std::string_view text, std::string_view pattern)
         : text_(text), rest_(text), parts_(pattern) {}
 
     Result<Moment> read() {
@@ -351,7 +351,7 @@ class Reader {
 }  // namespace
 
 Result<Moment> parse_moment(std::string_view text, std::string_view pattern) {
-    return Reader(text, pattern).read();
+    return TimeReader(text, pattern).read();
 }
 
 }  // namespace dlog::builtins

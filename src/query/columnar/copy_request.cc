@@ -8,7 +8,7 @@ namespace {
 
 /// Takes the number behind the next slash. Leaves `number` as it is if there is none.
 template <class Number>
-void take(std::string_view& text, Number& number) {
+void take_after_slash(std::string_view& text, Number& number) {
     const std::size_t slash = text.find('/');
     if (slash == std::string_view::npos) return;
     text.remove_prefix(slash + 1);
@@ -30,9 +30,9 @@ std::string CopyRequest::text() const {
 std::optional<CopyRequest> parse_copy_request(std::string_view text) {
     CopyRequest request;
     std::string_view rest = text;
-    take(rest, request.partition);
-    take(rest, request.offset);
-    take(rest, request.columns);
+    take_after_slash(rest, request.partition);
+    take_after_slash(rest, request.offset);
+    take_after_slash(rest, request.columns);
     return request.text() == text ? std::optional(request) : std::nullopt;
 }
 

@@ -12,7 +12,7 @@ constexpr std::string_view kSortedBy = "by-";
 
 /// Takes a number and the sign behind it. Leaves `number` as it is if there is none.
 template <class Number>
-void take(std::string_view& text, Number& number, int base = 10) {
+void take_number(std::string_view& text, Number& number, int base = 10) {
     const char* const end = std::from_chars(text.begin(), text.end(), number, base).ptr;
     text.remove_prefix(std::min(static_cast<std::size_t>(end - text.begin()) + 1, text.size()));
 }
@@ -39,15 +39,15 @@ std::optional<FileName> parse_file_name(std::string_view text) {
     if (dot == std::string_view::npos) return std::nullopt;
     FileName name{.topic_id = std::string(text.substr(0, dot)), .offsets = {}};
     std::string_view rest = text.substr(dot + 1);
-    take(rest, name.partition);
-    take(rest, name.offsets.first);
-    take(rest, name.offsets.end);
-    take(rest, name.epoch);
-    take(rest, name.columns, 16);
-    take(rest, name.checksum, 16);
+    take_number(rest, name.partition);
+    take_number(rest, name.offsets.first);
+    take_number(rest, name.offsets.end);
+    take_number(rest, name.epoch);
+    take_number(rest, name.columns, 16);
+    take_number(rest, name.checksum, 16);
     if (rest.starts_with(kSortedBy)) {
         rest.remove_prefix(kSortedBy.size());
-        take(rest, name.sorted_by);
+        take_number(rest, name.sorted_by);
     }
     const bool is_possible = is_topic_id(name.topic_id) && name.partition >= 0 &&
                              name.offsets.first >= 0 && !name.offsets.is_empty() &&

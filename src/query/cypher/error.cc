@@ -6,7 +6,7 @@ namespace dlog::cypher {
 
 namespace {
 
-constexpr std::array<std::string_view, 41> kNames = {
+constexpr std::array<std::string_view, 41> kReasonNames = {
     "AmbiguousAggregationExpression",
     "ColumnNameConflict",
     "CreatingVarLength",
@@ -49,12 +49,12 @@ constexpr std::array<std::string_view, 41> kNames = {
     "Unsupported",
     "Storage",
 };
-static_assert(kNames.size() == static_cast<std::size_t>(Reason::kStorage) + 1);
+static_assert(kReasonNames.size() == static_cast<std::size_t>(Reason::kStorage) + 1);
 
 }  // namespace
 
 std::string_view name_of(Reason reason) {
-    return kNames[static_cast<std::size_t>(reason)];
+    return kReasonNames[static_cast<std::size_t>(reason)];
 }
 
 }  // namespace dlog::cypher

@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "cypher/binder_state.h"
+#include "cypher/functions.h"
 
 namespace dlog::cypher {
 
@@ -14,7 +15,6 @@ bool may_be(Type type, Types accepted) {
 }
 
 constexpr Types kTimes = types({Type::kDate, Type::kTemporal, Type::kDuration});
-constexpr Types kElements = types({Type::kNode, Type::kRelationship, Type::kMap});
 
 Type type_of(const Value& value) {
     switch (value.kind()) {

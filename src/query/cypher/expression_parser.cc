@@ -29,7 +29,7 @@ constexpr std::array kWords = {
     Binary{"IN", Operator::kIn, kPredicatePower},
     Binary{"CONTAINS", Operator::kContains, kPredicatePower},
 };
-constexpr std::array kSigns = {
+constexpr std::array kBinarySigns = {
     Binary{"=", Operator::kEqual, kComparisonPower},
     Binary{"<>", Operator::kNotEqual, kComparisonPower},
     Binary{"<", Operator::kLess, kComparisonPower},
@@ -114,7 +114,7 @@ Result<ExpressionPtr> Parser::read_operators(int power) {
             continue;
         }
         const Binary* found = nullptr;
-        for (const Binary& sign : kSigns)
+        for (const Binary& sign : kBinarySigns)
             if (sees(sign.sign)) found = &sign;
         for (const Binary& word : kWords)
             if (sees_word(word.sign)) found = &word;

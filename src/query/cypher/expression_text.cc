@@ -35,7 +35,7 @@ constexpr std::array<std::string_view, 24> kOperators = {"NOT ",
                                                          "^"};
 static_assert(kOperators.size() == static_cast<std::size_t>(Operator::kPower) + 1);
 
-class Writer {
+class ExpressionWriter {
   public:
     std::string take() { return std::move(text_); }
 
@@ -184,7 +184,7 @@ class Writer {
 }  // namespace
 
 std::string write_expression(const Expression& expression) {
-    Writer writer;
+    ExpressionWriter writer;
     writer.write(expression);
     return writer.take();
 }

@@ -20,8 +20,6 @@ namespace dlog::cypher {
 
 namespace {
 
-using Arguments = std::span<const Value>;
-
 std::unexpected<Error> wrong_value(std::string_view function, const Value& value) {
     return fail(Reason::kInvalidArgumentValue, 0,
                 std::string(function) + "() does not take " + std::string(describe(value.kind())));
@@ -338,7 +336,6 @@ Result<Value> timestamp(Arguments /*all*/, const Environment& environment) {
 }
 
 constexpr Types kPaths = types({Type::kPath});
-constexpr Types kElements = types({Type::kNode, Type::kRelationship, Type::kMap});
 
 /// In order of name.
 constexpr std::array kFunctions = {

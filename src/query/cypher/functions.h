@@ -21,6 +21,9 @@ using Types = std::uint16_t;
     return set;
 }
 
+/// The types that have properties.
+inline constexpr Types kElements = types({Type::kNode, Type::kRelationship, Type::kMap});
+
 struct Function {
     std::string_view name;   ///< in small letters
     std::uint8_t least = 1;  ///< arguments

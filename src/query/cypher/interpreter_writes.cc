@@ -29,7 +29,7 @@ Result<void> check_storable(const Value& value, std::uint32_t at, bool is_in_lis
     return {};
 }
 
-std::size_t place_of(const std::vector<std::string>& names, const std::string& name) {
+std::size_t place_of_name(const std::vector<std::string>& names, const std::string& name) {
     return static_cast<std::size_t>(std::ranges::find(names, name) - names.begin());
 }
 
@@ -48,7 +48,7 @@ void add_columns(const PathPattern& path, Table& table) {
 /// Fails if a node's variable is null. `create_path` would take it for a node to be created.
 Result<void> check_ends(const PathPattern& path, const Table& table) {
     for (const NodePattern& node : path.nodes) {
-        const std::size_t place = place_of(table.names, node.variable);
+        const std::size_t place = place_of_name(table.names, node.variable);
         if (place == table.names.size()) continue;
         for (const auto& row : table.rows)
             if (row[place].is_null())
@@ -110,7 +110,7 @@ Result<void> Interpreter::create_path(const PathPattern& path,
                                       const std::vector<std::string>& names,
                                       std::vector<Value>& row, bool is_merged) {
     const auto cell = [&](const std::string& name) -> Value& {
-        const std::size_t place = place_of(names, name);
+        const std::size_t place = place_of_name(names, name);
         // `add_columns` has made a column for each element.
         DLOG_ASSERT(place < row.size(), name);
         return row[place];

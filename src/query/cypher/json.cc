@@ -14,10 +14,10 @@ namespace dlog::cypher {
 
 namespace {
 
-class Writer {
+class ValueWriter {
   public:
     /// Whether the text is to be read back.
-    explicit Writer(bool is_exact) : is_exact_(is_exact) {}
+    explicit ValueWriter(bool is_exact) : is_exact_(is_exact) {}
 
     std::string take() { return std::move(text_); }
 
@@ -177,19 +177,19 @@ std::string text_of(double number) {
 }
 
 std::string encode(const Value& value) {
-    Writer writer(true);
+    ValueWriter writer(true);
     writer.write(value);
     return writer.take();
 }
 
 std::string show(const Value& value) {
-    Writer writer(false);
+    ValueWriter writer(false);
     writer.write(value);
     return writer.take();
 }
 
 std::string record_of(const Node& node) {
-    Writer writer(true);
+    ValueWriter writer(true);
     writer.add("{\"labels\":");
     writer.write_labels(node.labels);
     writer.add(",\"props\":");
@@ -199,7 +199,7 @@ std::string record_of(const Node& node) {
 }
 
 std::string record_of(const Relationship& relationship) {
-    Writer writer(true);
+    ValueWriter writer(true);
     writer.add("{\"type\":");
     writer.write(Value(relationship.type));
     writer.add(",\"from\":" + std::to_string(relationship.from->id) +

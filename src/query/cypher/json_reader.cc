@@ -24,7 +24,7 @@ std::int64_t id_of(const Value& value) {
 }
 
 /// Leaves out null members. Other programs write them, but a property is never null.
-Map properties_of(const Value& value) {
+Map non_null_properties(const Value& value) {
     if (value.kind() != Kind::kMap) return {};
     Map properties = value.map();
     std::erase_if(properties, [](const auto& each) { return each.second.is_null(); });
@@ -212,7 +212,7 @@ Result<Value> JsonReader::tagged(const std::string& tag, Map members) {
 
 Result<Value> JsonReader::node_of(const Map& members) {
     Node node{.id = id_of(member(members, "~node")),
-              .properties = properties_of(member(members, "props"))};
+              .properties = non_null_properties(member(members, "props"))};
     if (const Value& labels = member(members, "labels"); labels.kind() == Kind::kList)
         for (const Value& label : labels.list())
             if (label.kind() == Kind::kString) node.labels.push_back(label.text());
@@ -234,7 +234,7 @@ Result<Value> JsonReader::relationship_of(Map members) {
                               .type = type.kind() == Kind::kString ? type.text() : "",
                               .from = end(0, "from"),
                               .to = end(1, "to"),
-                              .properties = properties_of(member(members, "props"))};
+                              .properties = non_null_properties(member(members, "props"))};
     if (graph_ != nullptr) return Value(graph_->add(std::move(relationship)));
     return Value(std::make_shared<Relationship>(std::move(relationship)));
 }

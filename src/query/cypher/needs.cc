@@ -37,7 +37,7 @@ std::optional<Parts> parts_read_by(const Expression& expression) {
 }
 
 /// Visits a query that only reads.
-class Gatherer {
+class NeedsGatherer {
   public:
     void add(const Query& query) {
         for (const Part& part : query.parts)
@@ -125,7 +125,7 @@ class Gatherer {
 Needs::Needs(const Query& query) {
     // An element that changes is written whole, and so are the ends of a new relationship.
     if (query.is_writing()) return;
-    Gatherer gatherer;
+    NeedsGatherer gatherer;
     gatherer.add(query);
     by_variable_ = std::move(gatherer).take();
 }

@@ -11,13 +11,14 @@ namespace dlog::cypher {
 
 namespace {
 
-std::unexpected<Error> wrong_type(std::string message) {
+std::unexpected<Error> wrong_operand_type(std::string message) {
     return fail(Reason::kInvalidArgumentType, 0, std::move(message));
 }
 
 std::unexpected<Error> cannot_apply(std::string_view what, const Value& left, const Value& right) {
-    return wrong_type("cannot " + std::string(what) + " " + std::string(describe(left.kind())) +
-                      " and " + std::string(describe(right.kind())));
+    return wrong_operand_type("cannot " + std::string(what) + " " +
+                              std::string(describe(left.kind())) + " and " +
+                              std::string(describe(right.kind())));
 }
 
 Result<Value> calculate_integers(Operator op, std::int64_t left, std::int64_t right) {
@@ -155,7 +156,7 @@ Result<Value> compare_as(Operator op, const Value& left, const Value& right) {
 Result<Value> is_in(const Value& value, const Value& list) {
     if (list.is_null()) return Value();
     if (list.kind() != Kind::kList)
-        return wrong_type("IN needs a list, not " + std::string(describe(list.kind())));
+        return wrong_operand_type("IN needs a list, not " + std::string(describe(list.kind())));
     std::optional<bool> found = false;
     for (const Value& each : list.list()) {
         const auto is_equal = equals(value, each);
@@ -206,7 +207,8 @@ std::unexpected<Error> list_too_long() {
 Result<std::optional<bool>> truth_of(const Value& value) {
     if (value.is_null()) return std::nullopt;
     if (value.kind() != Kind::kBoolean)
-        return wrong_type("a condition is a boolean, not " + std::string(describe(value.kind())));
+        return wrong_operand_type("a condition is a boolean, not " +
+                                  std::string(describe(value.kind())));
     return value.boolean();
 }
 
@@ -224,7 +226,7 @@ Result<const Map*> properties_of(const Value& value) {
             if (value.relationship()->is_deleted) return deleted();
             return &value.relationship()->properties;
         default:
-            return wrong_type(std::string(describe(value.kind())) + " has no properties");
+            return wrong_operand_type(std::string(describe(value.kind())) + " has no properties");
     }
 }
 
@@ -241,7 +243,8 @@ Result<Value> element_of(const Value& value, const Value& index) {
     if (value.is_null() || index.is_null()) return Value();
     if (value.kind() == Kind::kList) {
         if (index.kind() != Kind::kInteger)
-            return wrong_type("a list has no element at " + std::string(describe(index.kind())));
+            return wrong_operand_type("a list has no element at " +
+                                      std::string(describe(index.kind())));
         const auto size = static_cast<std::int64_t>(value.list().size());
         const std::int64_t at = index.integer() < 0 ? index.integer() + size : index.integer();
         return at < 0 || at >= size ? Value() : value.list()[static_cast<std::size_t>(at)];

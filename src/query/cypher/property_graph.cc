@@ -15,9 +15,9 @@ namespace dlog::cypher {
 
 namespace {
 
-class Reader {
+class DefinitionReader {
   public:
-    explicit Reader(std::vector<Token> tokens) : tokens_(std::move(tokens)) {}
+    explicit DefinitionReader(std::vector<Token> tokens) : tokens_(std::move(tokens)) {}
 
     Result<PropertyGraph> read() {
         PropertyGraph graph;
@@ -122,7 +122,7 @@ class Reader {
 };
 
 /// Keys are compared as text, so that an INTEGER may refer to a BIGINT. NULL refers to nothing.
-std::string id_of(const std::string& table, const std::vector<std::string>& key) {
+std::string id_sql(const std::string& table, const std::vector<std::string>& key) {
     std::string all = "hash(" + sql_text(table);
     std::string known;
     for (const std::string& column : key) {
@@ -137,7 +137,7 @@ std::string id_of(const std::string& table, const std::vector<std::string>& key)
 
 Result<PropertyGraph> parse_property_graph(std::string_view text) {
     DLOG_TRY_ASSIGN(std::vector<Token> tokens, read_tokens(text));
-    return Reader(std::move(tokens)).read();
+    return DefinitionReader(std::move(tokens)).read();
 }
 
 GraphSql graph_of(const PropertyGraph& graph, const FindTable& find) {
@@ -147,15 +147,15 @@ GraphSql graph_of(const PropertyGraph& graph, const FindTable& find) {
     };
     sql.nodes = joined(graph.vertices, " UNION ALL ", [&](const VertexTable& vertex) {
         const TableSource source = find(vertex.table);
-        return "SELECT " + id_of(vertex.table, key_of(vertex, source)) + " AS id, [" +
+        return "SELECT " + id_sql(vertex.table, key_of(vertex, source)) + " AS id, [" +
                sql_text(vertex.label) + "] AS labels, " + source.properties + " AS props FROM " +
                source.sql + " t";
     });
     sql.edges = joined(graph.edges, " UNION ALL ", [&](const EdgeTable& edge) {
         const TableSource source = find(edge.own.table);
-        return "SELECT " + id_of(edge.own.table, key_of(edge.own, source)) + " AS id, " +
-               sql_text(edge.own.label) + " AS type, " + id_of(edge.source, edge.source_key) +
-               " AS a, " + id_of(edge.destination, edge.destination_key) + " AS b, " +
+        return "SELECT " + id_sql(edge.own.table, key_of(edge.own, source)) + " AS id, " +
+               sql_text(edge.own.label) + " AS type, " + id_sql(edge.source, edge.source_key) +
+               " AS a, " + id_sql(edge.destination, edge.destination_key) + " AS b, " +
                source.properties + " AS props FROM " + source.sql + " t";
     });
     if (sql.edges.empty())

@@ -4,19 +4,16 @@
 #include "base/calendar.h"
 #include "cypher/temporal.h"
 #include "cypher/temporal_functions.h"
+#include "cypher/tokens.h"
 
 namespace dlog::cypher {
 
 namespace {
 
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
 /// Takes a text apart from its beginning.
-class Reader {
+class TemporalReader {
   public:
-    explicit Reader(std::string_view text) : text_(text) {}
+    explicit TemporalReader(std::string_view text) : text_(text) {}
 
     [[nodiscard]] bool is_done() const { return text_.empty(); }
     [[nodiscard]] char peek() const { return text_.empty() ? '\0' : text_.front(); }
@@ -57,7 +54,7 @@ std::optional<std::int64_t> checked_date(std::int64_t year, std::int64_t month, 
 }
 
 /// "-W30-2" or "W302" behind a year.
-std::optional<std::int64_t> read_week(Reader& reader, std::int64_t year) {
+std::optional<std::int64_t> read_week(TemporalReader& reader, std::int64_t year) {
     const auto week = reader.number(2);
     if (!week || *week < 1 || *week > 53) return std::nullopt;
     std::int64_t day = 1;
@@ -70,7 +67,7 @@ std::optional<std::int64_t> read_week(Reader& reader, std::int64_t year) {
 }
 
 std::optional<std::int64_t> read_date(std::string_view text) {
-    Reader reader(text);
+    TemporalReader reader(text);
     const bool is_negative = reader.peek() == '-';
     const bool is_signed = reader.take('-') || reader.take('+');
     const std::size_t width = is_signed ? reader.digit_count() : 4;
@@ -96,7 +93,7 @@ std::optional<std::int64_t> read_date(std::string_view text) {
 }
 
 std::optional<std::int64_t> read_time(std::string_view text) {
-    Reader reader(text);
+    TemporalReader reader(text);
     std::array<std::int64_t, 3> parts{};
     std::size_t count = 0;
     do {
@@ -120,7 +117,7 @@ struct Amount {
     }
 };
 
-std::optional<Amount> read_amount(Reader& reader) {
+std::optional<Amount> read_amount(TemporalReader& reader) {
     const bool is_negative = reader.take('-');
     const auto whole = reader.number(reader.digit_count());
     if (!whole) return std::nullopt;
@@ -139,7 +136,7 @@ bool add_seconds(DurationParts& parts, const Amount& amount, std::int64_t unit) 
 /// "P2012-02-02T14:37:21.545": each part of a date and a time is an amount.
 std::optional<Duration> read_as_date(std::string_view text) {
     const std::size_t split = text.find('T');
-    Reader date(text.substr(0, split));
+    TemporalReader date(text.substr(0, split));
     const auto year = date.number(4);
     const bool has_month = date.take('-');
     const auto month = date.number(2);
@@ -158,7 +155,7 @@ std::optional<Duration> read_as_date(std::string_view text) {
 
 std::optional<std::int32_t> parse_offset(std::string_view text) {
     if (text == "Z" || text == "z") return 0;
-    Reader reader(text);
+    TemporalReader reader(text);
     const bool is_negative = reader.peek() == '-';
     if (!reader.take('-') && !reader.take('+')) return std::nullopt;
     const auto time = read_time(reader.rest());
@@ -205,7 +202,7 @@ std::optional<Temporal> parse_temporal(TemporalKind kind, std::string_view text,
 }
 
 std::optional<Duration> parse_duration(std::string_view text) {
-    Reader reader(text);
+    TemporalReader reader(text);
     if (!reader.take('P') || reader.is_done()) return std::nullopt;
     if (auto duration = read_as_date(reader.rest())) return duration;
     DurationParts parts;

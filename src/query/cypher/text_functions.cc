@@ -13,10 +13,8 @@ namespace dlog::cypher {
 
 namespace {
 
-using Arguments = std::span<const Value>;
-
 /// Where the character begins whose number the argument gives.
-std::size_t place_of(std::string_view text, const Value& number) {
+std::size_t byte_offset_of(std::string_view text, const Value& number) {
     return place_of_character(text, static_cast<std::size_t>(number.integer()));
 }
 
@@ -51,7 +49,7 @@ std::string reverse_characters(std::string_view text) {
 Result<Value> left(Arguments all, const Environment& /*environment*/) {
     DLOG_TRY(check(all, 1));
     const std::string_view text = all[0].text();
-    return Value(text.substr(0, place_of(text, all[1])));
+    return Value(text.substr(0, byte_offset_of(text, all[1])));
 }
 
 Result<Value> right(Arguments all, const Environment& /*environment*/) {
@@ -65,8 +63,8 @@ Result<Value> right(Arguments all, const Environment& /*environment*/) {
 Result<Value> substring(Arguments all, const Environment& /*environment*/) {
     DLOG_TRY(check(all, 1));
     const std::string_view text = all[0].text();
-    const std::string_view rest = text.substr(place_of(text, all[1]));
-    return Value(all.size() > 2 ? rest.substr(0, place_of(rest, all[2])) : rest);
+    const std::string_view rest = text.substr(byte_offset_of(text, all[1]));
+    return Value(all.size() > 2 ? rest.substr(0, byte_offset_of(rest, all[2])) : rest);
 }
 
 Result<Value> replace(Arguments all, const Environment& /*environment*/) {

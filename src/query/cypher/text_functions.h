@@ -11,6 +11,8 @@
 
 namespace dlog::cypher {
 
+using Arguments = std::span<const Value>;
+
 /// The characters that trim() and conversions take off the ends of strings.
 inline constexpr std::string_view kBlanks = " \t\r\n\v\f";
 

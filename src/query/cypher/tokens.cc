@@ -13,11 +13,7 @@ namespace dlog::cypher {
 namespace {
 
 constexpr std::array<std::string_view, 6> kLongSigns = {"<=", ">=", "<>", "+=", "..", "=~"};
-constexpr std::string_view kSigns = "+-*/%^=<>(){}[],.:;|&!@";
-
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
+constexpr std::string_view kSignCharacters = "+-*/%^=<>(){}[],.:;|&!@";
 
 bool begins_word(char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' ||
@@ -102,7 +98,7 @@ class Lexer {
         if (begins_word(c)) return read_word(token);
         for (const std::string_view sign : kLongSigns)
             if (sees(sign)) return take_sign(token, sign.size());
-        if (kSigns.contains(c)) return take_sign(token, 1);
+        if (kSignCharacters.contains(c)) return take_sign(token, 1);
         return fail(Reason::kUnexpectedSyntax, at_,
                     std::string("no word or sign begins with ") + c);
     }

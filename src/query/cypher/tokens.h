@@ -11,6 +11,10 @@
 
 namespace dlog::cypher {
 
+[[nodiscard]] inline bool is_digit(char c) {
+    return c >= '0' && c <= '9';
+}
+
 struct Token {
     enum class Kind : std::uint8_t {
         kEnd,

@@ -7,7 +7,7 @@ namespace dlog::cypher {
 namespace {
 
 /// Visits clauses and gathers their expressions.
-struct Gatherer {
+struct ExpressionGatherer {
     std::vector<const Expression*> all = {};
 
     void add(const ExpressionPtr& expression) {
@@ -86,7 +86,7 @@ bool sees_outside(const Call& call, const Part& part) {
 }
 
 std::vector<const Expression*> expressions_of(const Query& query) {
-    Gatherer gatherer;
+    ExpressionGatherer gatherer;
     gatherer.add(query);
     return std::move(gatherer.all);
 }

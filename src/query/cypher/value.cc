@@ -11,7 +11,7 @@ namespace dlog::cypher {
 
 namespace {
 
-constexpr std::array<std::string_view, 12> kNames = {
+constexpr std::array<std::string_view, 12> kKindNames = {
     "null",  "a boolean", "an integer",     "a float", "a string",       "a list",
     "a map", "a node",    "a relationship", "a path",  "a date or time", "a duration"};
 
@@ -234,7 +234,7 @@ bool Node::has_label(std::string_view label) const {
 }
 
 std::string_view describe(Kind kind) {
-    return kNames[static_cast<std::size_t>(kind)];
+    return kKindNames[static_cast<std::size_t>(kind)];
 }
 
 std::optional<bool> equals(const Value& left, const Value& right) {

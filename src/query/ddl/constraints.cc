@@ -169,7 +169,7 @@ Done add_reference(Database& database, Table& table, Constraint& key) {
 }
 
 /// Lets the check of a unique key find its rows.
-void add_index(Table& table, const Constraint& unique) {
+void add_backing_index(Table& table, const Constraint& unique) {
     if (table.key_columns().empty() || std::ranges::count(unique.columns, "") > 0) return;
     schema::Index& index =
         table.indexes.emplace_back(unique.name, std::string(schema::kBtreeIndex));
@@ -255,7 +255,7 @@ Done add_constraint(Database& database, Table& table, Constraint constraint, boo
     if (constraint.kind == ConstraintKind::kForeignKey)
         DLOG_TRY(add_reference(database, table, constraint));
     if (checks_rows) DLOG_TRY(check_rows(database, table, constraint));
-    if (constraint.is_unique) add_index(table, constraint);
+    if (constraint.is_unique) add_backing_index(table, constraint);
     table.constraints.push_back(std::move(constraint));
     return {};
 }

@@ -11,8 +11,8 @@ namespace dlog::forms {
 namespace {
 
 constexpr std::string_view kBeforeChrist = " BC";
-constexpr std::string_view kInfinity = "infinity";
-constexpr std::string_view kMinusInfinity = "-infinity";
+constexpr std::string_view kInfinityText = "infinity";
+constexpr std::string_view kMinusInfinityText = "-infinity";
 
 char* print(char* at, std::string_view text) {
     return std::ranges::copy(text, at).out;
@@ -179,8 +179,8 @@ char* print_iso_interval(char* at, const Interval& interval) {
 }  // namespace
 
 char* print_date(char* at, std::int32_t days, const Style& style) {
-    if (is_infinity(days)) return print(at, kInfinity);
-    if (is_minus_infinity(days)) return print(at, kMinusInfinity);
+    if (is_infinity(days)) return print(at, kInfinityText);
+    if (is_minus_infinity(days)) return print(at, kMinusInfinityText);
     const CivilDate day = date_of(days);
     at = print_day(at, day, style);
     return day.year > 0 ? at : print(at, kBeforeChrist);
@@ -198,8 +198,8 @@ char* print_offset(char* at, std::int32_t offset_s) {
 }
 
 char* print_timestamp(char* at, std::int64_t timestamp_us, bool has_zone, const Style& style) {
-    if (is_infinity(timestamp_us)) return print(at, kInfinity);
-    if (is_minus_infinity(timestamp_us)) return print(at, kMinusInfinity);
+    if (is_infinity(timestamp_us)) return print(at, kInfinityText);
+    if (is_minus_infinity(timestamp_us)) return print(at, kMinusInfinityText);
     const std::int32_t offset_s = has_zone && style.zone ? style.zone->offset_s(timestamp_us) : 0;
     // The offset is added to the time of the day, where it cannot overflow.
     std::int64_t time_us = timestamp_us % kDayUs + offset_s * kSecondUs + 2 * kDayUs;

@@ -16,8 +16,8 @@ namespace {
 /// The sign in a numeric's head.
 constexpr std::uint16_t kNegative = 0x4000;
 constexpr std::uint16_t kNotANumber = 0xC000;
-constexpr std::uint16_t kInfinity = 0xD000;
-constexpr std::uint16_t kMinusInfinity = 0xF000;
+constexpr std::uint16_t kInfinitySign = 0xD000;
+constexpr std::uint16_t kMinusInfinitySign = 0xF000;
 constexpr std::size_t kNumericHeadBytes = 8;
 constexpr std::size_t kGroupDigits = 4;
 /// A double has no more digits on either side of the point. PostgreSQL allows 131,072, which a few
@@ -29,7 +29,7 @@ struct NamedNumeric {
     std::uint16_t sign;
 };
 constexpr std::array<NamedNumeric, 3> kNamed = {
-    {{"NaN", kNotANumber}, {"Infinity", kInfinity}, {"-Infinity", kMinusInfinity}}};
+    {{"NaN", kNotANumber}, {"Infinity", kInfinitySign}, {"-Infinity", kMinusInfinitySign}}};
 
 char* copy(std::string_view text, char* at) {
     return std::ranges::copy(text, at).out;
@@ -166,11 +166,11 @@ std::strong_ordering compare_numerics(std::string_view one, std::string_view oth
         const bool is_zero = head.get<std::int16_t>() == 0;
         const int weight = head.get<std::int16_t>();
         const auto sign = head.get<std::uint16_t>();
-        const int rank = sign == kNotANumber      ? 3
-                         : sign == kInfinity      ? 2
-                         : sign == kMinusInfinity ? -2
-                         : sign == kNegative      ? -1
-                                                  : (is_zero ? 0 : 1);
+        const int rank = sign == kNotANumber          ? 3
+                         : sign == kInfinitySign      ? 2
+                         : sign == kMinusInfinitySign ? -2
+                         : sign == kNegative          ? -1
+                                                      : (is_zero ? 0 : 1);
         return std::pair(rank, rank < 0 ? -weight : weight);
     };
     const auto first = rank_and_weight(one);

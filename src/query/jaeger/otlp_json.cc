@@ -89,7 +89,7 @@ std::string link_json(const JsonChild& link) {
                          {"attributes", attributes_json(member_json(link.value, "attributes"))}});
 }
 
-std::string span_json(const Span* span) {
+std::string otlp_span_json(const Span* span) {
     const std::int64_t start_ns = span->start_us * 1'000;
     return message_json(
         {{"traceId", json_string(span->trace_id)},
@@ -117,7 +117,7 @@ std::string scope_spans_json(const Scopes::value_type& spans) {
           message_json({{"name", json_string(member_text(scope, "name"))},
                         {"version", json_string(member_text(scope, "version"))},
                         {"attributes", attributes_json(member_json(scope, "attributes"))}})},
-         {"spans", json_array(spans.second, span_json)}});
+         {"spans", json_array(spans.second, otlp_span_json)}});
 }
 
 /// Readers need `service.name`, which a resource may lack.

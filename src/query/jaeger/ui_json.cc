@@ -136,8 +136,8 @@ std::string process_json(const Span& span) {
     return json_object({{"serviceName", json_string(span.service)}, {"tags", tags_json(tags)}});
 }
 
-std::string span_json(const Span& span, const std::string& process_id,
-                      const std::set<std::string_view>& span_ids) {
+std::string ui_span_json(const Span& span, const std::string& process_id,
+                         const std::set<std::string_view>& span_ids) {
     std::string warnings = "null";
     if (!span.parent_span_id.empty() && !span_ids.contains(span.parent_span_id)) {
         warnings = json_array({json_string("invalid parent span IDs=" + span.parent_span_id +
@@ -173,7 +173,7 @@ std::string ui_json(const Trace& trace) {
             known->second = json_string('p' + std::to_string(process_ids.size()));
             processes += (processes.empty() ? "" : ",") + known->second + ':' + process_json(span);
         }
-        return span_json(span, known->second, span_ids);
+        return ui_span_json(span, known->second, span_ids);
     });
     return json_object({{"traceID", json_string(short_trace_id(trace[0].trace_id))},
                         {"spans", std::move(spans)},

@@ -15,7 +15,7 @@ bool is_less(const Steps& a, const Steps& b) {
     return a.size() != b.size() ? a.size() < b.size() : a < b;
 }
 
-Steps joined(std::initializer_list<std::span<const ColumnId>> parts) {
+Steps concatenated(std::initializer_list<std::span<const ColumnId>> parts) {
     Steps steps;
     for (const auto part : parts) steps.insert(steps.end(), part.begin(), part.end());
     return steps;
@@ -93,8 +93,8 @@ void PathRules::add_overlaps(const Rule& first, const Rule& second, std::vector<
                         first.left.begin() + static_cast<std::ptrdiff_t>(head.size()))) {
             continue;
         }
-        waiting.push_back(
-            {.left = joined({first.right, tail}), .right = joined({head, second.right})});
+        waiting.push_back({.left = concatenated({first.right, tail}),
+                           .right = concatenated({head, second.right})});
     }
 }
 

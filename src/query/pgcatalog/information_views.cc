@@ -155,7 +155,7 @@ Rows element_types(const Catalog& catalog) {
 }
 
 /// Those of identity columns are no objects of their own in the standard.
-Rows sequences(const Catalog& catalog) {
+Rows standard_sequences(const Catalog& catalog) {
     Rows rows(
         "sequence_schema sequence_name data_type numeric_precision start_value minimum_value "
         "maximum_value increment cycle_option");
@@ -179,7 +179,7 @@ Rows sequences(const Catalog& catalog) {
 // ---- Constraints
 
 /// Also for `check_constraints`, if only checks are wanted. NOT NULL counts as a check.
-Rows constraints(const Catalog& catalog, bool wants_only_checks) {
+Rows standard_constraints(const Catalog& catalog, bool wants_only_checks) {
     constexpr std::array kNames = {"PRIMARY KEY", "UNIQUE", "CHECK", "FOREIGN KEY"};
     Rows rows(
         "constraint_schema constraint_name table_schema table_name constraint_type "
@@ -295,9 +295,11 @@ constexpr std::array<std::pair<std::string_view, Rows (*)(const Catalog&)>, 18> 
     {"columns", columns},
     {"column_udt_usage", columns},
     {"element_types", element_types},
-    {"sequences", sequences},
-    {"table_constraints", [](const Catalog& catalog) { return constraints(catalog, false); }},
-    {"check_constraints", [](const Catalog& catalog) { return constraints(catalog, true); }},
+    {"sequences", standard_sequences},
+    {"table_constraints",
+     [](const Catalog& catalog) { return standard_constraints(catalog, false); }},
+    {"check_constraints",
+     [](const Catalog& catalog) { return standard_constraints(catalog, true); }},
     {"key_column_usage", key_column_usage},
     {"constraint_column_usage",
      [](const Catalog& catalog) { return constraint_usage(catalog, true); }},

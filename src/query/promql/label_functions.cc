@@ -73,7 +73,7 @@ std::vector<Piece> pieces_of(std::string_view rest, std::string_view pattern) {
 }
 
 /// Nested calls can double a label each, so its memory is counted as it grows.
-Result<void> append(Context& context, std::string& to, std::string_view text) {
+Result<void> append_counted(Context& context, std::string& to, std::string_view text) {
     DLOG_TRY(context.hold(3 * text.size()));
     to += text;
     return {};
@@ -101,8 +101,8 @@ Result<Rows> label_replace(const Operation& operation) {
         std::string value;
         for (const Piece& piece : pieces) {
             const bool is_group = piece.group && *piece.group < groups.size();
-            DLOG_TRY(
-                append(operation.context, value, is_group ? groups[*piece.group] : piece.text));
+            DLOG_TRY(append_counted(operation.context, value,
+                                    is_group ? groups[*piece.group] : piece.text));
         }
         row.labels = row.labels.with(target, value);
     }
@@ -126,8 +126,8 @@ Result<Rows> label_join(const Operation& operation) {
         std::string value;
         for (const Expr& source : sources) {
             if (&source != sources.data())
-                DLOG_TRY(append(operation.context, value, arguments[2].text));
-            DLOG_TRY(append(operation.context, value, row.labels.get(source.text)));
+                DLOG_TRY(append_counted(operation.context, value, arguments[2].text));
+            DLOG_TRY(append_counted(operation.context, value, row.labels.get(source.text)));
         }
         row.labels = row.labels.with(target, value);
     }

@@ -18,7 +18,7 @@ namespace {
 
 // Each name and each value is its size in four bytes, and then its text.
 
-void append(std::string& to, const Label& label) {
+void append_label(std::string& to, const Label& label) {
     for (const std::string_view text : {label.name, label.value}) {
         DLOG_ASSERT(text.size() <= UINT32_MAX, text.size());
         const auto size = static_cast<std::uint32_t>(text.size());
@@ -122,7 +122,7 @@ Labels::Labels(const std::vector<Label>& labels) {
     std::ranges::sort(order, {}, [](const Label* label) { return std::pair(label->name, label); });
     for (std::size_t i = 0; i < order.size(); ++i) {
         const bool is_replaced = i + 1 < order.size() && order[i + 1]->name == order[i]->name;
-        if (!is_replaced && !order[i]->value.empty()) append(bytes_, *order[i]);
+        if (!is_replaced && !order[i]->value.empty()) append_label(bytes_, *order[i]);
     }
 }
 
@@ -158,7 +158,8 @@ template <class Keeps>
 Labels Labels::filtered(Keeps keeps) const {
     Labels kept;
     for (std::string_view rest = bytes_; !rest.empty();) {
-        if (const Label label = take_label(rest); keeps(label.name)) append(kept.bytes_, label);
+        if (const Label label = take_label(rest); keeps(label.name))
+            append_label(kept.bytes_, label);
     }
     return kept;
 }

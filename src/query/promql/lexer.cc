@@ -11,8 +11,6 @@
 namespace dlog::promql {
 namespace {
 
-using Kind = Token::Kind;
-
 bool is_digit(char c) {
     return c >= '0' && c <= '9';
 }
@@ -60,12 +58,12 @@ class Lexer {
 
     [[nodiscard]] std::string_view taken() const { return text_.substr(start_, at_ - start_); }
 
-    [[nodiscard]] Token token(Kind kind, std::string value = {}) const {
+    [[nodiscard]] Token token(Token::Kind kind, std::string value = {}) const {
         return {.kind = kind, .position = start_, .text = taken(), .value = std::move(value)};
     }
 
     [[nodiscard]] Token error(std::string message) const {
-        return token(Kind::kError, std::move(message));
+        return token(Token::Kind::kError, std::move(message));
     }
 
     /// The next character as Go's %q writes it: 'x'.
@@ -87,14 +85,15 @@ class Lexer {
         if (is_in_braces_) return error("unexpected end of input inside braces");
         if (open_parentheses_ > 0) return error("unclosed left parenthesis");
         if (is_in_brackets_) return error("unclosed left bracket");
-        return token(Kind::kEnd);
+        return token(Token::Kind::kEnd);
     }
 
     Token word() {
         while (is_letter(peek()) || is_digit(peek()) || (peek() == ':' && allows_colons())) ++at_;
         std::string lower = lower_ascii(taken());
-        if (!is_in_braces_ && (lower == "inf" || lower == "nan")) return token(Kind::kNumber);
-        return token(Kind::kWord, std::move(lower));
+        if (!is_in_braces_ && (lower == "inf" || lower == "nan"))
+            return token(Token::Kind::kNumber);
+        return token(Token::Kind::kWord, std::move(lower));
     }
 
     /// An underscore may stand between two digits.
@@ -112,12 +111,12 @@ class Lexer {
             at_ += 1 + sign_size;
             skip_digits(false);
         }
-        Kind kind = Kind::kNumber;
+        Token::Kind kind = Token::Kind::kNumber;
         while (accept_one_of("smhdwy")) {
-            kind = Kind::kDuration;
+            kind = Token::Kind::kDuration;
             while (is_digit(peek())) ++at_;
         }
-        const bool lacks_unit = kind == Kind::kDuration && is_digit(text_[at_ - 1]);
+        const bool lacks_unit = kind == Token::Kind::kDuration && is_digit(text_[at_ - 1]);
         if (lacks_unit || is_letter(peek()) || accept("."))
             return error("bad number or duration syntax: " + quote(taken()));
         return token(kind);
@@ -128,7 +127,8 @@ class Lexer {
         if (close == std::string_view::npos) return error("unterminated raw string");
         at_ = close + 1;
         if (!is_utf8(taken())) return error("invalid UTF-8 rune");
-        return token(Kind::kString, std::string(text_.substr(start_ + 1, close - start_ - 1)));
+        return token(Token::Kind::kString,
+                     std::string(text_.substr(start_ + 1, close - start_ - 1)));
     }
 
     Token string(char quote_mark) {
@@ -143,7 +143,7 @@ class Lexer {
         }
         ++at_;
         if (!is_utf8(taken())) return error("invalid UTF-8 rune");
-        return token(Kind::kString, std::move(value));
+        return token(Token::Kind::kString, std::move(value));
     }
 
     /// "U+002E '.'"
@@ -186,10 +186,10 @@ class Lexer {
 
     Token symbol_in_braces() {
         if (accept("=~") || accept("!~") || accept("!=") || accept_one_of("=,"))
-            return token(Kind::kSymbol);
+            return token(Token::Kind::kSymbol);
         if (accept("}")) {
             is_in_braces_ = false;
-            return token(Kind::kSymbol);
+            return token(Token::Kind::kSymbol);
         }
         if (accept("!"))
             return error("unexpected character after '!' inside braces: " + shown_character());
@@ -200,7 +200,7 @@ class Lexer {
     Token symbol() {
         if (accept("=~")) return error("unexpected character after '=': '~'");
         for (const std::string_view pair : {"==", "!=", "<=", ">=", "</", ">/"}) {
-            if (accept(pair)) return token(Kind::kSymbol);
+            if (accept(pair)) return token(Token::Kind::kSymbol);
         }
         if (accept("!")) return error("unexpected character after '!': " + shown_character());
         const char c = peek();
@@ -212,7 +212,7 @@ class Lexer {
         if (c == '[' && is_in_brackets_) return error("unexpected left bracket '['");
         if (c == ']' && !is_in_brackets_) return error("unexpected right bracket ']'");
         if (c == '[' || c == ']') is_in_brackets_ = c == '[';
-        return token(Kind::kSymbol);
+        return token(Token::Kind::kSymbol);
     }
 
     const std::string_view text_;
@@ -230,7 +230,7 @@ std::vector<Token> tokenize(std::string_view text) {
     std::vector<Token> tokens;
     do {
         tokens.push_back(lexer.next());
-    } while (tokens.back().kind != Kind::kEnd && tokens.back().kind != Kind::kError);
+    } while (tokens.back().kind != Token::Kind::kEnd && tokens.back().kind != Token::Kind::kError);
     return tokens;
 }
 

@@ -16,8 +16,6 @@
 namespace dlog::promql {
 namespace {
 
-using Kind = Token::Kind;
-
 struct BinaryOperator {
     std::string_view text;
     Operator op;
@@ -70,8 +68,8 @@ bool is_reserved(std::string_view word) {
 }
 
 const BinaryOperator* find_operator(const Token& token) {
-    if (token.kind != Kind::kWord && token.kind != Kind::kSymbol) return nullptr;
-    const std::string_view text = token.kind == Kind::kWord ? token.value : token.text;
+    if (token.kind != Token::Kind::kWord && token.kind != Token::Kind::kSymbol) return nullptr;
+    const std::string_view text = token.kind == Token::Kind::kWord ? token.value : token.text;
     const BinaryOperator* found = std::ranges::find(kOperators, text, &BinaryOperator::text);
     return found == std::end(kOperators) ? nullptr : found;
 }
@@ -79,11 +77,11 @@ const BinaryOperator* find_operator(const Token& token) {
 /// A token as Prometheus names it in errors.
 std::string describe(const Token& token) {
     const std::string text(token.text);
-    if (token.kind == Kind::kEnd) return "end of input";
+    if (token.kind == Token::Kind::kEnd) return "end of input";
     if (find_operator(token) != nullptr || is_one_of(text, {"@", "=~", "!~"}))
         return "<op:" + text + '>';
-    if (token.kind == Kind::kSymbol) return quote(text);
-    if (token.kind == Kind::kWord) {
+    if (token.kind == Token::Kind::kSymbol) return quote(text);
+    if (token.kind == Token::Kind::kWord) {
         if (is_aggregation(token.value)) return "<aggr:" + text + '>';
         if (is_reserved(token.value) ||
             is_one_of(token.value, {"by", "without", "offset", "anchored", "smoothed"}))
@@ -92,8 +90,8 @@ std::string describe(const Token& token) {
     }
     const std::string shown =
         quote(text.substr(0, place_of_character(text, 10))) + (text.size() > 10 ? "..." : "");
-    if (token.kind == Kind::kString) return "string " + shown;
-    return (token.kind == Kind::kNumber ? "number " : "duration ") + shown;
+    if (token.kind == Token::Kind::kString) return "string " + shown;
+    return (token.kind == Token::Kind::kNumber ? "number " : "duration ") + shown;
 }
 
 /// Go's literals: hexadecimal after 0x, octal after 0, and underscores between digits.
@@ -119,12 +117,12 @@ class Parser {
     [[nodiscard]] const SyntaxError& error() const { return error_; }
 
     bool whole_expression(Expr& expr) {
-        if (peek().kind == Kind::kEnd) return fail(0, "no expression found in input");
+        if (peek().kind == Token::Kind::kEnd) return fail(0, "no expression found in input");
         return is_short() && expression(expr, 0) && end();
     }
 
     bool whole_selector(Expr& expr) {
-        if (peek().kind != Kind::kWord && !is_at("{")) return unexpected();
+        if (peek().kind != Token::Kind::kWord && !is_at("{")) return unexpected();
         return is_short() && selector(expr) && end();
     }
 
@@ -141,12 +139,12 @@ class Parser {
     /// Looks for a symbol, or a keyword in any case.
     [[nodiscard]] bool is_at(std::string_view text, std::size_t ahead = 0) const {
         const Token& token = peek(ahead);
-        return (token.kind == Kind::kSymbol && token.text == text) ||
-               (token.kind == Kind::kWord && token.value == text);
+        return (token.kind == Token::Kind::kSymbol && token.text == text) ||
+               (token.kind == Token::Kind::kWord && token.value == text);
     }
 
     [[nodiscard]] bool is_at_number() const {
-        return peek().kind == Kind::kNumber || peek().kind == Kind::kDuration;
+        return peek().kind == Token::Kind::kNumber || peek().kind == Token::Kind::kDuration;
     }
 
     bool accept(std::string_view text) {
@@ -161,7 +159,7 @@ class Parser {
     }
 
     bool unexpected(std::string_view place = "", std::string_view wanted = "") {
-        if (peek().kind == Kind::kError) return fail(peek().position, peek().value);
+        if (peek().kind == Token::Kind::kError) return fail(peek().position, peek().value);
         std::string message = "unexpected " + describe(peek());
         if (!place.empty()) message.append(" in ").append(place);
         if (!wanted.empty()) message.append(", expected ").append(wanted);
@@ -170,7 +168,7 @@ class Parser {
 
     bool expect(std::string_view text) { return accept(text) || unexpected(); }
 
-    bool end() { return peek().kind == Kind::kEnd || unexpected(); }
+    bool end() { return peek().kind == Token::Kind::kEnd || unexpected(); }
 
     bool is_short() {
         if (tokens_.size() <= kTokensMax) return true;
@@ -241,10 +239,10 @@ class Parser {
         constexpr std::string_view kPlace = "grouping opts";
         if (!accept("(")) return unexpected(kPlace, "\"(\"");
         while (!accept(")")) {
-            if (peek().kind != Kind::kWord && peek().kind != Kind::kString)
+            if (peek().kind != Token::Kind::kWord && peek().kind != Token::Kind::kString)
                 return unexpected(kPlace, "label");
             const Token& token = take();
-            labels.emplace_back(token.kind == Kind::kWord ? token.text : token.value);
+            labels.emplace_back(token.kind == Token::Kind::kWord ? token.text : token.value);
             if (!is_label_name(labels.back()))
                 return fail(token.position,
                             "invalid label name for grouping: " + quote(token.value));
@@ -272,14 +270,14 @@ class Parser {
         }
         expr.position = expr.outer_position = token.position;
         if (is_at_number()) return number(expr.number);
-        if (token.kind == Kind::kString) {
+        if (token.kind == Token::Kind::kString) {
             expr.kind = Expr::Kind::kString;
             expr.type = Type::kString;
             expr.text = take().value;
             return true;
         }
         if (is_at("{")) return selector(expr) && is_selective(expr);
-        if (token.kind != Kind::kWord || is_reserved(token.value)) return unexpected();
+        if (token.kind != Token::Kind::kWord || is_reserved(token.value)) return unexpected();
         if (is_aggregation(token.value) && (is_at("(", 1) || is_at("by", 1) || is_at("without", 1)))
             return aggregation(expr);
         return is_at("(", 1) ? call(expr) : selector(expr);
@@ -288,7 +286,7 @@ class Parser {
     /// A duration counts as its seconds.
     bool number(double& value) {
         const Token& token = take();
-        if (token.kind == Kind::kDuration) {
+        if (token.kind == Token::Kind::kDuration) {
             const auto ms = parse_duration(token.text);
             if (!ms) return fail(token.position, ms.error());
             value = static_cast<double>(*ms) / 1000;
@@ -366,7 +364,7 @@ class Parser {
         expr.type = Type::kVector;
         selector_patterns_ = 0;
         needs_a_label_ = false;
-        const std::string name(peek().kind == Kind::kWord ? take().text : "");
+        const std::string name(peek().kind == Token::Kind::kWord ? take().text : "");
         if (accept("{")) {
             while (!accept("}")) {
                 if (!matcher(expr.matchers.emplace_back())) return false;
@@ -392,17 +390,17 @@ class Parser {
     bool matcher(Matcher& into) {
         constexpr std::string_view kPlace = "label matching";
         constexpr std::string_view kKinds[] = {"=", "!=", "=~", "!~"};  // as in Matcher::Kind
-        if (peek().kind != Kind::kWord && peek().kind != Kind::kString)
+        if (peek().kind != Token::Kind::kWord && peek().kind != Token::Kind::kString)
             return unexpected(kPlace, "identifier or \"}\"");
         const Token& name = take();
         const auto* kind = std::ranges::find_if(kKinds, [&](auto text) { return is_at(text); });
         if (kind != std::end(kKinds)) {
             take();
-            if (peek().kind != Kind::kString) return unexpected(kPlace, "string");
-            into = {.name = name.kind == Kind::kWord ? std::string(name.text) : name.value,
+            if (peek().kind != Token::Kind::kString) return unexpected(kPlace, "string");
+            into = {.name = name.kind == Token::Kind::kWord ? std::string(name.text) : name.value,
                     .kind = static_cast<Matcher::Kind>(kind - kKinds),
                     .value = take().value};
-        } else if (name.kind == Kind::kString) {
+        } else if (name.kind == Token::Kind::kString) {
             into = {.name = std::string(kNameLabel), .value = name.value};
         } else {
             return unexpected(kPlace, "label matching operator");

@@ -18,7 +18,7 @@ using Standing = LockVotes::Standing;
 namespace {
 
 /// A session that waits notices an interrupt, or a claim that has ended, within this time.
-constexpr Duration kLookInterval = milliseconds(50);
+constexpr Duration kLockPollInterval = milliseconds(50);
 constexpr Duration kRoundInterval = seconds(1);
 constexpr Duration kVoteMost = seconds(1);
 /// Two nodes that claim a lock at the same moment may both be refused, so each tries again.
@@ -87,7 +87,8 @@ port::Task<engine::Result<bool>> AdvisoryLocks::await_turn(const LockRequest* re
                 "The session that has this advisory lock waits for one that this session has."});
     }
     while (outcome.value_or(false) && !is_free()) {
-        (void)co_await freed_.wait_until(clock, std::min(deadline, clock.now() + kLookInterval));
+        (void)co_await freed_.wait_until(clock,
+                                         std::min(deadline, clock.now() + kLockPollInterval));
         if (*request->is_interrupted) {
             outcome = std::unexpected(canceled());
         } else if (clock.now() >= deadline && !is_free()) {

@@ -10,7 +10,7 @@ namespace dlog::sql {
 namespace {
 
 /// The time in which the client ends after an interrupt.
-constexpr Duration kLookInterval = milliseconds(50);
+constexpr Duration kInterruptPollInterval = milliseconds(50);
 /// The longest pause of a call that is tried again and again, which then returns.
 constexpr Duration kBackoffMost = milliseconds(250);
 
@@ -48,7 +48,7 @@ void EndAtInterrupt::fired() {
     if (client_.is_interrupted()) {
         client_.end();
     } else {
-        clock.arm(*this, clock.now() + kLookInterval);
+        clock.arm(*this, clock.now() + kInterruptPollInterval);
     }
 }
 

@@ -46,7 +46,7 @@ namespace {
 /// A statement that waits for its quota notices an interrupt within this time.
 constexpr Duration kQuotaInterval = milliseconds(50);
 
-std::vector<std::int32_t> partitions_of(const node::TopicView& view) {
+std::vector<std::int32_t> all_partitions(const node::TopicView& view) {
     std::vector<std::int32_t> partitions;
     for (std::int32_t i = 0; i < view.partition_count(); ++i) partitions.push_back(i);
     return partitions;
@@ -297,7 +297,7 @@ port::Task<engine::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
     const auto listed = co_await client::list_offsets(
-        client.cluster(), std::move(topic), partitions_of(*known),
+        client.cluster(), std::move(topic), all_partitions(*known),
         Timestamp{std::max<std::int64_t>(timestamp_ms, 0)}, client.cluster().default_deadline(),
         client::Isolation::kReadCommitted);
     if (!listed) co_return std::unexpected(client.error_of(listed.error()));

@@ -22,7 +22,7 @@ using Partitions = std::vector<node::WatchedPartition>;
 
 /// Returns nothing if the statement should look at its topics now: one is gone, has more
 /// partitions, or may not be read.
-std::optional<Partitions> partitions_of(const engine::Pause& pause, const NodeLog& log) {
+std::optional<Partitions> watched_partitions(const engine::Pause& pause, const NodeLog& log) {
     Partitions partitions;
     for (const auto& [name, ends] : pause.watched) {
         if (!log.check_read(name)) return std::nullopt;
@@ -105,7 +105,7 @@ port::Task<void> wait_out(engine::Pause pause, NodeLog* log, port::Notifier* cha
     const Instant earliest = clock.now() + milliseconds(pause.least_ms);
     const Instant latest = earliest + milliseconds(engine::kPauseIdleMs);
     while (!is_cut() && clock.now() < earliest) (void)co_await changed->wait_until(clock, earliest);
-    auto partitions = is_cut() ? std::nullopt : partitions_of(pause, *log);
+    auto partitions = is_cut() ? std::nullopt : watched_partitions(pause, *log);
     if (!partitions) co_return;
     if (co_await are_led_here(&core, &*partitions)) {
         const auto alarm = std::make_shared<Alarm>(changed);

@@ -16,10 +16,10 @@ namespace dlog::sql {
 namespace {
 
 /// Most transactions end so soon that nobody needs to ask what they are.
-constexpr Duration kPatience = milliseconds(8);
-constexpr Duration kPauseMost = milliseconds(50);
+constexpr Duration kShortTransactionWait = milliseconds(8);
+constexpr Duration kVisibilityPauseMax = milliseconds(50);
 
-std::vector<std::int32_t> partitions_of(const WrittenTopic& topic) {
+std::vector<std::int32_t> written_partitions(const WrittenTopic& topic) {
     std::vector<std::int32_t> partitions;
     for (const auto& [partition, end] : topic.ends) partitions.push_back(partition);
     return partitions;
@@ -27,9 +27,9 @@ std::vector<std::int32_t> partitions_of(const WrittenTopic& topic) {
 
 port::Task<bool> can_be_read(client::Cluster* cluster, const std::string* name,
                              const WrittenTopic* topic, Instant deadline) {
-    const auto stable =
-        co_await client::list_offsets(*cluster, *name, partitions_of(*topic), client::kLatestOffset,
-                                      deadline, client::Isolation::kReadCommitted);
+    const auto stable = co_await client::list_offsets(*cluster, *name, written_partitions(*topic),
+                                                      client::kLatestOffset, deadline,
+                                                      client::Isolation::kReadCommitted);
     co_return stable&& std::ranges::all_of(*stable, [&](const client::ListedOffset& one) {
         return one.offset.value >= topic->ends.at(one.partition);
     });
@@ -87,11 +87,11 @@ port::Task<bool> await_visible(InnerClient* client, const WrittenTopics* written
         if (topic.ends.empty()) continue;
         bool has_ended = writer.id == kNoProducer;
         while (!co_await can_be_read(&cluster, &name, &topic, deadline)) {
-            if (pause >= kPatience) {
+            if (pause >= kShortTransactionWait) {
                 // No reader needs the records of a topic that is gone.
                 if (topic.is_keyed && !is_there(client->core(), name, topic.id)) break;
                 const auto answers = co_await client::list_transactions_in(
-                    cluster, name, partitions_of(topic), writer.id, deadline);
+                    cluster, name, written_partitions(topic), writer.id, deadline);
                 Obstacle found;
                 if (answers) found = find_obstacle(*answers, topic, writer);
                 has_ended = has_ended || found.has_ended;
@@ -99,7 +99,7 @@ port::Task<bool> await_visible(InnerClient* client, const WrittenTopics* written
                 if (has_ended && co_await is_kept_open(&cluster, found.others, deadline)) break;
             }
             if (co_await cluster.wait(pause, deadline)) {
-                pause = std::min(pause * 2, kPauseMost);
+                pause = std::min(pause * 2, kVisibilityPauseMax);
                 continue;
             }
             if (!has_ended) co_return false;

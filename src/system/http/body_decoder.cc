@@ -4,12 +4,12 @@
 #include <charconv>
 
 #include "base/result.h"
+#include "http/request_head.h"
 
 namespace dlog::http {
 
 namespace {
 
-constexpr StatusCode kBadRequest = 400;
 constexpr StatusCode kTooLarge = 413;
 /// A chunk's size with its extensions, and all trailers together.
 constexpr std::size_t kLineBytesMost = 4096;

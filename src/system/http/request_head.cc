@@ -13,7 +13,6 @@ namespace dlog::http {
 namespace {
 
 constexpr std::size_t kHeadersMost = 100;
-constexpr StatusCode kBadRequest = 400;
 constexpr StatusCode kNotImplemented = 501;
 constexpr StatusCode kVersionNotSupported = 505;
 

@@ -15,6 +15,8 @@ namespace dlog::http {
 /// A status code to refuse a request with (RFC 9110 §15).
 using StatusCode = int;
 
+inline constexpr StatusCode kBadRequest = 400;
+
 struct RequestHead {
     std::string method;
     /// Without its query, and with %XX decoded.

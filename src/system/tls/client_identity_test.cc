@@ -13,7 +13,7 @@ namespace {
 
 using port::Task;
 
-CredentialsPtr always(IdentityResult identity) {
+CredentialsPtr require_credentials(IdentityResult identity) {
     REQUIRE_MESSAGE(identity, identity.error());
     return std::make_shared<Credentials>(*std::move(identity));
 }
@@ -41,8 +41,8 @@ std::string heard(const ServerFiles& server_files, const ClientFiles& client_fil
     sim::World world(1);
     sim::Host& server = world.add_host("n1");
     sim::Host& client = world.add_host("n2");
-    SecureNet server_net(server.ports(), always(Identity::load_server(server_files)));
-    SecureNet client_net(client.ports(), always(Identity::load_client(client_files)));
+    SecureNet server_net(server.ports(), require_credentials(Identity::load_server(server_files)));
+    SecureNet client_net(client.ports(), require_credentials(Identity::load_client(client_files)));
     std::optional<std::string> words;
     server.ports().spawn.spawn(greet(speaks_tls ? &server_net : &server.ports().net));
     world.run_for(milliseconds(10));

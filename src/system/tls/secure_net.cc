@@ -27,7 +27,6 @@ constexpr std::size_t kReadBytesMost = 64 << 10;
 constexpr std::size_t kReadGrowth = 4;
 /// Encrypted bytes are sent when there are this many.
 constexpr std::size_t kWriteBytes = 256 << 10;
-constexpr std::size_t kRecordBytes = 16 << 10;
 constexpr Duration kBetweenComplaints = seconds(5);
 /// The first byte of every TLS connection (RFC 8446 §5.1), and of no frame between nodes.
 constexpr std::uint8_t kHandshakeRecord = 0x16;

@@ -18,8 +18,7 @@ namespace dlog::tls {
 
 namespace {
 
-/// A record holds this much (RFC 8446 §5.1) and adds less than kOverheadBytes.
-constexpr std::size_t kRecordBytes = 16 << 10;
+/// A record adds less than this to its plaintext.
 constexpr std::size_t kOverheadBytes = 96;
 
 }  // namespace

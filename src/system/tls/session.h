@@ -16,6 +16,9 @@ struct ssl_st;
 
 namespace dlog::tls {
 
+/// The maximum plaintext size of a TLS record (RFC 8446 §5.1).
+inline constexpr std::size_t kRecordBytes = 16 << 10;
+
 /// Belongs to one core at a time.
 class Session {
   public:

@@ -16,8 +16,8 @@ namespace dlog::consensus::raft {
 
 namespace {
 
-constexpr std::uint32_t kMagic = 0x50474c44;  // "DLGP"
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint32_t kFrameMagic = 0x50474c44;  // "DLGP"
+constexpr std::uint8_t kFrameVersion = 1;
 constexpr std::size_t kCrcAt = 16;
 constexpr std::size_t kCallHeadBytes = 10;
 constexpr std::int32_t kGreetingCoreMax = 1'023;
@@ -31,8 +31,8 @@ Buffer frame(FrameKind kind, ByteView text, std::uint64_t records_bytes) {
     DLOG_ASSERT(records_bytes <= kFrameRecordsMax, records_bytes);
     Buffer bytes = Buffer::allocate(kFrameHeadBytes + text.size());
     std::uint8_t* head = bytes.mutable_data();
-    store_little_endian(head, kMagic);
-    head[4] = kVersion;
+    store_little_endian(head, kFrameMagic);
+    head[4] = kFrameVersion;
     head[5] = static_cast<std::uint8_t>(kind);
     store_little_endian(head + 6, std::uint16_t{0});
     store_little_endian(head + 8, static_cast<std::uint32_t>(text.size()));
@@ -96,8 +96,9 @@ Buffer encode_call(FrameKind kind, const Call& call) {
 Result<FrameHead> decode_frame_head(ByteView head) {
     DLOG_ASSERT(head.size() == kFrameHeadBytes, head.size());
     const std::uint8_t* at = head.data();
-    if (load_little_endian<std::uint32_t>(at) != kMagic) return std::unexpected(Error::kMalformed);
-    if (at[4] != kVersion) return std::unexpected(Error::kUnsupportedVersion);
+    if (load_little_endian<std::uint32_t>(at) != kFrameMagic)
+        return std::unexpected(Error::kMalformed);
+    if (at[4] != kFrameVersion) return std::unexpected(Error::kUnsupportedVersion);
     const FrameHead decoded{.kind = static_cast<FrameKind>(at[5]),
                             .text_bytes = load_little_endian<std::uint32_t>(at + 8),
                             .records_bytes = load_little_endian<std::uint32_t>(at + 12),

@@ -11,7 +11,7 @@ const GroupId kGroup{.topic = {.high = 1, .low = 2}, .partition = PartitionId(3)
 const LogPosition kFrom{LeaderEpoch(4), Offset(10)};
 const LogPosition kTo{LeaderEpoch(4), Offset(20)};
 
-std::vector<Envelope> samples() {
+std::vector<Envelope> sample_envelopes() {
     const Append append{.term = LeaderEpoch(4), .previous = kFrom, .end = kTo, .commit = kFrom};
     return {{.group = kGroup, .message = append, .records_bytes = 700},
             {.group = kGroup, .message = Resigned{.term = LeaderEpoch(4)}},
@@ -26,7 +26,7 @@ ByteView text_of(const Buffer& frame) {
 }
 
 TEST_CASE("messages of many groups travel in one frame, and their records are counted") {
-    const std::vector<Envelope> envelopes = samples();
+    const std::vector<Envelope> envelopes = sample_envelopes();
     const Buffer frame = encode_envelopes(envelopes);
     const Result<FrameHead> head = decode_frame_head(head_of(frame));
     REQUIRE(head.has_value());
@@ -82,7 +82,7 @@ TEST_CASE("a request, its answer and a notice bear a number, a code and a body")
 }
 
 TEST_CASE("a bit that flips in head or text is noticed") {
-    const Buffer frame = encode_envelopes(samples());
+    const Buffer frame = encode_envelopes(sample_envelopes());
     for (std::size_t bit = 0; bit < frame.size() * 8; ++bit) {
         std::vector<std::uint8_t> changed(frame.view().begin(), frame.view().end());
         changed[bit / 8] ^= static_cast<std::uint8_t>(1U << bit % 8);
@@ -92,7 +92,7 @@ TEST_CASE("a bit that flips in head or text is noticed") {
 }
 
 TEST_CASE("a head that promises more than anyone sends is refused before anything is read") {
-    const Buffer frame = encode_envelopes(samples());
+    const Buffer frame = encode_envelopes(sample_envelopes());
     const auto with = [&](std::size_t at, std::uint8_t value) {
         std::vector<std::uint8_t> head(head_of(frame).begin(), head_of(frame).end());
         head[at] = value;
@@ -110,7 +110,7 @@ TEST_CASE("a head that promises more than anyone sends is refused before anythin
 }
 
 TEST_CASE("text that is cut short, or gives records to what takes none, is refused") {
-    const std::vector<Envelope> envelopes = samples();
+    const std::vector<Envelope> envelopes = sample_envelopes();
     const Buffer frame = encode_envelopes(envelopes);
     const ByteView text = text_of(frame);
     for (std::size_t size = 0; size < text.size(); ++size) {

@@ -3,32 +3,29 @@
 #include <doctest/doctest.h>
 
 #include "base/random.h"
+#include "consensus/raft/testing_cluster.h"
 
 namespace dlog::consensus::raft {
 namespace {
-
-const Configuration kVoters = make_configuration(std::vector{NodeId(1), NodeId(2), NodeId(3)});
-
-Epoch epoch(std::int32_t term, std::int64_t start) {
-    return {.term = LeaderEpoch(term), .start = Offset(start), .configuration = kVoters};
-}
 
 LogPosition at(std::int32_t term, std::int64_t end) {
     return {LeaderEpoch(term), Offset(end)};
 }
 
 /// Term 1 wrote [0, 10), terms 2 and 4 nothing but their starts, term 5 [10, 30).
-History sample() {
-    return {{epoch(1, 0), epoch(2, 10), epoch(4, 10), epoch(5, 10)}, Offset(0), Offset(30)};
+History sample_history() {
+    return {{make_epoch(1, 0), make_epoch(2, 10), make_epoch(4, 10), make_epoch(5, 10)},
+            Offset(0),
+            Offset(30)};
 }
 
 TEST_CASE("the start of an epoch moves a log's end without taking an offset") {
-    History history(epoch(-1, 0));
+    History history(make_epoch(-1, 0));
     CHECK(history.end() == at(-1, 0));
-    history.begin_epoch(epoch(0, 0));
+    history.begin_epoch(make_epoch(0, 0));
     CHECK(history.end() == at(0, 0));
     history.extend(Offset(5));
-    history.begin_epoch(epoch(3, 5));
+    history.begin_epoch(make_epoch(3, 5));
     CHECK(history.end() == at(3, 5));
     CHECK(history.contains(at(0, 5)));
     CHECK(history.contains(at(3, 5)));
@@ -38,7 +35,7 @@ TEST_CASE("the start of an epoch moves a log's end without taking an offset") {
 }
 
 TEST_CASE("a log contains the positions that it went through and no others") {
-    const History history = sample();
+    const History history = sample_history();
     CHECK(history.contains(at(1, 0)));
     CHECK(history.contains(at(1, 10)));
     CHECK(!history.contains(at(1, 11)));
@@ -52,7 +49,7 @@ TEST_CASE("a log contains the positions that it went through and no others") {
 }
 
 TEST_CASE("the nearest position is where another log can still be the same") {
-    const History history = sample();
+    const History history = sample_history();
     CHECK(history.nearest(at(5, 20)) == at(5, 20));
     CHECK(history.nearest(at(5, 99)) == at(5, 30));
     CHECK(history.nearest(at(9, 99)) == at(5, 30));
@@ -62,10 +59,10 @@ TEST_CASE("the nearest position is where another log can still be the same") {
 }
 
 TEST_CASE("epochs between two positions are those that begin behind the first") {
-    const History history = sample();
+    const History history = sample_history();
     CHECK(history.epochs_between(at(1, 5), at(5, 12)).size() == 3);
     CHECK(history.epochs_between(at(1, 5), at(1, 10)).empty());
-    CHECK(history.epochs_between(at(2, 10), at(4, 10)) == std::vector{epoch(4, 10)});
+    CHECK(history.epochs_between(at(2, 10), at(4, 10)) == std::vector{make_epoch(4, 10)});
     CHECK(history.position_at(Offset(10)) == at(5, 10));
     CHECK(history.position_at(Offset(9)) == at(1, 9));
     CHECK(history.first_position_at(Offset(10)) < at(5, 10));
@@ -75,7 +72,7 @@ TEST_CASE("epochs between two positions are those that begin behind the first") 
 }
 
 TEST_CASE("a log is cut off behind a position, epochs of zero width included") {
-    History history = sample();
+    History history = sample_history();
     history.truncate(at(2, 10));
     CHECK(history.end() == at(2, 10));
     history.truncate(at(1, 3));
@@ -84,7 +81,7 @@ TEST_CASE("a log is cut off behind a position, epochs of zero width included") {
 }
 
 TEST_CASE("a log whose start moved still knows the term at its start") {
-    History history = sample();
+    History history = sample_history();
     history.trim(Offset(4));
     CHECK(history.start() == at(1, 4));
     CHECK(!history.contains(at(1, 3)));
@@ -98,15 +95,17 @@ TEST_CASE("a log whose start moved still knows the term at its start") {
 }
 
 TEST_CASE("what contradicts itself on stable storage is not taken for a history") {
-    const std::vector<Epoch> good{epoch(1, 0), epoch(2, 10)};
+    const std::vector<Epoch> good{make_epoch(1, 0), make_epoch(2, 10)};
     CHECK(History::is_valid(good, Offset(0), Offset(10)));
     CHECK(!History::is_valid({}, Offset(0), Offset(10)));
     CHECK(!History::is_valid(good, Offset(0), Offset(9)));
     CHECK(!History::is_valid(good, Offset(11), Offset(20)));
     CHECK(!History::is_valid(good, Offset(-1), Offset(20)));
     CHECK(!History::is_valid(good, Offset(5), Offset(4)));
-    CHECK(!History::is_valid(std::vector{epoch(2, 0), epoch(2, 10)}, Offset(0), Offset(10)));
-    CHECK(!History::is_valid(std::vector{epoch(1, 10), epoch(2, 0)}, Offset(10), Offset(10)));
+    CHECK(!History::is_valid(std::vector{make_epoch(2, 0), make_epoch(2, 10)}, Offset(0),
+                             Offset(10)));
+    CHECK(!History::is_valid(std::vector{make_epoch(1, 10), make_epoch(2, 0)}, Offset(10),
+                             Offset(10)));
     CHECK(!History::is_valid(std::vector{Epoch{.term = LeaderEpoch(1)}}, Offset(0), Offset(1)));
 }
 
@@ -131,11 +130,11 @@ TEST_CASE("two logs that part are the same up to the nearest position, found in 
                 std::int32_t term = history.end().term.value + 1;
                 while (term % 2 != parity) ++term;
                 term += 2 * static_cast<std::int32_t>(random.below(3));
-                history.begin_epoch(epoch(term, history.end().end.value));
+                history.begin_epoch(make_epoch(term, history.end().end.value));
             }
             return history;
         };
-        const History shared = grow(History(epoch(-1, 0)), 0);
+        const History shared = grow(History(make_epoch(-1, 0)), 0);
         const History leader = grow(shared, 0);
         const History follower = grow(shared, 1);
         LogPosition probe = leader.end();

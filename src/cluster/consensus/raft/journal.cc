@@ -19,8 +19,8 @@ using Entry = std::variant<BallotEntry, EpochsEntry, GroupEntry, RemovedEntry>;
 
 /// A file's head: magic, version, the CRC-32C of what follows in it, the size that the file began
 /// with.
-constexpr std::uint32_t kMagic = 0x4a474c44;  // "DLGJ"
-constexpr std::uint32_t kVersion = 1;
+constexpr std::uint32_t kJournalMagic = 0x4a474c44;  // "DLGJ"
+constexpr std::uint32_t kJournalVersion = 1;
 constexpr std::size_t kHeadBytes = 20;
 /// An entry's: its body's length, the CRC-32C of what follows, how much was synced before it.
 constexpr std::size_t kEntryHeadBytes = 16;
@@ -198,8 +198,8 @@ Buffer begin_journal(const Groups& groups) {
     }
     Buffer file = Buffer::allocate(size);
     std::uint8_t* at = file.mutable_data();
-    store_little_endian(at, kMagic);
-    store_little_endian(at + 4, kVersion);
+    store_little_endian(at, kJournalMagic);
+    store_little_endian(at + 4, kJournalVersion);
     store_little_endian(at + 12, static_cast<std::uint64_t>(size));
     store_little_endian(at + 8, codec::crc32c(file.view().subspan(12, 8)));
     at += kHeadBytes;
@@ -208,10 +208,11 @@ Buffer begin_journal(const Groups& groups) {
 }
 
 Result<JournalImage> read_journal(ByteView file) {
-    if (file.size() < kHeadBytes || load_little_endian<std::uint32_t>(file.data()) != kMagic) {
+    if (file.size() < kHeadBytes ||
+        load_little_endian<std::uint32_t>(file.data()) != kJournalMagic) {
         return std::unexpected(Error::kDamaged);
     }
-    if (load_little_endian<std::uint32_t>(file.data() + 4) != kVersion) {
+    if (load_little_endian<std::uint32_t>(file.data() + 4) != kJournalVersion) {
         return std::unexpected(Error::kUnsupportedVersion);
     }
     const auto head_crc = load_little_endian<std::uint32_t>(file.data() + 8);

@@ -22,6 +22,13 @@
 
 namespace dlog::consensus::raft {
 
+inline const Configuration kThreeVoters =
+    make_configuration(std::vector{NodeId(1), NodeId(2), NodeId(3)});
+
+[[nodiscard]] inline Epoch make_epoch(std::int32_t term, std::int64_t start) {
+    return {.term = LeaderEpoch(term), .start = Offset(start), .configuration = kThreeVoters};
+}
+
 using Value = std::uint64_t;
 /// Marks a value that only other nodes hold, where records are spread: here is its outline.
 inline constexpr Value kOutlined = Value{1} << 63;

@@ -32,7 +32,7 @@ LogPosition any_position(Random& random) {
             Offset(random.between(0, INT64_MAX))};
 }
 
-std::vector<Message> samples(Random& random) {
+std::vector<Message> sample_messages(Random& random) {
     const LeaderEpoch term(static_cast<std::int32_t>(random.between(0, kTermMax)));
     const auto flag = [&] { return random.chance(1, 2); };
     Append append{.term = term,
@@ -70,7 +70,7 @@ std::vector<Message> samples(Random& random) {
 TEST_CASE("every message comes back from its bytes as it was") {
     Random random(1);
     for (int round = 0; round < 50; ++round) {
-        for (const Message& message : samples(random)) {
+        for (const Message& message : sample_messages(random)) {
             const Result<Message> read = decode_message(bytes_of(message).view());
             REQUIRE(read.has_value());
             CHECK(*read == message);
@@ -80,7 +80,7 @@ TEST_CASE("every message comes back from its bytes as it was") {
 
 TEST_CASE("a message that is cut short or longer than it should be is refused") {
     Random random(2);
-    for (const Message& message : samples(random)) {
+    for (const Message& message : sample_messages(random)) {
         const Buffer bytes = bytes_of(message);
         for (std::size_t size = 0; size < bytes.size(); ++size) {
             CHECK(!decode_message(bytes.view().first(size)).has_value());
@@ -94,7 +94,7 @@ TEST_CASE("a message that is cut short or longer than it should be is refused") 
 TEST_CASE("what decodes from bytes that were changed is within the bounds that a group relies on") {
     Random random(3);
     for (int round = 0; round < 200; ++round) {
-        for (const Message& message : samples(random)) {
+        for (const Message& message : sample_messages(random)) {
             const Buffer bytes = bytes_of(message);
             std::vector<std::uint8_t> changed(bytes.view().begin(), bytes.view().end());
             changed[random.below(changed.size())] ^=

@@ -21,7 +21,7 @@ constexpr std::int16_t kFirstVersionWithSkipAssignment = 9;
 /// wait for ever, for its connection may be gone.
 constexpr Duration kNewMemberTimeout = seconds(300);
 
-void refuse(Step& step, const Join& join, ErrorCode error, std::string_view member_id) {
+void reject_join(Step& step, const Join& join, ErrorCode error, std::string_view member_id) {
     JoinGroupResponse response;
     response.error_code = error;
     response.member_id = member_id;
@@ -71,15 +71,15 @@ ErrorCode ClassicGroups::check(const GroupSettings& settings, const JoinGroupReq
 void ClassicGroups::join(Step& step, const Join& join) {
     const JoinGroupRequest& request = join.request;
     const ErrorCode error = check(step.settings, request);
-    if (error != ErrorCode::kNone) return refuse(step, join, error, request.member_id);
+    if (error != ErrorCode::kNone) return reject_join(step, join, error, request.member_id);
     ClassicGroup* group = find(request.group_id);
     const bool is_new_group = group == nullptr;
     if (is_new_group) {
         if (!request.member_id.empty()) {
-            return refuse(step, join, ErrorCode::kUnknownMemberId, request.member_id);
+            return reject_join(step, join, ErrorCode::kUnknownMemberId, request.member_id);
         }
         if (request.protocol_type.empty() || request.protocols.empty()) {
-            return refuse(step, join, ErrorCode::kInconsistentGroupProtocol, "");
+            return reject_join(step, join, ErrorCode::kInconsistentGroupProtocol, "");
         }
         group = &create(request.group_id);
     }
@@ -90,16 +90,16 @@ void ClassicGroups::join(Step& step, const Join& join) {
         }
         group->pending.erase(request.member_id);
         complete_join_if_ready(step, *group);
-        return refuse(step, join, ErrorCode::kGroupMaxSizeReached, "");
+        return reject_join(step, join, ErrorCode::kGroupMaxSizeReached, "");
     }
     if (!group->supports(request.protocol_type, request.protocols)) {
-        return refuse(step, join, ErrorCode::kInconsistentGroupProtocol, request.member_id);
+        return reject_join(step, join, ErrorCode::kInconsistentGroupProtocol, request.member_id);
     }
     const ClassicMember* const member = group->find(request.member_id);
     const std::size_t others =
         group->content_bytes() - (member == nullptr ? 0 : member->counted_bytes);
     if (others > 0 && others + content_bytes(request.protocols) > step.settings.group_bytes_max()) {
-        return refuse(step, join, ErrorCode::kGroupMaxSizeReached, request.member_id);
+        return reject_join(step, join, ErrorCode::kGroupMaxSizeReached, request.member_id);
     }
     if (request.member_id.empty()) {
         join_new_member(step, *group, join);
@@ -146,7 +146,7 @@ void ClassicGroups::join_new_member(Step& step, ClassicGroup& group, const Join&
     const Instant valid_until = step.after(milliseconds(request.session_timeout_ms));
     group.pending.emplace(member_id, valid_until);
     wake_by(group, valid_until);
-    refuse(step, join, ErrorCode::kMemberIdRequired, member_id);
+    reject_join(step, join, ErrorCode::kMemberIdRequired, member_id);
 }
 
 void ClassicGroups::join_known_member(Step& step, ClassicGroup& group, const Join& join) {
@@ -154,12 +154,12 @@ void ClassicGroups::join_known_member(Step& step, ClassicGroup& group, const Joi
     if (group.pending.contains(request.member_id)) {
         // Ids are handed out to dynamic members only.
         if (request.group_instance_id) {
-            return refuse(step, join, ErrorCode::kUnknownMemberId, request.member_id);
+            return reject_join(step, join, ErrorCode::kUnknownMemberId, request.member_id);
         }
         return add_member(step, group, join, request.member_id);
     }
     const ErrorCode error = group.check_member(request.member_id, request.group_instance_id);
-    if (error != ErrorCode::kNone) return refuse(step, join, error, request.member_id);
+    if (error != ErrorCode::kNone) return reject_join(step, join, error, request.member_id);
     ClassicMember& member = *group.find(request.member_id);
     const bool is_unchanged = member.has_same(request.protocols);
     const bool leads = group.leads(member.id);

@@ -18,7 +18,7 @@ using protocol::LeaveGroupResponse;
 using protocol::SyncGroupRequest;
 using protocol::SyncGroupResponse;
 
-void refuse(Step& step, const Sync& sync, ErrorCode error) {
+void reject_sync(Step& step, const Sync& sync, ErrorCode error) {
     SyncGroupResponse response;
     response.error_code = error;
     step.reply(sync.ticket, std::move(response));
@@ -48,8 +48,8 @@ ErrorCode check_sync(const ClassicGroup& group, const SyncGroupRequest& request)
     return ErrorCode::kNone;
 }
 
-bool is_too_large(const ClassicGroup& group, const SyncGroupRequest& request,
-                  const GroupSettings& settings) {
+bool is_assignment_too_large(const ClassicGroup& group, const SyncGroupRequest& request,
+                             const GroupSettings& settings) {
     std::size_t bytes = group.content_bytes();
     for (const auto& each : request.assignments)
         bytes += each.assignment.size() + kClassicFieldBytes;
@@ -68,16 +68,16 @@ void assign(ClassicGroup& group, const SyncGroupRequest& request) {
 
 void ClassicGroups::sync(Step& step, const Sync& sync) {
     const SyncGroupRequest& request = sync.request;
-    if (request.group_id.empty()) return refuse(step, sync, ErrorCode::kInvalidGroupId);
+    if (request.group_id.empty()) return reject_sync(step, sync, ErrorCode::kInvalidGroupId);
     ClassicGroup* const group = find(request.group_id);
-    if (group == nullptr) return refuse(step, sync, ErrorCode::kUnknownMemberId);
+    if (group == nullptr) return reject_sync(step, sync, ErrorCode::kUnknownMemberId);
     const ErrorCode error = check_sync(*group, request);
-    if (error != ErrorCode::kNone) return refuse(step, sync, error);
+    if (error != ErrorCode::kNone) return reject_sync(step, sync, error);
 
     ClassicMember& member = *group->find(request.member_id);
     if (group->state == GroupState::kCompletingRebalance && group->leads(member.id) &&
-        is_too_large(*group, request, step.settings)) {
-        return refuse(step, sync, ErrorCode::kRecordListTooLarge);
+        is_assignment_too_large(*group, request, step.settings)) {
+        return reject_sync(step, sync, ErrorCode::kRecordListTooLarge);
     }
     member.has_synced = true;
     if (group->state == GroupState::kStable) {

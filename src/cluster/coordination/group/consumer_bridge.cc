@@ -43,9 +43,9 @@ std::expected<ConsumerMember*, ErrorCode> find_classic(
 }
 
 /// The place that the sender goes on with, or null for a new one.
-std::expected<ConsumerMember*, ErrorCode> find_place(ConsumerGroup& group,
-                                                     const JoinGroupRequest& request,
-                                                     bool owns_something) {
+std::expected<ConsumerMember*, ErrorCode> find_place_for_join(ConsumerGroup& group,
+                                                              const JoinGroupRequest& request,
+                                                              bool owns_something) {
     const bool is_known = !request.member_id.empty();
     if (request.group_instance_id) {
         // An instance without its id has begun anew, with this protocol or with the other.
@@ -84,7 +84,7 @@ bool must_rejoin(const ConsumerGroup& group, const ConsumerMember& member) {
     });
 }
 
-void refuse(Step& step, const Join& join, ErrorCode error) {
+void reject_bridged_join(Step& step, const Join& join, ErrorCode error) {
     JoinGroupResponse response;
     response.error_code = error;
     response.member_id = join.request.member_id;
@@ -109,9 +109,9 @@ protocol::ConsumerProtocolAssignment embedded_assignment(const HeldPartitions& p
 void ConsumerGroups::join(Step& step, ConsumerGroup& group, const Join& join) {
     const JoinGroupRequest& request = join.request;
     const ErrorCode error = ClassicGroups::check(step.settings, request);
-    if (error != ErrorCode::kNone) return refuse(step, join, error);
+    if (error != ErrorCode::kNone) return reject_bridged_join(step, join, error);
     auto response = admit_join(step, group, join);
-    if (!response) return refuse(step, join, response.error());
+    if (!response) return reject_bridged_join(step, join, response.error());
     step.reply(join.ticket, *std::move(response));
 }
 
@@ -125,7 +125,7 @@ auto ConsumerGroups::admit_join(Step& step, ConsumerGroup& group, const Join& jo
     const auto subscription = decode_subscription(request.protocols.front().metadata);
     if (!subscription) return std::unexpected(ErrorCode::kInconsistentGroupProtocol);
     const OwnedPartitions owned = to_owned(*subscription, step.now.topics);
-    DLOG_TRY_ASSIGN(ConsumerMember * member, find_place(group, request, !owned.empty()));
+    DLOG_TRY_ASSIGN(ConsumerMember * member, find_place_for_join(group, request, !owned.empty()));
     const auto size_max = static_cast<std::size_t>(std::max(step.settings.consumer_size_max, 0));
     if (member == nullptr && group.members().size() >= size_max) {
         return std::unexpected(ErrorCode::kGroupMaxSizeReached);

@@ -15,8 +15,8 @@ using protocol::ErrorCode;
 /// OffsetCommit and OffsetFetch know of member epochs from this version on.
 constexpr std::int16_t kFirstVersionWithMemberEpoch = 9;
 
-ConsumerGroupDescribeResponse::Assignment to_assignment(const PartitionSet& partitions,
-                                                        const Topics& topics) {
+ConsumerGroupDescribeResponse::Assignment described_assignment(const PartitionSet& partitions,
+                                                               const Topics& topics) {
     ConsumerGroupDescribeResponse::Assignment result;
     for (const auto& [id, numbers] : partitions) {
         Topics::Topic topic;
@@ -147,8 +147,9 @@ ConsumerGroupDescribeResponse::DescribedGroup ConsumerGroups::describe(const Ste
         out.client_host = member.profile.client_host;
         out.subscribed_topic_names = member.profile.topics;
         out.subscribed_topic_regex = member.profile.pattern;
-        out.assignment = to_assignment(without_epochs(member.progress.assigned), step.now.topics);
-        out.target_assignment = to_assignment(member.target, step.now.topics);
+        out.assignment =
+            described_assignment(without_epochs(member.progress.assigned), step.now.topics);
+        out.target_assignment = described_assignment(member.target, step.now.topics);
         out.member_type = member.is_classic() ? kClassicMember : kConsumerMember;
     }
     return result;

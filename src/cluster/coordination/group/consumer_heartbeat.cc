@@ -18,7 +18,7 @@ using protocol::ErrorCode;
 
 constexpr std::size_t kErrorBytesMax = 1'000;
 
-std::unexpected<GroupError> refuse(ErrorCode code, std::string message) {
+std::unexpected<GroupError> reject_heartbeat(ErrorCode code, std::string message) {
     return std::unexpected(GroupError{code, std::move(message)});
 }
 
@@ -47,15 +47,15 @@ std::expected<void, GroupError> check_epoch(const ConsumerMember& member,
         holds_only(*request.topic_partitions, progress.assigned)) {
         return {};
     }
-    return refuse(ErrorCode::kFencedMemberEpoch,
-                  "The member epoch " + std::to_string(request.member_epoch) +
-                      " is not the one that the coordinator knows, " +
-                      std::to_string(progress.epoch) +
-                      ". The member must abandon all its partitions and rejoin.");
+    return reject_heartbeat(ErrorCode::kFencedMemberEpoch,
+                            "The member epoch " + std::to_string(request.member_epoch) +
+                                " is not the one that the coordinator knows, " +
+                                std::to_string(progress.epoch) +
+                                ". The member must abandon all its partitions and rejoin.");
 }
 
 /// The member that joins again, the static one whose place the sender takes, or null for a new one.
-std::expected<ConsumerMember*, GroupError> find_place(
+std::expected<ConsumerMember*, GroupError> find_place_for_heartbeat(
     ConsumerGroup& group, const ConsumerGroupHeartbeatRequest& request) {
     ConsumerMember* const member = group.find(request.member_id);
     if (!request.instance_id) return member;
@@ -63,14 +63,15 @@ std::expected<ConsumerMember*, GroupError> find_place(
     if (holder == nullptr) return member;
     // An instance that changes its protocol comes without saying that it goes.
     if (holder->progress.epoch != kStaticLeavingEpoch && !holder->is_classic()) {
-        return refuse(ErrorCode::kUnreleasedInstanceId, "The instance id " + *request.instance_id +
-                                                            " is in use by the member " +
-                                                            holder->id + ".");
+        return reject_heartbeat(ErrorCode::kUnreleasedInstanceId,
+                                "The instance id " + *request.instance_id +
+                                    " is in use by the member " + holder->id + ".");
     }
     if (member != nullptr && member != holder) {
-        return refuse(ErrorCode::kFencedInstanceId,
-                      "The member " + member->id + " is not the one that had the instance id " +
-                          *request.instance_id + ".");
+        return reject_heartbeat(ErrorCode::kFencedInstanceId,
+                                "The member " + member->id +
+                                    " is not the one that had the instance id " +
+                                    *request.instance_id + ".");
     }
     return holder;
 }
@@ -81,19 +82,19 @@ std::expected<ConsumerMember*, GroupError> find_member(
     if (!request.instance_id) {
         ConsumerMember* const member = group.find(request.member_id);
         if (member != nullptr && !member->is_classic()) return member;
-        return refuse(
+        return reject_heartbeat(
             ErrorCode::kUnknownMemberId,
             "Member " + request.member_id + " is not a member of group " + group.id + ".");
     }
     ConsumerMember* const holder = group.static_member(*request.instance_id);
     if (holder == nullptr || holder->is_classic()) {
-        return refuse(ErrorCode::kUnknownMemberId,
-                      "Instance id " + *request.instance_id + " is unknown.");
+        return reject_heartbeat(ErrorCode::kUnknownMemberId,
+                                "Instance id " + *request.instance_id + " is unknown.");
     }
     if (holder->id != request.member_id) {
-        return refuse(ErrorCode::kFencedInstanceId, "The instance id " + *request.instance_id +
-                                                        " belongs to the member " + holder->id +
-                                                        ".");
+        return reject_heartbeat(ErrorCode::kFencedInstanceId,
+                                "The instance id " + *request.instance_id +
+                                    " belongs to the member " + holder->id + ".");
     }
     return holder;
 }
@@ -103,26 +104,27 @@ std::expected<ConsumerMember*, GroupError> admit(const GroupSettings& settings,
                                                  const ConsumerGroupHeartbeatRequest& request) {
     const bool joins = request.member_epoch == kJoiningEpoch;
     if (group == nullptr && !joins) {
-        return refuse(ErrorCode::kGroupIdNotFound,
-                      "Consumer group " + request.group_id + " not found.");
+        return reject_heartbeat(ErrorCode::kGroupIdNotFound,
+                                "Consumer group " + request.group_id + " not found.");
     }
     ConsumerMember* member = nullptr;
     std::size_t size = 0;
     if (group != nullptr) {
-        DLOG_TRY_ASSIGN(member, joins ? find_place(*group, request) : find_member(*group, request));
+        DLOG_TRY_ASSIGN(member, joins ? find_place_for_heartbeat(*group, request)
+                                      : find_member(*group, request));
         size = group->members().size();
     }
     if (!joins) DLOG_TRY(check_epoch(*member, request));
     const std::int32_t size_max = std::max(settings.consumer_size_max, 0);
     if (member == nullptr && size >= static_cast<std::size_t>(size_max)) {
-        return refuse(ErrorCode::kGroupMaxSizeReached,
-                      "The consumer group has reached its maximum capacity of " +
-                          std::to_string(size_max) + " members.");
+        return reject_heartbeat(ErrorCode::kGroupMaxSizeReached,
+                                "The consumer group has reached its maximum capacity of " +
+                                    std::to_string(size_max) + " members.");
     }
     return member;
 }
 
-ConsumerGroupHeartbeatResponse::Assignment to_assignment(const HeldPartitions& partitions) {
+ConsumerGroupHeartbeatResponse::Assignment heartbeat_assignment(const HeldPartitions& partitions) {
     ConsumerGroupHeartbeatResponse::Assignment result;
     for (const auto& [topic, epochs] : partitions) {
         auto& out = result.topic_partitions.emplace_back();
@@ -223,8 +225,9 @@ auto ConsumerGroups::stay(Step& step, const ConsumerHeartbeat& beat)
     const auto& pattern = request.subscribed_topic_regex;
     const bool has_pattern = pattern && !pattern->empty();
     if (has_pattern && !pattern::matching_names(*pattern, step.now.topics.names())) {
-        return refuse(ErrorCode::kInvalidRegularExpression,
-                      "SubscribedTopicRegex takes too long to match the topics that there are.");
+        return reject_heartbeat(
+            ErrorCode::kInvalidRegularExpression,
+            "SubscribedTopicRegex takes too long to match the topics that there are.");
     }
     step.beating = &beat.caller;
     ConsumerGroup& group = get(request.group_id);
@@ -251,7 +254,7 @@ auto ConsumerGroups::stay(Step& step, const ConsumerHeartbeat& beat)
     response.heartbeat_interval_ms =
         static_cast<std::int32_t>(own.value_or(step.settings.consumer_heartbeat_interval).ms());
     if (is_full(request) || member->progress.assigned != assigned_before) {
-        response.assignment = to_assignment(member->progress.assigned);
+        response.assignment = heartbeat_assignment(member->progress.assigned);
     }
     return response;
 }
@@ -327,8 +330,8 @@ auto ConsumerGroups::leave(Step& step, const Request& request)
     -> std::expected<Response, GroupError> {
     ConsumerGroup* const group = find(request.group_id);
     if (group == nullptr) {
-        return refuse(ErrorCode::kGroupIdNotFound,
-                      "Consumer group " + request.group_id + " not found.");
+        return reject_heartbeat(ErrorCode::kGroupIdNotFound,
+                                "Consumer group " + request.group_id + " not found.");
     }
     DLOG_TRY_ASSIGN(ConsumerMember* const member, find_member(*group, request));
     Response response;

@@ -17,7 +17,7 @@
 namespace dlog::coordination::test {
 namespace {
 
-struct Client : Consumer {
+struct RandomConsumer : Consumer {
     Holding told = {};  ///< the target; it gets there in its own time
     /// A response was lost. It may have told that what the client has not begun with, and so does
     /// not say to hold, goes to others: until the next one the client begins with nothing. (What
@@ -47,13 +47,13 @@ struct Client : Consumer {
 
 constexpr std::string_view kPaymentsPattern = "pay.*";
 
-class Chaos {
+class ConsumerChaos {
   public:
-    explicit Chaos(std::uint64_t seed) : random_(seed) {
+    explicit ConsumerChaos(std::uint64_t seed) : random_(seed) {
         const std::size_t count = 2 + random_.below(6);
         is_alike_ = random_.chance(1, 2);
         for (std::size_t i = 0; i < count; ++i) {
-            Client client;
+            RandomConsumer client;
             if (random_.chance(1, 3)) client.instance = "i" + std::to_string(i);
             if (random_.chance(1, 4)) client.assignor = "range";
             client.rebalance_ms = static_cast<std::int32_t>(random_.between(5'000, 60'000));
@@ -76,8 +76,8 @@ class Chaos {
     std::uint64_t committed = 0;
 
   private:
-    void rename(Client& client) { client.id = "m" + std::to_string(++names_); }
-    void choose_topics(Client& client) {
+    void rename(RandomConsumer& client) { client.id = "m" + std::to_string(++names_); }
+    void choose_topics(RandomConsumer& client) {
         client.topics = {"orders", "payments"};
         client.pattern.reset();
         if (!is_alike_ && random_.chance(1, 2)) client.topics.erase(client.topics.begin());
@@ -88,7 +88,7 @@ class Chaos {
     }
 
     void act() {
-        Client& client = clients_[random_.below(clients_.size())];
+        RandomConsumer& client = clients_[random_.below(clients_.size())];
         const auto dice = random_.below(100);
         if (dice < 45) return beat(client, random_.chance(1, 8));
         if (dice < 65) return client.reconcile();
@@ -101,7 +101,7 @@ class Chaos {
         change_topics();
     }
 
-    void beat(Client& client, bool is_lost) {
+    void beat(RandomConsumer& client, bool is_lost) {
         const bool says_all = client.epoch == 0 || client.has_doubts || random_.chance(3, 4);
         const auto response = send(world_, says_all ? client.full() : client.brief());
         client.has_doubts = is_lost;
@@ -113,18 +113,18 @@ class Chaos {
         }
         client.hear(response);
     }
-    void leave(Client& client) {
+    void leave(RandomConsumer& client) {
         const bool comes_back = client.instance && random_.chance(2, 3);
         if (client.epoch == 0) return;
         client.leave(world_, comes_back ? -2 : -1);
         client.abandon();
         rename(client);
     }
-    void crash(Client& client) {
+    void crash(RandomConsumer& client) {
         client.abandon();
         rename(client);
     }
-    void commit(Client& client) {
+    void commit(RandomConsumer& client) {
         if (client.holding.empty() || !is_member(client)) return;
         // As long as it is a member, nobody else can have what it has not given up.
         auto held = client.holding.begin();
@@ -151,7 +151,7 @@ class Chaos {
         ++world_.topics.changes;
     }
 
-    [[nodiscard]] bool is_member(const Client& client) {
+    [[nodiscard]] bool is_member(const RandomConsumer& client) {
         const auto described = describe_consumers(world_);
         return client.epoch > 0 && std::ranges::any_of(described.members, [&](const auto& each) {
                    return each.member_id == client.id && each.member_epoch > 0;
@@ -172,7 +172,7 @@ class Chaos {
         CHECK(is_sound);
         // The partitions that members read, whatever the coordinator believes.
         Holding read;
-        for (Client& client : clients_) {
+        for (RandomConsumer& client : clients_) {
             if (client.holding.empty() || !is_member(client)) continue;
             for (const auto& each : client.holding) {
                 is_sound = read.insert(each).second && is_sound;
@@ -186,7 +186,7 @@ class Chaos {
 
     void converge() {
         for (int round = 0; round < 80; ++round) {
-            for (Client& client : clients_) {
+            for (RandomConsumer& client : clients_) {
                 beat(client, false);
                 client.reconcile();
                 check();
@@ -196,14 +196,14 @@ class Chaos {
         CHECK(describe_consumers(world_).group_state == "Stable");
         std::size_t wanted = 0;
         for (const auto& topic : world_.topics.topics) {
-            const bool is_wanted = std::ranges::any_of(clients_, [&](const Client& client) {
+            const bool is_wanted = std::ranges::any_of(clients_, [&](const RandomConsumer& client) {
                 return std::ranges::find(client.topics, topic.name) != client.topics.end() ||
                        (client.pattern == kPaymentsPattern && topic.name == "payments");
             });
             if (is_wanted) wanted += static_cast<std::size_t>(topic.partition_count);
         }
         std::size_t held = 0;
-        for (const Client& client : clients_) held += client.holding.size();
+        for (const RandomConsumer& client : clients_) held += client.holding.size();
         CHECK(held == wanted);
         CHECK(describe_consumers(world_).members.size() == clients_.size());
         world_.advance(seconds(100));
@@ -212,7 +212,7 @@ class Chaos {
 
     Random random_;
     World world_;
-    std::vector<Client> clients_;
+    std::vector<RandomConsumer> clients_;
     std::map<std::pair<TopicId, std::int32_t>, std::string> owners_;
     bool is_alike_ = false;
     int names_ = 0;
@@ -228,7 +228,7 @@ TEST_CASE("no partition is read by two members, and the group gets where it is l
     std::uint64_t committed = 0;
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
         CAPTURE(seed);
-        Chaos chaos(seed);
+        ConsumerChaos chaos(seed);
         chaos.run(300);
         handed_over += chaos.handed_over;
         fenced += chaos.fenced;

@@ -14,9 +14,9 @@
 namespace dlog::coordination::test {
 namespace {
 
-class Chaos {
+class MigrationChaos {
   public:
-    explicit Chaos(std::uint64_t seed) : random_(seed) {
+    explicit MigrationChaos(std::uint64_t seed) : random_(seed) {
         const bool is_cooperative = random_.chance(1, 2);
         const std::size_t count = 1 + random_.below(4);
         for (std::size_t i = 0; i < count; ++i) {
@@ -158,7 +158,7 @@ TEST_CASE("a group that changes its protocol at any time gives every partition t
     std::uint64_t shared = 0;
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
         CAPTURE(seed);
-        Chaos chaos(seed);
+        MigrationChaos chaos(seed);
         chaos.run(600);
         upgrades += chaos.upgrades;
         downgrades += chaos.downgrades;

@@ -48,7 +48,8 @@ OffsetFetchResponse::OffsetFetchResponsePartitions unstable(std::int32_t partiti
 }
 
 /// Whether what it writes would not even fit into a record: nobody has so many partitions.
-bool is_too_large(const protocol::OffsetCommitRequest& request, const GroupSettings& settings) {
+bool is_commit_too_large(const protocol::OffsetCommitRequest& request,
+                         const GroupSettings& settings) {
     constexpr std::size_t kFieldBytes = 64;
     std::size_t bytes = 0;
     for (const auto& topic : request.topics) {
@@ -83,7 +84,7 @@ ErrorCode Coordinator::State::admit_commit(Step& step, const Commit& commit) {
 
 void Coordinator::State::handle(Step& step, const Commit& commit) {
     const auto& request = commit.request;
-    const ErrorCode error = is_too_large(request, step.settings)
+    const ErrorCode error = is_commit_too_large(request, step.settings)
                                 ? ErrorCode::kInvalidCommitOffsetSize
                                 : admit_commit(step, commit);
     ConsumerGroup* const consumer_group = consumer.find(request.group_id);
