@@ -1,5 +1,5 @@
 # Puts the commit into a program, as `kDlogCommit`. Every build asks git, and a new commit compiles one line. No library
-# has that line, so the programs of the tests stay the same, and their passes are remembered (tools/suite/passes.py).
+# has that line, so the test programs are not linked again.
 
 function(dlog_embed_commit target)
     set(source ${CMAKE_BINARY_DIR}/generated/commit.cc)

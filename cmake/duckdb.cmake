@@ -14,27 +14,27 @@ function(dlog_duck_room)
     list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
     list(FILTER tests INCLUDE REGEX "_test\\.cc$")
 
+    dlog_unite(duck sources ${dir}/d ${dir}/l ${dir}/s)
     add_library(dlog_duck STATIC ${sources})
     dlog_room_dependencies(duck rooms)
     target_compile_features(dlog_duck PRIVATE cxx_std_23)
     # DuckDB's headers are no C++23 with libstdc++ 12 unless its constexpr unique_ptr is an ordinary one.
     target_compile_definitions(dlog_duck PRIVATE _GLIBCXX23_CONSTEXPR=)
     target_include_directories(dlog_duck SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson)
-    target_compile_options(dlog_duck PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
-    target_precompile_headers(dlog_duck PRIVATE ${dir}/duckdb.h)
+    dlog_precompile(dlog_duck DUCKDB ${dir}/duckdb.h)
     target_link_libraries(dlog_duck PRIVATE ${rooms} ${DLOG_DUCKDB}/libduckdb.so -l:libpugixml.a)
     if(DLOG_SANITIZE)
         # DuckDB hides the types that "vptr" asks for.
         target_compile_options(dlog_duck PRIVATE -fno-sanitize=vptr)
     endif()
 
+    dlog_unite(duck_test tests)
     add_executable(test_duck EXCLUDE_FROM_ALL ${tests} $<TARGET_OBJECTS:dlog_doctest_main>)
     add_dependencies(unit_tests test_duck)
     # Some tests ask DuckDB itself, by its C header, what it has.
     target_include_directories(test_duck SYSTEM PRIVATE ${DLOG_DUCKDB}/include)
     target_link_libraries(test_duck PRIVATE dlog_duck ${rooms} dlog_engine_testing dlog_cypher_testing
         -l:libpugixml.a ${DLOG_DUCKDB}/libduckdb.so)
-    dlog_test_options(test_duck)
-    dlog_precompile(test_duck FROM test_base)
+    dlog_compile_as(test_duck TEST STANDARD)
     add_test(NAME duck COMMAND test_duck WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 endfunction()

@@ -7,6 +7,8 @@
 #   the rest      the static library dlog_<room>
 # What a room links is what layers.txt lets it include.
 
+include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
+
 file(STRINGS ${CMAKE_SOURCE_DIR}/layers.txt DLOG_LAYERS REGEX "^[a-z/]+:")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/layers.txt)
 
@@ -57,30 +59,98 @@ set(DLOG_NODE_HEADERS ${DLOG_STANDARD_HEADERS} [["node/core.h"]])
 # CMake names the header's text too, by a path that differs between clones: nothing needs it, and ccache minds it.
 set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 
-# dlog_precompile(TARGET FROM OWNER [HEADERS headers...]): TARGET uses OWNER's precompiled headers; OWNER's own
-# call says which they are. The two must be compiled with the same options.
-function(dlog_precompile target)
-    cmake_parse_arguments(ARG "" "FROM" "HEADERS" ${ARGN})
+# dlog_precompile(TARGET KEY HEADER...): targets with the same KEY share one precompiled header, which the first of them
+# builds. They must be compiled with the same options.
+function(dlog_precompile target key)
     # ccache finds what was compiled against the header again only if the header has no time in it.
     target_compile_options(${target} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
-    if(target STREQUAL ARG_FROM)
-        target_precompile_headers(${target} PRIVATE ${ARG_HEADERS})
+    get_property(owner GLOBAL PROPERTY DLOG_PRECOMPILED_${key})
+    if(owner)
+        target_precompile_headers(${target} REUSE_FROM ${owner})
     else()
-        target_precompile_headers(${target} REUSE_FROM ${ARG_FROM})
+        target_precompile_headers(${target} PRIVATE ${ARGN})
+        set_property(GLOBAL PROPERTY DLOG_PRECOMPILED_${key} ${target})
     endif()
 endfunction()
 
-# The library is tested as it is delivered, or with all sanitizers. The tests themselves need neither, and so compile in
-# half the time.
-function(dlog_test_options target)
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O0>)
-    set_target_properties(${target} PROPERTIES DLOG_IS_TEST ON)
+# dlog_compile_as(TARGET HOT|COLD|TEST STANDARD|NODE) chooses the optimisation level and the precompiled headers.
+#   HOT   -O2
+#   COLD  -Oz, which compiles a quarter faster: for code that does not run per record or per row
+#   TEST  -O0 and fewer sanitizers, which halves the compile time; the library under test keeps both
+function(dlog_compile_as target kind header_set)
+    set(headers ${DLOG_${header_set}_HEADERS})
+    if(kind STREQUAL "TEST")
+        target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O0>)
+        set_target_properties(${target} PROPERTIES DLOG_IS_TEST ON)
+        list(APPEND headers <doctest/doctest.h>)
+    else()
+        # glibc checks lengths only in optimised code.
+        target_compile_definitions(${target} PRIVATE $<$<CONFIG:Release>:_FORTIFY_SOURCE=3>)
+    endif()
+    if(kind STREQUAL "COLD")
+        target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-Oz>)
+        set_target_properties(${target} PROPERTIES DLOG_IS_COLD ON)
+    endif()
+    dlog_precompile(${target} ${kind}_${header_set} ${headers})
 endfunction()
 
-# dlog_room(NAME [LIBRARIES libs...] [TEST_LIBRARIES libs...] [MESSAGE_FILES count])
-# A room with message schemas (its folder schema/) has their codecs in so many files; one if it does not say.
+# Links PROGRAM with LIBRARY and its dependencies. The linker keeps the first copy of each template instance, so the hot
+# modules come first: otherwise they would call copies that a cold module compiled for size.
+function(dlog_link_hot_first program library)
+    target_link_libraries(${program} PRIVATE ${library})
+    set(pending ${library})
+    set(visited dlog_options dlog_blake3)
+    while(pending)
+        list(POP_FRONT pending next)
+        if(next IN_LIST visited OR NOT TARGET ${next})
+            continue()
+        endif()
+        list(APPEND visited ${next})
+        get_target_property(dependencies ${next} LINK_LIBRARIES)
+        list(APPEND pending ${dependencies})
+        get_target_property(is_cold ${next} DLOG_IS_COLD)
+        if(NOT is_cold)
+            target_sources(${program} PRIVATE $<TARGET_OBJECTS:${next}>)
+        endif()
+    endwhile()
+endfunction()
+
+# The library of a module. Reads the variables of dlog_room.
+function(dlog_module_library_)
+    if(EXISTS ${dir}/schema)
+        if(NOT ARG_MESSAGE_FILES)
+            set(ARG_MESSAGE_FILES 1)
+        endif()
+        dlog_generate_messages(${room} GROUPS ${ARG_MESSAGE_FILES} OUT generated)
+    endif()
+    if(ARG_EXCEPT)
+        set(hot ${sources})
+        list(FILTER hot INCLUDE REGEX "/${room}/(${ARG_EXCEPT})/[^/]+$")
+        list(REMOVE_ITEM sources ${hot})
+        dlog_unite(${room}_hot hot)
+        add_library(dlog_${room}_hot OBJECT ${hot})
+        target_link_libraries(dlog_${room}_hot PRIVATE dlog_options ${dependencies})
+        dlog_compile_as(dlog_${room}_hot HOT ${header_set})
+        list(APPEND ARG_LIBRARIES dlog_${room}_hot)
+    endif()
+    list(TRANSFORM ARG_SPLIT_AT PREPEND ${dir}/)
+    dlog_unite(${room} sources ${ARG_SPLIT_AT})
+    add_library(dlog_${room} STATIC ${sources} ${generated})
+    target_link_libraries(dlog_${room} PUBLIC dlog_options ${dependencies} PRIVATE ${ARG_LIBRARIES})
+    if(ARG_COLD)
+        dlog_compile_as(dlog_${room} COLD ${header_set})
+    else()
+        dlog_compile_as(dlog_${room} HOT ${header_set})
+    endif()
+endfunction()
+
+# dlog_room(NAME [COLD [EXCEPT regex]] [SPLIT_AT prefixes...] [LIBRARIES libs...] [TEST_LIBRARIES libs...]
+#           [MESSAGE_FILES count])
+#   COLD           compiles the module for size, except the subdirectories that match EXCEPT
+#   SPLIT_AT       file name prefixes at which another translation unit begins, for a large module (units.cmake)
+#   MESSAGE_FILES  the number of files for the codecs of the directory schema/; the default is 1
 function(dlog_room room)
-    cmake_parse_arguments(ARG "" "MESSAGE_FILES" "LIBRARIES;TEST_LIBRARIES" ${ARGN})
+    cmake_parse_arguments(ARG "COLD" "EXCEPT;MESSAGE_FILES" "SPLIT_AT;LIBRARIES;TEST_LIBRARIES" ${ARGN})
     dlog_room_dependencies(${room} dependencies)
     dlog_room_folder(${room} dir)
 
@@ -96,35 +166,25 @@ function(dlog_room room)
     list(FILTER fuzzers INCLUDE REGEX "_fuzz\\.cc$")
     list(FILTER benches INCLUDE REGEX "_bench\\.cc$")
 
-    if(EXISTS ${dir}/schema)
-        if(NOT ARG_MESSAGE_FILES)
-            set(ARG_MESSAGE_FILES 1)
-        endif()
-        dlog_generate_messages(${room} GROUPS ${ARG_MESSAGE_FILES} OUT generated)
-    endif()
-    add_library(dlog_${room} STATIC ${sources} ${generated})
-    target_link_libraries(dlog_${room} PUBLIC dlog_options ${dependencies} PRIVATE ${ARG_LIBRARIES})
-    # glibc checks lengths only in what is optimised, which the tests are not.
-    target_compile_definitions(dlog_${room} PRIVATE $<$<CONFIG:Release>:_FORTIFY_SOURCE=3>)
-    set(owner base)
-    set(headers ${DLOG_STANDARD_HEADERS})
+    set(header_set STANDARD)
     if(room STREQUAL node OR "dlog_node" IN_LIST dependencies)
-        set(owner node)
-        set(headers ${DLOG_NODE_HEADERS})
+        set(header_set NODE)
     endif()
-    dlog_precompile(dlog_${room} FROM dlog_${owner} HEADERS ${headers})
+    dlog_module_library_()
 
     if(testing)
+        dlog_unite(${room}_testing testing)
         add_library(dlog_${room}_testing STATIC EXCLUDE_FROM_ALL ${testing})
         target_link_libraries(dlog_${room}_testing PUBLIC dlog_${room})
+        dlog_compile_as(dlog_${room}_testing HOT ${header_set})
         list(APPEND ARG_TEST_LIBRARIES dlog_${room}_testing)
     endif()
     if(tests)
+        dlog_unite(${room}_test tests)
         add_executable(test_${room} EXCLUDE_FROM_ALL ${tests} $<TARGET_OBJECTS:dlog_doctest_main>)
         add_dependencies(unit_tests test_${room})
         target_link_libraries(test_${room} PRIVATE dlog_${room} ${ARG_TEST_LIBRARIES})
-        dlog_test_options(test_${room})
-        dlog_precompile(test_${room} FROM test_${owner} HEADERS ${headers} <doctest/doctest.h>)
+        dlog_compile_as(test_${room} TEST ${header_set})
         add_test(NAME ${room} COMMAND test_${room} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
     endif()
     foreach(file IN LISTS benches)

@@ -2,6 +2,15 @@
 include(${CMAKE_SOURCE_DIR}/cmake/messages.cmake)
 include(${CMAKE_SOURCE_DIR}/cmake/blake3.cmake)
 
+# These files stay out of their modules' units. The canaries link a mutant in place of each of them, except the last,
+# which has a compiler option of its own.
+foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_follower.cc
+        cluster/consensus/raft/group_leader.cc cluster/coordination/transaction/producers.cc
+        cluster/coordinators/marker_sender.cc log/storage/batches.cc log/storage/latest_records.cc log/storage/log.cc
+        log/storage/producers.cc system/reactor/net_test.cc)
+    list(APPEND DLOG_SEPARATE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/${file})
+endforeach()
+
 dlog_room(base)
 
 # format
@@ -29,11 +38,11 @@ dlog_room(files)
 dlog_room(sim)
 dlog_room(tls LIBRARIES ssl crypto TEST_LIBRARIES dlog_sim ssl crypto)
 dlog_room(http LIBRARIES nghttp2 TEST_LIBRARIES dlog_sim nghttp2)
-dlog_room(objects LIBRARIES -l:libpugixml.a TEST_LIBRARIES dlog_sim dlog_reactor)
+dlog_room(objects COLD LIBRARIES -l:libpugixml.a TEST_LIBRARIES dlog_sim dlog_reactor)
 
 # security
 dlog_room(access)
-dlog_room(ldap)
+dlog_room(ldap COLD)
 dlog_room(sasl TEST_LIBRARIES crypto)
 
 # log
@@ -47,8 +56,8 @@ dlog_room(coordination)
 dlog_room(peers TEST_LIBRARIES dlog_sim dlog_reactor)
 dlog_room(replicas TEST_LIBRARIES dlog_sim)
 dlog_room(node TEST_LIBRARIES dlog_sim)
-dlog_room(control TEST_LIBRARIES dlog_sim)
-dlog_room(monitor)
+dlog_room(control COLD TEST_LIBRARIES dlog_sim)
+dlog_room(monitor COLD)
 dlog_room(coordinators TEST_LIBRARIES dlog_sim)
 
 dlog_room(client TEST_LIBRARIES dlog_sim)
@@ -66,27 +75,27 @@ dlog_room(keyrings TEST_LIBRARIES dlog_sim)
 dlog_room(transfer TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_room(backup TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_room(mirror TEST_LIBRARIES dlog_broker dlog_sim)
-dlog_room(repartition)
+dlog_room(repartition COLD)
 dlog_room(mapped TEST_LIBRARIES dlog_sim)
 
 # query
 dlog_room(jsonpath)
 dlog_room(sparql)
 dlog_room(cypher)
-dlog_room(migration)
+dlog_room(migration COLD)
 dlog_room(rows)
 dlog_room(columnar)
-dlog_room(iceberg)
+dlog_room(iceberg COLD)
 dlog_room(engine)
 dlog_room(api)
 dlog_room(promql TEST_LIBRARIES dlog_engine_testing)
-dlog_room(alerting LIBRARIES yaml)
+dlog_room(alerting COLD LIBRARIES yaml)
 include(${CMAKE_SOURCE_DIR}/cmake/alerts.cmake)
 dlog_embed_rules()
-dlog_room(pgcatalog)
+dlog_room(pgcatalog COLD)
 include(${CMAKE_SOURCE_DIR}/cmake/facts.cmake)
 dlog_embed_facts()
-dlog_room(ddl)
+dlog_room(ddl COLD)
 dlog_room(live)
 dlog_room(forms)
 dlog_room(builtins)
@@ -104,12 +113,12 @@ dlog_room(sql TEST_LIBRARIES dlog_sim)
 
 # servers
 dlog_room(guard)
-dlog_room(kafka TEST_LIBRARIES dlog_sim)
+dlog_room(kafka SPLIT_AT handlers/j TEST_LIBRARIES dlog_sim)
 dlog_room(web)
 dlog_room(otlp)
-dlog_room(alerts)
+dlog_room(alerts COLD)
 dlog_room(postgres)
-dlog_room(console)
+dlog_room(console COLD)
 include(${CMAKE_SOURCE_DIR}/cmake/console.cmake)
 dlog_embed_console()
 dlog_room(observe TEST_LIBRARIES dlog_sim)
@@ -117,24 +126,25 @@ dlog_room(observe TEST_LIBRARIES dlog_sim)
 # program
 dlog_room(runner TEST_LIBRARIES dlog_engine_testing)
 add_executable(dlog-engine program/runner/engine_main.cc)
-target_link_libraries(dlog-engine PRIVATE dlog_runner)
+dlog_link_hot_first(dlog-engine dlog_runner)
 set_target_properties(dlog-engine PROPERTIES
     RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
     BUILD_WITH_INSTALL_RPATH ON
     INSTALL_RPATH "$ORIGIN")
 dlog_room(broker TEST_LIBRARIES dlog_answers dlog_sim dlog_reactor crypto)
-dlog_room(shell LIBRARIES edit)
+dlog_room(shell COLD LIBRARIES edit)
 dlog_room(sdk TEST_LIBRARIES dlog_sim)
 target_include_directories(dlog_sdk PUBLIC ${CMAKE_SOURCE_DIR}/include)
-dlog_room(server TEST_LIBRARIES dlog_sim dlog_remote)
-dlog_room(cli)
+dlog_room(server COLD TEST_LIBRARIES dlog_sim dlog_remote)
+dlog_room(cli COLD EXCEPT "records|bench" SPLIT_AT g)
 target_compile_definitions(dlog_cli PRIVATE DLOG_VERSION="${PROJECT_VERSION}")
 add_executable(dlog program/cli/program/dlog_main.cc)
-target_link_libraries(dlog PRIVATE dlog_cli)
+dlog_link_hot_first(dlog dlog_cli)
 set_target_properties(dlog PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
-add_dependencies(dlog dlog-engine)
 include(${CMAKE_SOURCE_DIR}/cmake/commit.cmake)
 dlog_embed_commit(dlog)
+# `dlog` does not depend on the engine, so that ./run can start the node while the engine compiles.
+add_custom_target(programs DEPENDS dlog dlog-engine)
 
 # Bugs that the tests of Raft and the simulator's checkers have to notice.
 include(${CMAKE_SOURCE_DIR}/cmake/mutants.cmake)

@@ -8,8 +8,19 @@ export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file
 # A precompiled header holds the paths of its clone: the cache goes by the sum of its text without them, which lies
 # beside it.
 export CCACHE_PCH_EXTSUM=1
+# Huge pages for the compiler's heap save a tenth of its time.
+export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
 
-if [[ " $* " != *" -emit-pch "* ]]; then exec ccache "$@"; fi
+compile() { # COMMAND...: also appends "TARGET USER-SECONDS SYSTEM-SECONDS" to the file that build.sh sums up
+    [[ $* =~ \ -o\ [^\ ]*CMakeFiles/([^/]+)\.dir/ ]] || true
+    local TIMEFORMAT="${BASH_REMATCH[1]:-other} %U %S" LC_NUMERIC=C
+    { time ccache "$@" 2>&3; } 3>&2 2>>compile_times.txt
+}
+
+if [[ " $* " != *" -emit-pch "* ]]; then
+    compile "$@"
+    exit
+fi
 
 set -euo pipefail
 words=()
@@ -23,6 +34,6 @@ for word in "$@"; do
 done
 # The old sum must not stand beside the new header, nor a half of the new one.
 rm -f "$sum"
-ccache "$@"
+compile "$@"
 "${words[@]}" -E -P | sed "s#$root/##g" | sha256sum >"$sum.new"
 mv "$sum.new" "$sum"

@@ -3,8 +3,8 @@
 
 #include "base/testing_files.h"
 
-// Tests are run from the root of the tree. A program that held the path of its clone could not be
-// known again in another (tools/suite/passes.py).
+// Tests are run from the root of the tree. Without the path of their clone in them, clones share
+// the compiler cache.
 std::string dlog::source_path(std::string_view name) {
     return std::string(name);
 }

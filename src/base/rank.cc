@@ -12,7 +12,7 @@ namespace dlog {
 
 namespace {
 
-using Kind = CompactionStrategy::Kind;
+using StrategyKind = CompactionStrategy::Kind;
 
 template <class Number>
 std::optional<Number> whole_text_as(std::string_view text) {
@@ -83,25 +83,26 @@ std::optional<CompactionStrategy> parse_strategy(std::string_view name, std::str
                                                  std::string_view field) {
     name = trim(name);
     if (name.empty() || name == "offset") return CompactionStrategy{};
-    if (name == "first") return CompactionStrategy{Kind::kFirst};
-    if (name == "timestamp") return CompactionStrategy{Kind::kTimestamp};
-    if (name == "header") return CompactionStrategy{Kind::kHeader, std::string(trim(header))};
-    if (name == "value") return CompactionStrategy{Kind::kValue, std::string(trim(field))};
+    if (name == "first") return CompactionStrategy{StrategyKind::kFirst};
+    if (name == "timestamp") return CompactionStrategy{StrategyKind::kTimestamp};
+    if (name == "header")
+        return CompactionStrategy{StrategyKind::kHeader, std::string(trim(header))};
+    if (name == "value") return CompactionStrategy{StrategyKind::kValue, std::string(trim(field))};
     return std::nullopt;
 }
 
 Rank rank_of(const CompactionStrategy& strategy, const RankInput& record) {
     if (!record.value) return kLowestRank;
     switch (strategy.kind) {
-        case Kind::kOffset:
+        case StrategyKind::kOffset:
             break;
-        case Kind::kFirst:
+        case StrategyKind::kFirst:
             return rank_of_first(record.offset);
-        case Kind::kTimestamp:
+        case StrategyKind::kTimestamp:
             return rank_of_integer(record.timestamp_ms);
-        case Kind::kHeader:
+        case StrategyKind::kHeader:
             return rank_of_header(record.header);
-        case Kind::kValue:
+        case StrategyKind::kValue:
             return rank_of_number(strategy.source.empty()
                                       ? *record.value
                                       : find_member(*record.value, strategy.source));

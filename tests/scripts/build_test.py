@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -18,8 +19,11 @@ include(cmake/rooms.cmake)
 add_subdirectory(src)
 """
 PROGRAM = """
-add_executable(small small.cc)
-dlog_precompile(small FROM small HEADERS <first.h>)
+file(GLOB sources *.cc)
+dlog_unite(small sources)
+add_executable(small ${sources})
+target_include_directories(small PRIVATE .)
+dlog_precompile(small SMALL <first.h>)
 """
 DAY_OF_THE_PACKAGE = 1_600_000_000
 
@@ -32,7 +36,7 @@ class Tree:
         self.root = folder / "tree"
         (self.root / "src/base").mkdir(parents=True)
         (self.root / "tools").mkdir()
-        for name in ("build.sh", "compile.sh", "outdated.py", "progress.sh"):
+        for name in ("build.sh", "compile.sh", "machine.sh", "outdated.py", "progress.sh"):
             shutil.copy(ROOT / "tools" / name, self.root / "tools")
         shutil.copytree(ROOT / "cmake", self.root / "cmake")
         shutil.copy(ROOT / "CMakePresets.json", self.root)
@@ -86,6 +90,32 @@ def test_what_no_upgrade_touched_stays(tmp_path):
     (tmp_path / "status").write_text("another package")
     assert tree.build_and_run() == "one"
     assert program.stat().st_mtime_ns == before
+
+
+def test_an_edited_file_is_compiled_without_its_unit_until_the_units_are_restored(tmp_path):
+    tree = Tree(tmp_path, "release")
+    tree.install("one")
+    subprocess.run(["git", "init", "-q"], cwd=tree.root, check=True)
+    (tree.root / ".gitignore").write_text("/build/\n")
+
+    def compiled_after_edit(value: int, mode: str) -> set[str]:
+        (tree.root / "src/other.cc").write_text(f"int other = {value};\n")
+        built = tree.build(DLOG_EDITED=mode)
+        assert built.returncode == 0, built.stderr
+        return set(re.findall(r"(\w+)\.cc\.o", built.stderr))
+
+    assert compiled_after_edit(1, "separate") == {"small_0"}
+    assert compiled_after_edit(2, "separate") == {"small_0", "other"}
+    assert compiled_after_edit(3, "separate") == {"other"}
+    assert compiled_after_edit(4, "unite") == {"small_0"}
+
+
+def test_a_build_continues_after_its_configuration_was_interrupted(tmp_path):
+    tree = Tree(tmp_path, "release")
+    tree.install("one")
+    (tree.root / "build/release").mkdir(parents=True)
+    (tree.root / "build/release/CMakeCache.txt").write_text("CMAKE_GENERA")
+    assert tree.build_and_run() == "one"
 
 
 def test_a_quiet_build_that_fails_shows_the_compilers_errors_and_not_what_went_well(tmp_path):

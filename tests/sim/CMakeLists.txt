@@ -1,11 +1,13 @@
 # The simulation of whole nodes: sim_seeds, and the same program with bugs that are planted in the product itself, which sim_seeds
 # starts for the canaries of that name.
 file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sim_sources EXCLUDE REGEX "trust_crc\\.cc$")
+list(FILTER sim_sources EXCLUDE REGEX "(trust_crc|_main)\\.cc$")
+dlog_unite(sim_runs sim_sources)
 
 set(sim_libraries dlog_sim dlog_client dlog_broker dlog_ledger dlog_proof dlog_peers dlog_partition dlog_storage dlog_protocol dlog_record)
-add_library(sim_runs OBJECT ${sim_sources})
+add_library(sim_runs OBJECT ${sim_sources} seeds_main.cc)
 target_link_libraries(sim_runs PRIVATE ${sim_libraries})
+dlog_compile_as(sim_runs HOT NODE)
 function(sim_program name)
     add_executable(${name})
     # Objects given here take the place of the libraries' own, which are then not linked.

@@ -190,7 +190,7 @@ class Expected {
         const char* const end = text.data() + text.size();
         const bool is_float = text.find_first_of(".eE") != text.npos;
         if (is_float && std::from_chars(text.data(), end, number).ptr == end)
-            return text_of(number);
+            return read_text(number);
         return text;
     }
 
@@ -259,33 +259,33 @@ class Expected {
     std::size_t at_ = 0;
 };
 
-std::string text_of(const Map& map) {
+std::string read_text(const Map& map) {
     std::string text = "{";
     for (const auto& [key, value] : map)
         text += (text.size() > 1 ? ", " : "") + key + ": " + tck_text(value);
     return text + '}';
 }
 
-std::string text_of(const Node& node) {
+std::string read_text(const Node& node) {
     std::string text = "(";
     for (const std::string& label : node.labels) text += ':' + label;
-    if (!node.properties.empty()) text += (text.size() > 1 ? " " : "") + text_of(node.properties);
+    if (!node.properties.empty()) text += (text.size() > 1 ? " " : "") + read_text(node.properties);
     return text + ')';
 }
 
-std::string text_of(const Relationship& relationship) {
+std::string read_text(const Relationship& relationship) {
     std::string text = "[:" + relationship.type;
-    if (!relationship.properties.empty()) text += ' ' + text_of(relationship.properties);
+    if (!relationship.properties.empty()) text += ' ' + read_text(relationship.properties);
     return text + ']';
 }
 
-std::string text_of(const Path& path) {
-    std::string text = '<' + text_of(*path.nodes[0]);
+std::string read_text(const Path& path) {
+    std::string text = '<' + read_text(*path.nodes[0]);
     for (std::size_t i = 0; i < path.relationships.size(); ++i) {
         const bool is_forward = path.relationships[i]->from->id == path.nodes[i]->id;
         text += is_forward ? "-" : "<-";
-        text += text_of(*path.relationships[i]) + (is_forward ? "->" : "-");
-        text += text_of(*path.nodes[i + 1]);
+        text += read_text(*path.relationships[i]) + (is_forward ? "->" : "-");
+        text += read_text(*path.nodes[i + 1]);
     }
     return text + '>';
 }
@@ -429,21 +429,21 @@ std::string tck_text(const Value& value) {
             return text + ']';
         }
         case Kind::kMap:
-            return text_of(value.map());
+            return read_text(value.map());
         case Kind::kNode:
-            return text_of(*value.node());
+            return read_text(*value.node());
         case Kind::kRelationship:
-            return text_of(*value.relationship());
+            return read_text(*value.relationship());
         case Kind::kPath:
-            return text_of(value.path());
+            return read_text(value.path());
         case Kind::kFloat:
             if (value.number() == 0) return "0.0";  // of either sign
-            return text_of(value).value_or("");
+            return read_text(value).value_or("");
         case Kind::kBoolean:
         case Kind::kInteger:
-            return text_of(value).value_or("");
+            return read_text(value).value_or("");
         default:
-            return '\'' + text_of(value).value_or("") + '\'';
+            return '\'' + read_text(value).value_or("") + '\'';
     }
 }
 
