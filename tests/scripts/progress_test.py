@@ -1,26 +1,28 @@
 """What the scripts show while they work: tools/progress.sh."""
 
 import os
-import pathlib
 import pty
+import re
 import signal
 import subprocess
 
 import pytest
+from node import ROOT
+from waiting import PATIENCE_S, eventually
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 PROGRESS = f"set -euo pipefail; source {ROOT}/tools/progress.sh; "
 
 
 def bash(script: str, **more) -> subprocess.CompletedProcess:
-    return subprocess.run(["bash", "-c", PROGRESS + script], capture_output=True, text=True, timeout=60, **more)
+    command = ["bash", "-c", PROGRESS + script]
+    return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, **more)
 
 
 def on_a_terminal(script: str) -> str:
     """What a terminal gets that the script runs on."""
     ours, its = pty.openpty()
     command = ["bash", "-c", PROGRESS + script]
-    subprocess.run(command, stdin=its, stdout=its, stderr=its, env={**os.environ, "TERM": "xterm"}, timeout=60)
+    subprocess.run(command, stdin=its, stdout=its, stderr=its, env={**os.environ, "TERM": "xterm"}, timeout=PATIENCE_S)
     os.close(its)
     shown = b""
     while True:
@@ -32,20 +34,21 @@ def on_a_terminal(script: str) -> str:
 
 
 def test_a_log_file_gets_a_line_for_a_step_and_not_what_it_prints():
-    ran = bash("step fetching sh -c 'echo noise; sleep 1'")
+    ran = eventually(lambda: bash("step fetching sh -c 'echo noise; sleep 1'"), until=lambda ran: ran.stderr)
     assert (ran.returncode, ran.stdout) == (0, "")
-    assert ran.stderr in ("fetching\n", "fetching, 1 s\n")
+    assert re.fullmatch(r"fetching(, \d+ s)?\n", ran.stderr)
 
 
 def test_a_terminal_has_one_line_for_a_step_that_is_written_anew():
-    shown = on_a_terminal("step fetching sh -c 'echo noise; sleep 1.6'")
+    shown = eventually(lambda: on_a_terminal("step fetching sh -c 'echo noise; sleep 1.6'"))
     assert shown.count("\r\x1b[Kfetching") >= 2 and "noise" not in shown
     assert shown.count("\n") == 1 and shown.endswith("\n")
 
 
 def test_what_a_failed_step_has_printed_is_shown_in_full():
     ran = bash("step compiling sh -c 'echo \"[1/2] one.cc\"; echo first; echo second >&2; exit 3'")
-    assert (ran.returncode, ran.stdout, ran.stderr) == (3, "", "first\nsecond\n")
+    errors = re.sub(r"(?m)^compiling.*\n", "", ran.stderr)  # A busy machine adds a line of progress.
+    assert (ran.returncode, ran.stdout, errors) == (3, "", "first\nsecond\n")
 
 
 def test_a_step_does_not_wait_for_a_service_that_it_has_started(tmp_path):

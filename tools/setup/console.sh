@@ -13,7 +13,8 @@ exec 9>"$target.lock" # clones may share the cache
 flock 9
 cmp -s "$page/package-lock.json" "$target/package-lock.json" && [ -e "$target/has-$level" ] && exit 0
 
-work=$(mktemp -d "$target.XXXXXX")
+work=$target.partial
+rm -rf "$work" && mkdir "$work" # a killed call may have left it
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/new"
 cd "$work/new"

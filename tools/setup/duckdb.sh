@@ -12,7 +12,8 @@ exec 9>"$target.lock" # clones may share the cache
 flock 9
 cmp -s "$setup/duckdb.txt" "$target/duckdb.txt" && exit 0
 
-work=$(mktemp -d "$target.XXXXXX")
+work=$target.partial
+rm -rf "$work" && mkdir "$work" # a killed call may have left it
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 

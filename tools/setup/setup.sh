@@ -1,16 +1,17 @@
 #!/usr/bin/env bash
-# setup.sh build|package|test|nightly|bench: installs what that use of the tree needs on Debian 12, if it is missing.
+# setup.sh build|package|test|sanitize|full|bench: installs what that use of the tree needs on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm),
 # unpacked.txt (packages that are not installed, into .cache/unpacked). The console lists its own, in
 # console/package-lock.json (into .cache/console). A stamp in .cache/setup holds a hash of those lists and of the
 # machine's id: while it is unchanged a call costs a few milliseconds.
-# package and test include build; nightly and bench include test, and nightly also package.
+# An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
+# package and test include build; sanitize and bench include test; full includes all but bench.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
-level=${1:?usage: setup.sh build|package|test|nightly|bench}
+level=${1:?usage: setup.sh build|package|test|sanitize|full|bench}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
@@ -30,18 +31,23 @@ apt_packages() { # LEVEL...: the names in those parts of apt.txt
     done
 }
 
-install_apt() {
-    local missing=() name as_root=()
+missing_packages() { # LEVEL...
+    local name
     for name in $(apt_packages "$@"); do
-        dpkg-query -W -f='${db:Status-Status}\n' "$name" 2>/dev/null | grep -qx installed || missing+=("$name")
+        dpkg-query -W -f='${db:Status-Status}\n' "$name" 2>/dev/null | grep -qx installed || echo "$name"
     done
+}
+
+install_apt() { # LEVEL...
+    local missing as_root=()
+    mapfile -t missing < <(missing_packages "$@")
     ((${#missing[@]})) || return 0
     command -v apt-get >/dev/null || die "this is not Debian: please install by hand: ${missing[*]}"
     if ((EUID != 0)); then
         command -v sudo >/dev/null ||
             die "packages are missing and only root can install them. Run as root: apt-get install ${missing[*]}"
         as_root=(sudo)
-        sudo -v # asks for the password now, and not while the step's line is written anew
+        sudo true # asks for the password now, and not while the step's line is written anew
     fi
     step "installing ${#missing[@]} packages" install_packages "${missing[@]}" ||
         die "apt-get could not install: ${missing[*]}"
@@ -49,11 +55,22 @@ install_apt() {
 
 install_packages() { # NAME...; a package list that is old or absent finds none
     apt_get update || echo "apt-get update failed; trying with the lists at hand"
-    # A dpkg run that was cut off is completed by "-f install".
-    apt_get install "$@" || { apt_get -f install && apt_get install "$@"; }
+    # These two commands complete an interrupted installation. Each can fail until the other has run.
+    privileged dpkg --configure --pending || true
+    apt_get -f --no-remove install || true
+    apt_get install "$@" $(header_upgrades_for_tests)
 }
 
-apt_get() { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends "$@"; }
+# Prints the -dev packages that the set-up of ./test would upgrade. If that happened after the first build, ./test would
+# compile the whole program again.
+header_upgrades_for_tests() {
+    apt_get --simulate install $(missing_packages test) | awk '$1 == "Inst" && $2 ~ /-dev$/ && $3 ~ /^\[/ { print $2 }'
+}
+
+# A service that a package starts must not inherit the set-up's lock.
+privileged() { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive "$@" 8>&-; }
+
+apt_get() { privileged apt-get -qq -y --no-install-recommends -o DPkg::Lock::Timeout=600 "$@"; }
 
 unpack_packages() { # those of unpacked.txt; installing them would start their servers, now and at every boot
     local target=$root/.cache/unpacked names package
@@ -71,7 +88,7 @@ unpack_packages() { # those of unpacked.txt; installing them would start their s
 install_wheels() {
     local python=python3
     [ -x /usr/bin/python3 ] && python=/usr/bin/python3
-    [ -x "$root/.venv/bin/pip" ] || "$python" -m venv "$root/.venv"
+    "$root/.venv/bin/pip" --version &>/dev/null || "$python" -m venv --clear "$root/.venv"
     pip_install requirements.txt
     local minor=0
     command -v go >/dev/null && minor=$(go version | sed -E 's/.*go1\.([0-9]+).*/\1/')
@@ -110,15 +127,17 @@ install_npm() {
 stamp=$(stamp_of)
 [ "$(cat "$stamps/$level" 2>/dev/null)" = "$stamp" ] && exit 0
 mkdir -p "$stamps"
+exec 8>"$stamps/lock"
+flock -n 8 || step "waiting for another set-up" flock 8
 case $level in
 build) install_apt build ;;
 package | test) install_apt build "$level" ;;
-nightly) install_apt build package test nightly ;;
-bench) install_apt build test bench ;;
+sanitize | bench) install_apt build test "$level" ;;
+full) install_apt build package test sanitize full ;;
 *) die "unknown level '$level'" ;;
 esac
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
-if [[ $level =~ package|nightly ]]; then
+if [[ $level =~ package|full ]]; then
     step "fetching DuckDB's licences" "$setup/licences.sh" "$root/.cache/licences" || die "pip could not fetch DuckDB"
 fi
 [[ $level =~ build|package ]] && packages=build || packages=test
@@ -129,14 +148,14 @@ if [ $packages = test ]; then
     install_jars copy clients console-tools frameworks broker
 fi
 case $level in
-nightly | bench)
-    pip_install nightly-requirements.txt
+full | bench)
+    pip_install full-requirements.txt
     install_jars copy flink
     unpack_packages
     ;;
 esac
-[ "$level" != nightly ] || install_jars unpack keycloak
-[ "$level" != nightly ] || install_jars copy spark sql-frameworks
-[ "$level" != nightly ] || install_npm
+[ "$level" != full ] || install_jars unpack keycloak
+[ "$level" != full ] || install_jars copy spark sql-frameworks
+[ "$level" != full ] || install_npm
 [ "$level" != bench ] || install_jars copy models
 echo "$stamp" >"$stamps/$level"

@@ -1,4 +1,4 @@
-"""Which commit a program was built from, and when ./run takes that program instead of building one."""
+"""What ./run builds and when: a prebuilt program instead of a build, and the SQL engine beside the running node."""
 
 import os
 import pathlib
@@ -6,8 +6,10 @@ import shutil
 import subprocess
 
 import pytest
+from node import ROOT
+from waiting import PATIENCE_S, eventually
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ENVIRONMENT = {"PATH": os.environ["PATH"], "DLOG_CHECK_MACHINE": "0"}
 
 
 def script(file: pathlib.Path, text: str) -> pathlib.Path:
@@ -25,7 +27,7 @@ class Clone:
         script(self.root / "tools/setup/setup.sh", "echo set up")
         script(self.root / "tools/build.sh", "echo built")
         script(self.root / "build/release/dlog", "echo the own program")
-        for name in ("run", "tools/commit.sh"):
+        for name in ("run", "tools/commit.sh", "tools/machine.sh", "tools/build_engine.sh"):
             shutil.copy(ROOT / name, self.root / name)
         (self.root / "src").mkdir()
         (self.root / "src/main.cc").write_text("one")
@@ -46,7 +48,7 @@ class Clone:
         return script(self.folder / "other folder/dlog", text)
 
     def run(self, program: pathlib.Path) -> subprocess.CompletedProcess:
-        environment = {"PATH": os.environ["PATH"], "DLOG_PREBUILT": str(program)}
+        environment = ENVIRONMENT | {"DLOG_PREBUILT": str(program)}
         command = [self.root / "run", "topic", "list"]
         return subprocess.run(command, env=environment, check=True, capture_output=True, text=True)
 
@@ -105,3 +107,30 @@ def test_the_program_tells_the_commit_of_this_tree():
     commit = subprocess.run([ROOT / "tools/commit.sh"], check=True, capture_output=True, text=True).stdout.strip()
     version = subprocess.run([ROOT / "run", "--version"], check=True, capture_output=True, text=True).stdout
     assert version.endswith(f" (commit {commit})\n")
+
+
+@pytest.mark.parametrize(
+    "ending, message", [("0", "SQL is available now"), ("1", "did not compile"), ("the node stops", "serving")]
+)
+def test_the_first_start_serves_while_the_engine_compiles(clone, ending, message):
+    script(clone.root / "build/release/dlog", "echo serving; exec cat")
+    waiting = "touch begun; until [ -s code ]; do sleep 0.05; done; exit $(cat code)"
+    script(clone.root / "tools/build.sh", f"[ $2 = dlog ] || exec flock lock sh -c '{waiting}'")
+    marker = clone.root / "build/release/dlog-engine.building"
+    with subprocess.Popen([clone.root / "run"], cwd=clone.folder, env=ENVIRONMENT, text=True, stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as node:
+        eventually((clone.folder / "begun").exists, "the engine's build begins")
+        assert marker.exists()
+        if ending.isdigit():
+            (clone.folder / "code").write_text(ending)
+            eventually(marker.exists, equals=False)
+        assert message in node.communicate(timeout=PATIENCE_S)[0]
+    assert not marker.exists()
+    subprocess.run(["flock", "lock", "true"], cwd=clone.folder, timeout=PATIENCE_S, check=True)  # The build has ended.
+
+
+def test_an_existing_engine_is_updated_before_the_node_starts(clone):
+    script(clone.root / "tools/build.sh", "echo built $2")
+    (clone.root / "build/release/dlog-engine").touch()
+    ran = subprocess.run([clone.root / "run"], env=ENVIRONMENT, capture_output=True, text=True)
+    assert ran.stdout == "set up\nbuilt programs\nthe own program\n"
