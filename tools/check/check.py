@@ -3,10 +3,13 @@
 Each check is a module beside this file with `def check(root: Path) -> list[str]`, one line a problem. A check looks
 only at files that git tracks or would track. check_test.py plants a breach for each one.
 
-    check.py [--all | --last-commit] [--root DIR] [NAME...]
+    check.py [--all | --since COMMIT] [--shard K N] [--root DIR] [NAME...]
+
+Exits with 1 if a check fails, and with 77 if none had anything to examine.
 """
 
 import argparse
+import functools
 import pathlib
 import sys
 import time
@@ -17,6 +20,7 @@ import form  # noqa: E402
 import layers  # noqa: E402
 import page  # noqa: E402
 import paths  # noqa: E402
+import private_names  # noqa: E402
 import ratchets  # noqa: E402
 import rooms  # noqa: E402
 import tidy  # noqa: E402
@@ -26,6 +30,7 @@ CHECKS = {
     "layers": layers.check,
     "ratchets": ratchets.check,
     "rooms": rooms.check,
+    "private_names": private_names.check,
     "paths": paths.check,
     "format": form.check,
     "page": page.check,
@@ -37,21 +42,30 @@ def main() -> int:
     parser = argparse.ArgumentParser(description="Checks the source.")
     parser.add_argument("names", nargs="*", help="only these: " + " ".join(CHECKS))
     parser.add_argument("--all", action="store_true", help="clang-tidy on all files")
-    parser.add_argument("--last-commit", action="store_true", help="clang-tidy on the files that it changed")
+    parser.add_argument("--since", default="HEAD", metavar="COMMIT", help="clang-tidy on the files changed since then")
+    parser.add_argument("--shard", type=int, nargs=2, default=(1, 1), metavar=("K", "N"),
+                        help="clang-tidy on part K of N of the units")
     parser.add_argument("--root", type=pathlib.Path, default=pathlib.Path(__file__).parents[2])
     options = parser.parse_args()
-    tidy.scope = None if options.all else tree.of_last_commit if options.last_commit else tree.changed
+    if not tree.files(options.root, ".cc", ".h"):
+        sys.exit(f"check: git lists no source file in {options.root}, so no check could fail")
+    since = None if options.all else options.since
+    checks = CHECKS | {"tidy": functools.partial(tidy.check, since=since, shard=options.shard)}
 
-    failed = 0
-    for name in options.names or CHECKS:
+    results = []
+    for name in options.names or checks:
         started = time.monotonic()
-        problems = CHECKS[name](options.root)
+        try:
+            problems = checks[name](options.root)
+        except tree.NothingToCheck as reason:
+            print(f"check {name}: skipped, {reason}")
+            continue
         for problem in problems:
             print(f"{name}: {problem}")
-        failed += bool(problems)
+        results.append(problems)
         verdict = f"{len(problems)} problems" if problems else "ok"
         print(f"check {name}: {verdict} ({time.monotonic() - started:.1f} s)", flush=True)
-    return 1 if failed else 0
+    return 1 if any(results) else 0 if results else 77
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ import form  # noqa: E402
 import layers  # noqa: E402
 import page  # noqa: E402
 import paths  # noqa: E402
+import private_names  # noqa: E402
 import ratchets  # noqa: E402
 import rooms  # noqa: E402
 import tidy  # noqa: E402
@@ -60,7 +61,7 @@ def only(problems, *words):
         assert word in problems[0]
 
 
-@pytest.mark.parametrize("check", [layers, ratchets, rooms, paths, form])
+@pytest.mark.parametrize("check", [layers, ratchets, rooms, private_names, paths, form])
 def test_a_clean_tree_has_no_problem(tree, check):
     assert check.check(tree) == []
 
@@ -172,6 +173,23 @@ def test_a_machine_path_is_found(tree, path):
     only(paths.check(tree), "docs/note.md:1")
 
 
+@pytest.mark.parametrize(
+    "file, declaration, count",
+    [
+        ("src/upper/log/two.cc", "int size(long x) {}", 1),
+        ("src/upper/log/inner/two.cc", "struct size {};", 1),
+        ("src/upper/log/two.cc", "int word(long x) {}", 1),
+        ("src/upper/log/two_test.cc", "int size(long x) {}", 0),
+        ("src/base/two.cc", "int size(long x) {}", 0),
+    ],
+    ids=["overload", "subdirectory", "header", "another unit", "another module"],
+)
+def test_a_private_name_that_a_unit_declares_twice_is_found(tree, file, declaration, count):
+    write(tree, "src/upper/log/one.cc", "static int size(int x) {}\n")
+    write(tree, file, f"namespace {{\n{declaration}\n}}  // namespace\n")
+    assert len(private_names.check(tree)) == count
+
+
 def test_a_file_that_is_not_formatted_is_found(tree):
     write(tree, "src/upper/log/ugly.cc", "int   x  ;\n")
     only(form.check(tree), "src/upper/log/ugly.cc")
@@ -222,15 +240,14 @@ TIDY_BREACHES = {
 @pytest.fixture
 def tidy_tree(tree, monkeypatch):
     monkeypatch.setenv("DLOG_BUILD", str(tree / "build"))
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tree / "cache"))
-    monkeypatch.setattr(tidy, "scope", None)
+    write(tree, ".gitignore", "/build/\n")
     return tree
 
 
 def compiled(tree, name, text):
     """A tree with one file and the compile database that a build would leave."""
     write(tree, name, text)
-    command = f"clang++-19 -std=c++23 -c {tree / name}"
+    command = f"clang++-19 -std=c++23 -I{tree}/src -c {tree / name}"
     entry = f'[{{"directory": "{tree}", "file": "{tree / name}", "command": "{command}"}}]'
     write(tree, "build/release/compile_commands.json", entry)
 
@@ -260,27 +277,37 @@ def test_a_lambda_in_a_test_may_capture_and_be_a_coroutine(tidy_tree):
     assert tidy.check(tidy_tree) == []
 
 
-def test_clang_tidy_remembers_a_clean_file_and_looks_again_when_it_changes(tidy_tree, monkeypatch):
-    looked = []
-    examine = tidy.examine
-    monkeypatch.setattr(tidy, "examine", lambda *args: (looked.append(1), examine(*args))[1])
-    compiled(tidy_tree, "src/upper/log/good.cc", "int word() {\n    return 1;\n}\n")
-    assert tidy.check(tidy_tree) == [] and tidy.check(tidy_tree) == []
-    assert len(looked) == 1
-    compiled(tidy_tree, "src/upper/log/good.cc", TIDY_BREACHES["readability-identifier-naming"])
-    assert len(tidy.check(tidy_tree)) == 1
-    assert len(tidy.check(tidy_tree)) == 1, "a finding is not remembered as clean"
+def test_clang_tidy_finds_breaches_and_missing_includes_within_a_unit(tidy_tree):
+    write(tidy_tree, "src/upper/log/crc32.cc", "#include <cstddef>\n" + TIDY_BREACHES["readability-identifier-naming"])
+    write(tidy_tree, "src/upper/log/second.cc", "std::size_t size();\n")
+    unit = '#include "upper/log/crc32.cc"\n#include "upper/log/second.cc"\n'
+    compiled(tidy_tree, "build/release/units/log_0.cc", unit)
+    naming, include = tidy.check(tidy_tree)
+    assert "crc32.cc:2" in naming and "second.cc:1" in include
 
 
-def test_clang_tidy_looks_at_what_the_last_commit_changed(tidy_tree, monkeypatch):
-    compiled(tidy_tree, "src/upper/log/bad.cc", TIDY_BREACHES["readability-identifier-naming"])
-    monkeypatch.setattr(tidy, "scope", tidy.tree.of_last_commit)
-    git = ["git", "-c", "user.name=a", "-c", "user.email=a@b.c"]
-    write(tidy_tree, "README.md", "words\n")
-    for file, count in (("src/upper/log/bad.cc", 1), ("README.md", 0)):
-        subprocess.run(["git", "add", file], cwd=tidy_tree, check=True)
+def test_clang_tidy_fails_if_the_build_does_not_know_a_file(tidy_tree):
+    compiled(tidy_tree, "src/upper/log/good.cc", "int word();\n")
+    write(tidy_tree, "src/upper/log/new.cc", "int other();\n")
+    only(tidy.check(tidy_tree), "new.cc", "no command")
+
+
+def test_clang_tidy_checks_all_changes_since_a_commit_and_is_skipped_without_any(tidy_tree):
+    compiled(tidy_tree, "src/upper/log/user.cc", '#include "outer.h"\n')
+    changes = {"src/upper/log/outer.h": '#include "base/word.h"\n',
+               "src/base/word.h": TIDY_BREACHES["readability-identifier-naming"], "README.md": "words\n"}
+    git = ["git", "-c", "user.name=a", "-c", "user.email=a@b.c", "-c", "commit.gpgsign=false"]
+    for file, text in changes.items():
+        write(tidy_tree, file, text)
+        subprocess.run(["git", "add", "."], cwd=tidy_tree, check=True)
         subprocess.run([*git, "commit", "-qm", "one"], cwd=tidy_tree, check=True)
-        assert len(tidy.check(tidy_tree)) == count
+    only(tidy.check(tidy_tree, since="HEAD~2"), "src/base/word.h:1")
+
+    def exit_code(*arguments):
+        return subprocess.run([sys.executable, HERE / "check.py", "tidy", "--root", tidy_tree, *arguments]).returncode
+
+    assert exit_code("--since=HEAD~1") == 77
+    assert {exit_code("--all", "--shard", number, "2") for number in "12"} == {1, 77}
 
 
 def test_the_command_fails_when_a_check_does(tree):

@@ -8,8 +8,6 @@ import tree
 
 def check(root: pathlib.Path) -> list[str]:
     files = [str(f) for f in tree.files(root, ".cc", ".h", ".c")]
-    if not files:
-        return []
     halves = [files[0::2], files[1::2]]
     command = ["clang-format-19", "--dry-run", "-Werror", "--ferror-limit=1"]
     running = [

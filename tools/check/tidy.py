@@ -1,32 +1,25 @@
 """clang-tidy, with the short list of .clang-tidy, every finding an error.
 
-It sees no precompiled headers, so that it also finds what a file forgot to include.
+Most of its time goes into headers. If several files of one unit (cmake/units.cmake) are to be checked, it therefore
+runs once on the unit. Each file is also parsed alone and without precompiled headers, which finds missing includes.
 
-A file that was clean is not looked at again while neither it, nor a header of ours that it includes, nor .clang-tidy
-has changed: its hash is remembered in the user's cache folder, so that a fresh clone profits too.
-
-Names cost as much to check as everything else together. On all files at once they are looked at in the program only,
-and in tests when they change. Tests may write coroutines as lambdas that capture: what runs them keeps them to the end.
-
-A machine that has checked nothing yet would take most of an hour for all files. So `./dev check` looks at the files
-that the next commit will change, and ./test at those that the last one has changed. The nightly tests look at all.
+Tests may write coroutines as capturing lambdas, because the code that runs them keeps them alive to the end.
 """
 
+import collections
 import concurrent.futures
-import hashlib
 import json
 import os
 import pathlib
 import re
+import shlex
 import subprocess
-from collections.abc import Callable
+import zlib
 
 import tree
 
-# Returns the files to look at. If it is None, all files are looked at.
-scope: Callable[[pathlib.Path], set[pathlib.Path]] | None = None
-WORKERS = 2
-FINDING = re.compile(r"^(\S+:\d+:\d+: (?:error|warning): .*)$", re.MULTILINE)
+INCLUDE = re.compile(r'^#include ["<]([\w./]+)[">]', re.MULTILINE)
+FINDING = re.compile(r"^(\S+:\d+:\d+: (?:fatal error|error|warning): .*)$", re.MULTILINE)
 # A coroutine may take a service of longer life as `Disk& disk`: such a reference binds no temporary. `const T&` does.
 BORROWED = re.compile(r"^(?!const\b)[\w:]+(<[^&]*>)?& (\w+|/\*\w+\*/)")
 PRECOMPILED = re.compile(r"-Xclang -include-pch -Xclang \S+ ")
@@ -34,58 +27,36 @@ PRECOMPILED = re.compile(r"-Xclang -include-pch -Xclang \S+ ")
 THIRD_PARTY = "src/base/doctest_main.cc"
 
 
-def cache_folder() -> pathlib.Path:
-    base = os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache"
-    return pathlib.Path(base) / "dlog" / "tidy"
+def make_database(root: pathlib.Path, build: pathlib.Path) -> tuple[dict[str, dict], dict[str, str]]:
+    """Writes build/tidy/compile_commands.json, which has every unit and every file, without precompiled headers.
 
+    Returns its entries by file, and the unit of each file that is in one.
+    """
+    entries, units = {}, {}
 
-def build_folder(root: pathlib.Path) -> pathlib.Path:
-    return pathlib.Path(os.environ.get("DLOG_BUILD", root / "build")) / "release"
+    def add(file: str, like: dict) -> None:
+        command = PRECOMPILED.sub("", like["command"]).replace(like["file"], file)
+        entries.setdefault(file, like | {"file": file, "command": command})
 
-
-def make_database(build: pathlib.Path) -> dict[str, str]:
-    """The commands that compile each file, without precompiled headers. They also lie in build/tidy for clang-tidy."""
-    entries = json.loads((build / "compile_commands.json").read_text())
-    for entry in entries:
-        entry["command"] = PRECOMPILED.sub("", entry["command"])
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        add(entry["file"], entry)
+        if (unit := pathlib.Path(entry["file"])).parent == build / "units":
+            for name in INCLUDE.findall(unit.read_text()):
+                file = os.path.normpath(root / "src" / name)
+                units[file] = str(unit)
+                add(file, entry)
+    # Only the preset debug builds fuzz targets. They take the options of another file in their directory.
+    by_directory = {pathlib.Path(file).parent: entry for file, entry in entries.items()}
+    for fuzzer in (root / "src").rglob("*_fuzz.cc"):
+        add(str(fuzzer), by_directory[fuzzer.parent])
     (build / "tidy").mkdir(exist_ok=True)
-    (build / "tidy" / "compile_commands.json").write_text(json.dumps(entries))
-    return {entry["file"]: entry["command"] for entry in entries}
-
-
-def includes(root: pathlib.Path, build: pathlib.Path) -> dict[str, list[str]]:
-    """Each object's headers below the root or the build folder, as ninja recorded them when it was compiled."""
-    recorded = subprocess.run(["ninja", "-C", str(build), "-t", "deps"], capture_output=True, text=True).stdout
-    found: dict[str, list[str]] = {}
-    for block in recorded.split("\n\n"):
-        head, _, rest = block.partition("\n")
-        names = [str((build / line.strip()).resolve()) for line in rest.split("\n") if line.strip()]
-        inside = [n for n in names if n.startswith(str(root)) and "/cmake_pch." not in n]
-        if inside:
-            found[inside[0]] = inside
-    return found
-
-
-def left_out(file: str) -> list[str]:
-    if not file.endswith("_test.cc"):
-        return []
-    checks = ["-cppcoreguidelines-avoid-capturing-lambda-coroutines"]
-    if scope is None:
-        checks.append("-readability-identifier-naming")
-    return ["--checks=" + ",".join(checks)]
-
-
-def key_of(file: str, command: str, headers: list[str], root: pathlib.Path) -> str:
-    digest = hashlib.sha256()
-    digest.update(" ".join([command.replace(str(root), ""), *left_out(file)]).encode())
-    for name in [str(root / ".clang-tidy"), __file__, file, *sorted(set(headers))]:
-        digest.update(hashlib.sha256(pathlib.Path(name).read_bytes()).digest())
-    return digest.hexdigest()
+    (build / "tidy" / "compile_commands.json").write_text(json.dumps(list(entries.values())))
+    return entries, units
 
 
 def is_excused(finding: str) -> bool:
     # doctest's macros are nested loops: a CHECK within two levels of ours counts as five.
-    if "function-size" in finding and "_test.cc:" in finding:
+    if "_test.cc:" in finding and ("function-size" in finding or "capturing-lambda-coroutines" in finding):
         return True
     if "avoid-reference-coroutine-parameters" not in finding:
         return False
@@ -94,47 +65,61 @@ def is_excused(finding: str) -> bool:
     return BORROWED.match(text[int(column) - 1 :]) is not None
 
 
-def examine(root: pathlib.Path, build: pathlib.Path, file: str) -> list[str]:
-    command = ["clang-tidy-19", "-p", str(build / "tidy"), "--quiet", f"--config-file={root}/.clang-tidy"]
-    ran = subprocess.run([*command, *left_out(file), file], capture_output=True, text=True)
-    raw = FINDING.findall(ran.stdout)
-    found = [line.replace(str(root) + "/", "") for line in raw if not is_excused(line)]
-    if ran.returncode and not raw:
-        found = [f"{file}: clang-tidy failed: {(ran.stdout + ran.stderr).strip()[:400]}"]
-    return found
+def findings_of(command: list[str], directory: str) -> list[str]:
+    ran = subprocess.run(command, cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    found = FINDING.findall(ran.stdout)
+    if ran.returncode and not found:
+        return [f"{command[-1]}: {command[0]} failed: {ran.stdout.strip()[:400]}"]
+    return [line for line in found if not is_excused(line)]
 
 
-def examples_of(touched: set[str], files: set[str], headers: dict[str, list[str]]) -> set[str]:
-    """For each header one file that includes it, which shows what is wrong in it: its own if there is one."""
-    found = set()
-    for header in touched:
-        users = sorted(f for f in files if f != header and header in headers.get(f, []))
-        own = header.removesuffix(".h") + ".cc"
-        found.update([own] if own in users else users[:1])
-    return found
+def sources_for(root: pathlib.Path, changed: set[pathlib.Path], sources: set[pathlib.Path]) -> set[pathlib.Path]:
+    """The changed sources, and for each changed header the nearest source that includes it."""
+    includers = collections.defaultdict(list)
+    for file in tree.files(root, ".cc", ".h"):
+        for name in INCLUDE.findall((root / file).read_text()):
+            includers[name if "/" in name else str(file.parent / name)].append(file)
+    chosen = set()
+    for file in changed:
+        queue = [file.with_suffix(".cc"), file] if file.suffix in (".cc", ".h") else []
+        for candidate in queue:  # a breadth-first search: the queue grows
+            if candidate in sources:
+                chosen.add(candidate)
+                break
+            spellings = ("/".join(candidate.parts[start:]) for start in range(len(candidate.parts)))
+            queue += [user for name in spellings for user in includers[name] if user not in queue]
+    return chosen
 
 
-def check(root: pathlib.Path) -> list[str]:
+def check(root: pathlib.Path, since: str | None = None, shard: tuple[int, int] = (1, 1)) -> list[str]:
+    """Checks the files changed since a commit, or all, in part K of N of the units. Raises NothingToCheck."""
     root = root.resolve()
-    build = build_folder(root)
+    build = pathlib.Path(os.environ.get("DLOG_BUILD", root / "build")).resolve() / "release"
     if not (build / "compile_commands.json").exists():
         return [f"{build}/compile_commands.json is missing: build first (./dev build)"]
-    commands = make_database(build)
-    # ./test compiles most unit tests in the debug build only.
-    headers = includes(root, build.parent / "debug") | includes(root, build)
-    wanted = {str(root / f) for f in tree.files(root, ".cc") if str(f) != THIRD_PARTY} & set(commands)
-    if scope is not None:
-        touched = {str(root / f) for f in scope(root)}
-        wanted = wanted & touched | examples_of(touched, wanted, headers)
+    entries, units = make_database(root, build)
+    # Outside src/ there are also examples and test clients that CMake does not build.
+    wanted = {file for file in tree.files(root, ".cc") if file.parts[0] == "src" or str(root / file) in entries}
+    wanted.discard(pathlib.Path(THIRD_PARTY))
+    if unknown := [file for file in sorted(wanted) if str(root / file) not in entries]:
+        return [f"{file}: the build has no command for it: build first (./dev build)" for file in unknown]
+    if since and pathlib.Path(".clang-tidy") not in (changed := tree.changed_since(root, since)):
+        wanted = sources_for(root, changed, wanted)
+    number, count = shard
+    by_unit = collections.defaultdict(list)
+    for file in sorted(wanted):
+        unit = units.get(str(root / file), str(file))
+        if zlib.crc32(os.path.basename(unit).encode()) % count == number - 1:
+            by_unit[unit].append(str(root / file))
+    if not by_unit:
+        raise tree.NothingToCheck(f"no C++ file has changed since {since}" if since else "there is no C++ file")
 
-    cache = cache_folder()
-    cache.mkdir(parents=True, exist_ok=True)
-    keys = {f: key_of(f, commands[f], headers.get(f, []), root) for f in wanted}
-    todo = sorted(f for f in wanted if not (cache / keys[f]).exists())
-    problems: set[str] = set()
-    with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
-        for file, found in zip(todo, pool.map(lambda f: examine(root, build, f), todo), strict=True):
-            if not found:
-                (cache / keys[file]).touch()
-            problems.update(found)
-    return sorted(problems)
+    tidy = ["clang-tidy-19", "-p", str(build / "tidy"), "--quiet", f"--config-file={root}/.clang-tidy"]
+    commands = [[*tidy, unit if len(files) > 1 else files[0]] for unit, files in by_unit.items()]
+    for file in (file for files in by_unit.values() if len(files) > 1 for file in files):
+        compiler, *arguments = shlex.split(entries[file]["command"])
+        commands.append([compiler, "-fsyntax-only", "-Qunused-arguments", *arguments])
+    print(f"clang-tidy checks {sum(map(len, by_unit.values()))} files in {len(by_unit)} units", flush=True)
+    with concurrent.futures.ThreadPoolExecutor(min(8, len(os.sched_getaffinity(0)))) as pool:
+        results = pool.map(lambda command: findings_of(command, build), commands)
+        return sorted({line.replace(f"{root}/", "") for found in results for line in found})
