@@ -9,21 +9,16 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import time
 
 import pytest
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "support"))
-
-from debian_sources import sources  # noqa: E402
-from node import BUILD, answers, free_port  # noqa: E402
+from debian_sources import sources
+from node import BUILD, ROOT, answers, free_port
 
 # How this machine reaches the registries: name servers, certificates, settings of pip and Maven.
 NETWORK = ["etc/resolv.conf", "etc/hosts", "etc/ssl/certs", "usr/local/share/ca-certificates", "etc/pip.conf",
            "etc/maven/settings.xml"]
-QUICK_GROUPS = ["build", "checks", "unit", "docs"]
+QUICK_GROUPS = ["checks", "unit", "docs"]
 
 
 class Debian:
@@ -74,6 +69,8 @@ class Debian:
 
 @pytest.fixture
 def debian():
+    if os.geteuid() != 0:
+        pytest.skip("debootstrap and chroot need root")
     folder = BUILD / "fresh-debian"
     shutil.rmtree(folder, ignore_errors=True)
     try:
@@ -98,4 +95,4 @@ def test_the_first_two_commands_of_the_readme_work_in_their_order(debian):
     (debian.folder / "etc/apt/sources.list").write_text("\n".join(sources().values()) + "\n")
     debian.run("apt-get -qq update && apt-get -qq -y upgrade")
     printed = debian.run(f"{second} {' '.join(QUICK_GROUPS)}")
-    assert re.search(r"^\d+ passed, 0 failed$", printed, re.MULTILINE), printed
+    assert re.search(r"^\d+ passed, 0 failed, \d+ skipped$", printed, re.MULTILINE), printed

@@ -1,6 +1,7 @@
 """How each kind of test program is run and its results counted."""
 
 import concurrent.futures
+import contextlib
 import os
 import pathlib
 import re
@@ -8,31 +9,24 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 import xml.etree.ElementTree
+from collections.abc import Callable, Iterable
 
-import passes
 from outcome import Outcome
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("DLOG_BUILD", ROOT / "build")).resolve()
 LOGS = BUILD / "logs"
-WORKERS = max(1, min(2, os.cpu_count() or 1))
+WORKERS = min(8, len(os.sched_getaffinity(0)))
 
-DOCTEST = re.compile(r"\[doctest\] test cases:\s*(\d+) \|\s*(\d+) passed \|\s*(\d+) failed \|")
+DOCTEST = re.compile(r"\[doctest\] test cases:\s*\d+ \|\s*(\d+) passed \|\s*(\d+) failed \|")
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
+CHECK_SKIPPED = 77  # the exit code of tools/check/check.py if there was nothing to check
 
-# Their tests meet threads, sockets, files or the clock, so that one pass says little about the next.
-REAL_WORLD = ("reactor", "peers", "tls", "objects", "sandbox", "runner", "server", "sdk", "cli")
-# A third of the code, and the slowest to compile: what the SQL engine and the programs do to a node shows in `clients`.
-# The sanitizers look at them at night.
-SANITIZED_AT_NIGHT = ("duck", "sandbox", "runner", "server", "cli")
-# Whose tests run as the program is delivered. Raft's random lives are many there, and few under the sanitizers.
-# The longest comes first, so that the others run beside it.
-DELIVERED = ("duck", "consensus", *REAL_WORLD)
-
-remembered: list[str] = []  # the programs that were not run, because they had passed before
 log_path = LOGS / "suite.log"
 log_lock = threading.Lock()
+process_groups: set[int] = set()  # of the programs that are running
 
 
 def begin_log(group: str) -> None:
@@ -47,35 +41,34 @@ def log(title: str, text: str) -> None:
         file.write(f"---- {title}\n{text}\n")
 
 
+def kill_group(pid: int) -> None:
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(pid, signal.SIGKILL)
+
+
 def execute(command: list, timeout_s: float, **environment: str) -> tuple[int, str]:
-    """Runs a program without a standard input, ends its whole process group at the time limit, logs what it printed."""
+    """Runs a program without standard input and logs its output. Kills its process group at the time limit."""
     command = [str(word) for word in command]
     process = subprocess.Popen(
         command, cwd=ROOT, env={**os.environ, **environment}, stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", start_new_session=True,
     )
+    process_groups.add(process.pid)
+    started = time.monotonic()
     try:
         output = process.communicate(timeout=timeout_s)[0]
     except subprocess.TimeoutExpired:
-        os.killpg(process.pid, signal.SIGKILL)
-        output = process.communicate()[0] + f"\nended: it ran longer than {timeout_s} s\n"
+        kill_group(process.pid)
+        output = process.communicate()[0] + f"\nkilled: it ran longer than {timeout_s} s\n"
+    process_groups.remove(process.pid)
     output = COLOUR.sub("", output)
-    log(" ".join(command), output)
+    log(f"{' '.join(command)} ({time.monotonic() - started:.1f} s)", output)
     return process.returncode, output
 
 
-def execute_once(command: list, timeout_s: float, **environment: str) -> tuple[int, str]:
-    """Like `execute`, for a deterministic program: one that has passed before is not run again."""
-    words = [str(word) for word in command]
-    key = passes.key_of(ROOT, pathlib.Path(words[0]), words[1:], environment)
-    if (output := passes.find(key)) is not None:
-        remembered.append(words[0])
-        log(" ".join(words) + " (passed before)", output)
-        return 0, output
-    code, output = execute(command, timeout_s, **environment)
-    if code == 0:
-        passes.remember(key, output)
-    return code, output
+def in_parallel(run: Callable[[str], Outcome], names: Iterable[str], workers: int = WORKERS) -> Outcome:
+    with concurrent.futures.ThreadPoolExecutor(workers) as pool:
+        return sum(pool.map(run, names), Outcome())
 
 
 def show(text: str, lines: int = 40) -> None:
@@ -83,114 +76,120 @@ def show(text: str, lines: int = 40) -> None:
         print(f"   | {line}")
 
 
-def build(preset: str, *targets: str) -> Outcome:
-    # Without the compiler's cache, on a busy machine, a build takes an hour.
-    code, output = execute([ROOT / "tools/build.sh", preset, *targets], 4800)
+def git(*words: str) -> str:
+    return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True).stdout.strip()
+
+
+def set_up(level: str) -> bool:
+    """Installs what the level needs. It keeps the terminal, because sudo may prompt for a password."""
+    return subprocess.run([ROOT / "tools/setup/setup.sh", level]).returncode == 0
+
+
+def build(preset: str, *targets: str) -> bool:
+    """Builds whole units, as a new clone does, and shows progress and errors."""
+    environment = os.environ | {"DLOG_QUIET": "1", "DLOG_EDITED": "unite"}
+    return subprocess.run([ROOT / "tools/build.sh", preset, *targets], env=environment).returncode == 0
+
+
+def check(name: str, *arguments: str) -> Outcome:
+    """Runs one check of tools/check, which counts as one test."""
+    code, output = execute([sys.executable, ROOT / "tools/check/check.py", name, *arguments], 3600)
     if code == 0:
         return Outcome(1)
-    show("\n".join(line for line in output.split("\n") if not line.startswith("[")) or output)
-    return Outcome(failures=[f"the {preset} build"])
+    if code == CHECK_SKIPPED:
+        return Outcome(skips=[output.strip()])
+    show(output, 60)
+    return Outcome(failures=[f"check {name}"])
 
 
-def checks(*names: str, scope: str = "--all") -> Outcome:
-    """`scope` says on which files clang-tidy runs."""
-
-    def one(name: str) -> Outcome:
-        words = [scope, name]
-        code, output = execute([sys.executable, ROOT / "tools/check/check.py", *words], 4 * 3600)
-        if code == 0:
-            show("\n".join(line for line in output.split("\n") if not line.startswith("check ")))
-            return Outcome(1)
-        show(output, 60)
-        return Outcome(failures=[f"check {name}"])
-
-    return sum(map(one, names), Outcome())
-
-
-def room_folders() -> dict[str, pathlib.Path]:
-    """Where each room lies: in a folder of src/, or it is that folder."""
+def module_directories() -> dict[str, pathlib.Path]:
     readmes = [*(ROOT / "src").glob("*/README.md"), *(ROOT / "src").glob("*/*/README.md")]
     return {readme.parent.name: readme.parent for readme in sorted(readmes)}
 
 
-def rooms() -> list[str]:
-    return sorted(room_folders())
+def tested_modules() -> list[str]:
+    """The modules that have unit tests. Those with the most test code come first, since they tend to run longest."""
+    sizes = {name: sum(file.stat().st_size for file in directory.rglob("*_test.cc"))
+             for name, directory in module_directories().items()}
+    return sorted(filter(sizes.get, sizes), key=sizes.get, reverse=True)
 
 
-def test_targets(*rooms: str) -> list[str]:
-    folders = room_folders()
-    return [f"test_{room}" for room in rooms if any(folders[room].rglob("*_test.cc"))]
-
-
-def doctest_outcome(program: pathlib.Path, code: int, output: str) -> Outcome:
-    name = f"{program.parent.parent.name}/{program.name}"
+def doctest(program: pathlib.Path, *filters: str, **settings: str) -> Outcome:
+    """Runs the cases of a doctest program that match the filters."""
+    # Python tests of ./test --full run the cases of the suite "full", with the servers that those need.
+    command = [program, "--test-suite-exclude=full", *filters]
+    code, output = execute(command, 1800, **settings)
     match = DOCTEST.search(output)
-    if match is None:
-        show(output)
-        return Outcome(failures=[f"{name} ended with {code} and no summary"])
-    passed, failed = int(match[2]), int(match[3])
-    outcome = Outcome(passed, [f"{name}: a case of {program.name}"] * failed)
-    if code != 0 and failed == 0:
-        outcome.failures.append(f"{name} ended with {code}")
-    if passed + failed == 0:
-        outcome.failures.append(f"{name} has no test case")
-    if outcome.failed:
+    passed, failed = (int(match[1]), int(match[2])) if match else (0, 0)
+
+    # doctest's own count of skipped cases includes those that a filter excludes.
+    def cases(*options: str) -> set[str]:
+        listed = subprocess.run([*command, "--list-test-cases", *options], cwd=ROOT, env=os.environ | settings,
+                                capture_output=True, text=True, errors="replace", check=True).stdout
+        return {line for line in listed.splitlines() if not line.startswith("[doctest]")}
+
+    skips = [f"{program.name}: {name}" for name in sorted(cases("--no-skip") - cases())] if match else []
+    outcome = Outcome(passed, [f"a case of {program.name}"] * failed, skips)
+    if not failed and (code != 0 or not (passed or skips)):
+        outcome.failures.append(f"{program.name} exited with {code} after {passed} passed cases")
+    if outcome.failures:
         show(output)
     return outcome
 
 
-def doctests(preset: str, *rooms: str, files: str = "*", **settings: str) -> Outcome:
-    """test_<room> of a preset, two at a time. `files` is a pattern of the files whose cases are run."""
+def doctests(preset: str, *modules: str, files: str = "*", **settings: str) -> Outcome:
+    """Runs test_<module> of a preset for each module. `files` is a pattern of the source files whose cases run."""
     settings |= {"UBSAN_OPTIONS": "print_stacktrace=1", "TSAN_OPTIONS": "halt_on_error=1"}
     if preset != "release":
-        # Of random lives a few show what sanitizers look for; each takes fourteen times as long there.
+        # A few random histories show what sanitizers look for, and each takes fourteen times as long there.
         settings |= {"DLOG_SEEDS": "5", "DLOG_RESCUE_SEEDS": "1"}
-
-    def one(name: str) -> Outcome:
-        program = BUILD / preset / "src" / name
-        if not program.exists():
-            return Outcome(failures=[f"{preset}/{name} was not built"])
-        is_deterministic = preset != "tsan" and name.removeprefix("test_") not in REAL_WORLD
-        run = execute_once if is_deterministic else execute
-        return doctest_outcome(program, *run([program, f"--source-file={files}"], 1800, **settings))
-
-    with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
-        return sum(pool.map(one, test_targets(*rooms)), Outcome())
+    programs = BUILD / preset / "src"
+    return in_parallel(lambda name: doctest(programs / f"test_{name}", f"--source-file={files}", **settings), modules)
 
 
-def under_asan(*rooms: str) -> Outcome:
-    return build("debug", *test_targets(*rooms)) + doctests("debug", *rooms)
-
-
-def under_tsan(*rooms: str, files: str = "*") -> Outcome:
-    return build("tsan", *test_targets(*rooms)) + doctests("tsan", *rooms, files=files)
-
-
-def pytest(folder: str, *arguments: str, name: str = "", timeout_s: float = 1500, **environment: str) -> Outcome:
-    """A folder of pytest tests. A test that skips itself counts as failed. `name` tells two runs of a folder apart."""
-    report = LOGS / f"{folder.replace('/', '-')}{name}.xml"
+def pytest(*arguments: str, workers: int = 0, timeout_s: float = 3600, **environment: str) -> Outcome:
+    """Runs pytest, `workers` files at a time. A failure is "FILE::TEST - MESSAGE", FILE relative to pytest.ini."""
+    report = log_path.with_suffix(".xml")
     report.unlink(missing_ok=True)
     command = [sys.executable, "-m", "pytest", "-q", "--no-header", "-p", "no:cacheprovider", f"--junitxml={report}"]
-    code, output = execute([*command, *arguments, folder], timeout_s, DLOG_BUILD=str(BUILD), **environment)
-    if not report.exists():
-        show(output)
-        return Outcome(failures=[f"{folder}: pytest ended with {code} and no report"])
+    if workers:
+        command += [f"--numprocesses={workers}", "--dist=loadfile"]
+    code, output = execute([*command, *arguments], timeout_s, DLOG_BUILD=str(BUILD), **environment)
     outcome = Outcome()
-    for case in xml.etree.ElementTree.parse(report).iter("testcase"):
-        if [c for c in case if c.tag in ("failure", "error", "skipped")]:
-            outcome.failures.append(f"{case.get('classname')}: {case.get('name')}")
+    for case in xml.etree.ElementTree.parse(report).iter("testcase") if report.exists() else ():
+        name = f"{case.get('classname').replace('.', '/')}.py::{case.get('name')}"
+        messages = {child.tag: child.get("message", "").partition("\n")[0][:200] for child in case}
+        if "failure" in messages or "error" in messages:
+            outcome.failures.append(f"{name} - {messages.get('failure') or messages.get('error')}")
+        elif "skipped" in messages:
+            outcome.skips.append(f"{name} - {messages['skipped']}")
         else:
             outcome.passed += 1
-    if code not in (0, 1) or (code == 1 and not outcome.failures):
-        outcome.failures.append(f"{folder}: pytest ended with {code}")
-    if outcome.failed:
-        show(output, 80)
+    if code not in (0, 1) or (code == 1 and not outcome.failures) or not report.exists():
+        outcome.failures.append(f"pytest {' '.join(arguments)} exited with {code}")
+    if outcome.failures:
+        show(output, 200)
     return outcome
 
 
-def pytest_files(folder: str, *arguments: str, at_once: int, name: str = "") -> Outcome:
-    """Like `pytest`, with so many files of the folder at a time: their tests wait more than they work."""
-    return pytest(folder, f"--numprocesses={at_once}", "--dist=loadfile", *arguments, name=name)
+# A timeout or a broken connection may be the machine's fault. A failed assertion may be a wrong result, and in the
+# other directories even a timeout may be lost data: a second attempt must never hide those.
+REPEATABLE = re.compile(r"((?:scripts|clients|console|telemetry|docs)/\S+::.*?) - "
+                        r'(?:failed on setup with ")?[\w.]*(?:Timeout|Connection)\w*:')
+
+
+def repeat_timeouts(first: Outcome) -> Outcome:
+    """Repeats each end-to-end test that REPEATABLE allows once, alone. It is reported as flaky if it passes then."""
+    if len(first.failures) > 3:  # So many do not fail by chance.
+        return first
+    outcome = Outcome(first.passed, skips=first.skips)
+    for failure in first.failures:
+        match = REPEATABLE.match(failure)
+        if match and pytest(f"tests/{match[1]}") == Outcome(1):
+            outcome += Outcome(1, flaky=[failure])
+        else:
+            outcome.failures.append(failure)
+    return outcome
 
 
 SEEDS = re.compile(r"^level (\w+): (\d+) seeds, (\d+) failed", re.MULTILINE)
@@ -199,32 +198,32 @@ SEEDS = re.compile(r"^level (\w+): (\d+) seeds, (\d+) failed", re.MULTILINE)
 def seeds(level: str, first: int, count: int) -> Outcome:
     """Each seed is a test case."""
     program = BUILD / "release/src/sim_seeds"
-    code, output = execute_once([program, "--seeds", first, count, "--level", level, "--jobs", WORKERS], 1800)
+    code, output = execute([program, "--seeds", first, count, "--level", level, "--jobs", WORKERS], 1800)
     match = SEEDS.search(output)
     failed = [line for line in output.split("\n") if line.startswith("replay:") or "; replay:" in line]
     if match is None or (code != 0 and not failed):
         failed.append(f"sim_seeds ended with {code}")
     if failed:
         show(output)
-    run = int(match[2]) - int(match[3]) if match else 0
-    return Outcome(run if not failed else max(0, run - len(failed)), [f"{level}: {line}" for line in failed])
+    # After a crash it is unknown how many of the other seeds ran.
+    passed = int(match[2]) - len(failed) if match and int(match[3]) == len(failed) else 0
+    return Outcome(passed, [f"{level}: {line}" for line in failed])
 
 
 def seeds_of_the_commit() -> int:
     """Where the seeds begin that no earlier commit has run."""
-    commit = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, capture_output=True, text=True).stdout
-    return int(commit[:9] or "1", 16) * 1000
+    return int(git("rev-parse", "HEAD")[:9] or "1", 16) * 1000
 
 
-def canary(name: str, count: int) -> Outcome:
+def canary(name: str) -> Outcome:
     """A build with a planted bug must be caught, or the checkers see nothing."""
     program = BUILD / "release/src/sim_seeds"
     # Half of the partitions are compacted, and keys that collide show there only.
     levels = {"partitions": ["keys"], "cluster": ["replicas", "alone", "stable", "aborted", "zombie"],
               "brokers": ["quorum", "undo", "persisted", "marker", "bump"]}
     level = next((level for level, names in levels.items() if name in names), "node")
-    words = ["--seeds", 0, count, "--level", level, "--canary", name, "--expect-failure", "--jobs", WORKERS]
-    code, output = execute_once([program, *words], 600)
+    words = ["--seeds", 0, 100, "--level", level, "--canary", name, "--expect-failure", "--jobs", WORKERS]
+    code, output = execute([program, *words], 600)
     if code == 0 and "the canary was caught" in output:
         return Outcome(1)
     show(output)
@@ -245,42 +244,20 @@ def canaries() -> list[str]:
     """The planted bugs that the program offers, from its usage line."""
     usage = execute([BUILD / "release/src/sim_seeds", "--help"], 20)[1]
     match = re.search(r"--canary ([\w|]+)", usage)
-    return [name for name in match[1].split("|") if name != "none"] if match else []
-
-
-LEVELS = {"node": 400, "partitions": 450, "brokers": 125, "cluster": 25}
-
-
-def simulator() -> Outcome:
-    caught = [canary(name, 100) for name in canaries()]
-    if not caught:
-        caught = [Outcome(failures=["sim_seeds names no canary"])]
-    caught += [raft_canary(name) for name in ("terms", "fence", "quorum")]
-    return sum([seeds(level, 0, count) for level, count in LEVELS.items()] + caught, Outcome())
-
-
-def new_seeds(times: int) -> Outcome:
-    """So many times the seeds of `simulator`, none of which an earlier commit has run."""
-    first = seeds_of_the_commit()
-    print(f"   from seed {first} on")
-    return sum([seeds(level, first, count * times) for level, count in LEVELS.items()], Outcome())
+    return [name for name in match[1].split("|") if name != "none"]
 
 
 def fuzz_targets() -> list[str]:
-    found = [(room, file.stem) for room, folder in room_folders().items() for file in folder.rglob("*_fuzz.cc")]
-    return sorted(f"{room}_{stem.removesuffix('_fuzz')}" for room, stem in found)
+    found = [(name, file.stem) for name, path in module_directories().items() for file in path.rglob("*_fuzz.cc")]
+    return sorted(f"{module}_{stem.removesuffix('_fuzz')}" for module, stem in found)
 
 
-def fuzz_programs() -> list[str]:
-    return [f"fuzz_{name}" for name in fuzz_targets()]
-
-
-def fuzzers(seconds: int) -> Outcome:
-    """Every fuzz target for so long, two at a time. Each must have a seed corpus."""
+def fuzzers(targets: list[str], seconds: int) -> Outcome:
+    """Runs each fuzz target for so long. Each must have a seed corpus."""
 
     def one(name: str) -> Outcome:
-        room, _, target = name.partition("_")
-        seeds = room_folders()[room] / "testdata" / "fuzz" / target
+        module, _, target = name.partition("_")
+        seeds = module_directories()[module] / "testdata" / "fuzz" / target
         if not seeds.is_dir() or not any(seeds.iterdir()):
             return Outcome(failures=[f"fuzz {name}: has no seed corpus in {seeds.relative_to(ROOT)}"])
         code, output = execute([ROOT / "tools/fuzz.sh", name, seconds], seconds + 120)
@@ -290,5 +267,4 @@ def fuzzers(seconds: int) -> Outcome:
         show(output)
         return Outcome(failures=[f"fuzz {name} ended with {code}"])
 
-    with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
-        return sum(pool.map(one, fuzz_targets()), Outcome())
+    return in_parallel(one, targets)

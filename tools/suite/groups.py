@@ -1,0 +1,174 @@
+"""The groups of tests: what each one needs, what it runs, and which command runs it."""
+
+import dataclasses
+import enum
+from collections.abc import Callable
+
+import history
+import programs
+from outcome import Outcome
+
+HISTORY = programs.ROOT / "tests/full.md"
+SLICE_MINUTES_MAX = 15
+
+
+class Tier(enum.Enum):
+    DEFAULT = "./test"
+    PART = "the parts of e2e, which run by name"
+    CI = "./test --ci adds"
+    FULL = "./test --full"
+
+
+@dataclasses.dataclass(frozen=True)
+class Group:
+    purpose: str
+    minutes: float  # the budget on two cores, without set-up and builds
+    run: Callable[[], Outcome]
+    tier: Tier = Tier.FULL
+    build: tuple[str, ...] = ("release", "all")  # the preset and its targets; empty if nothing is built
+    setup: str = "test"  # the level of tools/setup/setup.sh
+
+
+EVERYTHING = ("release", "all", "unit_tests")
+SOURCE_CHECKS = ("format", "layers", "ratchets", "rooms", "private_names", "paths", "page")
+END_TO_END = {
+    "scripts": "the entry scripts and the command line",
+    "clients": "real Kafka and PostgreSQL clients",
+    "faults": "kill -9 under load, network partitions, hostile bytes on raw sockets",
+    "console": "the console's routes, and its pages in Chromium",
+    "live": "live views and subscriptions, with kills and failovers",
+    "telemetry": "traces, metrics and logs: OTLP and remote write in, the APIs of Prometheus, Jaeger and Loki out",
+    "copies": "backups, mirrors, rewinds and table files, with kills",
+    "differential": "random statements on topics and on DuckDB's own tables",
+    "docs": "the commands in README.md and docs/",
+}
+# For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
+SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25)}
+FIRST_CANARY = "flush"
+NEW_SEED = programs.seeds_of_the_commit()
+FUZZ_SLICES = 4
+TIDY_SLICES = 8
+
+
+def checks() -> Outcome:
+    tools = programs.pytest("tools") + programs.pytest("src/format/protocol")
+    return tools + programs.in_parallel(programs.check, SOURCE_CHECKS)
+
+
+def end_to_end(*directories: str) -> Callable[[], Outcome]:
+    # These tests wait more than they compute, so there are more workers than cores.
+    return lambda: programs.pytest(*(f"tests/{name}" for name in directories), "-m", "not full", workers=4)
+
+
+def first_seeds() -> Outcome:
+    return sum((programs.seeds(level, 0, few) for level, (few, _) in SEEDS.items()), programs.canary(FIRST_CANARY))
+
+
+def other_seeds() -> Outcome:
+    return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), Outcome())
+
+
+def other_canaries() -> Outcome:
+    raft = programs.in_parallel(programs.raft_canary, ("terms", "fence", "quorum"))
+    return sum((programs.canary(name) for name in programs.canaries() if name != FIRST_CANARY), raft)
+
+
+def new_seeds() -> Outcome:
+    print(f"   the first seed is {NEW_SEED}")
+    return sum((programs.seeds(level, NEW_SEED, total) for level, (_, total) in SEEDS.items()), Outcome())
+
+
+def python_slice(purpose: str, minutes: float, *arguments: str, setup: str = "full", **options) -> Group:
+    return Group(purpose, minutes, lambda: programs.pytest(*arguments, **options), build=EVERYTHING, setup=setup)
+
+
+def unit_slice(purpose: str, minutes: float, preset: str, *modules: str, **options: str) -> Group:
+    return Group(purpose, minutes, lambda: programs.doctests(preset, *modules, **options),
+                 build=(preset, *(f"test_{name}" for name in modules)),
+                 setup="test" if preset == "release" else "sanitize")
+
+
+def fuzz_slice(number: int) -> Group:
+    targets = programs.fuzz_targets()[number - 1 :: FUZZ_SLICES]
+    return Group(f"{len(targets)} of the fuzz targets, for one minute each", 6, lambda: programs.fuzzers(targets, 60),
+                 build=("debug", *(f"fuzz_{name}" for name in targets)), setup="sanitize")
+
+
+def tidy_slice(number: int) -> Group:
+    def run() -> Outcome:
+        commit = history.read(HISTORY).get(f"tidy_{number}", history.Run()).passed_commit
+        is_known = commit and programs.git("cat-file", "-t", commit) == "commit"
+        scope = f"--since={commit}" if is_known else "--all"
+        return programs.check("tidy", scope, "--shard", str(number), str(TIDY_SLICES))
+
+    return Group(f"clang-tidy on the changed files, part {number} of {TIDY_SLICES}", 15, run, build=EVERYTHING)
+
+
+MODULES = programs.tested_modules()
+ENGINE = ("duck", "sandbox", "runner")
+PROGRAM = ("server", "cli")
+
+GROUPS = {
+    "checks": Group("checks of the source, and the tests of the tools", 1, checks, Tier.DEFAULT, build=()),
+    "unit": Group("every module's unit tests, and the public conformance suites", 4,
+                  lambda: programs.doctests("release", *MODULES), Tier.DEFAULT, EVERYTHING),
+    "e2e": Group("every capability end to end, and the documentation", 7, end_to_end(*END_TO_END), Tier.DEFAULT),
+    "sim": Group("100 seeds of the simulator, and one planted bug that it must find", 1, first_seeds, Tier.DEFAULT),
+    **{name: Group(purpose, 4, end_to_end(name), Tier.PART) for name, purpose in END_TO_END.items()},
+    "seeds": Group("the other 900 fixed seeds of the simulator", 7, other_seeds, Tier.CI),
+    "canaries": Group("the other planted bugs", 3, other_canaries, Tier.CI),
+
+    "asan_engine": unit_slice("the SQL engine's unit tests under ASan and UBSan", 15, "debug", *ENGINE),
+    "asan_program": unit_slice("the server's and the command line's unit tests under ASan and UBSan", 6, "debug",
+                               *PROGRAM),
+    "asan": unit_slice("the other unit tests under ASan and UBSan", 10, "debug",
+                       *(name for name in MODULES if name not in ENGINE + PROGRAM)),
+    "tsan": unit_slice("event loops, connections between nodes and the C++ client under TSan", 2, "tsan",
+                       "reactor", "peers", "sdk"),
+    "tsan_node": unit_slice("a node of two cores and the command line under TSan", 6, "tsan", "cli"),
+    "tsan_quotas": unit_slice("the quotas that cores share, under TSan", 1, "tsan", "broker", files="*quota_meters*"),
+    "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds),
+    "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker", files="*rescue_test*",
+                         DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
+    "column_files": unit_slice("new random records and queries, with and without column files", 10, "release", "duck",
+                               files="*column_files_test*", DLOG_COLUMN_SEED=str(NEW_SEED), DLOG_COLUMN_SEEDS="60"),
+    "long_mirror": unit_slice("a mirror's failover and failback, killed at every step", 5, "release", "mirror",
+                              files="*takeover_test*", DLOG_MIRROR_STRIDE="1", DLOG_MIRROR_SEEDS="100"),
+    "more_clients": python_slice("the other clients, and our client against Apache Kafka", 12,
+                                 "tests/clients", "-m", "full", workers=3),
+    "more_faults": python_slice("the slow tests of faults, scripts and the documentation", 8,
+                                "tests/faults", "tests/scripts", "tests/docs", "-m", "full", workers=2,
+                                setup="sanitize"),
+    "more_console": python_slice("the console with 10,000 topics, and following a busy topic", 10,
+                                 "tests/console", "-m", "full"),
+    "more_live": python_slice("live views with more seeds, and 30 failovers", 10, "tests/live", "-m", "full",
+                              setup="test"),
+    "more_telemetry": python_slice("the SDKs for Go and JavaScript, the Collector, Prometheus and Alertmanager", 15,
+                                   "tests/telemetry", "-m", "full", workers=2),
+    "more_copies": python_slice("mirrors and backups of Apache Kafka, a real bucket, and more kills", 15,
+                                "tests/copies", "-m", "full", workers=2),
+    "identity": python_slice("LDAP, Keycloak, floods of failed logins, and Apache Kafka with the same ACLs", 10,
+                             "tests/identity"),
+    "endurance_java": python_slice("exactly-once copies by Java and Kafka Streams while processes are killed", 10,
+                                   "tests/endurance", "-k", "java or streams", setup="test"),
+    "endurance": python_slice("exactly-once copies by the other clients while processes are killed", 15,
+                              "tests/endurance", "-k", "not (java or streams)", setup="test"),
+    "tampering": python_slice("1,000 changed bytes in each kind of file of a verified topic are all detected", 10,
+                              "tests/clients", "-k", "anywhere", setup="test", DLOG_TAMPERED_POSITIONS="1000"),
+    "requests": python_slice("new random requests to every listener", 10, "tests/faults", "-k", "whole_requests",
+                             setup="test", DLOG_SEED=str(NEW_SEED), DLOG_ROUNDS="40"),
+    "long_differential": python_slice("new random statements on topics, DuckDB and PostgreSQL", 15,
+                                      "tests/differential", DLOG_SEED=str(NEW_SEED), DLOG_SEEDS="1000"),
+    "tpch": python_slice("TPC-H's queries on topics, compared with DuckDB", 8, "tests/tpch"),
+    "drivers": python_slice("the test suites of asyncpg and pgx, compared with PostgreSQL", 15, "tests/drivers"),
+    "spark": python_slice("Spark reads topics through Iceberg and as a Kafka client", 6, "tests/spark"),
+    "flink": python_slice("one query in a live view, Flink SQL and Kafka Streams", 3, "tests/flink"),
+    "frameworks": python_slice("the tutorials of Rails, Django, Hibernate, Flyway and others", 5, "tests/frameworks"),
+    "packages": python_slice("the .deb, the tarball and the container image", 8, "tests/packages"),
+    "upgrade": python_slice("a rolling upgrade and downgrade under load; the first run builds the earlier version", 5,
+                            "tests/upgrade", setup="test", timeout_s=7200),
+    "fresh": python_slice("README's two commands on a fresh Debian 12, where they build again", 15, "tests/fresh"),
+    **{f"fuzz_{number}": fuzz_slice(number) for number in range(1, FUZZ_SLICES + 1)},
+    **{f"tidy_{number}": tidy_slice(number) for number in range(1, TIDY_SLICES + 1)},
+}
+assert all(group.minutes <= SLICE_MINUTES_MAX for group in GROUPS.values())
