@@ -9,14 +9,15 @@ import socket
 import threading
 
 import confluent_kafka
-from node import BINARY, Node, NodeCluster, wait_until
+from node import BINARY, Node, NodeCluster
 from playwright.sync_api import expect
 from shop import SETTINGS, add_people
+from waiting import PATIENCE_S, eventually
 from web import Visitor, dlog
 
 
 def test_a_cluster_of_three_is_shown_by_any_node_and_says_what_it_has_lost(visit, tmp_path):
-    with NodeCluster(tmp_path, settings=SETTINGS) as cluster:
+    with NodeCluster(tmp_path, settings=SETTINGS, steady_leaders=False) as cluster:
         first, second, third = cluster.nodes.values()
         add_people(first)
         dlog(first, "topic", "create", "orders", "-p", "6", "-r", "3")
@@ -154,7 +155,7 @@ def test_a_page_of_another_site_changes_nothing_even_beside_a_user_who_has_signe
         # The second is the same site to a browser, which sends the cookie along.
         for count, host in ((3, "localhost"), (6, "127.0.0.1")):
             window.page.goto(f"http://{host}:{port}/")
-            wait_until(lambda: window.page.wait_for_timeout(20) or len(statuses) == count, "the answers")
+            eventually(lambda: window.page.wait_for_timeout(20) or len(statuses) == count, "the answers")
     assert statuses == [403] * 6
     assert dlog(node, "topic", "list") == "victim\n"
     assert all("frame-ancestors" in fault for fault in window.faults) and window.faults
@@ -167,7 +168,7 @@ def test_a_value_of_100_mb_is_searched_whole_and_shown_in_part(visit, tmp_path):
         producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "message.max.bytes": 110_000_000})
         for value in ("small", "€" * 33_333_333 + "the end"):
             producer.produce("large", value)
-            assert producer.flush(90) == 0
+            assert producer.flush(PATIENCE_S) == 0
         (found,) = Visitor(node).newest("large", find="THE END")
         assert (found["_value"], found["value_bytes"], found["is_cut"]) == ("€" * 21_845, 100_000_006, True)
         window = visit(node, "topics/large")
@@ -179,7 +180,7 @@ def test_a_value_of_100_mb_is_searched_whole_and_shown_in_part(visit, tmp_path):
 
 def open_stream(node: Node, user: str, address: str) -> tuple[socket.socket, int]:
     """It reads the status, and nothing after it."""
-    connection = socket.create_connection((node.host, node.http_port), timeout=90)
+    connection = socket.create_connection((node.host, node.http_port), timeout=PATIENCE_S)
     headers = "".join(f"{name}: {value}\r\n" for name, value in Visitor(node, user).headers.items())
     connection.sendall(f"GET {address} HTTP/1.1\r\nHost: localhost\r\n{headers}\r\n".encode())
     return connection, int(connection.recv(12, socket.MSG_WAITALL)[9:])
@@ -194,10 +195,12 @@ def test_of_1000_streams_one_user_gets_100_and_all_get_200(node):
     streams += [open_stream(node, "bob", "/v1/cluster") for _ in range(120)]
     assert [status for _, status in streams].count(200) == 200
     ann = Visitor(node, "ann")
-    assert ann.status("/v1/cluster") == 429 and ann.get("/v1/cluster")["topics"]
+    assert ann.status("/v1/cluster") == 429
+    # Plain requests are still served. They return the latest periodic sample, which may be older than the topic.
+    eventually(lambda: ann.get("/v1/cluster")["topics"], "the overview lists the topic")
     for connection, _ in streams[50:]:
         connection.close()
-    wait_until(lambda: ann.status("/v1/cluster") == 200, "streams whose clients have gone end")
+    eventually(lambda: ann.status("/v1/cluster"), "streams whose clients have gone end", equals=200)
 
 
 def test_a_live_view_shows_its_lag_and_that_it_has_stopped(visit, node):

@@ -9,6 +9,7 @@ from node import Node
 from playwright.sync_api import expect
 from shop import MARKUP, SETTINGS, add_people
 from signals import attributes, gauge, log_line, point, send, span, span_id, trace_id
+from waiting import eventually
 from web import path, time_text
 
 RULES = """
@@ -235,11 +236,19 @@ def test_metrics_are_listed_completed_and_drawn_and_alerts_lead_to_their_queries
     window.go(path("metrics", query="shifts", at=at))
     window.shows("2 series.")
     plot = page.locator(".u-over")
-    plot.hover(position={"x": plot.bounding_box()["width"] - 2, "y": 50})
-    expect(page.locator(".chart .state")).to_have_text([re.compile('"late"}2$'), re.compile('"early"}$')])
+
+    def legend_at_right_edge() -> str:
+        """The chart is recreated after its series change, which detaches the element and discards the cursor."""
+        if bounds := plot.bounding_box():
+            plot.hover(position={"x": bounds["width"] - 2, "y": 50})
+        return "\n".join(text.strip() for text in page.locator(".chart .state").all_text_contents())
+
+    eventually(
+        legend_at_right_edge, "only one series has a value", until=re.compile('.*"late"}2\n.*"early"}').fullmatch
+    )
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_the_pages_can_be_read_in_the_dark_and_on_a_phone(visit, observed):
     window = visit(observed, "traces")
     counts(window, "40 traces")
@@ -259,7 +268,7 @@ def test_the_pages_can_be_read_in_the_dark_and_on_a_phone(visit, observed):
     window.review("metrics")
 
 
-@pytest.mark.nightly
+@pytest.mark.full
 def test_the_pages_say_what_fills_them_and_who_may_read_them(visit, node):
     window = visit(node, "metrics")
     for page, when in {"metrics": "in the last 1 h", "logs": "yet", "traces": "yet"}.items():

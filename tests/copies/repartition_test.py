@@ -3,17 +3,18 @@
 import collections
 import json
 import random
+import signal
 import subprocess
 import threading
-import time
 
 import confluent_kafka
 import psycopg
 import pytest
 from kafka.partitioner import murmur2
-from node import BINARY, Node, wait_until
+from node import BINARY, Node
 from sql_clients import connect
 from table_file_test import create, dlog, producer_of
+from waiting import PATIENCE_S, eventually
 
 SCHEMA = "schema=id BIGINT PRIMARY KEY, n BIGINT"
 TABLE = (SCHEMA, "message.timestamp.type=LogAppendTime", "min.compaction.lag.ms=604800000", "schema.validation=true")
@@ -39,7 +40,7 @@ def read(node, topic: str, count: int) -> dict:
     consumer, records = consumer_of(node), collections.defaultdict(list)
     consumer.assign([confluent_kafka.TopicPartition(topic, partition, 0) for partition in range(count)])
     while count > 0:
-        message = consumer.poll(60)
+        message = consumer.poll(PATIENCE_S)
         if message.error():
             count -= 1
         else:
@@ -53,7 +54,7 @@ def send(node, topic: str, key: bytes, value, **options):
     """Returns the error."""
     producer, errors = producer_of(node), []
     producer.produce(topic, value, key, on_delivery=lambda error, _: errors.append(error), **options)
-    assert producer.flush(60) == 0
+    assert producer.flush(PATIENCE_S) == 0
     return errors[0]
 
 
@@ -76,6 +77,28 @@ def test_a_validated_table_refuses_a_key_in_another_partition(node):
     assert "dlog topic repartition" in dlog("topic", "alter", "placed", "--partitions", 8, at=node, code=1)
 
 
+def kill_in_mid_copy(node, words: tuple[str, ...], record_count: int) -> None:
+    """Starts the copy from `old` to `new`, and kills it after its first commit, inside a later transaction."""
+    progress = consumer_of(node, "dlog-repartition-new")
+
+    def committed_count() -> int:
+        places = [confluent_kafka.TopicPartition("old", partition) for partition in range(3)]
+        return sum(max(place.offset, 0) for place in progress.committed(places, PATIENCE_S))
+
+    # Without a quota, the copy finishes and takes over before a client can observe its progress.
+    dlog("quota", "set", "--client-id", "dlog-cli", "consumer_byte_rate=1MB", at=node)
+    with subprocess.Popen([BINARY, *words, "--bootstrap", node.bootstrap]) as copy:
+        try:
+            eventually(committed_count, "the copy commits its first records")
+            eventually(lambda: "ongoing" in dlog("txn", "describe", "dlog-repartition-new", at=node).lower())
+            assert committed_count() < record_count
+        finally:
+            copy.kill()
+            progress.close()
+            dlog("quota", "delete", "--client-id", "dlog-cli", at=node)
+    assert copy.returncode == -signal.SIGKILL
+
+
 def test_a_copy_that_is_killed_catches_up_with_a_writer_and_takes_over(node):
     create(node, "old", *TABLE, partitions=3)
     draw, acknowledged, refused = random.Random(41), [], threading.Event()
@@ -91,10 +114,10 @@ def test_a_copy_that_is_killed_catches_up_with_a_writer_and_takes_over(node):
                 headers={"by": "writer", "none": None},
                 on_delivery=lambda error, _: refused.set() if error else acknowledged.append(1),
             )
-        producer.flush(60)
+        producer.flush(PATIENCE_S)
 
     def write_until_refused() -> None:
-        while not refused.is_set():
+        while not refused.wait(0.01):
             write(20)
 
     write(40_000)
@@ -104,23 +127,17 @@ def test_a_copy_that_is_killed_catches_up_with_a_writer_and_takes_over(node):
     aborted.init_transactions()
     aborted.begin_transaction()
     aborted.produce("old", "{}", "6000")
-    aborted.flush(60)
+    aborted.flush(PATIENCE_S)
     writer = threading.Thread(target=write_until_refused, daemon=True)
     writer.start()
 
     words = ("topic", "repartition", "old", "new", "--partitions", "5")
-    progress = consumer_of(node, "dlog-repartition-new")
-    with subprocess.Popen([BINARY, *words, "--bootstrap", node.bootstrap]) as first:
-        while progress.committed([confluent_kafka.TopicPartition("old", 0)], 60)[0].offset <= 0:
-            assert first.poll() is None
-        time.sleep(0.02)
-        first.kill()
-    progress.close()
+    kill_in_mid_copy(node, words, 40_000)
     assert not refused.is_set()
     assert "still takes writes" in dlog(*words, "--no-takeover", at=node)
     assert not refused.is_set()
     assert "new has taken over" in dlog(*words, at=node)
-    wait_until(refused.is_set, "the writer is refused")
+    eventually(refused.is_set, "the writer is refused")
     writer.join()
     assert "copied 0 records" in dlog(*words, at=node)
 
