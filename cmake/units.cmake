@@ -4,8 +4,6 @@
 #
 # CMake's UNITY_BUILD is not used: it includes files by absolute path, so clones would not share the compiler cache.
 
-option(DLOG_UNITY "Compile the source files of a module together" ON)
-
 # ./dev lists the files that are being edited here. They are compiled separately, which takes seconds.
 set(edited ${CMAKE_BINARY_DIR}/edited.txt)
 if(NOT EXISTS ${edited})
@@ -21,9 +19,6 @@ list(TRANSFORM DLOG_SEPARATE_FILES PREPEND ${CMAKE_SOURCE_DIR}/)
 # Each BOUNDARY is a path prefix at which, in alphabetical order, another unit begins. Unlike a fixed batch size, this
 # moves no file to another unit when one is added.
 function(dlog_unite name variable)
-    if(NOT DLOG_UNITY)
-        return()
-    endif()
     set(result "")
     set(numbers "")
     foreach(file IN LISTS ${variable})

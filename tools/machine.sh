@@ -20,7 +20,7 @@ compile_jobs() { # one for each core, as far as the memory allows
 }
 
 missing_resources() { # BUILD-DIRECTORY MEMORY-MB DISK-MB: prints one line for each unmet requirement
-    local directory=$1 name memory free built=0
+    local directory=$1 name memory free
     name=$(sed -n 's/^PRETTY_NAME="\(.*\)"/\1/p' "$system/etc/os-release" 2>/dev/null) || true
     [[ $name == "Debian GNU/Linux 12"* ]] ||
         echo "distribution: Debian 12 is required, and this is ${name:-$(uname -s)}. Use a debian:12 container."
@@ -30,11 +30,13 @@ missing_resources() { # BUILD-DIRECTORY MEMORY-MB DISK-MB: prints one line for e
     memory=$(memory_mb)
     ((memory >= $2)) || echo "memory: $2 MB are required, and this machine has $memory MB."
 
-    # An interrupted build already occupies a part of the space.
-    [ ! -d "$directory" ] || built=$(du -sm "$directory" | cut -f1)
     while [ ! -d "$directory" ]; do directory=$(dirname "$directory"); done
     free=$(df -Pm "$directory" | awk 'NR == 2 { print $4 }')
-    ((free + built >= $3)) || echo "disk: $(($3 - built)) MB are required in $directory, and $free MB are free."
+    ((free >= $3)) || echo "disk: $3 MB are required in $directory, and $free MB are free."
+}
+
+disk_needed_mb() { # PATH MB: all of it at first; once PATH exists, an earlier call has already used a part of it
+    if [ -e "$1" ]; then echo $(($2 / 4)); else echo "$2"; fi
 }
 
 check_machine() { # BUILD-DIRECTORY MEMORY-MB DISK-MB: exits with 1 if a requirement is not met

@@ -72,7 +72,7 @@ class Tree:
         return subprocess.run([program], capture_output=True, text=True, check=True).stdout.strip()
 
 
-@pytest.mark.parametrize("preset", ["release", "debug"])  # optimised, and under the sanitizers
+@pytest.mark.parametrize("preset", ["release", "debug"])
 def test_what_was_compiled_with_the_headers_of_an_upgraded_package_is_compiled_anew(tmp_path, preset):
     tree = Tree(tmp_path, preset)
     tree.install("one")

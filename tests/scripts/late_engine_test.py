@@ -1,5 +1,6 @@
 """A node that starts before `dlog-engine` is built, as under `./run`, and the summary that it prints."""
 
+import fcntl
 import json
 import pathlib
 import re
@@ -23,6 +24,13 @@ def program(tmp_path) -> pathlib.Path:
     directory = tmp_path.resolve() / "my build"
     directory.mkdir()
     return pathlib.Path(shutil.copy(BINARY, directory))
+
+
+@pytest.fixture
+def building(program):
+    with program.with_name("dlog-engine.building").open("w") as marker:
+        fcntl.flock(marker, fcntl.LOCK_EX)
+        yield
 
 
 def install_engine(program: pathlib.Path) -> None:
@@ -50,8 +58,7 @@ def sql_warnings(log: str) -> list[str]:
     return re.findall(r" (?:WARN|ERROR) .*(?:SQL|view|rule|alert).*", log)
 
 
-def test_sql_is_refused_while_the_engine_compiles_and_works_as_soon_as_it_exists(program):
-    program.with_name("dlog-engine.building").touch()
+def test_sql_is_refused_while_the_engine_compiles_and_works_as_soon_as_it_exists(program, building):
     with Node(program=program) as node:
         assert "still compiling" in summary(node)
         for _ in range(5):  # More failures than an engine may have before its restarts are delayed.
@@ -68,20 +75,20 @@ def test_sql_is_refused_while_the_engine_compiles_and_works_as_soon_as_it_exists
 
 
 def test_a_missing_engine_is_reported_with_its_path(program):
+    program.with_name("dlog-engine.building").touch()  # left by a build that was killed
     with Node(program=program) as node:
         assert "compiling" not in summary(node)
         error = http_sql_error(node)
-        assert str(program.with_name("dlog-engine")) in error["error"] and "./run" in error["hint"]
+        assert str(program.with_name("dlog-engine")) in node.log and "./run" in error["hint"]
 
 
-def test_views_alerts_and_column_files_wait_for_the_engine(program, tmp_path):
+def test_views_alerts_and_column_files_wait_for_the_engine(program, building, tmp_path):
     with Node(tmp_path / "node") as node:
         with connect(node) as session:
             session.execute("CREATE TABLE sales (amount INT) WITH (columns = 'always')")
             session.execute("CREATE MATERIALIZED VIEW large AS SELECT amount FROM sales WHERE amount > 10")
         assert node.stop() == 0
         node.log_file.unlink()
-    program.with_name("dlog-engine.building").touch()
     with Node(tmp_path / "node", {"alerts-rules": "builtin"}, program=program) as node:
         eventually(lambda: "alert rules wait" in node.log, "the alert evaluator waits")
         assert dlog(node, "produce", "sales", stdin='{"amount":4711}\n').returncode == 0

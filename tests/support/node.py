@@ -21,6 +21,7 @@ from waiting import PATIENCE_S, eventually
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("DLOG_BUILD", ROOT / "build")).resolve()
 BINARY = BUILD / "release" / "dlog"
+CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGILL, signal.SIGBUS, signal.SIGFPE)
 
 
 def is_free(port: int) -> bool:
@@ -239,9 +240,13 @@ class Node:
         raise RuntimeError("no VmRSS")
 
     def close(self) -> None:
+        """Fails if the node has crashed, which the test itself may have seen only as a timeout, or not at all."""
         self.kill()
-        if self.owned:
-            self.owned.cleanup()
+        try:
+            assert -self.process.returncode not in CRASH_SIGNALS, f"the node crashed:\n{self.log[-3000:]}"
+        finally:
+            if self.owned:
+                self.owned.cleanup()
 
     def __enter__(self) -> "Node":
         return self
@@ -313,8 +318,9 @@ class NodeCluster:
         return ",".join(node.bootstrap for node in self.nodes.values())
 
     def close(self) -> None:
-        for node in self.nodes.values():
-            node.close()
+        with contextlib.ExitStack() as closing:
+            for node in self.nodes.values():
+                closing.callback(node.close)
 
     def __enter__(self) -> "NodeCluster":
         return self

@@ -46,7 +46,11 @@ def main() -> int:
     parser.add_argument("--shard", type=int, nargs=2, default=(1, 1), metavar=("K", "N"),
                         help="clang-tidy on part K of N of the units")
     parser.add_argument("--root", type=pathlib.Path, default=pathlib.Path(__file__).parents[2])
+    parser.add_argument("--list", action="store_true", help="print the names of the checks")
     options = parser.parse_args()
+    if options.list:
+        print(*CHECKS)
+        return 0
     if not tree.files(options.root, ".cc", ".h"):
         sys.exit(f"check: git lists no source file in {options.root}, so no check could fail")
     since = None if options.all else options.since

@@ -17,7 +17,7 @@ NO_DECLARATION = re.compile(r"(template|using|static_assert|namespace|extern|[A-
 
 
 def declared(line: str) -> str | None:
-    line = re.sub(r"\[\[.*?\]\] ?", "", line)
+    line = re.sub(r"\[\[.*?\]\] ?|^template <[^<>]*> ", "", line)
     if found := TYPE.match(line):
         return found[1] or found[2]
     if NO_DECLARATION.match(line):

@@ -2,6 +2,7 @@
 
 import dataclasses
 import enum
+import sys
 from collections.abc import Callable
 
 import history
@@ -30,7 +31,6 @@ class Group:
 
 
 EVERYTHING = ("release", "all", "unit_tests")
-SOURCE_CHECKS = ("format", "layers", "ratchets", "rooms", "private_names", "paths", "page")
 END_TO_END = {
     "scripts": "the entry scripts and the command line",
     "clients": "real Kafka and PostgreSQL clients",
@@ -52,7 +52,9 @@ TIDY_SLICES = 8
 
 def checks() -> Outcome:
     tools = programs.pytest("tools") + programs.pytest("src/format/protocol")
-    return tools + programs.in_parallel(programs.check, SOURCE_CHECKS)
+    names = programs.execute([sys.executable, programs.CHECK, "--list"], 600)[1].split()
+    names.remove("tidy")  # It has slices of its own.
+    return tools + programs.in_parallel(programs.check, names)
 
 
 def end_to_end(*directories: str) -> Callable[[], Outcome]:
@@ -137,8 +139,7 @@ GROUPS = {
     "more_clients": python_slice("the other clients, and our client against Apache Kafka", 12,
                                  "tests/clients", "-m", "full", workers=3),
     "more_faults": python_slice("the slow tests of faults, scripts and the documentation", 8,
-                                "tests/faults", "tests/scripts", "tests/docs", "-m", "full", workers=2,
-                                setup="sanitize"),
+                                "tests/faults", "tests/scripts", "tests/docs", "-m", "full", workers=2, setup="test"),
     "more_console": python_slice("the console with 10,000 topics, and following a busy topic", 10,
                                  "tests/console", "-m", "full"),
     "more_live": python_slice("live views with more seeds, and 30 failovers", 10, "tests/live", "-m", "full",

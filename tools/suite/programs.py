@@ -2,9 +2,11 @@
 
 import concurrent.futures
 import contextlib
+import functools
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -22,11 +24,13 @@ WORKERS = min(8, len(os.sched_getaffinity(0)))
 
 DOCTEST = re.compile(r"\[doctest\] test cases:\s*\d+ \|\s*(\d+) passed \|\s*(\d+) failed \|")
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
-CHECK_SKIPPED = 77  # the exit code of tools/check/check.py if there was nothing to check
+CHECK = ROOT / "tools/check/check.py"
+CHECK_SKIPPED = 77  # its exit code if there was nothing to check
 
 log_path = LOGS / "suite.log"
 log_lock = threading.Lock()
-process_groups: set[int] = set()  # of the programs that are running
+running: set[subprocess.Popen] = set()
+spawn_lock = threading.RLock()
 
 
 def begin_log(group: str) -> None:
@@ -41,26 +45,43 @@ def log(title: str, text: str) -> None:
         file.write(f"---- {title}\n{text}\n")
 
 
-def kill_group(pid: int) -> None:
-    with contextlib.suppress(ProcessLookupError):
-        os.killpg(pid, signal.SIGKILL)
+def kill_group(process: subprocess.Popen) -> None:
+    """Interrupts the program first, so that pytest stops its servers and unmounts its disks."""
+    for number in (signal.SIGINT, signal.SIGKILL):
+        with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
+            os.killpg(process.pid, number)
+            process.wait(10)
+
+
+@contextlib.contextmanager
+def spawned(command: list, environment: dict[str, str], **options):
+    """Starts a program in a process group of its own, without standard input."""
+    with spawn_lock:
+        process = subprocess.Popen(command, cwd=ROOT, env=os.environ | environment, stdin=subprocess.DEVNULL,
+                                   start_new_session=True, **options)
+        running.add(process)
+    yield process
+    running.remove(process)
+
+
+def stop(number: int, _frame) -> None:
+    """A signal handler that ends the running programs, which Ctrl-C does not reach, and then this one."""
+    with spawn_lock:
+        for process in list(running):
+            kill_group(process)
+        os._exit(128 + number)
 
 
 def execute(command: list, timeout_s: float, **environment: str) -> tuple[int, str]:
     """Runs a program without standard input and logs its output. Kills its process group at the time limit."""
     command = [str(word) for word in command]
-    process = subprocess.Popen(
-        command, cwd=ROOT, env={**os.environ, **environment}, stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", start_new_session=True,
-    )
-    process_groups.add(process.pid)
     started = time.monotonic()
-    try:
-        output = process.communicate(timeout=timeout_s)[0]
-    except subprocess.TimeoutExpired:
-        kill_group(process.pid)
-        output = process.communicate()[0] + f"\nkilled: it ran longer than {timeout_s} s\n"
-    process_groups.remove(process.pid)
+    with spawned(command, environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, errors="replace") as process:
+        try:
+            output = process.communicate(timeout=timeout_s)[0]
+        except subprocess.TimeoutExpired:
+            kill_group(process)
+            output = process.communicate()[0] + f"\nkilled: it ran longer than {timeout_s} s\n"
     output = COLOUR.sub("", output)
     log(f"{' '.join(command)} ({time.monotonic() - started:.1f} s)", output)
     return process.returncode, output
@@ -77,23 +98,29 @@ def show(text: str, lines: int = 40) -> None:
 
 
 def git(*words: str) -> str:
+    if not shutil.which("git"):  # ./test --list runs without the set-up.
+        return ""
     return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True).stdout.strip()
 
 
+@functools.cache
 def set_up(level: str) -> bool:
     """Installs what the level needs. It keeps the terminal, because sudo may prompt for a password."""
     return subprocess.run([ROOT / "tools/setup/setup.sh", level]).returncode == 0
 
 
+@functools.cache
 def build(preset: str, *targets: str) -> bool:
     """Builds whole units, as a new clone does, and shows progress and errors."""
-    environment = os.environ | {"DLOG_QUIET": "1", "DLOG_EDITED": "unite"}
-    return subprocess.run([ROOT / "tools/build.sh", preset, *targets], env=environment).returncode == 0
+    with spawned([ROOT / "tools/build.sh", preset, *targets], {"DLOG_QUIET": "1", "DLOG_EDITED": "unite"}) as process:
+        while process.poll() is None:  # A blocking wait would hold the lock that `stop` needs to wait too.
+            time.sleep(0.1)
+        return process.returncode == 0
 
 
 def check(name: str, *arguments: str) -> Outcome:
     """Runs one check of tools/check, which counts as one test."""
-    code, output = execute([sys.executable, ROOT / "tools/check/check.py", name, *arguments], 3600)
+    code, output = execute([sys.executable, CHECK, name, *arguments], 3600)
     if code == 0:
         return Outcome(1)
     if code == CHECK_SKIPPED:
@@ -172,10 +199,10 @@ def pytest(*arguments: str, workers: int = 0, timeout_s: float = 3600, **environ
     return outcome
 
 
-# A timeout or a broken connection may be the machine's fault. A failed assertion may be a wrong result, and in the
-# other directories even a timeout may be lost data: a second attempt must never hide those.
+# A timeout may be the machine's fault. Any other failure may be a wrong result or a crash, and in the other directories
+# even a timeout may be lost data: a second attempt must never hide those.
 REPEATABLE = re.compile(r"((?:scripts|clients|console|telemetry|docs)/\S+::.*?) - "
-                        r'(?:failed on setup with ")?[\w.]*(?:Timeout|Connection)\w*:')
+                        r'(?:failed on setup with ")?[\w.]*Timeout\w*:')
 
 
 def repeat_timeouts(first: Outcome) -> Outcome:

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 
 import history
 import programs
-from groups import GROUPS, HISTORY, Group, Tier
+from groups import GROUPS, HISTORY, Tier
 from outcome import Outcome
 
 EXAMPLES = """examples:
@@ -42,8 +42,8 @@ def current_commit() -> str:
 
 def record(name: str, commit: str, outcome: Outcome, minutes: float) -> None:
     runs = last_runs()
-    has_passed = outcome.passed and not outcome.failures
-    passed_commit = commit.removesuffix("+") if has_passed else runs[name].passed_commit
+    has_passed = not (outcome.failures or outcome.skips or commit.endswith("+"))
+    passed_commit = commit if has_passed else runs[name].passed_commit
     now = f"{datetime.datetime.now(datetime.UTC):%Y-%m-%d %H:%M}"
     history.write(HISTORY, runs | {name: history.Run(now, commit, str(outcome), f"{minutes:.1f}", passed_commit)})
 
@@ -55,13 +55,15 @@ def stalest(runs: dict[str, history.Run], minutes_left: Callable[[], float]) -> 
             yield name
 
 
-def run_tests(name: str, group: Group) -> tuple[Outcome, float]:
-    """Returns the outcome, and the minutes that the tests took without set-up and build."""
+def run_group(name: str, is_ci: bool) -> Outcome:
+    group, commit = GROUPS[name], current_commit()
+    print(f"== {name}: {group.purpose}")
+    programs.begin_log(name)
     if not programs.set_up(group.setup):
-        return Outcome(failures=[f"{name} did not run: the set-up failed"]), 0
+        return Outcome(failures=[f"{name} did not run: the set-up failed"])
     # After a failed build the tests would run older programs.
     if group.build and not programs.build(*group.build):
-        return Outcome(failures=[f"{name} did not run: the build failed"]), 0
+        return Outcome(failures=[f"{name} did not run: the build failed"])
     started = time.monotonic()
     try:
         outcome = group.run()
@@ -69,14 +71,7 @@ def run_tests(name: str, group: Group) -> tuple[Outcome, float]:
         outcome = Outcome(failures=[f"{name} raised {error!r}"])
     if outcome == Outcome():
         outcome.failures.append(f"{name}: no test ran")
-    return outcome, (time.monotonic() - started) / 60
-
-
-def run_group(name: str, is_ci: bool) -> Outcome:
-    group, commit = GROUPS[name], current_commit()
-    print(f"== {name}: {group.purpose}")
-    programs.begin_log(name)
-    outcome, minutes = run_tests(name, group)
+    minutes = (time.monotonic() - started) / 60
     if is_ci and name == "e2e":
         outcome = programs.repeat_timeouts(outcome)
     if group.tier == Tier.FULL:
@@ -115,13 +110,6 @@ def parse(arguments: list[str]) -> argparse.Namespace:
     return options
 
 
-def stop(number: int, _frame) -> None:
-    """Kills the running tests: they have sessions of their own, which Ctrl-C does not reach."""
-    for pid in list(programs.process_groups):
-        programs.kill_group(pid)
-    os._exit(128 + number)
-
-
 def main(arguments: list[str]) -> int:
     options = parse(arguments)
     if options.list:
@@ -143,7 +131,7 @@ def main(arguments: list[str]) -> int:
     for label, lines in (("SKIPPED", total.skips), ("FLAKY", total.flaky), ("FAILED", total.failures)):
         for line in lines:
             print(label, line)
-    if total.skips and not os.environ.get("DLOG_SUITES"):
+    if any(line.startswith("test_") for line in total.skips) and not os.environ.get("DLOG_SUITES"):
         print("DLOG_SUITES is not set: CONTRIBUTING.md says where the conformance suites come from.")
     if total.skips and options.ci:
         print("This run fails, because --ci allows no skipped test.")
@@ -156,5 +144,5 @@ if __name__ == "__main__":
     sys.stdout.reconfigure(line_buffering=True)
     for stopping in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         if signal.getsignal(stopping) != signal.SIG_IGN:  # as under nohup
-            signal.signal(stopping, stop)
+            signal.signal(stopping, programs.stop)
     sys.exit(main(sys.argv[1:]))

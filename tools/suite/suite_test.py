@@ -74,6 +74,12 @@ def test_a_group_without_tests_or_without_its_build_fails(group, capsys):
     assert capsys.readouterr().out.endswith("\n0 passed, 1 failed, 0 skipped\n")
 
 
+def test_a_slice_that_could_not_be_built_keeps_its_row():
+    suite.GROUPS["some"] = Group("", 1, lambda: Outcome(1), build=("broken",))
+    assert suite.main(["--full"]) == 1
+    assert suite.last_runs() == {"some": history.Run()}
+
+
 def test_the_stalest_slices_that_fit_run_and_are_recorded():
     ran = []
     for name, minutes in {"recent": 1, "old": 1, "long": 15, "never": 15}.items():

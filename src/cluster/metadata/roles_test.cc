@@ -12,7 +12,6 @@ namespace dlog::metadata {
 namespace {
 
 using protocol::ErrorCode;
-using enum RoleChange;
 
 struct RolesFixture {
     TestCluster cluster;
@@ -35,19 +34,19 @@ TEST_CASE_FIXTURE(RolesFixture, "a role gives its rules to its members until it 
     cluster.apply({acl_record(rule)});
     const access::Caller ann{.principal = {.name = "ann"}};
     const access::Caller bob{.principal = {.name = "bob"}, .groups = {"ops"}};
-    CHECK(alter(kGrant, "analyst", "User:ann") == ErrorCode::kResourceNotFound);
-    CHECK(alter(kCreate, "analyst") == ErrorCode::kNone);
-    CHECK(alter(kCreate, "analyst") == ErrorCode::kDuplicateResource);
-    CHECK(alter(kGrant, "analyst", "User:ann") == ErrorCode::kNone);
-    CHECK(alter(kGrant, "analyst", "User:ann") == ErrorCode::kNone);
-    CHECK(alter(kGrant, "analyst", "Group:ops") == ErrorCode::kNone);
+    CHECK(alter(RoleChange::kGrant, "analyst", "User:ann") == ErrorCode::kResourceNotFound);
+    CHECK(alter(RoleChange::kCreate, "analyst") == ErrorCode::kNone);
+    CHECK(alter(RoleChange::kCreate, "analyst") == ErrorCode::kDuplicateResource);
+    CHECK(alter(RoleChange::kGrant, "analyst", "User:ann") == ErrorCode::kNone);
+    CHECK(alter(RoleChange::kGrant, "analyst", "User:ann") == ErrorCode::kNone);
+    CHECK(alter(RoleChange::kGrant, "analyst", "Group:ops") == ErrorCode::kNone);
     CHECK(may_read(ann));
     CHECK(may_read(bob));
-    CHECK(alter(kRevoke, "analyst", "User:ann") == ErrorCode::kNone);
-    CHECK(alter(kRevoke, "analyst", "User:ann") == ErrorCode::kResourceNotFound);
+    CHECK(alter(RoleChange::kRevoke, "analyst", "User:ann") == ErrorCode::kNone);
+    CHECK(alter(RoleChange::kRevoke, "analyst", "User:ann") == ErrorCode::kResourceNotFound);
     CHECK(!may_read(ann));
-    CHECK(alter(kDelete, "analyst") == ErrorCode::kNone);
-    CHECK(alter(kDelete, "analyst") == ErrorCode::kResourceNotFound);
+    CHECK(alter(RoleChange::kDelete, "analyst") == ErrorCode::kNone);
+    CHECK(alter(RoleChange::kDelete, "analyst") == ErrorCode::kResourceNotFound);
     CHECK(!may_read(bob));
     CHECK(cluster.state.rules().size() == 0);
 }
@@ -55,12 +54,12 @@ TEST_CASE_FIXTURE(RolesFixture, "a role gives its rules to its members until it 
 TEST_CASE_FIXTURE(RolesFixture, "names that nobody could use are refused") {
     for (const std::string& role : {std::string(), std::string("*"), std::string("a\nb"),
                                     std::string("\xff"), std::string(1001, 'a')}) {
-        CHECK(alter(kCreate, role) == ErrorCode::kInvalidRequest);
+        CHECK(alter(RoleChange::kCreate, role) == ErrorCode::kInvalidRequest);
     }
-    CHECK(alter(kCreate, std::string(1000, 'a')) == ErrorCode::kNone);
-    CHECK(alter(kCreate, "r") == ErrorCode::kNone);
+    CHECK(alter(RoleChange::kCreate, std::string(1000, 'a')) == ErrorCode::kNone);
+    CHECK(alter(RoleChange::kCreate, "r") == ErrorCode::kNone);
     for (const char* member : {"", "ann", "User:", "User:*", "Role:r"}) {
-        CHECK(alter(kGrant, "r", member) == ErrorCode::kInvalidRequest);
+        CHECK(alter(RoleChange::kGrant, "r", member) == ErrorCode::kInvalidRequest);
     }
     CHECK(alter(static_cast<RoleChange>(4), "r") == ErrorCode::kInvalidRequest);
     CHECK(alter(static_cast<RoleChange>(-1), "r") == ErrorCode::kInvalidRequest);

@@ -1,5 +1,7 @@
 #include "server/engine_command.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -82,8 +84,13 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
 
 bool is_engine_compiling() {
     const std::string program = find_program();
-    return ::access((program + ".building").c_str(), F_OK) == 0 &&
-           ::access(program.c_str(), X_OK) != 0;
+    if (::access(program.c_str(), X_OK) == 0) return false;
+    const int marker = ::open((program + ".building").c_str(), O_RDONLY | O_CLOEXEC);
+    if (marker < 0) return false;
+    // A build that was killed leaves the file, but not its lock.
+    const bool is_locked = ::flock(marker, LOCK_SH | LOCK_NB) != 0;
+    ::close(marker);
+    return is_locked;
 }
 
 std::string iceberg_folder(const std::string& data_dir) {

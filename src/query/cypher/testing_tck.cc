@@ -190,7 +190,7 @@ class Expected {
         const char* const end = text.data() + text.size();
         const bool is_float = text.find_first_of(".eE") != text.npos;
         if (is_float && std::from_chars(text.data(), end, number).ptr == end)
-            return read_text(number);
+            return text_of(number);
         return text;
     }
 
@@ -259,33 +259,34 @@ class Expected {
     std::size_t at_ = 0;
 };
 
-std::string read_text(const Map& map) {
+std::string tck_notation(const Map& map) {
     std::string text = "{";
     for (const auto& [key, value] : map)
         text += (text.size() > 1 ? ", " : "") + key + ": " + tck_text(value);
     return text + '}';
 }
 
-std::string read_text(const Node& node) {
+std::string tck_notation(const Node& node) {
     std::string text = "(";
     for (const std::string& label : node.labels) text += ':' + label;
-    if (!node.properties.empty()) text += (text.size() > 1 ? " " : "") + read_text(node.properties);
+    if (!node.properties.empty())
+        text += (text.size() > 1 ? " " : "") + tck_notation(node.properties);
     return text + ')';
 }
 
-std::string read_text(const Relationship& relationship) {
+std::string tck_notation(const Relationship& relationship) {
     std::string text = "[:" + relationship.type;
-    if (!relationship.properties.empty()) text += ' ' + read_text(relationship.properties);
+    if (!relationship.properties.empty()) text += ' ' + tck_notation(relationship.properties);
     return text + ']';
 }
 
-std::string read_text(const Path& path) {
-    std::string text = '<' + read_text(*path.nodes[0]);
+std::string tck_notation(const Path& path) {
+    std::string text = '<' + tck_notation(*path.nodes[0]);
     for (std::size_t i = 0; i < path.relationships.size(); ++i) {
         const bool is_forward = path.relationships[i]->from->id == path.nodes[i]->id;
         text += is_forward ? "-" : "<-";
-        text += read_text(*path.relationships[i]) + (is_forward ? "->" : "-");
-        text += read_text(*path.nodes[i + 1]);
+        text += tck_notation(*path.relationships[i]) + (is_forward ? "->" : "-");
+        text += tck_notation(*path.nodes[i + 1]);
     }
     return text + '>';
 }
@@ -429,21 +430,21 @@ std::string tck_text(const Value& value) {
             return text + ']';
         }
         case Kind::kMap:
-            return read_text(value.map());
+            return tck_notation(value.map());
         case Kind::kNode:
-            return read_text(*value.node());
+            return tck_notation(*value.node());
         case Kind::kRelationship:
-            return read_text(*value.relationship());
+            return tck_notation(*value.relationship());
         case Kind::kPath:
-            return read_text(value.path());
+            return tck_notation(value.path());
         case Kind::kFloat:
             if (value.number() == 0) return "0.0";  // of either sign
-            return read_text(value).value_or("");
+            return text_of(value).value_or("");
         case Kind::kBoolean:
         case Kind::kInteger:
-            return read_text(value).value_or("");
+            return text_of(value).value_or("");
         default:
-            return '\'' + read_text(value).value_or("") + '\'';
+            return '\'' + text_of(value).value_or("") + '\'';
     }
 }
 

@@ -14,7 +14,6 @@ namespace dlog::grants {
 
 using engine::Error;
 using engine::Result;
-using Kind = SqlToken::Kind;
 
 namespace {
 
@@ -215,7 +214,8 @@ class Parser {
         SqlReader ahead = reader_;
         ahead.skip();
         const SqlToken& second = ahead.peek();
-        const bool has_kind = second.kind != Kind::kSign && !second.is("to") && !second.is("from");
+        const bool has_kind =
+            second.kind != SqlToken::Kind::kSign && !second.is("to") && !second.is("from");
         const bool is_schema = has_kind && take("schema");
         if (is_schema || (has_kind && take("database"))) {
             to.target = Target::kSchema;
@@ -288,7 +288,7 @@ class Parser {
         if (take("null")) return std::string();
         if (reader_.is_at_end()) return wrong();
         SqlLexer rest({reader_.peek().text.data(), text_.data() + text_.size()});
-        if (rest.next().kind != Kind::kString || rest.open() != 0) return wrong();
+        if (rest.next().kind != SqlToken::Kind::kString || rest.open() != 0) return wrong();
         std::string password = reader_.peek().value();
         reader_.skip();
         if (password.size() > kPasswordBytesMost) {
@@ -385,7 +385,7 @@ std::string without_password(std::string_view text) {
     for (std::size_t at = lower.find(kWord); at < end; at = lower.find(kWord, at + 1)) {
         const std::size_t behind = at + kWord.size();
         const SqlToken next = SqlLexer(text.substr(behind)).next();
-        if (is_about_role || next.kind == Kind::kString) end = behind;
+        if (is_about_role || next.kind == SqlToken::Kind::kString) end = behind;
     }
     if (end == text.size()) return std::string(text);
     return std::string(text.substr(0, end)) + " ...";

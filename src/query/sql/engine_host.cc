@@ -80,7 +80,7 @@ port::Task<wire::Result<void>> EngineHost::start(std::string rights, std::string
     } else {
         first().ports.log.error("the SQL engine cannot start", {{"reason", started.error()}});
         result = std::unexpected(
-            unavailable("the SQL engine cannot start: " + started.error(), {},
+            unavailable("the SQL engine cannot start", started.error(),
                         "Put dlog-engine and libduckdb.so in the same directory as dlog. "
                         "In a source tree, ./run builds them."));
     }

@@ -16,7 +16,7 @@
 namespace dlog::objects::testing {
 
 /// Listens at s3:80 for the bucket "backups". It checks the region and the hash of the body; real
-/// servers check the signature in the nightly tests.
+/// servers check the signature in the long tests.
 class FakeBucket final : public sim::Program {
   public:
     struct Object {
