@@ -7,17 +7,22 @@ import pytest
 # These files start first, so that no worker is left with a long file at the end. Measure with --durations=0.
 LONGEST_FILES = [
     "clients/cpp_client_test.py",
-    "faults/cluster_faults_test.py",
+    "clients/compaction_test.py",
     "console/pages_test.py",
     "clients/groups_test.py",
-    "clients/cluster_test.py",
-    "clients/membership_test.py",
     "live/equality_test.py",
+    "docs/commands_test.py",
+    "copies/table_file_test.py",
     "console/hard_cases_test.py",
     "console/telemetry_test.py",
-    "clients/compaction_test.py",
-    "copies/backup_test.py",
-    "docs/commands_test.py",
+    "console/routes_test.py",
+    "live/statements_test.py",
+    "scripts/build_test.py",
+    "faults/keyed_partitions_test.py",
+    "differential/differential_test.py",
+    "faults/cluster_faults_test.py",
+    "faults/greedy_test.py",
+    "faults/kill_test.py",
 ]
 
 # Once a worker has used gRPC, its fork handlers would also run in the child processes of later tests.

@@ -89,6 +89,7 @@ def test_kills_while_files_are_made_change_no_answer(node):
     assert ask(node, SUMS) == wanted
 
 
+@pytest.mark.full
 def test_records_that_are_deleted_leave_the_files(node):
     fill(node, 130_000, ", columns = 'always'")
     eventually(lambda: reads_no_record(node), "files for all records")

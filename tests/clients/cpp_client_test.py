@@ -6,6 +6,7 @@ The same tests run against DLog and the real Kafka, whatever --against says: the
 import ctypes
 import ctypes.util
 import json
+import os
 import pathlib
 import re
 import subprocess
@@ -33,19 +34,32 @@ KEYS = [f"{'é' * (i % 5)}key-{i * i}" for i in range(300)]
 
 @pytest.fixture(scope="module")
 def prefix(tmp_path_factory) -> pathlib.Path:
-    folder = tmp_path_factory.mktemp("prefix")
+    """The installed package. The workers of one run share it, and the programs that are built against it."""
+    own = tmp_path_factory.getbasetemp()
+    folder = (own.parent if "PYTEST_XDIST_WORKER" in os.environ else own) / "client-package"
     with built_by_one("client-package"):
-        (BUILD / "release/libdlog.a").unlink(missing_ok=True)  # ./run does not build it
-        run(["cmake", "--install", str(BUILD / "release"), "--component", "client", "--prefix", str(folder)])
+        if not folder.exists():
+            (BUILD / "release/libdlog.a").unlink(missing_ok=True)  # ./run does not build it
+            run(["cmake", "--install", str(BUILD / "release"), "--component", "client", "--prefix", str(folder)])
     return folder
 
 
-def build(source: pathlib.Path, folder: pathlib.Path, prefix: pathlib.Path) -> pathlib.Path:
-    """A CMake project of a user's, with the system's own compiler."""
-    options = [f"-DCMAKE_PREFIX_PATH={prefix}", "-DCMAKE_BUILD_TYPE=Release", "-DCMAKE_CXX_COMPILER=g++"]
-    run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])
-    run(["cmake", "--build", str(folder)], timeout_s=5 * PATIENCE_S)
+def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None") -> pathlib.Path:
+    """Builds a user's CMake project with the system's own compiler, by default without optimisation."""
+    folder = prefix.with_name(f"{source.name}-{build_type}")
+    options = [f"-DCMAKE_PREFIX_PATH={prefix}", f"-DCMAKE_BUILD_TYPE={build_type}", "-DCMAKE_CXX_COMPILER=g++"]
+    with built_by_one(folder.name):
+        run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])
+        run(["cmake", "--build", str(folder)], timeout_s=5 * PATIENCE_S)
     return folder
+
+
+@pytest.mark.full
+def test_optimised_programs_build_and_run(prefix, broker, topic):
+    build(ROOT / "examples/client", prefix, "Release")
+    client = Cpp(build(HERE / "cpp", prefix, "Release") / "probe")
+    client.produce(broker, make(client, broker, topic), "none", COUNT)
+    assert client.consume(broker, topic, COUNT) == EXPECTED
 
 
 @pytest.mark.parametrize("compiler", one_by_default("g++", ["g++", "clang++-19"]))
@@ -72,13 +86,13 @@ class Cpp(Program):
 
 
 @pytest.fixture(scope="module")
-def client(prefix, tmp_path_factory) -> Cpp:
-    return Cpp(build(HERE / "cpp", tmp_path_factory.mktemp("probe"), prefix) / "probe")
+def client(prefix) -> Cpp:
+    return Cpp(build(HERE / "cpp", prefix) / "probe")
 
 
 @pytest.fixture(scope="module")
-def example(prefix, tmp_path_factory) -> pathlib.Path:
-    return build(ROOT / "examples/client", tmp_path_factory.mktemp("example"), prefix)
+def example(prefix) -> pathlib.Path:
+    return build(ROOT / "examples/client", prefix)
 
 
 @pytest.fixture(scope="module", params=one_by_default("dlog", ["dlog", "kafka"]))
@@ -476,6 +490,7 @@ def test_the_example_asks_in_cpp(example, broker):
     ]
 
 
+@pytest.mark.full
 def test_each_step_of_a_query_gives_its_rows(client, broker):
     folder = client.program.parent
     run(["cmake", "--build", str(folder), "--target", "typed"], timeout_s=5 * PATIENCE_S)

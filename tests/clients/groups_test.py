@@ -176,6 +176,7 @@ def test_a_static_member_of_the_new_protocol_comes_back_to_its_partitions(broker
 
 
 @confluent_and_java
+@pytest.mark.full
 def test_a_member_reads_what_its_pattern_matches_now_and_later(broker, topic, client):
     """KIP-848: the broker matches. Both clients send patterns that begin with ^ as they are."""
     make(broker, f"{topic}-a")
@@ -190,6 +191,7 @@ def test_a_member_reads_what_its_pattern_matches_now_and_later(broker, topic, cl
         one.leave()
 
 
+@pytest.mark.full
 def test_a_pattern_that_is_none_is_refused(broker, topic):
     make(broker, topic)
     with join("java", broker, f"^{topic}(", f"g-{topic}", **NEW_PROTOCOL) as one:
@@ -197,6 +199,7 @@ def test_a_pattern_that_is_none_is_refused(broker, topic):
         assert "InvalidRegularExpression" in "".join(one.errors)
 
 
+@pytest.mark.full
 def test_a_group_has_settings_of_its_own(broker, topic):
     """Set to 7000, to 1, which is too short, and taken back."""
     out = run([*CLIENTS["java"].command(), "configure-group", broker.bootstrap, f"g-{topic}"])

@@ -155,6 +155,7 @@ def test_a_copy_holds_every_record_once_after_copier_and_broker_were_killed(own_
         check(reader, COUNT)
 
 
+@pytest.mark.full
 def test_connects_file_source_writes_every_line_once_though_its_worker_is_killed(broker, topic, tmp_path):
     lines = tmp_path / "lines.txt"
     port = free_port()

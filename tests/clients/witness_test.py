@@ -134,6 +134,7 @@ def wait_for_size(url: str, size: int) -> None:
     eventually(lambda: int(fetch(url + "/checkpoint").split(b"\n")[1]) >= size, f"{size} checkpoints in the log")
 
 
+@pytest.mark.full
 def test_programs_of_others_verify_the_log_of_checkpoints(node):
     def ask(*words) -> str:
         ran = subprocess.run([others(), *map(str, words)], capture_output=True, text=True, timeout=PATIENCE_S)

@@ -153,6 +153,7 @@ def test_nothing_acknowledged_is_lost_whatever_becomes_of_the_leaders(tmp_path):
         hurt_leaders(cluster, [kill, freeze, restart], random.Random("processes"))
 
 
+@pytest.mark.full
 def test_nothing_acknowledged_is_lost_where_records_are_spread(tmp_path):
     spread = {"replication_factor": 5, "config": {"replication.mode": "record"}}
     with NodeCluster(tmp_path, 5, steady_leaders=False) as cluster:

@@ -150,6 +150,7 @@ def test_a_node_that_never_answers_is_not_waited_for(run_all):
     assert [line for line, command in ended.items() if command.returncode == 0] == []
 
 
+@pytest.mark.full
 def test_a_topic_without_a_leader_is_not_waited_for(tmp_path: pathlib.Path, run_all):
     with NodeCluster(tmp_path / "nodes", steady_leaders=False) as nodes:
         first = nodes.nodes[1]

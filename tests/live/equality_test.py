@@ -18,7 +18,11 @@ from random_views import TABLES, random_changes, random_query
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
-FULL_SEEDS = [pytest.param(seed, marks=pytest.mark.full) for seed in range(2, 12)]
+
+def runs(first_seed: int, steps: int) -> list:
+    """Seeds and their steps. By default only the first third of the first seed runs."""
+    whole = [pytest.param(seed, steps, marks=pytest.mark.full) for seed in (first_seed, *range(2, 12))]
+    return [(first_seed, steps // 3), *whole]
 
 
 def make_views(sql, chance: random.Random, count: int) -> dict[str, str]:
@@ -37,13 +41,13 @@ def expect_equal(sql, views: dict[str, str]) -> None:
         eventually(lambda: rows(sql, f"FROM {name}"), query, equals=rows(sql, query))  # noqa: B023
 
 
-@pytest.mark.parametrize("seed", [1, *FULL_SEEDS])
-def test_random_views_equal_their_queries_with_kills_in_between(seed):
+@pytest.mark.parametrize("seed, steps", runs(1, 24))
+def test_random_views_equal_their_queries_with_kills_in_between(seed, steps):
     chance = random.Random(seed)
     with Node() as node:
         sql = connect(node)
         views = make_views(sql, chance, 33)
-        for step in range(24):
+        for step in range(steps):
             with sql.transaction() if step % 2 else contextlib.nullcontext():
                 for change in random_changes(chance, step):
                     sql.execute(change)
@@ -62,15 +66,15 @@ def as_texts(found: list[dict]) -> list[str]:
     return sorted(json.dumps([round(v, 6) if isinstance(v, float) else v for v in row.values()]) for row in found)
 
 
-@pytest.mark.parametrize("seed", [101, *FULL_SEEDS])
-def test_the_changes_of_random_subscriptions_add_up_to_their_queries(seed):
+@pytest.mark.parametrize("seed, steps", runs(101, 12))
+def test_the_changes_of_random_subscriptions_add_up_to_their_queries(seed, steps):
     chance = random.Random(seed)
     with Node() as node, connect(node) as sql:
         sql.execute(TABLES)
         # Over HTTP, / is the division of fractions, and in a subscription it is PostgreSQL's.
         queries = [random_query(chance, i).replace(" / ", " // ") for i in range(22)]
         followed = {query: Events(node, query) for query in queries}
-        for step in range(12):
+        for step in range(steps):
             for change in random_changes(chance, step):
                 sql.execute(change)
             for query, events in followed.items():
@@ -78,6 +82,7 @@ def test_the_changes_of_random_subscriptions_add_up_to_their_queries(seed):
                     eventually(lambda: as_texts(events.rows()), query, equals=as_texts(json.load(answer)))  # noqa: B023
 
 
+@pytest.mark.full
 def test_windows_and_interval_joins_stay_right_when_only_recent_records_are_read():
     """The inputs are long enough for the index of times to leave most of them out."""
     chance = random.Random(7)
@@ -252,10 +257,9 @@ def test_a_node_that_dies_amid_a_large_refresh_and_stays_away_holds_nobody_up(tm
             assert consumer.poll(PATIENCE_S) is not None
             victim.kill()
             consumer.close()
-            eventually(
-                lambda: error_of(sql, f"FROM {output} LIMIT 1") or rows(sql, f"SELECT count(*) FROM {output}"),
-                equals={(500000,): 1},
-            )
+            # The view reports an error until the dead node's transaction is aborted.
+            count = f"SELECT count(*) FROM {output}"
+            eventually(lambda: rows(sql, count), equals={(500000,): 1}, ignoring=psycopg.Error)
 
 
 def test_a_refresh_does_not_read_what_it_has_read_before():

@@ -34,7 +34,7 @@ EVERYTHING = ("release", "all", "unit_tests")
 END_TO_END = {
     "scripts": "the entry scripts and the command line",
     "clients": "real Kafka and PostgreSQL clients",
-    "faults": "kill -9 under load, network partitions, hostile bytes on raw sockets",
+    "faults": "kill -9 under load, failovers, hostile bytes on raw sockets",
     "console": "the console's routes, and its pages in Chromium",
     "live": "live views and subscriptions, with kills and failovers",
     "telemetry": "traces, metrics and logs: OTLP and remote write in, the APIs of Prometheus, Jaeger and Loki out",
@@ -108,6 +108,7 @@ def tidy_slice(number: int) -> Group:
 
 MODULES = programs.tested_modules()
 ENGINE = ("duck", "sandbox", "runner")
+CPP_CLIENT = "cpp_client_test or typed_query_test"
 PROGRAM = ("server", "cli")
 
 GROUPS = {
@@ -136,13 +137,15 @@ GROUPS = {
                                files="*column_files_test*", DLOG_COLUMN_SEED=str(NEW_SEED), DLOG_COLUMN_SEEDS="60"),
     "long_mirror": unit_slice("a mirror's failover and failback, killed at every step", 5, "release", "mirror",
                               files="*takeover_test*", DLOG_MIRROR_STRIDE="1", DLOG_MIRROR_SEEDS="100"),
-    "more_clients": python_slice("the other clients, and our client against Apache Kafka", 12,
-                                 "tests/clients", "-m", "full", workers=3),
+    "more_clients": python_slice("the other Kafka and PostgreSQL clients", 15,
+                                 "tests/clients", "-m", "full", "-k", f"not ({CPP_CLIENT})", workers=3),
+    "more_cpp": python_slice("the C++ client: optimised, each header alone, and against Apache Kafka", 10,
+                             "tests/clients", "-m", "full", "-k", CPP_CLIENT, workers=2, setup="test"),
     "more_faults": python_slice("the slow tests of faults, scripts and the documentation", 8,
                                 "tests/faults", "tests/scripts", "tests/docs", "-m", "full", workers=2, setup="test"),
     "more_console": python_slice("the console with 10,000 topics, and following a busy topic", 10,
                                  "tests/console", "-m", "full"),
-    "more_live": python_slice("live views with more seeds, and 30 failovers", 10, "tests/live", "-m", "full",
+    "more_live": python_slice("live views with more seeds, and 30 failovers", 15, "tests/live", "-m", "full",
                               setup="test"),
     "more_telemetry": python_slice("the SDKs for Go and JavaScript, the Collector, Prometheus and Alertmanager", 15,
                                    "tests/telemetry", "-m", "full", workers=2),
