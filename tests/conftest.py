@@ -1,6 +1,8 @@
 """Options, file order and environment for all end-to-end tests."""
 
 import os
+import pathlib
+import tempfile
 
 import pytest
 
@@ -37,6 +39,13 @@ def pytest_addoption(parser):
 def pytest_collection_modifyitems(config, items):
     ranks = {config.rootpath / name: rank for rank, name in enumerate(LONGEST_FILES)}
     items.sort(key=lambda item: ranks.get(item.path, len(ranks)))
+
+
+@pytest.fixture
+def postgres_path():
+    """A place for a PostgreSQL server. Root runs it as another user, who cannot enter `tmp_path`."""
+    with tempfile.TemporaryDirectory() as directory:
+        yield pathlib.Path(directory, "postgresql")
 
 
 @pytest.fixture(scope="session", autouse=True)

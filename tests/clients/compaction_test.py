@@ -115,6 +115,7 @@ def read_when(broker, topic: str, condition) -> list[tuple[int, str, str | None]
     reads = collections.deque([None], maxlen=2)
 
     def read_again() -> list[tuple[int, str, str | None]]:
+        time.sleep(0.1)  # Two equal reads must be further apart than two rounds of the cleaner.
         reads.append([row for row in read(broker, topic) if row[1] != "end"])
         return reads[-1]
 

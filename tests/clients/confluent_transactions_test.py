@@ -65,7 +65,7 @@ def test_what_is_aborted_is_not_read(broker, topic):
         producer.begin_transaction()
         write(producer, topic, [f"{round_number}-{i}" for i in range(6)])
         producer.flush(PATIENCE_S)
-        ends(30)
+        ends(PATIENCE_S)
     wanted = [f"{n}-{i}" for n in (0, 2, 4) for i in range(6)]
     assert committed(broker, topic, wanted) == wanted
     assert len(read(broker, topic, "read_uncommitted")) == 36

@@ -27,8 +27,8 @@ HERE = pathlib.Path(__file__).parent
 COUNT = 200
 EXPECTED = [(i, f"k{i}", f"v{i}") for i in range(COUNT)]
 PARTITIONS = 7
-# Of several lengths modulo 4, beyond ASCII, and enough to meet every partition.
 HEADERS = sorted(path.name for path in (ROOT / "include/dlog").glob("*.h"))
+# Of several lengths modulo 4, beyond ASCII, and enough to meet every partition.
 KEYS = [f"{'é' * (i % 5)}key-{i * i}" for i in range(300)]
 
 

@@ -63,8 +63,8 @@ def test_statements_answer_as_in_postgresql_and_leave_no_topic_behind(node, path
 
 @pytest.mark.full
 @each_transcript
-def test_the_transcripts_are_those_of_postgresql(tmp_path, path):
-    server = PostgreSql(tmp_path / "postgresql")
+def test_the_transcripts_are_those_of_postgresql(postgres_path, path):
+    server = PostgreSql(postgres_path)
     try:
         with server.connect() as connection:
             assert replay(connection, path) == path.read_text()

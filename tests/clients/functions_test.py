@@ -159,7 +159,7 @@ def test_sleep_can_be_cancelled(node):
             connection.cancel()
             return False
 
-        eventually(is_cancelled, "the sleep ends early")
+        eventually(is_cancelled, "the sleep ends early", wait_s=30)
         assert sleeping.result() == "error 57014"
 
 

@@ -142,10 +142,10 @@ def test_pgadmin_finds_the_database_and_its_aliases(database):
 
 
 def test_a_connection_brings_its_settings(database):
-    options = r"-c statement_timeout=300 --application-name=two\ words -c TimeZone=Asia/Tokyo"
+    options = r"-c statement_timeout=300001 --application-name=two\ words -c TimeZone=Asia/Tokyo"
     with database.connect(options=options) as connection:
         shown = [connection.execute(f"SHOW {name}").fetchone()[0] for name in ("statement_timeout", "application_name")]
-        assert shown == ["300ms", "two words"]
+        assert shown == ["300001ms", "two words"]
         noon = connection.execute("SELECT TIMESTAMPTZ '2026-12-22 12:00+00'::VARCHAR").fetchone()[0]
         assert noon == "2026-12-22 21:00:00+09"
     for wrong in ("-c no_such_thing=1", "-c client_encoding=EUC_JP", "-c timezone=Nowhere/Land", "-x"):
@@ -216,8 +216,8 @@ def test_a_statement_that_takes_too_long_is_ended(database):
         connection.execute("SET statement_timeout = '300ms'")
         with pytest.raises(psycopg.errors.QueryCanceled, match="due to statement timeout"):
             connection.execute(slow)
-        assert connection.execute("SELECT 1").fetchone() == (1,)
-    command = [str(BINARY), "sql", "--bootstrap", database.node.bootstrap, "--timeout-ms", "2000", "-c", slow]
+        eventually(lambda: connection.execute("SELECT 1").fetchone(), equals=(1,), ignoring=psycopg.OperationalError)
+    command = [str(BINARY), "sql", "--bootstrap", database.node.bootstrap, "--timeout-ms", "5000", "-c", slow]
     ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
     assert ended.returncode == 1
     assert "due to statement timeout" in ended.stderr

@@ -127,7 +127,7 @@ def test_long_records_have_receipts_and_aborted_ones_none(node, tmp_path):
         offset = 1 if reason == "aborted" else 3
         refused = run("prove", f"odd:0@{offset}", "--bootstrap", node.bootstrap)
         assert refused.returncode == 1 and "still open" in refused.stderr
-        ends(20)
+        ends(PATIENCE_S)
         ended = run("prove", f"odd:0@{offset}", "--bootstrap", node.bootstrap)
         assert (ended.returncode == 1 and "was aborted" in ended.stderr) == (reason == "aborted")
 

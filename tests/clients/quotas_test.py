@@ -61,13 +61,14 @@ def test_javas_client_sets_finds_changes_and_deletes_a_quota(broker, entity):
     eventually(lambda: listed(broker), equals=[])
 
 
+@pytest.mark.full
 def test_javas_client_sets_a_quota_of_mutations_and_waits_its_turn(broker, topic):
     """KIP-599: Java's client comes again when it is told that it was refused."""
     set_quota(broker, "user", "controller_mutation_rate=10.5")
     try:
         eventually(lambda: listed(broker), equals=[("user", "controller_mutation_rate", 10.5)])
-        # So many take 19 seconds to pay for, of which 11 are free.
-        assert quotas("create", broker, f"{topic}-a", "200") == ""
+        # So many take 38 seconds to pay for, of which 11 are free.
+        assert quotas("create", broker, f"{topic}-a", "400") == ""
         assert quotas("create-once", broker, f"{topic}-b", "1") == "ThrottlingQuotaExceededException\n"
         assert quotas("create", broker, f"{topic}-b", "1") == ""
     finally:

@@ -76,7 +76,7 @@ def write_transactions(node, topic: str, now_ms: int) -> None:
         for k in range(10 * i, 10 * i + 10):
             producer.produce(topic, f"value {k}", f"{k % 7}", partition=k % 2, timestamp=now_ms + k)
         producer.flush(PATIENCE_S)
-        (producer.abort_transaction if i % 3 == 1 else producer.commit_transaction)(60)
+        (producer.abort_transaction if i % 3 == 1 else producer.commit_transaction)(PATIENCE_S)
     eventually(lambda: len(records(node, topic)), "the last markers are written", equals=40)
 
 

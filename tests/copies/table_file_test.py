@@ -118,7 +118,7 @@ def test_only_committed_records_get_into_a_file(node, file):
             producer.begin_transaction()
             producer.produce("paid", "1", key)
             producer.flush(PATIENCE_S)
-            end and end(60)
+            end and end(PATIENCE_S)
         eventually(lambda: file.exists() and info(file)["offsets"] == [4], "the markers are read")
         assert values(file, "abc") == {"a": "1"}
     dlog("table", "build", "paid", file, at=node)

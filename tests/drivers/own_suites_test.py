@@ -31,10 +31,10 @@ def asyncpg_sources(folder: pathlib.Path) -> pathlib.Path:
 
 # `floor` is a little below the number that passes, since some tests depend on the time that things take.
 @pytest.mark.parametrize("driver, floor", [("asyncpg", 180), ("pgx", 440)])
-def test_enough_of_the_tests_pass_that_postgresql_passes(tmp_path, driver, floor):
+def test_enough_of_the_tests_pass_that_postgresql_passes(tmp_path, postgres_path, driver, floor):
     suite = getattr(suites, driver)
     sources = asyncpg_sources(tmp_path) if driver == "asyncpg" else HERE / "pgx"
-    server = PostgreSql(tmp_path / "postgresql", {"fsync": "off"})
+    server = PostgreSql(postgres_path, {"fsync": "off"})
     try:
         server.connect().close()
         wanted = [name for name, fault in suite(sources, server.port).items() if not fault]

@@ -34,20 +34,23 @@ def test_a_node_on_a_full_disk_starts_and_goes_on_when_there_is_room(node):
     def produce(topic: str, lines: str) -> subprocess.CompletedProcess:
         return dlog("produce", topic, "--timeout-ms", "2000", lines=lines)
 
+    def expect_full(topic: str, lines: str) -> None:
+        """On a busy machine the client can time out before the node has responded."""
+        ran = eventually(lambda: produce(topic, lines), until=lambda r: r.returncode == 0 or "disk is full" in r.stderr)
+        assert ran.returncode != 0
+
     for topic in ("kept", "large"):
         assert dlog("topic", "create", topic).returncode == 0
     assert dlog("produce", "kept", lines="a\n").returncode == 0
     noise = base64.b64encode(random.Random(1).randbytes(60_000)).decode() + "\n"
-    filled = produce("large", noise * (SIZE_MB * 20))
-    assert filled.returncode != 0 and "disk is full" in filled.stderr
+    expect_full("large", noise * (SIZE_MB * 20))
 
     node.kill()
     node.start()
     assert dlog("consume", "kept").stdout == "a\n"
     counted = dlog("sql", "--format", "csv", "-c", "SELECT count(*) AS n FROM kept")
     assert counted.stdout == "n\n1\n", counted.stderr
-    refused = produce("kept", "b\n")
-    assert refused.returncode != 0 and "disk is full" in refused.stderr
+    expect_full("kept", "b\n")
 
     assert dlog("topic", "delete", "large").returncode == 0
     eventually(lambda: produce("kept", "c\n").returncode, "records are taken again", equals=0)

@@ -12,7 +12,7 @@ import pytest
 from greedy import GREEDY, written_mib
 from node import Node
 from sql_clients import connect
-from waiting import eventually
+from waiting import PATIENCE_S, eventually
 
 MEMORY_MIB = 256
 # One process of the engine may write to so much memory, with its stacks: see `server/engine_command`.
@@ -48,7 +48,7 @@ def test_greedy_statements_end_neither_the_node_nor_its_other_work(node):
         greedy = [pool.submit(run_greedily, node, statement) for statement in GREEDY]
         while not all(one.done() for one in greedy):
             producer.produce("t", b'{"n":1}', on_delivery=lambda error, _: error and failed.append(error))
-            assert producer.flush(20) == 0
+            assert producer.flush(PATIENCE_S) == 0
             assert all(written_mib(pid) <= PROCESS_MIB for pid in node.engines)
     # Out of memory, cancelled, or ended with the engine.
     assert {one.result() for one in greedy} <= {"", "53200", "57014", "57P02", "57P03", "08006"}

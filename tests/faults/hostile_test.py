@@ -295,7 +295,8 @@ def test_random_bytes_after_a_valid_header_never_end_the_node(node):
     for _ in range(300):
         api, version = rng.choice([0, 1, 2, 3, 18, 19, 20, 22, 23, 32, 37, 60, 75]), rng.randrange(0, 14)
         body = rng.randbytes(rng.randrange(0, 200))
-        with Connection(node.port, timeout_s=0.2) as connection:
+        with Connection(node.port) as connection:
+            connection.socket.settimeout(0.2)
             try:
                 connection.socket.sendall(framed(struct.pack(">hhi", api, version, 1) + text("c") + body))
                 connection.receive()

@@ -12,7 +12,7 @@ import urllib.request
 import confluent_kafka
 import psycopg
 import pytest
-from following import Events, described, dlog, error_of, records, rows
+from following import Events, described, dlog, records, rows
 from node import Node, NodeCluster
 from random_views import TABLES, random_changes, random_query
 from sql_clients import connect
@@ -51,7 +51,7 @@ def test_random_views_equal_their_queries_with_kills_in_between(seed, steps):
             with sql.transaction() if step % 2 else contextlib.nullcontext():
                 for change in random_changes(chance, step):
                     sql.execute(change)
-            if step % 8 == 7:
+            if step % 8 == 3:
                 time.sleep(chance.random() / 5)
                 node.kill()
                 node.start()

@@ -50,6 +50,7 @@ def test_run_starts_a_node_in_the_given_folder(tmp_path):
 def test_a_node_that_is_told_to_stop_while_it_starts_has_not_failed(tmp_path):
     port = free_port()
     command = [str(BINARY), "serve", "--data-dir", str(tmp_path), "--listen", f"127.0.0.1:{port}", "--http", "off"]
+    command += ["--postgres", "off"]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
         while not answers(port):
             assert process.poll() is None
@@ -105,7 +106,7 @@ def test_a_start_takes_less_than_100_ms_to_the_first_acknowledged_record(tmp_pat
                 assert connection.produce("t", 0, Batch([b"first"]).encode())[0] == 0
             return time.monotonic() - started
 
-        eventually(restart_s, "one start is not delayed by other processes", until=lambda seconds: seconds < 0.1)
+        assert min(restart_s() for _ in range(5)) < 0.1
 
 
 def test_dev_explains_itself_and_refuses_what_it_does_not_know():

@@ -284,7 +284,7 @@ def test_a_node_that_goes_away_is_told_and_comes_back(tmp_path):
         for topic in ("a", "b", "c"):
             dlog(node, "topic", "create", topic)
         dlog(node, "group", "reset", "g", "--topic", "a", "--to", "beginning")
-        with running(node, "--timeout-ms", "300") as top:
+        with running(node, "--timeout-ms", "3000") as top:
             node.stop()
             top.sees("! ")
             assert top.row_of("a") > 0

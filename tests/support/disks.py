@@ -38,6 +38,8 @@ class SmallDiskCluster(NodeCluster):
         (self.nodes[number].data / "ballast").unlink()
 
     def close(self) -> None:
-        super().close()
-        for node in self.nodes.values():
-            unmount(node.data)
+        try:
+            super().close()
+        finally:
+            for node in self.nodes.values():
+                unmount(node.data)

@@ -77,5 +77,7 @@ class SeparateCluster(NodeCluster):
             subprocess.run(["ip", *name], capture_output=True)
 
     def close(self) -> None:
-        super().close()
-        self.close_networks()
+        try:
+            super().close()
+        finally:
+            self.close_networks()

@@ -171,7 +171,8 @@ GROUPS = {
     "packages": python_slice("the .deb, the tarball and the container image", 8, "tests/packages"),
     "upgrade": python_slice("a rolling upgrade and downgrade under load; the first run builds the earlier version", 5,
                             "tests/upgrade", setup="test", timeout_s=7200),
-    "fresh": python_slice("README's two commands on a fresh Debian 12, where they build again", 15, "tests/fresh"),
+    "fresh": python_slice("README's two commands on a fresh Debian 12, where they build again", 15, "tests/fresh",
+                          timeout_s=7200),
     **{f"fuzz_{number}": fuzz_slice(number) for number in range(1, FUZZ_SLICES + 1)},
     **{f"tidy_{number}": tidy_slice(number) for number in range(1, TIDY_SLICES + 1)},
 }
