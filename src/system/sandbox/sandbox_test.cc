@@ -16,6 +16,7 @@
 
 #include <cerrno>
 #include <cstdlib>
+#include <fstream>
 #include <string>
 #include <thread>
 
@@ -24,6 +25,15 @@ namespace {
 
 constexpr uid_t kNobody = 65534;
 constexpr std::size_t kMemory = std::size_t{256} << 20;
+
+/// The bytes that already count towards RLIMIT_DATA: terabytes under AddressSanitizer.
+std::size_t mapped_bytes() {
+    std::ifstream status("/proc/self/status");
+    for (std::string word; status >> word && word != "VmData:";) continue;
+    std::size_t kilobytes = 0;
+    status >> kilobytes;
+    return kilobytes * 1024;
+}
 
 /// A folder that anybody may use.
 struct Folder {
@@ -98,7 +108,7 @@ TEST_CASE("whoever is in the sandbox reaches nothing outside of it") {
     const pid_t parent = ::getpid();
     for (const uid_t user : {uid_t{0}, kNobody}) {
         const int first_escape = run_apart(user, [&] {
-            if (!limit_process(kMemory) || !limit_files({folder.path})) return 101;
+            if (!limit_process(mapped_bytes() + kMemory) || !limit_files({folder.path})) return 101;
             if (!limit_calls(Files::kAllowed)) return 102;
             return try_to_escape(parent, sockets[0], folder.path);
         });
@@ -111,7 +121,7 @@ TEST_CASE("whoever is in the sandbox reaches nothing outside of it") {
 TEST_CASE("the sandbox leaves its folder, threads' memory, and no more than its share") {
     const Folder folder;
     const int result = run_apart(kNobody, [&] {
-        if (!limit_process(kMemory) || !limit_files({folder.path})) return 101;
+        if (!limit_process(mapped_bytes() + kMemory) || !limit_files({folder.path})) return 101;
         if (!limit_calls(Files::kAllowed)) return 102;
         const int file = ::open((folder.path + "/file").c_str(), O_CREAT | O_RDWR, 0600);
         if (file < 0 || ::write(file, "x", 1) != 1) return 1;
