@@ -120,7 +120,15 @@ def test_tables_forget_rows_and_keep_none_on_disk(node):
         versions = "SELECT home FROM users AT (TIMESTAMP => now()) WHERE id = 1"
         assert connection.execute(versions).fetchall() == [(SECRET + "!",)]
         done("forget", "users", "--key", 1, "--bootstrap", node.bootstrap)
-        assert connection.execute(ask).fetchall() == [(2, "elsewhere")]
+
+        def read_again() -> None:
+            assert connection.execute(ask).fetchall() == [(2, "elsewhere")]
+
+        # The node soon kills the engine, whose memory holds the value. Until then the session must not see it.
+        with pytest.raises(psycopg.OperationalError):
+            eventually(read_again, "the engine is killed")
+    with psycopg.connect(**place) as connection:
+        read_again()
         connection.execute("INSERT INTO users VALUES (1, 'nowhere')")
         assert connection.execute(ask).fetchall() == [(1, "nowhere"), (2, "elsewhere")]
     node.stop()

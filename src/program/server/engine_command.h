@@ -15,8 +15,8 @@ namespace dlog::server {
 [[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,
                                               const std::string& rights, std::size_t sharer_count);
 
-/// True if dlog-engine does not exist yet and the marker file dlog-engine.building does. `./run`
-/// creates the marker before it starts the node, and removes it after the build has ended.
+/// True if dlog-engine does not exist yet and the marker file dlog-engine.building is locked.
+/// `./run` locks the marker before it starts the node, and the lock ends with the build.
 [[nodiscard]] bool is_engine_compiling();
 
 /// The folder of column files of the engine for all rights, which publishes Iceberg's tables there.
