@@ -64,7 +64,7 @@ port::Task<Result<std::unique_ptr<SqlSession>>> SqlSession::open(Cluster* cluste
         if (const auto* const failure = std::get_if<SqlFailure>(&message)) {
             std::string text = failure->message;
             for (const std::string& more : {failure->detail, failure->hint}) {
-                if (!more.empty()) text += "\n  " + more;
+                if (!more.empty()) text += (text.ends_with('.') ? " " : "; ") + more;
             }
             co_return unexpected(Error{.kind = ErrorKind::kRefused, .detail = std::move(text)});
         }

@@ -80,6 +80,7 @@ def test_a_missing_engine_is_reported_with_its_path(program):
         assert "compiling" not in summary(node)
         error = http_sql_error(node)
         assert str(program.with_name("dlog-engine")) in node.log and "./run" in error["hint"]
+        assert "; Put dlog-engine" in dlog(node, "sql", "-c", "SELECT 1").stderr
 
 
 def test_views_alerts_and_column_files_wait_for_the_engine(program, building, tmp_path):
