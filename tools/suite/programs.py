@@ -87,9 +87,9 @@ def execute(command: list, timeout_s: float, **environment: str) -> tuple[int, s
     return process.returncode, output
 
 
-def in_parallel(run: Callable[[str], Outcome], names: Iterable[str], workers: int = WORKERS) -> Outcome:
-    with concurrent.futures.ThreadPoolExecutor(workers) as pool:
-        return sum(pool.map(run, names), Outcome())
+def in_parallel(run: Callable[..., Outcome], jobs: Iterable) -> Outcome:
+    with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
+        return sum(pool.map(run, jobs), Outcome())
 
 
 def show(text: str, lines: int = 40) -> None:
@@ -170,8 +170,18 @@ def doctests(preset: str, *modules: str, files: str = "*", **settings: str) -> O
     if preset != "release":
         # A few random histories show what sanitizers look for, and each takes fourteen times as long there.
         settings |= {"DLOG_SEEDS": "5", "DLOG_RESCUE_SEEDS": "1"}
-    programs = BUILD / preset / "src"
-    return in_parallel(lambda name: doctest(programs / f"test_{name}", f"--source-file={files}", **settings), modules)
+
+    def run(job: tuple[str, str]) -> Outcome:
+        module, selection = job
+        return doctest(BUILD / preset / "src" / f"test_{module}", selection, **settings)
+
+    jobs = [(module, f"--source-file={files}") for module in modules]
+    if files == "*" and "duck" in modules:
+        # Its tests take as long as all others together, so two processes share them.
+        half = ",".join(f"*/{file.name}" for file in sorted(module_directories()["duck"].glob("*_test.cc"))[::2])
+        at = modules.index("duck")
+        jobs[at : at + 1] = [("duck", f"--source-file={half}"), ("duck", f"--source-file-exclude={half}")]
+    return in_parallel(run, jobs)
 
 
 def pytest(*arguments: str, workers: int = 0, timeout_s: float = 3600, **environment: str) -> Outcome:
