@@ -121,7 +121,7 @@ def test_a_replica_whose_records_were_changed_begins_anew(tmp_path):
         status = done("cluster", "status", "--bootstrap", nodes[0].bootstrap)
         assert "SOMEBODY HAS CHANGED RECORDS on node 2, in ledger partition 0" in status
         assert changed.metric("dlog_replicas_renewed_total") == 1
-        assert "a replica's records were not those of the others, and it begins anew" in changed.log
+        changed.wait_for_log("a replica's records were not those of the others, and it begins anew")
         # Two replicas are enough for a receipt, so this one may have no signed checkpoint of its own.
         assert "the first that was changed is at offset 7" in reason(aside, "--receipt", tmp_path / "receipt")
 

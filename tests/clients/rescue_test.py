@@ -106,7 +106,7 @@ def test_one_node_of_three_goes_on_alone_and_the_others_count_what_was_lost(tmp_
         for node in others:
             node.wait_until_ready()
             assert node.metric("dlog_rescue_lost_records_total") >= 5
-            assert "topic=t partition=0 records=5 from_offset=10 to_offset=15" in node.log
+            node.wait_for_log("topic=t partition=0 records=5 from_offset=10 to_offset=15")
             assert b"lost4" in on_disk(node, "lost/*/topics")
             assert on_disk(node) == on_disk(survivor)
         # These have started again within their processes.

@@ -9,7 +9,7 @@ import subprocess
 
 import psycopg
 import pytest
-from node import BINARY, NodeCluster
+from node import BINARY, NodeCluster, suspend
 from sql_clients import connect
 from sql_rights_test import PASSWORD, Guarded
 from waiting import PATIENCE_S, eventually
@@ -156,7 +156,7 @@ def test_an_engine_that_hangs_does_not_hang_the_list_of_sessions(guarded, sessio
     others = set(guarded.node.engines)
     session("cy")
     (engine,) = set(guarded.node.engines) - others
-    os.kill(engine, signal.SIGSTOP)
+    suspend(engine)
     try:
         assert one(root, "SELECT state FROM pg_stat_activity WHERE usename = 'cy'") is None
     finally:
@@ -345,5 +345,5 @@ def test_locks_and_notifications_reach_all_nodes(tmp_path, beside):
         nodes[2].kill()
         with pytest.raises(psycopg.OperationalError):
             heard(first, 1)
-        assert "too few nodes confirm its advisory lock" in nodes[0].log
+        nodes[0].wait_for_log("too few nodes confirm its advisory lock")
         assert outcome(connect(nodes[0]), "SELECT pg_try_advisory_lock(2)") == "57P03"

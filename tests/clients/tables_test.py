@@ -204,7 +204,7 @@ def test_a_new_node_begins_with_a_copy_of_anothers_rows(tmp_path):
         cluster.add(3)
         fresh = cluster.nodes[3]
         assert psql(fresh, total) == "150000|11249924993\n"
-        assert "a table begins with another node's copy of its rows" in fresh.log
+        fresh.wait_for_log("a table begins with another node's copy of its rows")
         psql(fresh, "UPDATE many SET n = 7 WHERE id = 7")
         assert psql(first, total) == "150000|11249925000\n"
         for node in (first, fresh):

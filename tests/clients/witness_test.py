@@ -117,7 +117,7 @@ def test_a_witness_signs_no_second_history(node, tmp_path):
         assert "answered 409" in run(*prove).stderr
         produce(node, "orders", ["and more"])
         assert "answered 422" in run(*prove).stderr
-        assert "another history" in node.log
+        node.wait_for_log("another history")
         # The witness has kept the signed checkpoints of both histories.
         evidence = next((tmp_path / "witness").glob("*.conflict")).read_text().split("\n\n")
         assert [part.strip().splitlines()[1] for part in evidence[::2]] == ["3", "3"]

@@ -13,7 +13,7 @@ import time
 import confluent_kafka
 import confluent_kafka.admin
 import pytest
-from node import BINARY, Node, NodeCluster
+from node import BINARY, Node, NodeCluster, suspend
 from waiting import PATIENCE_S, eventually
 
 BUILDERS = ("pthash", "bbhash", "recsplit", "chd", "bdz")
@@ -202,7 +202,7 @@ def test_changes_that_no_record_tells_of_make_a_follower_build_again(node, file)
         wait_until_current(file)
         assert values(file, "abc") == {"b": "2", "c": "3"}
 
-        follower.process.send_signal(signal.SIGSTOP)
+        suspend(follower.process.pid)
         dlog("topic", "delete", "moving", at=node)
         create(node, "moving", partitions=2)
         write(node, "moving", {"d": "4", "e": "5", "f": "6"}, partition=0)
@@ -222,7 +222,7 @@ def test_a_file_is_built_again_if_compaction_may_have_dropped_its_deletions(node
     with Follower(node, "brief", file) as follower:
         follower.says("was last read longer ago")
         follower.says("following")
-        follower.process.send_signal(signal.SIGSTOP)
+        suspend(follower.process.pid)
         time.sleep(2.1)  # The stall is the fault under test, and has to exceed two seconds.
         follower.process.send_signal(signal.SIGCONT)
         follower.says("is further behind")

@@ -9,7 +9,7 @@ import threading
 import confluent_kafka
 import psycopg
 import pytest
-from node import Node, NodeCluster
+from node import Node, NodeCluster, suspend
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
@@ -46,7 +46,7 @@ def test_a_node_that_has_slept_does_not_take_a_new_table_for_the_old_one(tmp_pat
             make_anew(fresh, "t", "old")
             eventually(lambda: ("t",) in stale.execute("SHOW TABLES").fetchall(), "the table is known")
             assert stale.execute("SELECT v FROM t").fetchall() == [("old",)]
-            os.kill(sleeper.pid, signal.SIGSTOP)
+            suspend(sleeper.pid)
             # The sleeper may have been the controller.
             eventually(lambda: make_anew(fresh, "t", "new"), equals=None, ignoring=psycopg.errors.CannotConnectNow)
             threading.Timer(0.2, os.kill, (sleeper.pid, signal.SIGCONT)).start()

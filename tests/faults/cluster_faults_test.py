@@ -18,7 +18,7 @@ import pytest
 from disks import SmallDiskCluster
 from load import JavaLoad, LibrdkafkaLoad, Load
 from networks import SeparateCluster
-from node import NodeCluster
+from node import NodeCluster, suspend
 from waiting import PATIENCE_S, eventually
 from wire import Connection
 
@@ -87,7 +87,7 @@ def kill(cluster: NodeCluster, number: int, rng: random.Random) -> None:
 
 def freeze(cluster: NodeCluster, number: int, rng: random.Random) -> None:
     """Longer than others wait for it: it wakes up as a leader that was deposed."""
-    os.kill(cluster.nodes[number].pid, signal.SIGSTOP)
+    suspend(cluster.nodes[number].pid)
     time.sleep(rng.uniform(0.4, 1.5))
     os.kill(cluster.nodes[number].pid, signal.SIGCONT)
 

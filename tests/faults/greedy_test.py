@@ -111,5 +111,5 @@ def test_without_landlock_an_engine_works_without_files(tmp_path):
         connection.execute("INSERT INTO k SELECT range, range FROM range(50000)")
         assert connection.execute("SELECT sum(n) FROM k").fetchone() == (1249975000,)
         assert connection.execute("SELECT n FROM k WHERE id = 7").fetchone() == (7,)
-        assert "a kernel without Landlock" in node.log
+        node.wait_for_log("a kernel without Landlock")
         assert list(node.data.glob("sql-*/*")) == []

@@ -10,7 +10,7 @@ import confluent_kafka
 import psycopg
 import pytest
 from greedy import LONG
-from node import Node, NodeCluster
+from node import Node, NodeCluster, suspend
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
@@ -150,7 +150,7 @@ def test_an_engine_does_not_believe_a_leader_that_was_replaced(tmp_path):
             ask = "SELECT n FROM counter WHERE id = 1"
             eventually(lambda: stale.execute(ask) and leader.metric("dlog_sql_connections_lent") == 1, "a loan")
             # Its engine goes on, with the connection and the page.
-            os.kill(leader.pid, signal.SIGSTOP)
+            suspend(leader.pid)
             eventually(lambda: any(node.metric("dlog_failover_seconds_count") for node in others), "another node leads")
             fresh.execute("UPDATE counter SET n = 1000")
             with line_of(stale) as line:

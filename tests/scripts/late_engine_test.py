@@ -79,7 +79,8 @@ def test_a_missing_engine_is_reported_with_its_path(program):
     with Node(program=program) as node:
         assert "compiling" not in summary(node)
         error = http_sql_error(node)
-        assert str(program.with_name("dlog-engine")) in node.log and "./run" in error["hint"]
+        assert "./run" in error["hint"]
+        node.wait_for_log(str(program.with_name("dlog-engine")))
         assert "; Put dlog-engine" in dlog(node, "sql", "-c", "SELECT 1").stderr
 
 

@@ -77,6 +77,20 @@ def children_of(pid: int) -> list[int]:
     return found
 
 
+def suspend(pid: int) -> None:
+    """Sends SIGSTOP and waits for its effect: the other threads run until the one that gets the signal is scheduled."""
+
+    def states() -> set[str]:
+        found = set()
+        for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"):
+            with contextlib.suppress(OSError):  # The thread has just ended.
+                found.add(stat.read_text().rpartition(")")[2].split()[0])
+        return found
+
+    os.kill(pid, signal.SIGSTOP)
+    eventually(states, f"all threads of process {pid} are stopped", equals={"T"})
+
+
 def cpu_s(pid: int) -> float:
     """User and system time of a process and of its children, be they alive or not."""
     fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
@@ -198,6 +212,10 @@ class Node:
     @property
     def log(self) -> str:
         return self.log_file.read_text(errors="replace")
+
+    def wait_for_log(self, text: str) -> None:
+        """The node writes its log asynchronously, so a line can appear after the response that it explains."""
+        eventually(lambda: text in self.log, f"the node logs {text!r}")
 
     def is_running(self) -> bool:
         return self.process is not None and self.process.poll() is None
