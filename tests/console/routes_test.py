@@ -257,6 +257,16 @@ def test_rows_have_their_types_and_an_end(node):
     assert late.status == 200 and late.text.endswith(']\n{"error":"late","sqlstate":"22023"}\n')
 
 
+def test_sql_over_http_has_the_dialect_of_postgresql(node):
+    visitor = Visitor(node)
+    visitor.rows("CREATE TABLE even (id INT PRIMARY KEY, n INT CHECK (n / 2 * 2 = n))")
+    visitor.rows("INSERT INTO even VALUES (1, 13 / 3), (2, 6), (3, NULL)")
+    assert "23514" in visitor.ask("POST", "/v1/sql", "INSERT INTO even VALUES (4, 7)").text
+    assert visitor.rows("SELECT n / 4 FROM even ORDER BY n DESC") == [[None], [1], [1]]
+    assert visitor.rows("SELECT pg_catalog.count(*) FROM even WHERE id = ANY ('{1,2}')") == [[2]]
+    assert visitor.ask("POST", "/v1/sql", "SET integer_division = false").status >= 400
+
+
 def test_earlier_rights_are_those_that_were_told_then(node):
     add_user(node, "ann")
     ann, chance = Visitor(node, "ann"), random.Random(1)

@@ -79,7 +79,6 @@ wire::Next Backend::greet(engine::Session& session, const wire::PostgresClient& 
 wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Output& output) {
     Turn turn{.session = session, .output = output};
     session_ = &session;
-    begin_session(session);
     bool is_flushed = false;
     while (!has_ended_ && !is_stopped_) {
         if (pause_ || output.size() >= kOutputBytesMost) return wire::Next::kOutput;

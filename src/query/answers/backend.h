@@ -67,8 +67,6 @@ class Backend {
     [[nodiscard]] Duration statement_timeout() { return client_.statement_timeout(); }
 
   private:
-    /// Prepares the engine's session for its first statement, once.
-    void begin_session(engine::Session& session);
     /// Lets the engine and the answers follow the settings, if these have changed.
     [[nodiscard]] Done follow_settings();
 
@@ -211,7 +209,6 @@ class Backend {
     bool may_have_temporary_ = false;
     /// The session in the running call of `advance`.
     engine::Session* session_ = nullptr;
-    bool has_begun_ = false;
     std::map<std::string, PreparedPtr, std::less<>> statements_;
     std::map<std::string, PortalPtr, std::less<>> portals_;
     /// The rows that the engine reads for; they do not outlive the next statement.

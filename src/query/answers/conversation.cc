@@ -10,6 +10,7 @@
 #include "answers/apis.h"
 #include "answers/backend.h"
 #include "answers/body_writer.h"
+#include "answers/dialect.h"
 #include "answers/node_statements.h"
 #include "base/assert.h"
 #include "base/result.h"
@@ -112,7 +113,7 @@ class HttpConversation final : public Conversation {
             return unexpected(engine::Error{.sqlstate = "57014", .message = "the client has gone"});
         if (request_.at != kNoTimestamp) DLOG_TRY(look_back(session, request_.at));
         NodeStatements::begin_statement(session, request_.text);
-        DLOG_TRY_ASSIGN(statement_, session.prepare(std::exchange(request_.text, {})));
+        DLOG_TRY_ASSIGN(statement_, prepare_client_sql(session, std::exchange(request_.text, {})));
         const auto file = file_format_of(request_);
         DLOG_TRY_ASSIGN(rows_, file ? statement_->run_as_file(*file, {}) : statement_->run({}));
         return {};

@@ -70,4 +70,13 @@ std::string in_engine_words(std::string_view text, std::span<const std::int32_t>
     });
 }
 
+engine::Result<std::unique_ptr<engine::Statement>> prepare_client_sql(
+    engine::Session& session, std::string_view text,
+    std::span<const std::int32_t> parameter_types) {
+    const std::string translated = in_engine_words(text, parameter_types);
+    auto statement = session.prepare(translated);
+    if (!statement && translated != text) statement.error().position = 0;
+    return statement;
+}
+
 }  // namespace dlog::answers

@@ -2,9 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
+
+#include "engine/engine.h"
 
 namespace dlog::answers {
 
@@ -17,5 +20,11 @@ namespace dlog::answers {
 /// Everything else stays as it stands, blanks and comments included.
 [[nodiscard]] std::string in_engine_words(std::string_view text,
                                           std::span<const std::int32_t> parameter_types = {});
+
+/// Prepares a statement that a client wrote, whichever listener received it. An error has no
+/// position if `in_engine_words` changed the text.
+[[nodiscard]] engine::Result<std::unique_ptr<engine::Statement>> prepare_client_sql(
+    engine::Session& session, std::string_view text,
+    std::span<const std::int32_t> parameter_types = {});
 
 }  // namespace dlog::answers

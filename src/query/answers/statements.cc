@@ -123,13 +123,6 @@ bool creates_temporary(SqlLexer lexer) {
 
 }  // namespace
 
-void Backend::begin_session(engine::Session& session) {
-    if (std::exchange(has_begun_, true)) return;
-    // An engine that cannot divide and sort like PostgreSQL does it in its own way.
-    (void)run_text(session, "SET integer_division = true");
-    (void)run_text(session, "SET default_null_order = 'nulls_last_on_asc_first_on_desc'");
-}
-
 Backend::Done Backend::follow_settings() {
     const bool has_failed = session_->transaction() == engine::TransactionState::kFailed;
     if (has_failed || !client_.has_changed()) return {};
@@ -163,14 +156,7 @@ engine::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_vi
     }
     if (prepared->statement == nullptr) {
         detach_rows();
-        const std::string said = in_engine_words(text, types);
-        auto statement = turn.session.prepare(said);
-        if (!statement) {
-            // The position is one in a text that the client has not seen.
-            if (said != text) statement.error().position = 0;
-            return unexpected(std::move(statement).error());
-        }
-        prepared->statement = *std::move(statement);
+        DLOG_TRY_ASSIGN(prepared->statement, prepare_client_sql(turn.session, text, types));
     }
     // A cursor got its values when it was declared.
     if (prepared->fetch) return prepared;
@@ -188,12 +174,11 @@ Backend::Done Backend::prepare_copy(Turn& turn, Prepared& prepared,
                                     std::span<const std::int32_t> types) {
     detach_rows();
     const std::string selected = prepared.copy->select();
-    const std::string said = in_engine_words(selected, types);
-    auto statement = turn.session.prepare(said);
+    auto statement = prepare_client_sql(turn.session, selected, types);
     if (!statement) {
         engine::Error& error = statement.error();
         const std::string_view query = prepared.copy->query;
-        if (said != query) error.position = 0;
+        if (selected != query) error.position = 0;
         if (error.position > 0) {
             const std::string_view text = prepared.text;
             error.position += count_characters({text.data(), query.data()});
@@ -328,7 +313,7 @@ engine::Result<std::shared_ptr<engine::Statement>> Backend::execute_statement(
     if (has_values) {
         const std::string_view list(open.text.data() + 1, last.text.data());
         detach_rows();
-        auto selection = turn.session.prepare(in_engine_words("SELECT " + std::string(list)));
+        auto selection = prepare_client_sql(turn.session, "SELECT " + std::string(list));
         if (!selection) {
             // The position is one in a text that the client has not seen.
             selection.error().position = 0;

@@ -23,10 +23,11 @@ constexpr bool is_listed(Names names, std::string_view name) {
     return false;
 }
 
-/// Settings, all of which a session has for itself.
+/// Settings, all of which a session has for itself. `integer_division` is absent because it would
+/// change the meaning of stored defaults and constraints.
 inline constexpr std::string_view kSettings[] = {
     "as_of calendar default_null_order default_order default_transaction_read_only "
-    "ieee_floating_point_ops integer_division null_order scalar_subquery_error_on_multiple_rows "
+    "ieee_floating_point_ops null_order scalar_subquery_error_on_multiple_rows "
     "schema search_path timezone",
 };
 

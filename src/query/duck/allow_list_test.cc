@@ -55,7 +55,7 @@ constexpr std::string_view kRefusedPragmas[] = {
     "verify_serializer",
 };
 
-/// They are the server's, or concern how DuckDB works and not what a statement means.
+/// These belong to the server, tune DuckDB, or would change the meaning of stored SQL.
 constexpr std::string_view kRefusedSettings[] = {
     "__delta_only_variant_encoding_enabled access_mode allocator_background_threads "
     "allocator_bulk_deallocation_flush_threshold allocator_flush_threshold "
@@ -85,6 +85,7 @@ constexpr std::string_view kRefusedSettings[] = {
     "force_variant_shredding geometry_minimum_shredding_size home_directory "
     "http_logging_output http_proxy http_proxy_password http_proxy_username "
     "ignore_unknown_crs immediate_transaction_mode index_scan_max_count index_scan_percentage "
+    "integer_division "
     "lambda_syntax late_materialization_max_rows lock_configuration log_query_path "
     "logging_level logging_mode logging_storage max_expression_depth max_memory "
     "max_temp_directory_size max_vacuum_tasks memory_limit merge_join_threshold "

@@ -103,11 +103,7 @@ engine::Result<std::unique_ptr<engine::Rows>> guarded(
 LiveSession::LiveSession(DuckSession& outer, std::shared_ptr<engine::Log> log)
     : log_(std::move(log)),
       pinned_(std::make_shared<PinnedLog>(log_)),
-      session_(outer.open_inner(pinned_)) {
-    for (const char* const setting : {"SET integer_division = true",
-                                      "SET default_null_order = 'nulls_last_on_asc_first_on_desc'"})
-        value_or_raise(DuckStatement::prepare(*session_, setting)->run({}));
-}
+      session_(outer.open_inner(pinned_)) {}
 
 void LiveSession::check_interrupt() {
     // DuckDB also sets its own flag when a query fails.

@@ -1,5 +1,6 @@
 #include "duck/session.h"
 
+#include <duckdb/main/settings.hpp>
 #include <duckdb/main/valid_checker.hpp>
 
 #include "base/result.h"
@@ -44,6 +45,16 @@ duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& cont
     return call;
 }
 
+/// Integers divide and NULL sorts as in PostgreSQL. These are not defaults of the database, because
+/// the definitions of built-in functions are written in DuckDB's dialect.
+void use_postgres_semantics(duckdb::ClientContext& context) {
+    auto& settings = duckdb::ClientConfig::GetConfig(context).user_settings;
+    settings.SetUserSetting(duckdb::IntegerDivisionSetting::SettingIndex,
+                            duckdb::Value::BOOLEAN(true));
+    settings.SetUserSetting(duckdb::DefaultNullOrderSetting::SettingIndex,
+                            duckdb::Value("NULLS_LAST_ON_ASC_FIRST_ON_DESC"));
+}
+
 }  // namespace
 
 DuckSession::DuckSession(std::shared_ptr<duckdb::DuckDB> database,
@@ -59,6 +70,7 @@ DuckSession::DuckSession(std::shared_ptr<duckdb::DuckDB> database,
     state_->user = user;
     context().registered_state->Insert(SessionState::kName, state_);
     define_types(context(), TEMP_CATALOG);
+    use_postgres_semantics(context());
 }
 
 DuckSession::~DuckSession() {

@@ -137,7 +137,6 @@ void run_file(const std::filesystem::path& path, std::size_t stride, std::size_t
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);
     // As PostgreSQL divides, and as most files expect it.
-    REQUIRE(sql("SET integer_division = true") == "");
     LogicFile file(path);
     std::size_t queries = 0;
     std::size_t failures = 0;
