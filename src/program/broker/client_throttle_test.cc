@@ -8,11 +8,13 @@
 #include "broker/testing_node.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/api_versions.h"
+#include "protocol/messages/append_copy.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/describe_client_quotas.h"
 #include "protocol/messages/fetch.h"
+#include "protocol/messages/metadata.h"
 #include "protocol/messages/produce.h"
 
 namespace dlog::broker {
@@ -459,6 +461,48 @@ TEST_CASE("quotas outlive a restart, and validating one does not set it") {
     cluster.run(described_after_restart);
     cluster.restart(testing::Ending::kPowerLoss);
     cluster.run(described_after_restart);
+}
+
+/// The virtual time for which the node does not read the connection.
+Task<Duration> time_muted(Wire& wire) {
+    const Instant start = wire.ports.clock.now();
+    (void)co_await call(wire, 0, protocol::ApiVersionsRequest());
+    co_return wire.ports.clock.now() - start;
+}
+
+Task<void> copy_under_quota(Wire& wire) {
+    co_await create_topic(wire, "t", 3, {{"mirror.source", "x"}});
+    co_await set_quota(wire, {{"client-id", "test"}}, "producer_byte_rate", 100'000);
+    const Buffer batch = batch_of_size(600'000);
+    protocol::AppendCopyRequest request;
+    request.timeout_ms = 30'000;
+    request.topics.push_back({.name = "t", .source = "x"});
+    request.topics[0].partitions = {{.from = 0, .to = 1, .records = batch.view()}};
+    CHECK((co_await call(wire, 0, request)).message.topics.at(0).partitions.at(0).is_appended);
+    CHECK(co_await time_muted(wire) > seconds(4));
+
+    request.topics[0].partitions = {{.partition_index = 1, .from = 0, .to = 1LL << 38},
+                                    {.partition_index = 2, .from = 0, .to = 1LL << 38}};
+    const auto gaps = (co_await call(wire, 0, request)).message.topics.at(0).partitions;
+    CHECK(gaps.at(0).is_appended);
+    CHECK(protocol::is_retriable(gaps.at(1).error_code));
+    CHECK(co_await time_muted(wire) > seconds(10));
+}
+
+TEST_CASE("AppendCopy counts against producer_byte_rate, and creates a bounded number of files") {
+    Cluster().run(copy_under_quota);
+}
+
+Task<void> auto_create_under_quota(Wire& wire) {
+    co_await set_quota(wire, {{"client-id", "test"}}, "controller_mutation_rate", 0.05);
+    protocol::MetadataRequest request;
+    request.allow_auto_topic_creation = true;
+    request.topics.emplace().push_back({.name = "new"});
+    CHECK((co_await call(wire, 12, request)).message.throttle_time_ms > 0);
+}
+
+TEST_CASE("automatic topic creation counts against controller_mutation_rate") {
+    Cluster().run(auto_create_under_quota);
 }
 
 }  // namespace

@@ -22,6 +22,7 @@ struct Served {
     ApiKey key{};
     Handler handler = nullptr;
     PipelinedHandler pipelined = nullptr;
+    ByteQuota byte_quota = ByteQuota::kNone;
     std::int16_t version_max = -1;
     std::int16_t version_min_advertised = -1;
     bool is_for_controller = false;
@@ -39,6 +40,7 @@ constexpr std::string_view kInternalTopics =
 constexpr Served kServed[] = {
     {.key = ApiKey::kProduce,
      .pipelined = handle_produce,
+     .byte_quota = ByteQuota::kProducer,
      // Clients on librdkafka before 2.10 take a higher minimum as a sign that record batches are
      // not understood (KAFKA-18659). Kafka 4 answers the same.
      .version_min_advertised = 0,
@@ -50,6 +52,7 @@ constexpr Served kServed[] = {
          "name the offset that its key must have (conditional-records.md)."},
     {.key = ApiKey::kFetch,
      .handler = handle_fetch,
+     .byte_quota = ByteQuota::kConsumer,
      .on_topics = Operation::kRead,
      .limits =
          "A consumer with client.rack is sent to a replica of its rack, without a "
@@ -296,6 +299,7 @@ constexpr Served kServed[] = {
                "it into a copy, for super users."},
     {.key = ApiKey::kAppendLeaves,
      .handler = handle_append_leaves,
+     .byte_quota = ByteQuota::kProducer,
      .on_topics = Operation::kWrite,
      .limits = "DLog's own, told to its own clients only: the hashes of deleted records, for the "
                "copy of a verified topic. It takes Alter too."},
@@ -308,6 +312,7 @@ constexpr Served kServed[] = {
      .limits = "DLog's own, told to its own clients only: what one statement reads of its topics."},
     {.key = ApiKey::kProveRecord,
      .handler = handle_prove_record,
+     .byte_quota = ByteQuota::kConsumer,
      .on_topics = Operation::kRead,
      .limits = "DLog's own, told to its own clients only: proves a record of a verified topic."},
     {.key = ApiKey::kRescuePartitions,
@@ -328,11 +333,13 @@ constexpr Served kServed[] = {
                "encryption=per-key."},
     {.key = ApiKey::kProveLeaves,
      .handler = handle_prove_leaves,
+     .byte_quota = ByteQuota::kConsumer,
      .on_topics = Operation::kRead,
      .limits = "DLog's own, told to its own clients only: the hashes of a verified topic's "
                "records."},
     {.key = ApiKey::kAppendCopy,
      .handler = handle_append_copy,
+     .byte_quota = ByteQuota::kProducer,
      .on_topics = Operation::kAlter,
      .limits = "DLog's own, told to its own clients only: batches of another log, with their "
                "offsets, for a topic with mirror.source. It takes Write too."},
@@ -351,6 +358,7 @@ consteval ApiEntry entry_of(const Served& served) {
         entry.flexible_from = info.first_flexible_version;
         entry.handler = served.handler;
         entry.pipelined = served.pipelined;
+        entry.byte_quota = served.byte_quota;
         entry.is_for_controller = served.is_for_controller;
         entry.is_always_noted = served.is_always_noted;
         entry.on_topics = served.on_topics;

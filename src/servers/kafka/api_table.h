@@ -20,6 +20,13 @@ using Handler = port::Task<Response> (*)(Request request);
 /// Answers through `reply`, later; the connection goes on as soon as the handler first suspends.
 using PipelinedHandler = port::Task<void> (*)(Request request, ReplyTo reply);
 
+/// The byte-rate quota that an API counts against.
+enum class ByteQuota : std::uint8_t {
+    kNone,
+    kProducer,  ///< the bytes of its requests
+    kConsumer,  ///< the bytes of its responses
+};
+
 struct ApiEntry {
     std::int16_t key = -1;
     std::string_view name;
@@ -31,6 +38,7 @@ struct ApiEntry {
     std::int16_t flexible_from = 0;
     Handler handler = nullptr;
     PipelinedHandler pipelined = nullptr;
+    ByteQuota byte_quota = ByteQuota::kNone;
     /// In a cluster the controller answers, whichever node is asked.
     bool is_for_controller = false;
     /// A change for the audit, though no rule may be needed for it.

@@ -4,6 +4,7 @@
 #include <bit>
 #include <utility>
 
+#include "kafka/api_table.h"
 #include "kafka/gateway.h"
 #include "kafka/inner_fetch.h"
 #include "kafka/request.h"
@@ -78,6 +79,29 @@ ClientLimits limits_of(const guard::QuotaMeters& meters, const metadata::ClientQ
             .requests = request_limit_of(meters, quotas, address)};
 }
 
+/// Charges the costs that are known only at the end of a request, once.
+void settle_quota(guard::CoreGuard& guard, RequestQuota& quota, std::size_t fetched_bytes) {
+    if (std::exchange(quota.is_settled, true)) return;
+    node::Core& core = guard.core;
+    const ClientLimits& limits = quota.limits;
+    if (limits.produce.is_set() && quota.extra_written_bytes > 0) {
+        charge(guard, limits.produce, static_cast<double>(quota.extra_written_bytes), quota,
+               core.metrics.produce_throttles);
+    }
+    if (limits.fetch.is_set() && quota.is_consuming) {
+        charge(guard, limits.fetch, static_cast<double>(fetched_bytes), quota,
+               core.metrics.fetch_throttles);
+    }
+    if (!limits.request_time.is_set()) return;
+    const Instant now = core.ports.clock.now();
+    const Duration busy =
+        quota.has_waited ? quota.busy : core.ports.clock.exact_now() - quota.begun;
+    // The rate is in hundredths of one core.
+    const Duration cost = guard::cost_of(busy.seconds() * 100, limits.request_time.rate);
+    const Duration wait = guard.node.meters->charge(limits.request_time.meter, cost, now);
+    throttle(quota, std::min(wait, kRequestThrottleMax), now, core.metrics.request_time_throttles);
+}
+
 }  // namespace
 
 RequestQuota ClientThrottle::begin(std::string_view user, std::string_view client_id) {
@@ -102,6 +126,20 @@ RequestQuota ClientThrottle::begin(std::string_view user, std::string_view clien
     return quota;
 }
 
+RequestQuota ClientThrottle::begin(const Request& request) {
+    RequestQuota quota = begin(request.caller->principal.name, request.client_id);
+    quota.is_consuming = request.api->byte_quota == ByteQuota::kConsumer;
+    if (quota.limits.produce.is_set() && request.api->byte_quota == ByteQuota::kProducer) {
+        charge(guard_, quota.limits.produce, static_cast<double>(request.frame.bytes.size()), quota,
+               guard_.core.metrics.produce_throttles);
+    }
+    return quota;
+}
+
+void ClientThrottle::end(RequestQuota& quota, const Response& response) {
+    if (!quota.is_settled) settle_quota(guard_, quota, response.size_bytes());
+}
+
 bool ClientThrottle::have_changed() {
     const metadata::ClientQuotasPtr& quotas = guard_.core.view->state().client_quotas();
     if (quotas == quotas_ || (quotas != nullptr && quotas_ == nullptr)) return false;
@@ -122,14 +160,6 @@ bool has_produce_quota(const node::Core& core, const access::Caller& caller,
     return quotas->find(metadata::kProducerByteRate, caller.principal.name, client) ||
            quotas->find(metadata::kRequestPercentage, caller.principal.name, client) ||
            quotas->find_of_address(metadata::kRequestRate, node::address_of_peer(peer));
-}
-
-void charge_produce(const Request& request, std::size_t bytes) {
-    RequestQuota& quota = *request.quota;
-    if (!quota.limits.produce.is_set()) return;
-    node::Core& core = *request.core;
-    charge(request.gateway->guard(), quota.limits.produce, static_cast<double>(bytes), quota,
-           core.metrics.produce_throttles);
 }
 
 bool admit_mutations(const Request& request, std::size_t partitions, bool knows_refusal) {
@@ -154,14 +184,6 @@ std::size_t fetch_bytes_allowed(const Request& request, std::size_t bytes_max) {
     return static_cast<std::size_t>(std::min(allowed, static_cast<double>(bytes_max)));
 }
 
-void charge_fetch(const Request& request, std::size_t bytes) {
-    RequestQuota& quota = *request.quota;
-    if (!quota.limits.fetch.is_set()) return;
-    node::Core& core = *request.core;
-    charge(request.gateway->guard(), quota.limits.fetch, static_cast<double>(bytes), quota,
-           core.metrics.fetch_throttles);
-}
-
 Duration charge_inner_fetch(node::Core& core, const access::Caller& caller,
                             std::string_view client_id, std::size_t bytes) {
     if (core.view == nullptr || core.view->state().client_quotas() == nullptr) return {};
@@ -177,20 +199,9 @@ Duration charge_inner_fetch(node::Core& core, const access::Caller& caller,
     return quota.throttle;
 }
 
-std::int32_t throttle_ms(const Request& request) {
+std::int32_t throttle_ms(const Request& request, std::size_t fetched_bytes) {
     RequestQuota& quota = *request.quota;
-    if (quota.limits.request_time.is_set()) {
-        node::Core& core = *request.core;
-        const Instant now = core.ports.clock.now();
-        const Duration busy =
-            quota.has_waited ? quota.busy : core.ports.clock.exact_now() - quota.begun;
-        // The rate is in hundredths of one core.
-        const Duration cost = guard::cost_of(busy.seconds() * 100, quota.limits.request_time.rate);
-        const Duration wait = request.gateway->guard().node.meters->charge(
-            quota.limits.request_time.meter, cost, now);
-        throttle(quota, std::min(wait, kRequestThrottleMax), now,
-                 core.metrics.request_time_throttles);
-    }
+    settle_quota(request.gateway->guard(), quota, fetched_bytes);
     // Rounded up: who comes back after this time is listened to.
     const std::int64_t ms = (quota.throttle + nanoseconds(999'999)).ms();
     return static_cast<std::int32_t>(std::min<std::int64_t>(ms, INT32_MAX));

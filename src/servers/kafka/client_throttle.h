@@ -26,6 +26,7 @@ struct CoreGuard;
 namespace dlog::kafka {
 
 struct Request;
+struct Response;
 
 /// One quota as it holds for one client.
 struct RateLimit {
@@ -58,6 +59,12 @@ struct RequestQuota {
     Instant begun;
     Duration busy;
     bool has_waited = false;
+    /// The response counts against consumer_byte_rate.
+    bool is_consuming = false;
+    /// Disk space that the request takes beyond its own size. The handler sets it.
+    std::size_t extra_written_bytes = 0;
+    /// The costs that are known only at the end have been charged.
+    bool is_settled = false;
 };
 
 /// Belongs to a connection. As long as no quota is set, a request costs a look at the view.
@@ -70,6 +77,10 @@ class ClientThrottle {
 
     /// Begins the next request, which counts for its address.
     [[nodiscard]] RequestQuota begin(std::string_view user, std::string_view client_id);
+    /// Begins a request of a connection, and charges its bytes if its API writes records.
+    [[nodiscard]] RequestQuota begin(const Request& request);
+    /// Charges the request's time and response, unless `throttle_ms` has done so.
+    void end(RequestQuota& quota, const Response& response);
     /// Whether the client of the last request has other quotas now than it had then. Its use under
     /// the earlier quotas delays no request.
     [[nodiscard]] bool have_changed();
@@ -90,8 +101,6 @@ class ClientThrottle {
 /// Whether a quota limits the Produce requests of this client. Books nothing.
 [[nodiscard]] bool has_produce_quota(const node::Core& core, const access::Caller& caller,
                                      std::string_view client_id);
-/// Books the bytes of a Produce request.
-void charge_produce(const Request& request, std::size_t bytes);
 
 /// Books the making or deleting of so many partitions. False, and nothing is booked, when the
 /// client has to wait first; one whose version of the request does not know
@@ -102,9 +111,8 @@ void charge_produce(const Request& request, std::size_t bytes);
 /// The most bytes that a Fetch is answered with under its client's quota: those of half a
 /// burst, so that it is throttled for a short time, often.
 [[nodiscard]] std::size_t fetch_bytes_allowed(const Request& request, std::size_t bytes_max);
-/// Books the bytes of a Fetch's records.
-void charge_fetch(const Request& request, std::size_t bytes);
-/// Books the time that `request` held its core. Returns what its answer says in throttle_time_ms.
-[[nodiscard]] std::int32_t throttle_ms(const Request& request);
+/// Ends the request's accounting early, for a response that reports throttle_time_ms, and returns
+/// that time. `fetched_bytes` are the records in the response.
+[[nodiscard]] std::int32_t throttle_ms(const Request& request, std::size_t fetched_bytes = 0);
 
 }  // namespace dlog::kafka

@@ -187,7 +187,7 @@ port::Task<void> ClientConnection::serve() {
         }
         while (!has_window() && !is_closing_) co_await changed_.wait();
         if (is_closing_) co_return;
-        const RequestQuota quota = throttle_.begin(caller_.principal.name, request->client_id);
+        const RequestQuota quota = throttle_.begin(*request);
         begin_apart(*std::move(request), quota);
     }
 }
@@ -201,7 +201,6 @@ void ClientConnection::begin_apart(Request request, RequestQuota begun) {
     RequestQuota& quota = slots_.back().quota = begun;
     request.quota = &quota;
     if (const PipelinedHandler handler = request.api->pipelined) {
-        charge_produce(request, bytes);
         muted_until_ = std::max(muted_until_, quota.muted_until);
         core_.ports.spawn.spawn(handler(std::move(request), std::move(reply)));
     } else {
@@ -236,7 +235,7 @@ port::Task<bool> ClientConnection::serve_one(Request request) {
     // Earlier produce requests on this connection are answered, and visible, before this begins.
     while (!slots_.empty() && !is_closing_) co_await changed_.wait();
     if (is_closing_) co_return false;
-    const RequestQuota quota = throttle_.begin(caller_.principal.name, request.client_id);
+    const RequestQuota quota = throttle_.begin(request);
     if (quota.limits.request_time.is_set()) {
         begin_apart(std::move(request), quota);
         while (!slots_.empty() && !is_closing_) co_await changed_.wait();
@@ -378,6 +377,7 @@ void ClientConnection::fill_slot(std::uint64_t sequence, Response response) {
     } else {
         close_because(response.broken, nullptr);
     }
+    throttle_.end(slot.quota, response);
     muted_until_ = std::max(muted_until_, slot.quota.muted_until);
     is_ending_ = is_ending_ || response.is_last;
     begins_sql_ = begins_sql_ || response.begins_sql;

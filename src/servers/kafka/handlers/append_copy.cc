@@ -30,6 +30,10 @@ using protocol::ErrorCode;
 /// The bytes of records that are checked in one turn of the core's loop.
 constexpr std::size_t kTurnBytes = 512 << 10;
 constexpr Duration kWaitMost = seconds(60);
+/// A segment spans at most this many offsets, so a wide range creates files even without records.
+constexpr std::int64_t kSegmentOffsets = std::int64_t{1} << 31;
+/// A segment has three files of at least one block each.
+constexpr std::size_t kEmptySegmentBytes = 3 * 4096;
 
 struct CopyPart {
     using Answer = AppendCopyResponse::CopyPartitionResponse;
@@ -69,6 +73,27 @@ ErrorCode check_access(const Request& request, const node::TopicView& topic,
                             (!is_live(topic) || is_super(request));
     if (!is_allowed) return ErrorCode::kTopicAuthorizationFailed;
     return topic.is_internal ? ErrorCode::kInvalidTopicException : ErrorCode::kNone;
+}
+
+/// Bounds the segments that the offset ranges of one request create, and returns their number.
+/// The partitions beyond the bound get a retriable error.
+std::size_t limit_new_segments(std::vector<CopyPart>& parts) {
+    std::int64_t total = 0;
+    std::erase_if(parts, [&total](CopyPart& part) {
+        const std::int64_t from = part.asked->from;
+        const std::int64_t to = part.asked->to;
+        // These append nothing.
+        if (from < 0 || to < from || to - from > record::kCopiedOffsetsMost) return false;
+        const std::int64_t segments = (to - from) / kSegmentOffsets;
+        if (total + segments <= record::kCopiedOffsetsMost / kSegmentOffsets) {
+            total += segments;
+            return false;
+        }
+        reject_copy(part, ErrorCode::kThrottlingQuotaExceeded,
+                    "The request covers too many offsets. Send this partition again.");
+        return true;
+    });
+    return static_cast<std::size_t>(total);
 }
 
 port::Task<record::Result<record::BatchRun>> read_batches(
@@ -178,6 +203,7 @@ port::Task<Response> handle_append_copy(Request request) {
         return named.take(topic, asked.partition_index);
     };
     std::vector<CopyPart> parts = resolve_partitions<CopyPart>(*body, response, find, check);
+    request.quota->extra_written_bytes = limit_new_segments(parts) * kEmptySegmentBytes;
     const Instant deadline =
         core.ports.clock.now() + std::min(milliseconds(std::max(0, body->timeout_ms)), kWaitMost);
     // All partitions append before any waits, so that they share their syncs.

@@ -448,8 +448,7 @@ Response fetch_response(const Request& request, FetchSession& session,
         }
     }
     body.session_id = request.gateway->sessions().end(session);
-    charge_fetch(request, records_bytes);
-    body.throttle_time_ms = throttle_ms(request);
+    body.throttle_time_ms = throttle_ms(request, records_bytes);
     protocol::Writer writer;
     const auto encoded =
         protocol::encode_response_frame(writer, request.version, request.correlation_id, body);

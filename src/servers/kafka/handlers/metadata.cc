@@ -167,7 +167,12 @@ port::Task<Response> handle_metadata(Request request) {
     std::map<std::string, ErrorCode> refusals;
     if (!is_for_all) {
         std::vector<std::string> missing = missing_names(request, *body, refusals);
-        if (!missing.empty()) refusals.merge(co_await create_missing(core, std::move(missing)));
+        if (!missing.empty()) {
+            // Metadata has no error for this quota, so the client waits afterwards (KIP-599).
+            const auto partitions = static_cast<std::size_t>(core.config.num_partitions);
+            (void)admit_mutations(request, missing.size() * partitions, false);
+            refusals.merge(co_await create_missing(core, std::move(missing)));
+        }
     }
     const node::ViewPtr view = core.view;
     const std::vector<NamedTopic> topics = topics_of(request, *view, *body, is_for_all);
