@@ -387,6 +387,32 @@ TEST_CASE("a request that comes slowly may take its time until others wait for i
     CHECK(cluster.metrics().find("dlog_connections_stalled_total 2\n") != std::string::npos);
 }
 
+Task<void> announce_large_request(Wire& wire) {
+    const std::uint8_t one_mebibyte[] = {0, 0x10, 0, 0};
+    CHECK(co_await send_bytes(wire, Buffer::copy_of(one_mebibyte)));
+    co_await port::sleep_for(wire.ports.clock, seconds(600));
+}
+
+Task<void> produce_large_batch(Wire& wire) {
+    co_await create_topic(wire, "t", 1);
+    const auto response = co_await produce(wire, "t", 0, batch_of({std::string(500'000, 'x')}));
+    CHECK(response.error_code == ErrorCode::kNone);
+}
+
+TEST_CASE("a client that only announces large requests takes no more than its share of memory") {
+    node::NodeConfig config;
+    config.request_memory_bytes_max = 8 << 20;
+    bool is_done = false;
+    Cluster cluster(1, config, 1);
+    port::Ports& greedy = cluster.world.add_host("greedy").ports();
+    for (int i = 0; i < 10; ++i) {
+        greedy.spawn.spawn(Cluster::run_script(greedy, announce_large_request, is_done));
+    }
+    cluster.world.run_for(seconds(1));
+    cluster.run(produce_large_batch);
+    CHECK(cluster.metrics().contains("dlog_connections_stalled_total 0\n"));
+}
+
 Task<void> list_topics(Wire& wire) {
     protocol::MetadataRequest all;
     all.topics = std::nullopt;

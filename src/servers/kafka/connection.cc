@@ -47,6 +47,12 @@ port::OutPart cut_front(port::OutPart& part, std::size_t size) {
     return front;
 }
 
+/// Without authentication, only the address tells clients apart.
+std::string memory_share_of(const access::Caller& caller) {
+    const access::Principal& user = caller.principal;
+    return user.is_anonymous() ? user.name + '@' + caller.host : user.name;
+}
+
 bool is_of_sign_in(std::int16_t api_key) {
     const auto key = static_cast<protocol::ApiKey>(api_key);
     return key == protocol::ApiKey::kSaslHandshake || key == protocol::ApiKey::kSaslAuthenticate ||
@@ -103,6 +109,8 @@ ClientConnection::ClientConnection(Gateway& gateway, Arrival arrival)
         member_.emplace(gateway.guard(), is_private_, *arrival.session, caller_);
     }
     if (tracer_ != nullptr) reader_.time_by(core_.ports.clock);
+    // An internal client writes for an SQL or HTTP request that may hold the user's whole share.
+    if (listener_ != &inner_listener()) reader_.charge_to(memory_share_of(caller_));
     reader_.begin_with(std::move(arrival.unread));
     if (arrival.fetch_session != nullptr) {
         fetch_session_id_ = arrival.fetch_session->id();

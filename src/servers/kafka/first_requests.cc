@@ -146,6 +146,8 @@ port::Task<std::optional<SignedIn>> let_sign_in(Gateway* gateway, port::Connecti
     const port::CloseAtStop at_stop(core.stopping, *connection);
     const port::CloseAfter closer(core.ports.clock, *connection, core.config.sign_in.limit);
     FrameReader reader(*connection, gateway->guard().budget, kFrameBytesMax);
+    // All clients that have not authenticated yet have one share together.
+    reader.charge_to("");
     FirstRequests requests(*gateway, node::address_of_peer(connection->peer()), is_private);
     std::string end;
     while (end.empty()) {

@@ -119,7 +119,7 @@ port::Task<std::expected<Frame, FrameEnd>> FrameReader::next_large(std::size_t l
     is_reading_large_ = true;
     // The bytes that came with the length move into the frame's own block.
     const std::size_t have = std::min(unread() - kLengthBytes, length);
-    frame.memory = co_await budget_.take(length);
+    frame.memory = co_await budget_.take(length, user_);
     budgeted_bytes_ = length;
     frame.bytes = Buffer::allocate(std::min(length, std::max(first_step_bytes_, have)));
     std::memcpy(frame.bytes.mutable_data(), block_.data() + begin_ + kLengthBytes, have);

@@ -5,7 +5,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "base/buffer.h"
 #include "base/time.h"
@@ -49,6 +51,8 @@ class FrameReader {
                 std::size_t frame_bytes_max)
         : connection_(connection), budget_(budget), frame_bytes_max_(frame_bytes_max) {}
 
+    /// From now on large frames count against this user's share of the budget.
+    void charge_to(std::string user) { user_ = std::move(user); }
     /// From now on frames tell when they have arrived.
     void time_by(const port::Clock& clock) { clock_ = &clock; }
     /// Bytes that another reader of the same stream has read and not handed out; comes first.
@@ -89,6 +93,7 @@ class FrameReader {
 
     port::Connection& connection_;
     guard::MemoryBudget& budget_;
+    std::optional<std::string> user_;
     std::size_t frame_bytes_max_;
     Buffer block_;
     std::size_t begin_ = 0;  // of the bytes in block_ that are not handed out yet
