@@ -9,6 +9,8 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/result.h"
+#include "codec/compressor.h"
 #include "codec/snappy_frame.h"
 
 namespace dlog::codec {
@@ -17,34 +19,9 @@ namespace {
 
 constexpr std::string_view kNames[kCompressionCount] = {"none", "gzip", "snappy", "lz4", "zstd"};
 
-Result<void> compress_gzip(ByteView plain, std::optional<int> level,
-                           std::vector<std::uint8_t>& out) {
-    constexpr int kGzipHeader = 16;
-    constexpr int kMemoryLevel = 8;
-    const int chosen =
-        level ? std::clamp(*level, Z_BEST_SPEED, Z_BEST_COMPRESSION) : Z_DEFAULT_COMPRESSION;
-    z_stream stream{};
-    if (deflateInit2(&stream, chosen, Z_DEFLATED, MAX_WBITS + kGzipHeader, kMemoryLevel,
-                     Z_DEFAULT_STRATEGY) != Z_OK) {
-        return unexpected(Error::kNoMemory);
-    }
-    const std::size_t start = out.size();
-    out.resize(start + deflateBound(&stream, plain.size()));
-    stream.next_in = const_cast<Bytef*>(plain.data());
-    stream.avail_in = static_cast<uInt>(plain.size());
-    stream.next_out = out.data() + start;
-    stream.avail_out = static_cast<uInt>(out.size() - start);
-    const int outcome = deflate(&stream, Z_FINISH);
-    DLOG_ASSERT(outcome == Z_STREAM_END, outcome, plain.size());
-    out.resize(out.size() - stream.avail_out);
-    deflateEnd(&stream);
-    return {};
-}
-
-/// xerial's frame of 32 KiB blocks, which every client reads.
+/// The 32 KiB blocks of xerial's frame, which every client reads.
 void compress_snappy(ByteView plain, std::vector<std::uint8_t>& out) {
     constexpr std::size_t kBlock = 32 * 1024;
-    out.insert(out.end(), std::begin(kSnappyFrameHeader), std::end(kSnappyFrameHeader));
     while (!plain.empty()) {
         const ByteView block = plain.first(std::min(plain.size(), kBlock));
         const std::size_t start = out.size();
@@ -59,45 +36,161 @@ void compress_snappy(ByteView plain, std::vector<std::uint8_t>& out) {
     }
 }
 
+}  // namespace
+
+struct Compressor::Stream {
+    ~Stream() {
+        if (gzip.state != nullptr) deflateEnd(&gzip);
+        LZ4F_freeCompressionContext(lz4);
+        ZSTD_freeCCtx(zstd);
+    }
+    Result<void> add(ByteView piece, std::vector<std::uint8_t>& out);
+    Result<void> add_gzip(ByteView piece, std::vector<std::uint8_t>& out);
+    Result<void> add_lz4(ByteView piece, std::vector<std::uint8_t>& out);
+    Result<void> add_zstd(ByteView piece, std::vector<std::uint8_t>& out);
+
+    Compression compression = Compression::kNone;
+    std::optional<int> level;
+    ByteView rest;  ///< The input after the current piece.
+    bool is_first = true;
+    z_stream gzip{};
+    LZ4F_cctx* lz4 = nullptr;
+    ZSTD_CCtx* zstd = nullptr;
+};
+
+Result<void> Compressor::Stream::add_gzip(ByteView piece, std::vector<std::uint8_t>& out) {
+    constexpr int kGzipHeader = 16;
+    constexpr int kMemoryLevel = 8;
+    const int chosen =
+        level ? std::clamp(*level, Z_BEST_SPEED, Z_BEST_COMPRESSION) : Z_DEFAULT_COMPRESSION;
+    if (is_first && deflateInit2(&gzip, chosen, Z_DEFLATED, MAX_WBITS + kGzipHeader, kMemoryLevel,
+                                 Z_DEFAULT_STRATEGY) != Z_OK) {
+        return unexpected(Error::kNoMemory);
+    }
+    gzip.next_in = const_cast<Bytef*>(piece.data());
+    gzip.avail_in = static_cast<uInt>(piece.size());
+    int outcome = Z_OK;
+    // The bound does not cover input that earlier pieces left in the library's buffer.
+    do {
+        const std::size_t start = out.size();
+        out.resize(start + deflateBound(&gzip, piece.size()));
+        gzip.next_out = out.data() + start;
+        gzip.avail_out = static_cast<uInt>(out.size() - start);
+        outcome = deflate(&gzip, rest.empty() ? Z_FINISH : Z_NO_FLUSH);
+        DLOG_ASSERT(outcome == Z_OK || outcome == Z_STREAM_END, outcome, piece.size());
+        out.resize(out.size() - gzip.avail_out);
+    } while (rest.empty() ? outcome != Z_STREAM_END : gzip.avail_in > 0);
+    return {};
+}
+
 /// Independent blocks of 64 KiB: Kafka's Java client refuses dependent ones.
-Result<void> compress_lz4(ByteView plain, std::optional<int> level,
-                          std::vector<std::uint8_t>& out) {
+Result<void> Compressor::Stream::add_lz4(ByteView piece, std::vector<std::uint8_t>& out) {
     constexpr int kKafkaDefaultLevel = 9;
     LZ4F_preferences_t preferences{};
     preferences.frameInfo.blockSizeID = LZ4F_max64KB;
     preferences.frameInfo.blockMode = LZ4F_blockIndependent;
+    preferences.autoFlush = 1;
     const int wanted = level.value_or(kKafkaDefaultLevel);
     preferences.compressionLevel =
         wanted == kKafkaDefaultLevel ? 0 : std::clamp(wanted, 3, LZ4F_compressionLevel_max());
-    const std::size_t start = out.size();
-    out.resize(start + LZ4F_compressFrameBound(plain.size(), &preferences));
-    const std::size_t length = LZ4F_compressFrame(out.data() + start, out.size() - start,
-                                                  plain.data(), plain.size(), &preferences);
-    if (LZ4F_isError(length) != 0) {
-        out.resize(start);
-        return unexpected(Error::kNoMemory);
+    std::size_t end = out.size();
+    out.resize(end + LZ4F_compressFrameBound(piece.size(), &preferences));
+    const auto advance = [&end](std::size_t length) -> Result<void> {
+        if (LZ4F_isError(length) != 0) return unexpected(Error::kNoMemory);
+        end += length;
+        return {};
+    };
+    if (is_first) {
+        DLOG_TRY(advance(LZ4F_createCompressionContext(&lz4, LZ4F_VERSION)));
+        DLOG_TRY(advance(LZ4F_compressBegin(lz4, &out[end], out.size() - end, &preferences)));
     }
-    out.resize(start + length);
+    DLOG_TRY(advance(LZ4F_compressUpdate(lz4, &out[end], out.size() - end, piece.data(),
+                                         piece.size(), nullptr)));
+    if (rest.empty())
+        DLOG_TRY(advance(LZ4F_compressEnd(lz4, &out[end], out.size() - end, nullptr)));
+    out.resize(end);
     return {};
 }
 
-Result<void> compress_zstd(ByteView plain, std::optional<int> level,
-                           std::vector<std::uint8_t>& out) {
-    const int chosen =
-        level ? std::clamp(*level, ZSTD_minCLevel(), ZSTD_maxCLevel()) : ZSTD_CLEVEL_DEFAULT;
-    const std::size_t start = out.size();
-    out.resize(start + ZSTD_compressBound(plain.size()));
-    const std::size_t length =
-        ZSTD_compress(out.data() + start, out.size() - start, plain.data(), plain.size(), chosen);
-    if (ZSTD_isError(length) != 0) {
-        out.resize(start);
-        return unexpected(Error::kNoMemory);
+Result<void> Compressor::Stream::add_zstd(ByteView piece, std::vector<std::uint8_t>& out) {
+    // The "ultra" levels keep the 8 MiB window of level 19: their own takes up to 800 MB.
+    constexpr int kFirstUltraLevel = 20;
+    constexpr int kWindowLogMax = 23;
+    if (is_first) {
+        zstd = ZSTD_createCCtx();
+        if (zstd == nullptr) return unexpected(Error::kNoMemory);
+        const int chosen =
+            level ? std::clamp(*level, ZSTD_minCLevel(), ZSTD_maxCLevel()) : ZSTD_CLEVEL_DEFAULT;
+        ZSTD_CCtx_setParameter(zstd, ZSTD_c_compressionLevel, chosen);
+        if (chosen >= kFirstUltraLevel)
+            ZSTD_CCtx_setParameter(zstd, ZSTD_c_windowLog, kWindowLogMax);
+        ZSTD_CCtx_setPledgedSrcSize(zstd, piece.size() + rest.size());
     }
-    out.resize(start + length);
+    ZSTD_inBuffer input{piece.data(), piece.size(), 0};
+    std::size_t unflushed = 0;
+    do {
+        const std::size_t start = out.size();
+        out.resize(start + ZSTD_compressBound(piece.size()) + unflushed);
+        ZSTD_outBuffer output{out.data() + start, out.size() - start, 0};
+        if (is_first && rest.empty()) {
+            // This call allocates no stream buffers.
+            output.pos = ZSTD_compress2(zstd, output.dst, output.size, input.src, input.size);
+        } else {
+            unflushed = ZSTD_compressStream2(zstd, &output, &input,
+                                             rest.empty() ? ZSTD_e_end : ZSTD_e_flush);
+        }
+        if (ZSTD_isError(output.pos) != 0 || ZSTD_isError(unflushed) != 0) {
+            return unexpected(Error::kNoMemory);
+        }
+        out.resize(start + output.pos);
+    } while (unflushed > 0 || (input.pos > 0 && input.pos < input.size));
     return {};
 }
 
-}  // namespace
+Result<void> Compressor::Stream::add(ByteView piece, std::vector<std::uint8_t>& out) {
+    switch (compression) {
+        case Compression::kNone:
+            out.insert(out.end(), piece.begin(), piece.end());
+            return {};
+        case Compression::kGzip:
+            return add_gzip(piece, out);
+        case Compression::kSnappy:
+            if (is_first) {
+                out.insert(out.end(), std::begin(kSnappyFrameHeader), std::end(kSnappyFrameHeader));
+            }
+            compress_snappy(piece, out);
+            return {};
+        case Compression::kLz4:
+            return add_lz4(piece, out);
+        case Compression::kZstd:
+            return add_zstd(piece, out);
+    }
+    DLOG_UNREACHABLE();
+}
+
+Compressor::Compressor(Compression compression, ByteView plain, std::optional<int> level)
+    : stream_(std::make_unique<Stream>()) {
+    DLOG_ASSERT(plain.size() <= INT32_MAX, plain.size());
+    stream_->compression = compression;
+    stream_->level = level;
+    stream_->rest = plain;
+}
+
+Compressor::~Compressor() = default;
+
+Result<bool> Compressor::step(std::size_t bytes_max, std::vector<std::uint8_t>& out) {
+    ByteView& rest = stream_->rest;
+    DLOG_ASSERT(bytes_max > 0 && (stream_->is_first || !rest.empty()), bytes_max);
+    const ByteView piece = rest.first(std::min(bytes_max, rest.size()));
+    rest = rest.subspan(piece.size());
+    const std::size_t start = out.size();
+    if (const auto added = stream_->add(piece, out); !added) {
+        out.resize(start);
+        return unexpected(added.error());
+    }
+    stream_->is_first = false;
+    return !rest.empty();
+}
 
 std::string_view compression_name(Compression compression) {
     const auto id = static_cast<unsigned>(compression);
@@ -120,22 +213,8 @@ std::optional<Compression> compression_of_id(unsigned id) {
 
 Result<void> compress(Compression compression, ByteView plain, std::optional<int> level,
                       std::vector<std::uint8_t>& out) {
-    DLOG_ASSERT(plain.size() <= INT32_MAX, plain.size());
-    switch (compression) {
-        case Compression::kNone:
-            out.insert(out.end(), plain.begin(), plain.end());
-            return {};
-        case Compression::kGzip:
-            return compress_gzip(plain, level, out);
-        case Compression::kSnappy:
-            compress_snappy(plain, out);
-            return {};
-        case Compression::kLz4:
-            return compress_lz4(plain, level, out);
-        case Compression::kZstd:
-            return compress_zstd(plain, level, out);
-    }
-    DLOG_UNREACHABLE();
+    DLOG_TRY(Compressor(compression, plain, level).step(SIZE_MAX, out));
+    return {};
 }
 
 }  // namespace dlog::codec

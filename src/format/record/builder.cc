@@ -11,6 +11,7 @@
 #include "codec/crc32c.h"
 #include "codec/varint.h"
 #include "record/codec_error.h"
+#include "record/recompressor.h"
 
 namespace dlog::record {
 
@@ -185,8 +186,8 @@ Result<Buffer> BatchBuilder::build() {
     return batch;
 }
 
-Result<Buffer> recompress(ByteView batch, Compression target, std::optional<int> level,
-                          ReaderScratch& scratch) {
+Result<void> Recompressor::start(ByteView batch, Compression target, std::optional<int> level,
+                                 ReaderScratch& scratch) {
     DLOG_TRY_ASSIGN(BatchHeader header, read_batch_header(batch));
     if (header.size_bytes() > batch.size()) return unexpected(Error::kTruncated);
     ByteView records = batch.first(header.size_bytes()).subspan(kBatchHeaderSize);
@@ -196,11 +197,27 @@ Result<Buffer> recompress(ByteView batch, Compression target, std::optional<int>
         if (!done) return unexpected(from_codec(done.error()));
         records = *done;
     }
-    std::vector<std::uint8_t> storage;
-    DLOG_TRY_ASSIGN(records, compressed_records(records, target, level, storage));
+    compressor_.emplace(target, records, level);
     header.attributes = static_cast<std::uint16_t>((header.attributes & ~kCompressionMask) |
                                                    static_cast<unsigned>(target));
-    return assemble(header, records);
+    header_ = header;
+    return {};
+}
+
+Result<Buffer> Recompressor::step(std::size_t bytes_max) {
+    DLOG_ASSERT(compressor_.has_value());
+    const auto has_more = compressor_->step(bytes_max, compressed_);
+    if (!has_more) return unexpected(from_codec(has_more.error()));
+    if (*has_more) return Buffer();
+    compressor_.reset();
+    return assemble(header_, compressed_);
+}
+
+Result<Buffer> recompress(ByteView batch, Compression target, std::optional<int> level,
+                          ReaderScratch& scratch) {
+    Recompressor recompressor;
+    DLOG_TRY(recompressor.start(batch, target, level, scratch));
+    return recompressor.step(SIZE_MAX);
 }
 
 namespace {

@@ -10,6 +10,7 @@
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/inner_net.h"
+#include "kafka/loop_budget.h"
 #include "kafka/pass_on.h"
 #include "kafka/tracer.h"
 #include "node/core.h"
@@ -189,6 +190,10 @@ port::Task<void> ClientConnection::serve() {
         if (!request) co_return;
         ++moves_;
         frame_time_ = {};
+        // One read can bring many requests that are small but expensive.
+        if (request->received - core_.ports.clock.now() > kLoopTurnMax) {
+            co_await port::yield(core_.ports.spawn);
+        }
         if (request->api->pipelined == nullptr) {
             if (!co_await serve_one(*std::move(request))) co_return;
             continue;

@@ -32,6 +32,9 @@ class Gateway final : public node::Part {
     [[nodiscard]] node::Core& core() { return guard_.core; }
     [[nodiscard]] guard::CoreGuard& guard() { return guard_; }
     [[nodiscard]] FetchSessionCache& sessions() { return sessions_; }
+    /// A batch takes one slot while the compute pool works on it, which bounds the codecs' memory.
+    /// A user has one slot at a time.
+    [[nodiscard]] guard::MemoryBudget& compute_slots() { return compute_slots_; }
     /// There until the core has stopped.
     [[nodiscard]] guard::Door& door() { return *door_; }
 
@@ -61,6 +64,7 @@ class Gateway final : public node::Part {
     guard::CoreGuard& guard_;
     std::optional<guard::Door> door_;
     FetchSessionCache sessions_;
+    guard::MemoryBudget compute_slots_{4};
     guard::OpenConnections<ClientConnection> connections_;
     std::function<void(guard::AcceptedClient)> sql_door_;
     Tracer* tracer_ = nullptr;

@@ -7,10 +7,12 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/owners.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/live_topics.h"
+#include "kafka/loop_budget.h"
 #include "kafka/topic_traffic.h"
 #include "metadata/copies.h"
 #include "node/errors.h"
@@ -96,17 +98,40 @@ std::size_t limit_new_segments(std::vector<CopyPart>& parts) {
     return static_cast<std::size_t>(total);
 }
 
+/// Validates on the loop if the batch is small when decompressed, or else in the compute pool.
+port::Task<record::Result<std::size_t>> validate_copied(node::Core* owner, const Request* request,
+                                                        ByteView batch) {
+    // Copies are decoded record by record, which is slower than a producer's validation.
+    constexpr std::size_t kOnLoopBytes = kLoopBudgetBytes / 4;
+    record::Result<std::size_t> size;
+    if (batch.size() <= kOnLoopBytes) {
+        const std::size_t usual =
+            std::exchange(owner->scratch.decompressed_bytes_max, kOnLoopBytes);
+        size = record::validate_for_copy(batch, owner->scratch);
+        owner->scratch.decompressed_bytes_max = usual;
+        if (size || size.error() != record::Error::kBomb) co_return size;
+    }
+    const auto slot =
+        co_await owner->part<Gateway>().compute_slots().take(1, request->caller->principal.name);
+    co_await owner->ports.spawn.offload([&] {
+        record::ReaderScratch scratch;
+        size = record::validate_for_copy(batch, scratch);
+    });
+    co_return size;
+}
+
 port::Task<record::Result<record::BatchRun>> read_batches(
-    node::Core* owner, Buffer* frame, const AppendCopyRequest::CopyPartition* asked) {
+    node::Core* owner, Request* request, const AppendCopyRequest::CopyPartition* asked) {
     if (asked->start > asked->to) co_return unexpected(record::Error::kBadOffsets);
-    Buffer bytes = asked->records.size() > 0 ? frame->slice_of(asked->records.view()) : Buffer();
+    Buffer bytes =
+        asked->records.size() > 0 ? request->frame.bytes.slice_of(asked->records.view()) : Buffer();
     DLOG_CO_TRY_ASSIGN(
         record::BatchRun run,
         record::split_copy(std::move(bytes), Offset(asked->from), Offset(asked->to)));
     std::size_t turn_bytes = 0;
     for (const record::RunBatch& batch : run) {
         DLOG_CO_TRY_ASSIGN(const std::size_t size_bytes,
-                           record::validate_for_copy(batch.bytes.view(), owner->scratch));
+                           co_await validate_copied(owner, request, batch.bytes.view()));
         turn_bytes += std::max(size_bytes, batch.bytes.size());
         if (turn_bytes < kTurnBytes) continue;
         turn_bytes = 0;
@@ -126,10 +151,10 @@ void count(node::Core& owner, TopicId topic, const record::BatchRun& run) {
 }
 
 /// On the partition's core. It does not wait for the commit.
-port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Buffer* frame) {
+port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Request* request) {
     const bool only_asks = part->asked->from < 0;
     record::Result<record::BatchRun> run;
-    if (!only_asks) run = co_await read_batches(owner, frame, part->asked);
+    if (!only_asks) run = co_await read_batches(owner, request, part->asked);
     if (!run) {
         co_return reject_copy(*part, node::error_code_of(run.error()),
                               record::error_text(run.error()));
@@ -208,7 +233,7 @@ port::Task<Response> handle_append_copy(Request request) {
         core.ports.clock.now() + std::min(milliseconds(std::max(0, body->timeout_ms)), kWaitMost);
     // All partitions append before any waits, so that they share their syncs.
     co_await visit_owners(&core, &parts, [&request](node::Core* owner, CopyPart* part) {
-        return append_copied_batches(owner, part, &request.frame.bytes);
+        return append_copied_batches(owner, part, &request);
     });
     co_await visit_owners(&core, &parts, [deadline](node::Core* /*owner*/, CopyPart* part) {
         return await_commit(part, deadline);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "kafka/loop_budget.h"
 #include "kafka/permission.h"
 #include "node/core.h"
 #include "port/task.h"
@@ -128,6 +129,9 @@ port::Task<void> visit_owners(node::Core* home, std::vector<Part>* parts, Visit 
         node::Core* const owner = &home->other(part.owner);
         co_await port::hop(here->ports.spawn, part.owner);
         here = owner;
+        const port::Clock& clock = owner->ports.clock;
+        if (clock.exact_now() - clock.now() > kLoopTurnMax)
+            co_await port::yield(owner->ports.spawn);
         co_await visit(owner, &part);
     }
     co_await port::hop(here->ports.spawn, home->id());

@@ -8,16 +8,19 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/result.h"
 #include "control/producer_ids.h"
 #include "coordinators/transactions.h"
 #include "kafka/affinity.h"
 #include "kafka/client_throttle.h"
+#include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/produce_trace.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/inner_produce.h"
 #include "kafka/internal_topics.h"
 #include "kafka/live_topics.h"
+#include "kafka/loop_budget.h"
 #include "kafka/partition_leaders.h"
 #include "kafka/permission.h"
 #include "kafka/record_checks.h"
@@ -30,6 +33,7 @@
 #include "protocol/messages/produce.h"
 #include "record/batch.h"
 #include "record/builder.h"
+#include "record/recompressor.h"
 #include "record/validate.h"
 
 namespace dlog::kafka {
@@ -56,6 +60,14 @@ constexpr Duration kKeysPatience = seconds(10);
 /// A call waits so long for its commit. Then a client takes over, which a stop of the node can end.
 constexpr Duration kInnerPatience = seconds(1);
 
+/// How many times a byte counts against kLoopBudgetBytes if each record is decoded and checked.
+constexpr std::size_t kRecordCheckWeight = 8;
+/// Other jobs of the compute pool, such as password hashing, run between steps of this size.
+constexpr std::size_t kCompressionStepBytes = 64 << 10;
+
+/// The next step of a batch on its way to the log.
+enum class BatchStage : std::uint8_t { kValidate, kRecompress, kAppend, kRejected };
+
 /// A batch that waits for what has to be known before it is appended.
 struct Waiting {
     bool is_done = false;
@@ -69,6 +81,12 @@ struct ProducePart {
     std::int32_t partition = 0;
     std::uint32_t order = 0;  // in the request
     Buffer batch;
+    BatchStage stage = BatchStage::kValidate;
+    /// Decompressed; known after the validation.
+    std::size_t records_bytes = 0;
+    std::int32_t record_count = 0;
+    /// The time spent in the compute pool.
+    Duration offloaded;
     coordination::transaction::Producer producer;
     bool is_transactional = false;
     /// Null while nobody writes to the partition conditionally.
@@ -89,6 +107,9 @@ struct ProducePart {
 /// A request while it is worked on; lives in the frame of its handler on the connection's core.
 struct ProduceWork {
     node::ViewPtr view;
+    std::string_view user;
+    /// Stands in for the producer id of batches that have none. Below kNoProducer.
+    ProducerId connection_id{-2};
     std::int16_t version = 0;
     std::int16_t acks = 0;
     bool may_write_internal = false;
@@ -154,82 +175,185 @@ std::optional<int> level_of(const metadata::TopicConfig& config, codec::Compress
     DLOG_UNREACHABLE();
 }
 
-/// Brings the batch into the form in which this topic stores it.
-record::Result<void> prepare(node::Core& owner, ProducePart& part,
-                             const record::CheckedBatch& checked) {
-    const metadata::TopicConfig& config = part.topic->config;
-    const bool keeps_timestamps =
-        config.message_timestamp_type == metadata::TimestampType::kCreateTime;
-    if (keeps_timestamps && checked.max_timestamp != checked.header.max_timestamp) {
-        record::set_max_timestamp(part.batch.mutable_view(), checked.max_timestamp);
+/// How many times a byte counts against kLoopBudgetBytes if it is compressed for this topic.
+std::size_t compression_weight(const metadata::TopicConfig& config, codec::Compression target) {
+    constexpr std::size_t kFast = 8;
+    constexpr std::size_t kSlow = 256;
+    // High levels take microseconds for a byte of crafted input, so they never run on the loop.
+    constexpr std::size_t kUnbounded = kLoopBudgetBytes;
+    switch (target) {
+        case codec::Compression::kNone:
+        case codec::Compression::kSnappy:
+            return kFast;
+        case codec::Compression::kGzip:
+            return config.compression_gzip_level <= 6 ? kSlow : kUnbounded;
+        case codec::Compression::kLz4:
+            // Kafka's default level selects the fast mode.
+            return config.compression_lz4_level == 9 ? kFast : kUnbounded;
+        case codec::Compression::kZstd:
+            return config.compression_zstd_level <= 3 ? kFast : kUnbounded;
     }
-    const auto target = target_codec(config.compression_type);
-    if (!target || *target == checked.header.compression()) return {};
-    auto again =
-        record::recompress(part.batch.view(), *target, level_of(config, *target), owner.scratch);
-    if (!again) return std::unexpected(again.error());
-    if (again->size() > record::kBatchBytesMost) return std::unexpected(record::Error::kTooLarge);
-    part.batch = *std::move(again);
-    return {};
+    DLOG_UNREACHABLE();
 }
 
-/// Walks the batch once, or twice for the first conditional one of a partition. The answer has the
-/// records that are refused.
-record::Result<record::CheckedBatch> check_records(node::Core& owner, ProducePart& part,
-                                                   partition::Partition& partition) {
-    const auto walk = [&](bool reads_keys) {
-        const auto secret = reads_keys ? std::optional(partition.key_secret()) : std::nullopt;
-        RecordChecks checks(*part.topic, part.partition, part.batch.size(), secret);
-        auto checked = record::validate_for_produce(part.batch.view(), part.topic->limits,
-                                                    owner.scratch.decompressor,
-                                                    checks.are_needed() ? &checks : nullptr);
-        if (checked) part.keys = checks.take_keys(checked->header);
-        if (checked && !checks.errors().is_empty()) {
-            checks.errors().refuse(ErrorCode::kInvalidRecord, *part.answer);
-        }
+BatchStage reject_batch(ProducePart& part, record::Error error) {
+    reject_produce(*part.answer, node::error_code_of(error),
+                   std::string(record::error_text(error)));
+    return BatchStage::kRejected;
+}
+
+/// The inputs of a validation. It has no reference to the partition, so any thread can run it.
+struct Validation {
+    codec::Decompressor& decompressor;
+    /// What is left of kLoopBudgetBytes, or SIZE_MAX in the compute pool.
+    std::size_t& budget;
+    storage::HashKey key_secret;
+    bool reads_keys = false;
+    Timestamp now;
+};
+
+/// Walks the batch, and lists rejected records in the response. Returns nothing if the budget does
+/// not suffice.
+std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& part,
+                                                                  const Validation& validation) {
+    RecordChecks checks(
+        *part.topic, part.partition, part.batch.size(),
+        validation.reads_keys ? std::optional(validation.key_secret) : std::nullopt);
+    const bool is_observed = checks.are_needed();
+    std::size_t& budget = validation.budget;
+    const std::size_t affordable = is_observed ? budget / kRecordCheckWeight : budget;
+    if (part.batch.size() > affordable) return std::nullopt;
+    record::ProduceLimits limits = part.topic->limits;
+    const bool is_capped = affordable < limits.decompressed_bytes_max;
+    if (is_capped) limits.decompressed_bytes_max = affordable;
+    auto checked = record::validate_for_produce(part.batch.view(), limits, validation.decompressor,
+                                                is_observed ? &checks : nullptr);
+    if (!checked) {
+        // The failure may have come with the last byte.
+        budget = 0;
+        if (is_capped && checked.error() == record::Error::kBomb) return std::nullopt;
         return checked;
-    };
-    const bool reads_keys = partition.knows_keys();
-    auto checked = walk(reads_keys);
-    return checked && checked->is_conditional && !reads_keys ? walk(true) : checked;
+    }
+    DLOG_ASSERT(checked->records_bytes <= affordable, checked->records_bytes, affordable);
+    const std::size_t walked_bytes = std::max(checked->records_bytes, part.batch.size());
+    budget -= walked_bytes * (is_observed ? kRecordCheckWeight : 1);
+    part.keys = checks.take_keys(checked->header);
+    if (!checks.errors().is_empty())
+        checks.errors().refuse(ErrorCode::kInvalidRecord, *part.answer);
+    return checked;
 }
 
-/// Checks one batch as Kafka's LogValidator does; the answer says why when it is refused.
-bool check_batch(node::Core& owner, ProducePart& part, const ProduceWork& work,
-                 partition::Partition& partition, Timestamp now) {
+/// Checks one batch as Kafka's LogValidator does. Returns kValidate if the budget does not suffice.
+BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation validation) {
     const auto size = record::read_batch_size(part.batch.view());
     if (size && *size < part.batch.size()) {
         reject_produce(*part.answer, ErrorCode::kInvalidRecord,
                        "A partition of a produce request has exactly one record batch.");
-        return false;
+        return BatchStage::kRejected;
     }
-    const auto checked = check_records(owner, part, partition);
-    if (!checked) {
-        reject_produce(*part.answer, node::error_code_of(checked.error()),
-                       std::string(record::error_text(checked.error())));
-        return false;
+    auto walked = check_records(part, validation);
+    // The first conditional batch of a partition is walked twice.
+    if (walked && *walked && (*walked)->is_conditional && !validation.reads_keys) {
+        validation.reads_keys = true;
+        walked = check_records(part, validation);
     }
-    part.producer = {.id = checked->header.producer_id, .epoch = checked->header.producer_epoch};
-    part.is_transactional = checked->header.is_transactional();
+    if (!walked) return BatchStage::kValidate;
+    if (!*walked) return reject_batch(part, walked->error());
+    const record::CheckedBatch& checked = **walked;
+    part.records_bytes = checked.records_bytes;
+    part.record_count = checked.header.record_count;
+    part.producer = {.id = checked.header.producer_id, .epoch = checked.header.producer_epoch};
+    part.is_transactional = checked.header.is_transactional();
     if (part.is_transactional && !work.may_use_transactional_id) {
         reject_produce(*part.answer, ErrorCode::kTransactionalIdAuthorizationFailed);
-        return false;
+        return BatchStage::kRejected;
     }
-    if (const RecordRules rules(part.topic->config, now); !rules.are_kept_by(*checked)) {
-        refuse_records(rules, part.batch.view(), part.topic->limits, owner.scratch.decompressor,
+    const metadata::TopicConfig& config = part.topic->config;
+    if (const RecordRules rules(config, validation.now); !rules.are_kept_by(checked)) {
+        const std::size_t cost = checked.records_bytes * kRecordCheckWeight;
+        if (cost > validation.budget) return BatchStage::kValidate;
+        validation.budget -= cost;
+        refuse_records(rules, part.batch.view(), part.topic->limits, validation.decompressor,
                        *part.answer);
-        return false;
     }
-    if (part.answer->error_code != ErrorCode::kNone) return false;
-    if (const auto prepared = prepare(owner, part, *checked); !prepared) {
-        reject_produce(*part.answer, node::error_code_of(prepared.error()),
-                       std::string(record::error_text(prepared.error())));
-        return false;
+    if (part.answer->error_code != ErrorCode::kNone) return BatchStage::kRejected;
+    if (config.message_timestamp_type == metadata::TimestampType::kCreateTime &&
+        checked.max_timestamp != checked.header.max_timestamp) {
+        record::set_max_timestamp(part.batch.mutable_view(), checked.max_timestamp);
     }
-    ++owner.metrics.produced_batches;
-    owner.metrics.produced_records += static_cast<std::uint64_t>(checked->header.record_count);
-    owner.metrics.produced_bytes += part.batch.size();
-    return true;
+    const auto target = target_codec(config.compression_type);
+    return target && *target != checked.header.compression() ? BatchStage::kRecompress
+                                                             : BatchStage::kAppend;
+}
+
+BatchStage take_recompressed(ProducePart& part, record::Result<Buffer> batch) {
+    if (!batch) return reject_batch(part, batch.error());
+    if (batch->size() > record::kBatchBytesMost)
+        return reject_batch(part, record::Error::kTooLarge);
+    part.batch = *std::move(batch);
+    return BatchStage::kAppend;
+}
+
+/// Validates and recompresses the batch as far as `budget` allows.
+void prepare_on_loop(node::Core& owner, ProducePart& part, const ProduceWork& work,
+                     partition::Partition& partition, Timestamp now, std::size_t& budget) {
+    part.stage = validate_batch(
+        part, work,
+        {owner.scratch.decompressor, budget, partition.key_secret(), partition.knows_keys(), now});
+    if (part.stage == BatchStage::kValidate) {
+        // The batch has to keep its place among those of its producer.
+        const auto header = record::read_batch_header(part.batch.view());
+        part.producer.id = header ? header->producer_id : kNoProducer;
+    }
+    if (part.stage != BatchStage::kRecompress) return;
+    const metadata::TopicConfig& config = part.topic->config;
+    const codec::Compression target = *target_codec(config.compression_type);
+    // A codec's set-up takes time even for a tiny batch.
+    constexpr std::size_t kSetUpBytes = 1024;
+    const std::size_t cost =
+        (part.records_bytes + kSetUpBytes) * compression_weight(config, target);
+    if (cost > budget) return;
+    budget -= cost;
+    part.stage = take_recompressed(
+        part,
+        record::recompress(part.batch.view(), target, level_of(config, target), owner.scratch));
+}
+
+/// Does the rest of `prepare_on_loop` in the compute pool. It leaves the batch unfinished if the
+/// node stops or the partition closes.
+port::Task<void> prepare_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
+                                 partition::Partition* partition) {
+    const auto slot =
+        co_await owner->part<Gateway>().compute_slots().take(1, std::string(work->user));
+    const auto is_due = [&](BatchStage stage) {
+        return part->stage == stage && !owner->stopping.is_raised() && !partition->is_closed();
+    };
+    port::Spawn& spawn = owner->ports.spawn;
+    const Instant start = owner->ports.clock.exact_now();
+    record::ReaderScratch scratch;
+    if (is_due(BatchStage::kValidate)) {
+        std::size_t unlimited = SIZE_MAX;
+        const Validation validation{scratch.decompressor, unlimited, partition->key_secret(),
+                                    partition->knows_keys(), owner->ports.clock.wall_now()};
+        co_await spawn.offload([&] { part->stage = validate_batch(*part, *work, validation); });
+    }
+    record::Recompressor recompressor;
+    bool is_started = false;
+    const auto step = [&]() -> record::Result<Buffer> {
+        const metadata::TopicConfig& config = part->topic->config;
+        const codec::Compression target = *target_codec(config.compression_type);
+        if (!std::exchange(is_started, true)) {
+            DLOG_TRY(
+                recompressor.start(part->batch.view(), target, level_of(config, target), scratch));
+        }
+        return recompressor.step(kCompressionStepBytes);
+    };
+    while (is_due(BatchStage::kRecompress)) {
+        record::Result<Buffer> batch;
+        co_await spawn.offload([&] { batch = step(); });
+        if (!batch || !batch->empty()) part->stage = take_recompressed(*part, std::move(batch));
+    }
+    part->offloaded = owner->ports.clock.exact_now() - start;
 }
 
 /// False when the batch expects what is not so. That is answered once the log that says so is as
@@ -277,6 +401,10 @@ bool seal(node::Core& owner, ProducePart& part, const partition::Partition& part
 void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr partition,
                 Timestamp now) {
     ProduceResult& answer = *part.answer;
+    DLOG_ASSERT(part.stage == BatchStage::kAppend);
+    ++owner.metrics.produced_batches;
+    owner.metrics.produced_records += static_cast<std::uint64_t>(part.record_count);
+    owner.metrics.produced_bytes += part.batch.size();
     if (!meets_expectations(owner, part, partition) || !seal(owner, part, *partition)) {
         ++owner.metrics.produce_errors;
         return;
@@ -324,10 +452,10 @@ ErrorCode join_error(ErrorCode code, std::int16_t version) {
     }
 }
 
-coordinators::Joins::Key join_key(const ProducePart& part) {
+coordinators::Joins::Key join_key(const ProducePart& part, const ProduceWork& work) {
     return {.topic = part.topic_id,
             .partition = PartitionId(part.partition),
-            .producer = part.producer.id};
+            .producer = part.producer.id.value < 0 ? work.connection_id : part.producer.id};
 }
 
 /// The coordinator has to be asked about the batch (KIP-890).
@@ -347,12 +475,12 @@ bool lacks_value_keys(node::Core& owner, const ProducePart& part,
     return part.topic->config.encrypts_values && !knows_value_keys(owner, partition);
 }
 
-/// True also for a batch whose producer has one before it that waits. Producers without an id are
-/// not held up, as they do not count on an order when something is sent again.
-bool has_to_wait(node::Core& owner, const ProducePart& part,
+/// True also for a batch whose producer has an earlier one that waits.
+bool has_to_wait(node::Core& owner, const ProducePart& part, const ProduceWork& work,
                  const partition::Partition& partition) {
-    const bool has_line = part.producer.id != kNoProducer &&
-                          owner.part<coordinators::Transactions>().joins().has_line(join_key(part));
+    if (part.stage != BatchStage::kAppend) return true;
+    const bool has_line =
+        owner.part<coordinators::Transactions>().joins().has_line(join_key(part, work));
     return has_line || lacks_keys(part, partition) || lacks_value_keys(owner, part, partition) ||
            has_to_join(part, partition);
 }
@@ -389,10 +517,17 @@ port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const Prod
                                 partition::PartitionPtr partition) {
     {
         coordinators::Joins::Place place(owner->part<coordinators::Transactions>().joins(),
-                                         join_key(*part));
+                                         join_key(*part, *work));
         co_await place.turn();
-        bool is_ready = true;
-        if (lacks_keys(*part, *partition)) {
+        if (part->stage != BatchStage::kAppend) {
+            co_await prepare_in_pool(owner, part, work, partition.get());
+        }
+        // During a stop, an earlier batch of this producer may have been left unfinished.
+        bool is_ready = part->stage == BatchStage::kAppend && !owner->stopping.is_raised();
+        if (!is_ready && part->stage != BatchStage::kRejected) {
+            reject_produce(*part->answer, ErrorCode::kNotLeaderOrFollower);
+        }
+        if (is_ready && lacks_keys(*part, *partition)) {
             is_ready = co_await learn_keys(owner, part, partition.get());
         }
         if (is_ready && lacks_value_keys(*owner, *part, *partition)) {
@@ -418,7 +553,8 @@ port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const Prod
     part->waiting->done.notify_all();
 }
 
-void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& work, Timestamp now) {
+void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& work, Timestamp now,
+                     std::size_t& budget) {
     ProduceResult& answer = *part.answer;
     partition::PartitionPtr partition =
         owner.shard.find(part.topic_id, PartitionId(part.partition));
@@ -431,11 +567,12 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
     if (work.acks == kAcksAll && partition->live_replicas() < replicas_min) {
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas);
     }
-    if (!check_batch(owner, part, work, *partition, now)) {
+    prepare_on_loop(owner, part, work, *partition, now, budget);
+    if (part.stage == BatchStage::kRejected) {
         ++owner.metrics.produce_errors;
         return;
     }
-    if (!has_to_wait(owner, part, *partition))
+    if (!has_to_wait(owner, part, work, *partition))
         return write_part(owner, part, std::move(partition), now);
     if (!work.may_wait) return reject_produce(answer, ErrorCode::kRequestTimedOut);
     part.waiting = std::make_unique<Waiting>();
@@ -443,11 +580,17 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
 }
 
 /// On the owner's core; never waits.
-void append_part(node::Core& owner, ProducePart& part, const ProduceWork& work, Timestamp now) {
-    if (part.watch == nullptr) return check_and_write(owner, part, work, now);
-    part.watch->begin(owner.ports.clock);
-    check_and_write(owner, part, work, now);
-    part.watch->tried(part.answer->error_code);
+void append_parts(node::Core& owner, std::span<ProducePart> parts, const ProduceWork& work) {
+    const Timestamp now = owner.ports.clock.wall_now();
+    std::size_t budget = kLoopBudgetBytes;
+    for (ProducePart& part : parts) {
+        if (part.watch != nullptr) part.watch->begin(owner.ports.clock);
+        check_and_write(owner, part, work, now, budget);
+        if (part.watch == nullptr) continue;
+        // The compute pool may be writing the response of a batch that waits.
+        const bool is_waiting = part.waiting != nullptr && !part.waiting->is_done;
+        part.watch->tried(is_waiting ? ErrorCode::kNone : part.answer->error_code);
+    }
 }
 
 /// Waits on the owner's core until the appends of `parts` are as safe as the client asks for: on
@@ -479,8 +622,7 @@ port::Task<void> await_safe(std::span<ProducePart> parts, std::int16_t acks, Ins
 port::Task<void> produce_elsewhere(node::Core* home, node::Core* owner, ProduceWork* work,
                                    std::span<ProducePart> parts) {
     co_await port::hop(home->ports.spawn, owner->id());
-    const Timestamp now = owner->ports.clock.wall_now();
-    for (ProducePart& part : parts) append_part(*owner, part, *work, now);
+    append_parts(*owner, parts, *work);
     co_await await_safe(parts, work->acks, work->deadline);
     co_await port::hop(owner->ports.spawn, home->id());
     --work->cores_left;
@@ -573,8 +715,7 @@ std::span<ProducePart> start_parts(node::Core& home, ProduceWork& work, Affinity
         begin = end;
         affinity.visited(owner, static_cast<std::uint32_t>(share.size()));
         if (owner == home.id()) {
-            const Timestamp now = home.ports.clock.wall_now();
-            for (ProducePart& part : share) append_part(home, part, work, now);
+            append_parts(home, share, work);
             own = share;
             continue;
         }
@@ -625,7 +766,7 @@ port::Task<node::InnerAppended> append_inner(node::Core* owner, ProducePart* par
                                              const ProduceWork* work) {
     using Outcome = node::InnerAppended::Outcome;
     const ProduceResult& answer = *part->answer;
-    append_part(*owner, *part, *work, owner->ports.clock.wall_now());
+    append_parts(*owner, std::span(part, 1), *work);
     const partition::PartitionPtr written = part->is_unmet ? nullptr : part->appended_to;
     co_await await_safe(std::span(part, 1), work->acks, work->deadline);
     if (answer.error_code != ErrorCode::kNone) {
@@ -684,6 +825,9 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     }
     ProduceWork work;
     work.view = core.view;
+    work.user = request.caller->principal.name;
+    work.connection_id.value -=
+        static_cast<std::int64_t>(std::hash<std::string_view>()(request.peer) >> 2U);
     work.version = request.version;
     work.acks = body->acks;
     if (body->transactional_id) {
@@ -707,6 +851,9 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     request.frame = {};
     co_await await_safe(own, work.acks, work.deadline);
     while (work.cores_left > 0) co_await work.core_done.wait();
+    for (const ProducePart& part : work.parts) {
+        request.quota->busy = request.quota->busy + part.offloaded;
+    }
     if (request.version >= kFirstProduceVersionWithLeaderHint) {
         for (const ProducePart& part : work.parts) {
             if (!is_about_leader(part.answer->error_code)) continue;
