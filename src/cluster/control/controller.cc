@@ -334,6 +334,17 @@ port::Task<Controller::Outcome> Controller::commit(std::vector<Record> records, 
         co_return std::unexpected(
             Refusal{ErrorCode::kInvalidRequest, std::string(record::error_text(batch.error()))});
     }
+    // A snapshot is one batch, and without snapshots the log grows forever.
+    const auto snapshot_max =
+        std::min<std::int64_t>(core_.config.metadata_segment_bytes, record::kBatchBytesMost);
+    // The log contains the whole state, so the state need not be measured while the log is small.
+    if (std::cmp_greater(log_->status().size_bytes + batch->size(),
+                         metadata::tenant_bytes_max(snapshot_max))) {
+        if (auto fits = metadata::check_growth(state(), records, snapshot_max); !fits) {
+            co_return std::unexpected(
+                Refusal{ErrorCode::kPolicyViolation, std::move(fits.error())});
+        }
+    }
     const auto refuse = [](partition::Error error) {
         if (error == partition::Error::kNotLeader) return std::unexpected(not_controller());
         if (error == partition::Error::kTimedOut) return std::unexpected(undecided());

@@ -15,6 +15,7 @@
 #include "metadata/imported_secrets.h"
 #include "metadata/nodes.h"
 #include "metadata/scram_users.h"
+#include "metadata/topic_name.h"
 
 namespace dlog::metadata {
 
@@ -133,7 +134,112 @@ void add_access(std::vector<Record>& records, const State& state) {
     });
 }
 
+/// The lengths, deltas and attributes of a record in a batch.
+constexpr std::int64_t kRecordFramingBytes = 12;
+/// With the type, version, topic id and field lengths of a record about a topic.
+constexpr std::int64_t kTopicRecordBytes = kRecordFramingBytes + 24;
+
+std::int64_t stored_bytes(const Record& record) {
+    const auto bytes = encode_record(record);
+    return kRecordFramingBytes + (bytes ? std::ssize(*bytes) : 0);
+}
+
+std::int64_t setting_bytes(const std::string& name, const std::string& value) {
+    return kTopicRecordBytes + std::ssize(name) + std::ssize(value);
+}
+
+/// Sums the bytes that the records of one change add to a snapshot.
+struct Growth {
+    const State& state;
+    std::int64_t bytes = 0;
+    bool is_by_tenant = false;
+
+    template <class Setting>
+    void replace(const ConfigMap& settings, const Setting& record) {
+        if (record.value) bytes += setting_bytes(record.name, *record.value);
+        const auto old = settings.find(record.name);
+        if (old != settings.end()) bytes -= setting_bytes(old->first, old->second);
+    }
+    void operator()(const TopicRecord& record) {
+        is_by_tenant |= !is_internal_topic(record.name);
+        bytes += stored_bytes(record);
+    }
+    void operator()(const PartitionRecord& record) {
+        const TopicPtr topic = state.topic(record.topic_id);
+        if (topic != nullptr && record.partition < std::ssize(topic->partitions)) return;
+        is_by_tenant |= topic != nullptr;
+        bytes += stored_bytes(record);
+    }
+    void operator()(const TopicConfigRecord& record) {
+        const TopicPtr topic = state.topic(record.topic_id);
+        if (topic == nullptr) return replace({}, record);
+        is_by_tenant = true;
+        replace(topic->configs, record);
+    }
+    void operator()(const GroupConfigRecord& record) {
+        is_by_tenant = true;
+        const ConfigMap& settings = state.group_configs(record.group_id);
+        if (record.value && !settings.contains(record.name)) bytes += std::ssize(record.group_id);
+        replace(settings, record);
+    }
+    void operator()(const BrokerConfigRecord& record) {
+        replace(state.broker_configs(NodeId(record.node_id)), record);
+    }
+    void operator()(const DelegationTokenRecord& record) {
+        if (record.is_removed || state.delegation_tokens().find(record.token_id) != nullptr) return;
+        is_by_tenant = true;
+        bytes += stored_bytes(record);
+    }
+    /// Users, roles, rules and quotas count. The remaining records are the cluster's own.
+    template <class Other>
+    void operator()(const Other& record) {
+        if constexpr (requires { record.is_removed; }) {
+            if (!record.is_removed) bytes += stored_bytes(record);
+        }
+    }
+};
+
 }  // namespace
+
+std::int64_t snapshot_bytes(const State& state) {
+    std::vector<Record> records;
+    add_cluster(records, state);
+    add_membership(records, state.membership());
+    add_nodes(records, state);
+    add_configs(records, state);
+    add_quotas(records, state);
+    add_access(records, state);
+    std::int64_t bytes = 0;
+    for (const Record& record : records) bytes += stored_bytes(record);
+    // Topics are most of the state, so they are not copied and encoded.
+    for (const auto& [name, topic] : state.topics()) {
+        bytes += kTopicRecordBytes + std::ssize(name);
+        for (const auto& [key, value] : topic->configs) bytes += setting_bytes(key, value);
+        for (const PartitionState& partition : topic->partitions) {
+            // Its number, revision and quorum, and the node ids.
+            const auto fields =
+                3 + std::ssize(partition.replicas) + std::ssize(partition.target_replicas);
+            bytes += kTopicRecordBytes + 4 * fields;
+        }
+    }
+    return bytes;
+}
+
+std::expected<void, std::string> check_growth(const State& state, std::span<const Record> change,
+                                              std::int64_t snapshot_bytes_max) {
+    if (change.empty() || std::holds_alternative<SnapshotRecord>(change.front())) return {};
+    Growth growth{state};
+    for (const Record& record : change) std::visit(growth, record);
+    if (growth.bytes <= 0) return {};
+    const std::int64_t limit =
+        growth.is_by_tenant ? tenant_bytes_max(snapshot_bytes_max) : snapshot_bytes_max / 8 * 7;
+    const std::int64_t size = snapshot_bytes(state) + growth.bytes;
+    if (size <= limit) return {};
+    return std::unexpected("The change would grow the cluster's metadata to " +
+                           std::to_string(size) + " bytes, above the limit of " +
+                           std::to_string(limit) +
+                           " (see metadata.log.segment.bytes). Delete unused topics or settings.");
+}
 
 std::vector<Record> snapshot_records(const State& state) {
     std::vector<Record> records(1, Record(SnapshotRecord{}));

@@ -427,6 +427,34 @@ TEST_CASE("a client that never reads its responses is closed") {
     cluster.run(list_topics);
 }
 
+Task<ErrorCode> create_with_large_setting(Wire& wire, int number) {
+    protocol::CreateTopicsRequest request;
+    auto& topic = request.topics.emplace_back();
+    topic.name = "t" + std::to_string(number);
+    topic.num_partitions = 1;
+    topic.replication_factor = 1;
+    topic.configs.push_back({.name = "mirror.source", .value = std::string(10'000, 'x')});
+    co_return (co_await call(wire, 7, std::move(request))).message.topics.at(0).error_code;
+}
+
+Task<void> fill_metadata(Wire& wire) {
+    for (int i = 0; i < 7; ++i)
+        CHECK(co_await create_with_large_setting(wire, i) == ErrorCode::kNone);
+    CHECK(co_await create_with_large_setting(wire, 7) == ErrorCode::kPolicyViolation);
+    protocol::DeleteTopicsRequest deletion;
+    deletion.topics.push_back({.name = "t0"});
+    CHECK((co_await call(wire, 6, deletion)).message.responses.at(0).error_code ==
+          ErrorCode::kNone);
+    CHECK(co_await create_with_large_setting(wire, 7) == ErrorCode::kNone);
+}
+
+TEST_CASE("the metadata does not outgrow a snapshot, and a deletion frees space") {
+    node::NodeConfig config;
+    config.metadata_segment_bytes = 100'000;
+    config.metadata_snapshot_bytes = 20'000;
+    Cluster(1, config).run(fill_metadata);
+}
+
 // ---- the data folder ----
 
 Task<void> note_id_and_delete(Wire& wire, TopicId& id) {
