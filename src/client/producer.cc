@@ -151,6 +151,10 @@ std::size_t ProducerRecord::estimated_bytes() const {
     return bytes;
 }
 
+bool is_disk_full(const Error& error) {
+    return error.code == ErrorCode::kKafkaStorageError && error.detail.contains("disk is full");
+}
+
 Error too_large(std::size_t record_bytes) {
     return {.kind = ErrorKind::kBadRequest,
             .detail = "a record of " + std::to_string(record_bytes) + " bytes"};
@@ -682,6 +686,7 @@ void Producer::Impl::settle(RequestBatches::Item item, Result<Offset> outcome) {
     if (outcome) return succeed(item, *outcome);
     Error error = std::move(outcome).error();
     PendingBatch& batch = *item.batch;
+    if (config_.fails_on_full_disk && is_disk_full(error)) return fail(*item.queue, batch, error);
     if (leaves_unknown(error)) batch.is_unknown = true;
     if (error.code == ErrorCode::kDuplicateSequenceNumber) return succeed(item, kNoOffset);
     const BatchQueue& queue = *item.queue;

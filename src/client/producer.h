@@ -53,6 +53,9 @@ struct ProducerConfig {
     /// If set, the first batch may have been written already, under this identity and with the
     /// sequence 0. The producer goes on under it, so that the batch is not written twice.
     std::optional<ProducerIdentity> resumed = {};
+    /// A batch that meets a full disk fails without a retry. Only for partitions with one replica:
+    /// otherwise a follower may have the batch.
+    bool fails_on_full_disk = false;
     /// May be null. It outlives the producer's requests.
     SendTracer* tracer = nullptr;
 };
@@ -77,6 +80,8 @@ struct ProducerRecord {
 /// The largest record that can be sent. Brokers refuse much smaller ones.
 inline constexpr std::size_t kRecordBytesMax = std::size_t{1} << 30;
 
+/// Kafka has one code for all storage errors; a DLog node names a full disk in the message.
+[[nodiscard]] bool is_disk_full(const Error& error);
 [[nodiscard]] Error too_large(std::size_t record_bytes);
 [[nodiscard]] Error no_such_partition(const ProducerRecord& record, std::int32_t partition_count);
 

@@ -6,9 +6,11 @@ import os
 import random
 import subprocess
 
+import psycopg
 import pytest
 from disks import mount_small, unmount
 from node import BINARY, Node
+from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
 SIZE_MB = 48
@@ -56,3 +58,22 @@ def test_a_node_on_a_full_disk_starts_and_goes_on_when_there_is_room(node):
     eventually(lambda: produce("kept", "c\n").returncode, "records are taken again", equals=0)
     # One that nobody heard the answer for may be there as well.
     assert dlog("consume", "kept").stdout.startswith("a\nc\n")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="root is required to mount a file system")
+def test_sql_writes_on_a_full_disk_fail_with_disk_full(node, tmp_path):
+    filler = tmp_path / "node" / "data" / "filler"
+    with connect(node) as sql:
+        sql.execute("CREATE TABLE notes (id INT PRIMARY KEY, text TEXT) WITH (partitions = 2)")
+        sql.execute("CREATE TABLE unwritten (id INT PRIMARY KEY)")
+        sql.execute("INSERT INTO notes SELECT range, '' FROM range(8)")
+        with pytest.raises(OSError, match="No space"):
+            filler.write_bytes(bytes(SIZE_MB << 20))
+        # A direct append, a producer and a Kafka transaction.
+        update = "UPDATE notes SET text = repeat('x', 50000)"
+        for statement in (update + " WHERE id = 1", "INSERT INTO unwritten VALUES (1)", update):
+            with pytest.raises(psycopg.errors.DiskFull):
+                sql.execute(statement)
+        filler.unlink()
+        assert sql.execute("SELECT max(text) FROM notes").fetchone() == ("",)
+        eventually(lambda: sql.execute(update).rowcount, equals=8, ignoring=psycopg.OperationalError)

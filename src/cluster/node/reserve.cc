@@ -90,6 +90,11 @@ Task<void> Reserve::renew(port::Ports ports) {
     }
 }
 
+Task<bool> looks_full(port::Disk* disk, std::string data_dir) {
+    const auto space = co_await disk->space(data_dir);
+    co_return space && space->free_bytes < 2 * reserve_bytes(*space);
+}
+
 Task<void> keep_reserve(Core* home, Reserve* reserve) {
     const port::Gate::Hold hold = home->work.enter();
     do {

@@ -38,6 +38,9 @@ class Reserve {
     std::atomic<bool> is_used_up_ = false;
 };
 
+/// Whether appends are likely to fail for lack of space.
+[[nodiscard]] port::Task<bool> looks_full(port::Disk* disk, std::string data_dir);
+
 /// Renews the reserve until the node stops.
 [[nodiscard]] port::Task<void> keep_reserve(Core* home, Reserve* reserve);
 

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "client/copies.h"
+#include "client/producer.h"
 #include "record/expectation.h"
 
 namespace dlog::sql {
@@ -51,6 +52,7 @@ std::string_view sqlstate_of(const client::Error& error) {
 }  // namespace
 
 engine::Error engine_error(const client::Error& error) {
+    if (client::is_disk_full(error)) return disk_full();
     if (record::find_conflict(error.text())) {
         return {.sqlstate = "40001",  // serialization_failure
                 .message = "could not serialize access due to concurrent update",
@@ -70,6 +72,12 @@ engine::Error engine_error(const client::Error& error) {
                 .hint = "A mirror, a restore or `dlog topic repartition` has set mirror.source."};
     }
     return {.sqlstate = std::string(sqlstate_of(error)), .message = error.text()};
+}
+
+engine::Error disk_full() {
+    return {.sqlstate = "53100",
+            .message = "could not write to the log: the node's disk is full",
+            .hint = "Free space in the node's data directory, for example by deleting a topic."};
 }
 
 engine::Error no_such_topic(const std::string& name) {

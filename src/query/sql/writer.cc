@@ -20,6 +20,7 @@
 #include "client/producer.h"
 #include "client/transaction_admin.h"
 #include "client/transactions.h"
+#include "node/reserve.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "record/builder.h"
@@ -40,6 +41,11 @@ constexpr Duration kLinger = seconds(60);
 /// the topics further, so a transaction whose records are all at hand gets less.
 constexpr Duration kTransactionMost = seconds(600);
 constexpr Duration kShortTransactionMost = seconds(60);
+
+/// A commit continues this long after an interrupt or on a full disk, so that its outcome is
+/// usually known.
+constexpr Duration kCommitGrace = seconds(2);
+constexpr Duration kCommitPollInterval = milliseconds(100);
 
 /// More names than a node ever has in use at a time.
 constexpr std::uint32_t kNamesMost = 100'000;
@@ -84,6 +90,19 @@ bool is_one_batch(const channel::WriteRecords& message,
         }
     }
     return true;
+}
+
+/// Whether no other node can take over a partition that is written. Later messages of a
+/// transaction may name other topics, but aborting a transaction is always safe.
+bool is_unreplicated(const node::Core& core, const channel::WriteRecords& message) {
+    if (core.view == nullptr) return false;
+    return std::ranges::all_of(message.topics, [&](const auto& written) {
+        const node::TopicView* const topic = core.view->find(std::string_view(written.name));
+        return topic != nullptr &&
+               std::ranges::all_of(topic->topic->partitions, [](const auto& one) {
+                   return one.replicas.size() == 1 && !one.is_moving();
+               });
+    });
 }
 
 /// Turns the records of a message into those of a producer.
@@ -155,6 +174,18 @@ client::ProducerConfig config_of(std::string transactional_id, Duration transact
             .resumed = resumed};
 }
 
+engine::Error interrupted_commit(bool is_aborted) {
+    const std::string hint = "A partition does not accept writes: see dlog cluster status.";
+    if (is_aborted) {
+        return {.sqlstate = "57014",
+                .message = "canceling statement due to user request",
+                .hint = hint};
+    }
+    return {.sqlstate = "08007",
+            .message = "the commit was interrupted, and may still take effect",
+            .hint = hint};
+}
+
 engine::Error not_visible() {
     return {.sqlstate = "08007",
             .message = "the transaction is committed, but nobody can read it yet",
@@ -183,13 +214,19 @@ class TopicWriter::Sender final : public client::DeliveryListener {
         }
         if (delivery.error == nullptr || failure_) return;
         failure_ = engine_error(*delivery.error);
+        is_disk_full_ = is_disk_full_ || client::is_disk_full(*delivery.error);
         if (delivery.is_unknown) failure_->sqlstate = "08007";  // transaction_resolution_unknown
     }
 
     port::Task<engine::Result<void>> begin() {
-        const Instant deadline = client_.cluster().default_deadline();
+        // A coordinator that cannot write only reports that it is unavailable.
+        node::Core& core = client_.core();
+        if (core.shared.cluster == nullptr) {
+            is_disk_full_ = co_await node::looks_full(&core.ports.disk, core.config.data_dir);
+        }
         const EndAtInterrupt watch(client_);
-        const auto named = co_await producer_.transactions().initialize(deadline);
+        const auto named = co_await producer_.transactions().initialize(coordinator_deadline());
+        if (!named && is_disk_full_) co_return std::unexpected(disk_full());
         if (!named) co_return std::unexpected(client_.error_of(named.error()));
         const auto begun = producer_.transactions().begin();
         if (!begun) co_return std::unexpected(engine_error(begun.error()));
@@ -217,7 +254,8 @@ class TopicWriter::Sender final : public client::DeliveryListener {
 
     port::Task<engine::Result<void>> finish(const channel::WriteRecords* message) {
         // First of all, so that a wait for a leader does not use up the commit's time.
-        co_await producer_.flush();
+        if (!co_await flush()) co_return std::unexpected(interrupted_commit(is_transactional_));
+        if (failure_ && is_disk_full_) co_return std::unexpected(*failure_);
         if (!message->unchanged.empty()) {
             DLOG_ASSERT(is_transactional_);
             if (failure_) co_return std::unexpected(*failure_);
@@ -229,8 +267,7 @@ class TopicWriter::Sender final : public client::DeliveryListener {
             const client::TransactionState& state = producer_.transactions().state();
             writer = state.identity();
             if (state.is_version_2()) ++writer.epoch.value;
-            const auto done =
-                co_await producer_.transactions().commit(client_.cluster().default_deadline());
+            const auto done = co_await producer_.transactions().commit(coordinator_deadline());
             if (!done) {
                 engine::Error error = engine_error(done.error());
                 // The coordinator may have decided to commit, and will then see to it.
@@ -253,17 +290,45 @@ class TopicWriter::Sender final : public client::DeliveryListener {
     port::Task<void> close() {
         if (is_transactional_ && is_open_) {
             // If this fails, the next one of this name aborts it, or the coordinator after a while.
-            (void)co_await producer_.transactions().abort(client_.cluster().default_deadline());
+            (void)co_await producer_.transactions().abort(coordinator_deadline());
         }
         co_await producer_.close();
+        while (flushing_.held() > 0) co_await flushing_.left().wait();
     }
 
   private:
+    Instant coordinator_deadline() {
+        return is_disk_full_ ? client_.core().ports.clock.now() + kCommitGrace
+                             : client_.cluster().default_deadline();
+    }
+
+    port::Task<void> flush_in_background() {
+        const port::Gate::Hold hold = flushing_.enter();
+        co_await producer_.flush();
+    }
+
+    /// Returns false if the statement was interrupted and records are still undelivered. The client
+    /// stays open, so that `close` can abort the transaction.
+    port::Task<bool> flush() {
+        const port::Ports& ports = client_.core().ports;
+        ports.spawn.spawn(flush_in_background());
+        Instant deadline = kNever;
+        while (flushing_.held() > 0) {
+            const Instant now = ports.clock.now();
+            if (now >= deadline) co_return false;
+            if (client_.is_interrupted()) deadline = std::min(deadline, now + kCommitGrace);
+            (void)co_await flushing_.left().wait_until(ports.clock, now + kCommitPollInterval);
+        }
+        co_return true;
+    }
+
     InnerClient& client_;
     const bool is_transactional_;
     client::Producer producer_;
     std::optional<engine::Error> failure_;
     WrittenTopics written_;
+    port::Gate flushing_;
+    bool is_disk_full_ = false;
     bool is_open_ = true;
 };
 
@@ -339,9 +404,10 @@ port::Task<engine::Result<void>> TopicWriter::write(const channel::WriteRecords*
         const bool is_short = !message->records.empty() &&
                               message->records.front().expected != channel::kNoExpectation;
         if (is_transaction) name_ = names_.take();
-        sender_ = std::make_unique<Sender>(
-            client(),
-            config_of(name_, is_short ? kShortTransactionMost : kTransactionMost, undecided_));
+        client::ProducerConfig config =
+            config_of(name_, is_short ? kShortTransactionMost : kTransactionMost, undecided_);
+        config.fails_on_full_disk = is_unreplicated(log_.core(), *message);
+        sender_ = std::make_unique<Sender>(client(), config);
         if (is_transaction) DLOG_CO_TRY(co_await sender_->begin());
     }
     engine::Result<void> sent = co_await sender_->send(message, &partitions);

@@ -60,6 +60,9 @@ constexpr Duration kKeysPatience = seconds(10);
 /// A call waits so long for its commit. Then a client takes over, which a stop of the node can end.
 constexpr Duration kInnerPatience = seconds(1);
 
+/// `client::is_disk_full` recognizes this message.
+constexpr const char* kDiskFullText = "the node's disk is full";
+
 /// How many times a byte counts against kLoopBudgetBytes if each record is decoded and checked.
 constexpr std::size_t kRecordCheckWeight = 8;
 /// Other jobs of the compute pool, such as password hashing, run between steps of this size.
@@ -138,7 +141,7 @@ void reject_produce(ProduceResult& answer, partition::Error error) {
         return reject_produce(answer, node::error_code_of(error), std::string(error_name(error)));
     }
     const bool is_full = error == partition::Error::kStorageFull;
-    reject_produce(answer, node::error_code_of(error), is_full ? "the node's disk is full" : "");
+    reject_produce(answer, node::error_code_of(error), is_full ? kDiskFullText : "");
 }
 
 std::optional<codec::Compression> target_codec(metadata::CompressionType type) {
@@ -770,8 +773,12 @@ port::Task<node::InnerAppended> append_inner(node::Core* owner, ProducePart* par
     const partition::PartitionPtr written = part->is_unmet ? nullptr : part->appended_to;
     co_await await_safe(std::span(part, 1), work->acks, work->deadline);
     if (answer.error_code != ErrorCode::kNone) {
-        if (written != nullptr) co_return node::InnerAppended{.outcome = Outcome::kUndecided};
-        if (protocol::is_retriable(answer.error_code)) co_return node::InnerAppended();
+        // No other replica can have the batch, or take over the partition.
+        const bool is_final = answer.error_message == kDiskFullText &&
+                              part->topic->partition(part->partition).holders().size() == 1;
+        if (!is_final && written != nullptr)
+            co_return node::InnerAppended{.outcome = Outcome::kUndecided};
+        if (!is_final && protocol::is_retriable(answer.error_code)) co_return node::InnerAppended();
         co_return node::InnerAppended{.outcome = Outcome::kRefused,
                                       .error = answer.error_code,
                                       .message = answer.error_message.value_or("")};
