@@ -1,6 +1,7 @@
 #include "answers/backend.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "answers/replies.h"
@@ -53,7 +54,43 @@ bool has_format_for_each(const std::vector<bool>& formats, std::size_t count) {
     return formats.size() <= 1 || formats.size() == count;
 }
 
+/// `advance` ends an overdue statement itself, and an interrupt must not hit its rollback.
+constexpr Duration kTimeLimitMin = milliseconds(100);
+/// Statements that begin within this time share the node's timer, which saves round trips.
+constexpr Duration kSharedTimerSpan = milliseconds(10);
+
+Instant steady_now() {
+    const std::chrono::nanoseconds time = std::chrono::steady_clock::now().time_since_epoch();
+    return Instant{time.count()};
+}
+
 }  // namespace
+
+std::optional<Duration> Backend::streaming_time_left() {
+    if (running_ == nullptr && copy_in_ == nullptr) return std::nullopt;
+    const Duration timeout = client_.statement_timeout();
+    if (timeout.ns == 0) return std::nullopt;
+    // The rows of RETURNING can follow the commit, and an error would then claim a rollback.
+    if (running_ != nullptr && session_->transaction() == TransactionState::kNone) {
+        for (const std::string_view change : {"INSERT", "UPDATE", "DELETE", "MERGE"}) {
+            if (running_->prepared->statement->tag().starts_with(change)) return std::nullopt;
+        }
+    }
+    return timeout - (steady_now() - statement_began_);
+}
+
+Duration Backend::next_time_limit() {
+    const auto left = streaming_time_left();
+    time_limit_ = left ? std::max(*left, kTimeLimitMin) : client_.statement_timeout();
+    return time_limit_;
+}
+
+bool Backend::needs_new_time_limit(const wire::Output& output) {
+    if (output.empty()) return false;
+    const Duration timeout = client_.statement_timeout();
+    return timeout != time_limit_ ||
+           (timeout.ns > 0 && steady_now() - advance_began_ > kSharedTimerSpan);
+}
 
 wire::Next Backend::greet(engine::Session& session, const wire::PostgresClient& client,
                           wire::Output& output) {
@@ -80,6 +117,11 @@ wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Out
     Turn turn{.session = session, .output = output};
     session_ = &session;
     begin_session(session);
+    advance_began_ = steady_now();
+    if (const auto left = streaming_time_left(); left && left->ns <= 0) {
+        fail(turn,
+             {.sqlstate = "57014", .message = "canceling statement due to statement timeout"});
+    }
     bool is_flushed = false;
     while (!has_ended_ && !is_stopped_) {
         if (pause_ || output.size() >= kOutputBytesMost) return wire::Next::kOutput;
@@ -91,6 +133,8 @@ wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Out
             if (query_statements_.empty()) {
                 is_in_query_ = false;
                 sync(turn);
+            } else if (needs_new_time_limit(output)) {
+                return wire::Next::kOutput;
             } else if (Done begun = begin_next_statement(turn); !begun) {
                 fail(turn, std::move(begun).error());
             }
@@ -105,10 +149,11 @@ wire::Next Backend::advance(engine::Session& session, ByteView& input, wire::Out
         // A client that sends on does not wait for the next statement to get the last answer.
         const bool is_due = !output.empty() && (is_flushed || wire::ends_ready(output.view()));
         if (is_due && (*message)->type != from_client::kTerminate) return wire::Next::kOutput;
+        const bool executes = (*message)->type == from_client::kExecute;
+        if (executes && needs_new_time_limit(output)) return wire::Next::kOutput;
         is_flushed = (*message)->type == from_client::kFlush;
         input = input.subspan(wire::kHeadBytes + (*message)->body.size());
-        if ((*message)->type == from_client::kExecute)
-            has_more_statements_ = may_execute_more(input);
+        if (executes) has_more_statements_ = may_execute_more(input);
         step(turn, **message);
     }
     return wire::Next::kEnd;
@@ -237,6 +282,7 @@ Backend::Done Backend::begin_next_statement(Turn& turn) {
     query_statements_.pop_front();
     has_more_statements_ = !query_statements_.empty();
     DLOG_TRY(follow_settings());
+    statement_began_ = steady_now();
     NodeStatements::begin_statement(turn.session, text);
     auto prepared = prepare(turn, text, {});
     if (!prepared) {
@@ -419,6 +465,7 @@ Backend::Done Backend::handle_execute(Turn& turn, ByteView body) {
                     checked(from_client::kExecute, wire::parse_execute(body)));
     const auto found = portals_.find(execute.portal);
     if (found == portals_.end()) return unexpected(missing("34000", "portal", execute.portal));
+    statement_began_ = steady_now();
     NodeStatements::begin_statement(turn.session, found->second->prepared->text);
     return start(turn, found->second, execute.row_count_max);
 }

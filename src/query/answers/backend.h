@@ -63,10 +63,15 @@ class Backend {
     /// Lets go of all that is the engine's; last.
     void close(engine::Session& session);
 
-    /// Zero: there is none.
-    [[nodiscard]] Duration statement_timeout() { return client_.statement_timeout(); }
+    /// The time after which the node is to interrupt the next `advance`; zero means never. For a
+    /// statement that is sending rows, it is the rest of its `statement_timeout`.
+    [[nodiscard]] Duration next_time_limit();
 
   private:
+    /// The rest of `statement_timeout`, if it applies to a statement that is streaming rows.
+    [[nodiscard]] std::optional<Duration> streaming_time_left();
+    /// Whether the node has to restart its timer before another statement begins.
+    [[nodiscard]] bool needs_new_time_limit(const wire::Output& output);
     /// Prepares the engine's session for its first statement, once.
     void begin_session(engine::Session& session);
     /// Lets the engine and the answers follow the settings, if these have changed.
@@ -233,6 +238,11 @@ class Backend {
     /// The open transaction is none that the client has begun.
     bool is_implicit_ = false;
     std::vector<Savepoint> savepoints_;
+
+    Instant statement_began_;
+    Instant advance_began_;
+    /// The last result of `next_time_limit`.
+    Duration time_limit_;
 
     /// After an error all messages up to the next Sync are left out.
     bool is_skipping_ = false;

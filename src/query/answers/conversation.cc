@@ -40,7 +40,7 @@ class PostgresConversation final : public Conversation {
         return {.bytes = output.take(),
                 .next = next,
                 .is_in_transaction = session.transaction() != engine::TransactionState::kNone,
-                .statement_timeout = backend_.statement_timeout(),
+                .statement_timeout = backend_.next_time_limit(),
                 .pause = next == wire::Next::kOutput ? backend_.take_pause() : std::nullopt};
     }
     void interrupted(wire::Interrupt reason) override {

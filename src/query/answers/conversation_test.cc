@@ -48,9 +48,13 @@ TEST_CASE("a client of PostgreSQL is greeted, and then answered") {
     CHECK(lines[lines.size() - 2] == "K");
     CHECK(lines.back() == "Z I");
 
-    const wire::Answer begun =
+    // The new timeout applies to the next statement of the same query.
+    const wire::Answer set =
         talk.say(Says().query("SET statement_timeout TO 0; BEGIN; SELECT series 1").take());
-    CHECK(response_lines(begun) == Lines{"C SET", "C BEGIN", "T n:20", "D 0", "C SELECT 1", "Z T"});
+    CHECK(response_lines(set) == Lines{"C SET"});
+    CHECK(set.statement_timeout == Duration());
+    const wire::Answer begun = talk.say();
+    CHECK(response_lines(begun) == Lines{"C BEGIN", "T n:20", "D 0", "C SELECT 1", "Z T"});
     CHECK(begun.is_in_transaction);
     CHECK(begun.statement_timeout == Duration());
     const wire::Answer ended = talk.say(Says().query("ROLLBACK").bare('X').take());
@@ -145,6 +149,16 @@ TEST_CASE("nothing is run for a client that has gone") {
     CHECK(answer.next == Next::kEnd);
     CHECK(answer.bytes.empty());
     CHECK(std::ranges::find(postgres.state.prepared, "INSERT 3") == postgres.state.prepared.end());
+}
+
+TEST_CASE("statement_timeout covers all output blocks of a statement together") {
+    Talk talk(wire::PostgresClient{.parameters = {{"statement_timeout", "1"}}});
+    (void)talk.say();
+    wire::Answer answer = talk.say(Says().query("SELECT series 100000000").take());
+    while (answer.next == Next::kOutput) answer = talk.say();
+    CHECK(as_text(answer.bytes.view()).contains("due to statement timeout"));
+    CHECK(answer.statement_timeout == milliseconds(1));
+    CHECK(talk.state.open_rows == 0);
 }
 
 }  // namespace
