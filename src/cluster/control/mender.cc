@@ -7,6 +7,7 @@
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "record/run.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
 
@@ -21,18 +22,35 @@ namespace {
 constexpr Duration kRepairInterval = seconds(1);
 constexpr Duration kRepairRetryPause = seconds(30);
 
+/// Copies the range from `node` in pieces, since it can be a whole segment.
+Task<bool> mend_from(node::Core* core, PartitionPtr partition, NodeId node,
+                     storage::Damage damage) {
+    const LeaderEpoch last_epoch = partition->epoch_of(damage.next_offset - 1);
+    storage::Damage piece = damage;
+    while (!core->stopping.is_raised()) {
+        const RecordRange rest{.first = piece.first_offset,
+                               .next = damage.next_offset,
+                               .last_epoch = last_epoch,
+                               .max_bytes = kRecordsCallBytes};
+        auto bytes = co_await ask_for_records(*core, node, partition->key(), rest);
+        if (!bytes) break;
+        piece.next_offset = record::first_stretch(bytes->view()).next_offset;
+        piece.end_position = piece.position + bytes->size();
+        if (!co_await partition->mend(piece, *std::move(bytes))) break;
+        if (piece.next_offset == damage.next_offset) co_return true;
+        piece.first_offset = piece.next_offset;
+        piece.position = piece.end_position;
+    }
+    co_return false;
+}
+
 /// The first voter that has the records gives them.
 Task<bool> mend(node::Core* core, ReplicaPtr replica, storage::Damage damage) {
     const PartitionPtr& partition = replica->partition();
-    const RecordRange range{.first = damage.first_offset,
-                            .next = damage.next_offset,
-                            .last_epoch = partition->epoch_of(damage.next_offset - 1),
-                            .max_bytes = kRecordsCallBytes};
     if (damage.next_offset > partition->high_watermark()) co_return false;
     for (const NodeId node : replica->group().history().configuration().nodes()) {
         if (node == core->config.node_id || core->stopping.is_raised()) continue;
-        auto bytes = co_await ask_for_records(*core, node, partition->key(), range);
-        if (!bytes || !co_await partition->mend(damage, *std::move(bytes))) continue;
+        if (!co_await mend_from(core, partition, node, damage)) continue;
         core->ports.log.info("damaged records were written anew from another node",
                              {{"topic", partition->key().topic},
                               {"partition", partition->key().partition},

@@ -14,6 +14,10 @@ namespace {
 
 constexpr std::size_t kScrubBytes = std::size_t{1} << 20;
 
+bool is_damaged(storage::Log& log, const storage::Damage& range) {
+    return std::ranges::count(log.verified().damages(), range) > 0;
+}
+
 }  // namespace
 
 LogMender::LogMender(PartitionState& state, LogReader& reader)
@@ -44,13 +48,31 @@ port::Task<std::optional<Scrubbed>> LogMender::scrub(Offset from) {
     co_return Scrubbed{.next_offset = end};
 }
 
+/// `damage` is a damaged range, or the next piece of one. The range is served again only after its
+/// last piece has ended at the expected position.
 port::Task<bool> LogMender::mend(storage::Damage damage, Buffer bytes) {
     const PartitionState::Work work = state_.begin_work();
     if (state_.is_closed || bytes.size() != damage.end_position - damage.position) co_return false;
     const auto run = record::split_run(bytes, damage.first_offset, damage.next_offset);
     if (!run || run->empty() || run->front().bytes.data() != bytes.data()) co_return false;
+    const storage::Damage* const known = log_.verified().damage_at(damage.first_offset);
+    if (known == nullptr || known->segment != damage.segment) co_return false;
+    const storage::Damage whole = *known;
+    const bool is_last = damage.next_offset == whole.next_offset;
+    if (is_last ? damage.end_position != whole.end_position
+                : damage.end_position >= whole.end_position) {
+        co_return false;
+    }
     // No compaction replaces a segment that is known to be damaged.
     auto written = co_await state_.folder.write_over(damage.segment, damage.position, bytes);
+    const bool is_missing = !written && written.error() == port::DiskError::kNotFound;
+    // Retention or a truncation may have removed the segment meanwhile.
+    if (is_missing && damage.position == 0 && is_damaged(log_, whole)) {
+        std::vector<storage::WriteStep> steps;
+        steps.emplace_back(storage::CreateSegment{damage.segment});
+        written = co_await state_.folder.perform(std::move(steps));
+        if (written) written = co_await state_.folder.write_over(damage.segment, 0, bytes);
+    }
     const bool is_on_bad_page = !written && written.error() == port::DiskError::kIo;
     // Of the last segment the next append may write the same page.
     if (is_on_bad_page && damage.segment < log_.segments().back().base_offset) {
@@ -59,11 +81,12 @@ port::Task<bool> LogMender::mend(storage::Damage damage, Buffer bytes) {
     }
     if (written) written = co_await state_.folder.sync({damage.segment});
     if (!written || state_.is_closed) co_return false;
-    log_.mended(damage);
+    if (!is_last) co_return true;
+    log_.mended(whole);
     reader_.note_mended();
     // Bytes on the same bad page are damaged too, and found by reading them.
     if (is_on_bad_page) log_.verified().doubt(damage.segment);
-    for (const Offset neighbour : {damage.first_offset - 1, damage.next_offset}) {
+    for (const Offset neighbour : {whole.first_offset - 1, whole.next_offset}) {
         (void)co_await reader_.read_held(
             {.from = neighbour, .max_bytes = 1, .at_least_one = true, .limit = neighbour + 1});
     }

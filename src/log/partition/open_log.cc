@@ -139,7 +139,8 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
                                               std::move(recovered.active_index),
                                               recovered.has_active_file, seed);
     for (const storage::Damage& damage : recovered.damages) {
-        (void)log->verified().note_damage(damage);
+        // The count raises the alert, and starts the repair from other replicas.
+        if (log->verified().note_damage(damage)) ++services.metrics.damaged_ranges;
     }
     DLOG_ASSERT(log->persisted_offset() == log->log_end_offset());
     co_return std::move(log);

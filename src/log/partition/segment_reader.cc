@@ -66,8 +66,10 @@ Error SegmentReader::failed_read(Offset segment, port::DiskError error) {
     services_.ports.log.error(is_missing ? "a segment is missing" : "a segment cannot be read",
                               {{"file", state_.folder.file_path(segment, storage::FileKind::kLog)},
                                {"error", port::disk_error_name(error)}});
-    if (is_missing) log_.note_unreadable(segment, storage::DamageReason::kMissingFile);
-    return is_missing ? Error::kCorrupt : Error::kStorageFailed;
+    if (!is_missing) return Error::kStorageFailed;
+    log_.note_unreadable(segment, storage::DamageReason::kMissingFile);
+    ++services_.metrics.damaged_ranges;
+    return Error::kCorrupt;
 }
 
 void SegmentReader::report(const storage::Damage& damage) {

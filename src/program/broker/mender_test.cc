@@ -86,6 +86,31 @@ TEST_CASE("so is what a follower's device cannot read any more") {
     check_mended_when_read(spoil_page);
 }
 
+TEST_CASE("a segment that is missing at the start is reported, and fetched in several pieces") {
+    Nodes nodes(3, 1, {});
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
+    const std::int32_t leader = leader_of(nodes, 1, "t");
+    for (int i = 0; i < 10; ++i) {
+        nodes.run(leader,
+                  [](Wire& wire) { return append_values(wire, "t", {std::string(900'000, 'a')}); });
+    }
+    const std::int32_t follower = leader % 3 + 1;
+    nodes.world.run_for(seconds(1));
+    nodes.program(follower).stop_soon();
+    REQUIRE(
+        nodes.world.run_until([&] { return nodes.program(follower).has_stopped; }, seconds(60)));
+    nodes.world.crash(nodes.host(follower));
+    auto& image = nodes.host(follower).disk().image;
+    for (const std::string& path : image.files_under("data/topics/t")) {
+        if (path.ends_with(".log")) REQUIRE(image.remove(path).has_value());
+    }
+    nodes.world.restart(nodes.host(follower));
+    nodes.wait_for_all();
+    nodes.world.run_for(seconds(40));
+    CHECK(nodes.world.last_lines(50).contains("damaged records were written anew"));
+}
+
 TEST_CASE("a leader whose log is damaged where nothing is committed gives way to others") {
     Nodes nodes(3, 1,
                 {{"log.segment.bytes", "1048576"}, {"auto.leader.rebalance.enable", "false"}});
