@@ -387,6 +387,32 @@ TEST_CASE("a request that comes slowly may take its time until others wait for i
     CHECK(cluster.metrics().find("dlog_connections_stalled_total 2\n") != std::string::npos);
 }
 
+Task<void> announce_large_request(Wire& wire) {
+    const std::uint8_t one_mebibyte[] = {0, 0x10, 0, 0};
+    CHECK(co_await send_bytes(wire, Buffer::copy_of(one_mebibyte)));
+    co_await port::sleep_for(wire.ports.clock, seconds(600));
+}
+
+Task<void> produce_large_batch(Wire& wire) {
+    co_await create_topic(wire, "t", 1);
+    const auto response = co_await produce(wire, "t", 0, batch_of({std::string(500'000, 'x')}));
+    CHECK(response.error_code == ErrorCode::kNone);
+}
+
+TEST_CASE("a client that only announces large requests takes no more than its share of memory") {
+    node::NodeConfig config;
+    config.request_memory_bytes_max = 8 << 20;
+    bool is_done = false;
+    Cluster cluster(1, config, 1);
+    port::Ports& greedy = cluster.world.add_host("greedy").ports();
+    for (int i = 0; i < 10; ++i) {
+        greedy.spawn.spawn(Cluster::run_script(greedy, announce_large_request, is_done));
+    }
+    cluster.world.run_for(seconds(1));
+    cluster.run(produce_large_batch);
+    CHECK(cluster.metrics().contains("dlog_connections_stalled_total 0\n"));
+}
+
 Task<void> list_topics(Wire& wire) {
     protocol::MetadataRequest all;
     all.topics = std::nullopt;
@@ -399,6 +425,34 @@ TEST_CASE("a client that never reads its responses is closed") {
     Cluster cluster(1, config);
     cluster.run(never_read);
     cluster.run(list_topics);
+}
+
+Task<ErrorCode> create_with_large_setting(Wire& wire, int number) {
+    protocol::CreateTopicsRequest request;
+    auto& topic = request.topics.emplace_back();
+    topic.name = "t" + std::to_string(number);
+    topic.num_partitions = 1;
+    topic.replication_factor = 1;
+    topic.configs.push_back({.name = "mirror.source", .value = std::string(10'000, 'x')});
+    co_return (co_await call(wire, 7, std::move(request))).message.topics.at(0).error_code;
+}
+
+Task<void> fill_metadata(Wire& wire) {
+    for (int i = 0; i < 7; ++i)
+        CHECK(co_await create_with_large_setting(wire, i) == ErrorCode::kNone);
+    CHECK(co_await create_with_large_setting(wire, 7) == ErrorCode::kPolicyViolation);
+    protocol::DeleteTopicsRequest deletion;
+    deletion.topics.push_back({.name = "t0"});
+    CHECK((co_await call(wire, 6, deletion)).message.responses.at(0).error_code ==
+          ErrorCode::kNone);
+    CHECK(co_await create_with_large_setting(wire, 7) == ErrorCode::kNone);
+}
+
+TEST_CASE("the metadata does not outgrow a snapshot, and a deletion frees space") {
+    node::NodeConfig config;
+    config.metadata_segment_bytes = 100'000;
+    config.metadata_snapshot_bytes = 20'000;
+    Cluster(1, config).run(fill_metadata);
 }
 
 // ---- the data folder ----

@@ -10,6 +10,7 @@
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/inner_net.h"
+#include "kafka/loop_budget.h"
 #include "kafka/pass_on.h"
 #include "kafka/tracer.h"
 #include "node/core.h"
@@ -45,6 +46,12 @@ port::OutPart cut_front(port::OutPart& part, std::size_t size) {
     range.position += size;
     range.length -= size;
     return front;
+}
+
+/// Without authentication, only the address tells clients apart.
+std::string memory_share_of(const access::Caller& caller) {
+    const access::Principal& user = caller.principal;
+    return user.is_anonymous() ? user.name + '@' + caller.host : user.name;
 }
 
 bool is_of_sign_in(std::int16_t api_key) {
@@ -103,6 +110,8 @@ ClientConnection::ClientConnection(Gateway& gateway, Arrival arrival)
         member_.emplace(gateway.guard(), is_private_, *arrival.session, caller_);
     }
     if (tracer_ != nullptr) reader_.time_by(core_.ports.clock);
+    // An internal client writes for an SQL or HTTP request that may hold the user's whole share.
+    if (listener_ != &inner_listener()) reader_.charge_to(memory_share_of(caller_));
     reader_.begin_with(std::move(arrival.unread));
     if (arrival.fetch_session != nullptr) {
         fetch_session_id_ = arrival.fetch_session->id();
@@ -181,13 +190,17 @@ port::Task<void> ClientConnection::serve() {
         if (!request) co_return;
         ++moves_;
         frame_time_ = {};
+        // One read can bring many requests that are small but expensive.
+        if (request->received - core_.ports.clock.now() > kLoopTurnMax) {
+            co_await port::yield(core_.ports.spawn);
+        }
         if (request->api->pipelined == nullptr) {
             if (!co_await serve_one(*std::move(request))) co_return;
             continue;
         }
         while (!has_window() && !is_closing_) co_await changed_.wait();
         if (is_closing_) co_return;
-        const RequestQuota quota = throttle_.begin(caller_.principal.name, request->client_id);
+        const RequestQuota quota = throttle_.begin(*request);
         begin_apart(*std::move(request), quota);
     }
 }
@@ -201,7 +214,6 @@ void ClientConnection::begin_apart(Request request, RequestQuota begun) {
     RequestQuota& quota = slots_.back().quota = begun;
     request.quota = &quota;
     if (const PipelinedHandler handler = request.api->pipelined) {
-        charge_produce(request, bytes);
         muted_until_ = std::max(muted_until_, quota.muted_until);
         core_.ports.spawn.spawn(handler(std::move(request), std::move(reply)));
     } else {
@@ -236,7 +248,7 @@ port::Task<bool> ClientConnection::serve_one(Request request) {
     // Earlier produce requests on this connection are answered, and visible, before this begins.
     while (!slots_.empty() && !is_closing_) co_await changed_.wait();
     if (is_closing_) co_return false;
-    const RequestQuota quota = throttle_.begin(caller_.principal.name, request.client_id);
+    const RequestQuota quota = throttle_.begin(request);
     if (quota.limits.request_time.is_set()) {
         begin_apart(std::move(request), quota);
         while (!slots_.empty() && !is_closing_) co_await changed_.wait();
@@ -378,6 +390,7 @@ void ClientConnection::fill_slot(std::uint64_t sequence, Response response) {
     } else {
         close_because(response.broken, nullptr);
     }
+    throttle_.end(slot.quota, response);
     muted_until_ = std::max(muted_until_, slot.quota.muted_until);
     is_ending_ = is_ending_ || response.is_last;
     begins_sql_ = begins_sql_ || response.begins_sql;

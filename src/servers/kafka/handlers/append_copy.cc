@@ -7,10 +7,12 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/owners.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/live_topics.h"
+#include "kafka/loop_budget.h"
 #include "kafka/topic_traffic.h"
 #include "metadata/copies.h"
 #include "node/errors.h"
@@ -30,6 +32,10 @@ using protocol::ErrorCode;
 /// The bytes of records that are checked in one turn of the core's loop.
 constexpr std::size_t kTurnBytes = 512 << 10;
 constexpr Duration kWaitMost = seconds(60);
+/// A segment spans at most this many offsets, so a wide range creates files even without records.
+constexpr std::int64_t kSegmentOffsets = std::int64_t{1} << 31;
+/// A segment has three files of at least one block each.
+constexpr std::size_t kEmptySegmentBytes = 3 * 4096;
 
 struct CopyPart {
     using Answer = AppendCopyResponse::CopyPartitionResponse;
@@ -71,17 +77,61 @@ ErrorCode check_access(const Request& request, const node::TopicView& topic,
     return topic.is_internal ? ErrorCode::kInvalidTopicException : ErrorCode::kNone;
 }
 
+/// Bounds the segments that the offset ranges of one request create, and returns their number.
+/// The partitions beyond the bound get a retriable error.
+std::size_t limit_new_segments(std::vector<CopyPart>& parts) {
+    std::int64_t total = 0;
+    std::erase_if(parts, [&total](CopyPart& part) {
+        const std::int64_t from = part.asked->from;
+        const std::int64_t to = part.asked->to;
+        // These append nothing.
+        if (from < 0 || to < from || to - from > record::kCopiedOffsetsMost) return false;
+        const std::int64_t segments = (to - from) / kSegmentOffsets;
+        if (total + segments <= record::kCopiedOffsetsMost / kSegmentOffsets) {
+            total += segments;
+            return false;
+        }
+        reject_copy(part, ErrorCode::kThrottlingQuotaExceeded,
+                    "The request covers too many offsets. Send this partition again.");
+        return true;
+    });
+    return static_cast<std::size_t>(total);
+}
+
+/// Validates on the loop if the batch is small when decompressed, or else in the compute pool.
+port::Task<record::Result<std::size_t>> validate_copied(node::Core* owner, const Request* request,
+                                                        ByteView batch) {
+    // Copies are decoded record by record, which is slower than a producer's validation.
+    constexpr std::size_t kOnLoopBytes = kLoopBudgetBytes / 4;
+    record::Result<std::size_t> size;
+    if (batch.size() <= kOnLoopBytes) {
+        const std::size_t usual =
+            std::exchange(owner->scratch.decompressed_bytes_max, kOnLoopBytes);
+        size = record::validate_for_copy(batch, owner->scratch);
+        owner->scratch.decompressed_bytes_max = usual;
+        if (size || size.error() != record::Error::kBomb) co_return size;
+    }
+    const auto slot =
+        co_await owner->part<Gateway>().compute_slots().take(1, request->caller->principal.name);
+    co_await owner->ports.spawn.offload([&] {
+        record::ReaderScratch scratch;
+        size = record::validate_for_copy(batch, scratch);
+    });
+    co_return size;
+}
+
 port::Task<record::Result<record::BatchRun>> read_batches(
-    node::Core* owner, Buffer* frame, const AppendCopyRequest::CopyPartition* asked) {
+    node::Core* owner, Request* request, const AppendCopyRequest::CopyPartition* asked) {
     if (asked->start > asked->to) co_return unexpected(record::Error::kBadOffsets);
-    Buffer bytes = asked->records.size() > 0 ? frame->slice_of(asked->records.view()) : Buffer();
+    Buffer bytes =
+        asked->records.size() > 0 ? request->frame.bytes.slice_of(asked->records.view()) : Buffer();
     DLOG_CO_TRY_ASSIGN(
         record::BatchRun run,
         record::split_copy(std::move(bytes), Offset(asked->from), Offset(asked->to)));
     std::size_t turn_bytes = 0;
     for (const record::RunBatch& batch : run) {
         DLOG_CO_TRY_ASSIGN(const std::size_t size_bytes,
-                           record::validate_for_copy(batch.bytes.view(), owner->scratch));
+                           co_await validate_copied(owner, request, batch.bytes.view()));
         turn_bytes += std::max(size_bytes, batch.bytes.size());
         if (turn_bytes < kTurnBytes) continue;
         turn_bytes = 0;
@@ -101,10 +151,10 @@ void count(node::Core& owner, TopicId topic, const record::BatchRun& run) {
 }
 
 /// On the partition's core. It does not wait for the commit.
-port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Buffer* frame) {
+port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Request* request) {
     const bool only_asks = part->asked->from < 0;
     record::Result<record::BatchRun> run;
-    if (!only_asks) run = co_await read_batches(owner, frame, part->asked);
+    if (!only_asks) run = co_await read_batches(owner, request, part->asked);
     if (!run) {
         co_return reject_copy(*part, node::error_code_of(run.error()),
                               record::error_text(run.error()));
@@ -178,11 +228,12 @@ port::Task<Response> handle_append_copy(Request request) {
         return named.take(topic, asked.partition_index);
     };
     std::vector<CopyPart> parts = resolve_partitions<CopyPart>(*body, response, find, check);
+    request.quota->extra_written_bytes = limit_new_segments(parts) * kEmptySegmentBytes;
     const Instant deadline =
         core.ports.clock.now() + std::min(milliseconds(std::max(0, body->timeout_ms)), kWaitMost);
     // All partitions append before any waits, so that they share their syncs.
     co_await visit_owners(&core, &parts, [&request](node::Core* owner, CopyPart* part) {
-        return append_copied_batches(owner, part, &request.frame.bytes);
+        return append_copied_batches(owner, part, &request);
     });
     co_await visit_owners(&core, &parts, [deadline](node::Core* /*owner*/, CopyPart* part) {
         return await_commit(part, deadline);
