@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/trim.h"
 #include "codec/crc32c.h"
+#include "duck/json_fields.h"
 #include "duck/jsonb_type.h"
 #include "duck/table_indexes.h"
 
@@ -35,7 +36,8 @@ std::int32_t hashed_id(const std::string& text) {
 }
 
 std::string describe_field(const engine::Field& field) {
-    return std::string(kColumnFormat) + '\t' + field.name + '\t' + field.type;
+    return std::string(kColumnFormat) + '\t' + field.name + '\t' + field.type +
+           decoding_revision(field.type);
 }
 
 /// Returns false if the column or a part of it has an id that is taken.

@@ -11,6 +11,8 @@
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/common/types/uuid.hpp>
 
+#include "base/ascii.h"
+#include "base/json_text.h"
 #include "duck/decimals.h"
 #include "duck/json_values.h"
 #include "duck/jsonb_type.h"
@@ -25,6 +27,7 @@ using duckdb::FlatVector;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Vector;
+using Fit = JsonFields::Fit;
 using namespace duckdb_yyjson;  // NOLINT(google-build-using-namespace): a C library, wrapped
 
 std::string written(yyjson_val* value) {
@@ -190,40 +193,105 @@ bool store_number(std::string_view text, const LogicalType& type, Vector& vector
     }
 }
 
-/// DuckDB reads a number in a list or an object as a DOUBLE, which it rounds to an integer and
-/// writes with other digits. Of a text it takes all digits, and refuses a fraction. So this makes
-/// texts of such numbers.
-void quote_numbers(yyjson_val* value, const LogicalType& type) {
-    if (yyjson_is_raw(value)) {
-        const bool is_text = type.id() == LogicalTypeId::VARCHAR && !holds_json(type);
-        const bool is_lossy = is_text || type.id() == LogicalTypeId::DECIMAL ||
-                              (type.IsIntegral() && !whole_number(text_of(value)));
-        if (is_lossy) yyjson_set_strn(value, text_of(value).data(), text_of(value).size());
-        return;
-    }
-    if (type.id() == LogicalTypeId::STRUCT) {
-        for (const auto& [name, child] : duckdb::StructType::GetChildTypes(type))
-            quote_numbers(yyjson_obj_getn(value, name.data(), name.size()), child);
-        return;
-    }
-    const bool is_map = type.id() == LogicalTypeId::MAP;
-    if (!is_map && type.id() != LogicalTypeId::LIST && type.id() != LogicalTypeId::ARRAY) return;
-    const LogicalType& child = is_map ? duckdb::MapType::ValueType(type)
-                               : type.id() == LogicalTypeId::LIST
-                                   ? duckdb::ListType::GetChildType(type)
-                                   : duckdb::ArrayType::GetChildType(type);
-    for_each_child(value, [&](yyjson_val* element) {
-        quote_numbers(element, child);
-        return true;
-    });
+/// Returns the type of a container's elements or values, and null for other types.
+const LogicalType* contained_type(const LogicalType& type) {
+    if (type.id() == LogicalTypeId::LIST) return &duckdb::ListType::GetChildType(type);
+    if (type.id() == LogicalTypeId::ARRAY) return &duckdb::ArrayType::GetChildType(type);
+    return type.id() == LogicalTypeId::MAP ? &duckdb::MapType::ValueType(type) : nullptr;
 }
 
+/// Returns the type of an object's member, or null if `type` does not declare it.
+const LogicalType* member_type(const LogicalType& type, std::string_view name) {
+    if (type.InternalType() != duckdb::PhysicalType::STRUCT) return contained_type(type);
+    for (const auto& [declared, child] : duckdb::StructType::GetChildTypes(type))
+        if (declared == name) return &child;
+    return nullptr;
+}
+
+/// Rewrites a JSON value for DuckDB's strict cast to a nested type. The cast rejects an object
+/// unless it has exactly the members of its STRUCT, and the lenient cast hides invalid values.
+/// Recursion is limited by the depth of the type.
+struct CastInput {
+    std::string json;
+    bool has_undeclared_members = false;
+
+    void append(yyjson_val* value, const LogicalType& type) {
+        const bool is_object = yyjson_is_obj(value);
+        if (value == nullptr)
+            json += "null";
+        else if (yyjson_is_raw(value))
+            append_digits(text_of(value), type);
+        else if (is_object && type.id() == LogicalTypeId::STRUCT &&
+                 !duckdb::StructType::IsUnnamed(type))
+            append_struct(value, type);
+        else if (is_object &&
+                 (type.id() == LogicalTypeId::MAP || type.id() == LogicalTypeId::UNION))
+            append_members(value, type);
+        else if (yyjson_is_arr(value) && contained_type(type) != nullptr)
+            append_elements(value, *contained_type(type));
+        else
+            json += JsonText(value).view();
+    }
+
+    /// DuckDB reads a nested number as a DOUBLE, which loses digits and is rounded to an integer.
+    /// From a string it keeps all digits, and rejects a fraction.
+    void append_digits(std::string_view number, const LogicalType& type) {
+        const bool is_text = type.id() == LogicalTypeId::VARCHAR && !holds_json(type);
+        if (is_text || type.id() == LogicalTypeId::DECIMAL ||
+            (type.IsIntegral() && !whole_number(number)))
+            append_json_string(json, number);
+        else
+            json += number;
+    }
+
+    void append_struct(yyjson_val* object, const LogicalType& type) {
+        std::size_t found_count = 0;
+        json += '{';
+        for (const auto& [name, child] : duckdb::StructType::GetChildTypes(type)) {
+            yyjson_val* const member = yyjson_obj_getn(object, name.data(), name.size());
+            if (member != nullptr) ++found_count;
+            append_name(name);
+            append(member, child);
+        }
+        json += '}';
+        has_undeclared_members |= found_count < yyjson_obj_size(object);
+    }
+
+    void append_members(yyjson_val* object, const LogicalType& type) {
+        json += '{';
+        yyjson_obj_iter members = yyjson_obj_iter_with(object);
+        while (yyjson_val* const name = yyjson_obj_iter_next(&members)) {
+            append_name(text_of(name));
+            const LogicalType* const child = member_type(type, text_of(name));
+            append(yyjson_obj_iter_get_val(name), child != nullptr ? *child : LogicalType::JSON());
+        }
+        json += '}';
+    }
+
+    void append_elements(yyjson_val* array, const LogicalType& element_type) {
+        json += '[';
+        for_each_child(array, [&](yyjson_val* element) {
+            if (json.back() != '[') json += ',';
+            append(element, element_type);
+            return true;
+        });
+        json += ']';
+    }
+
+    void append_name(std::string_view name) {
+        if (json.back() != '{') json += ',';
+        append_json_string(json, name);
+        json += ':';
+    }
+};
+
 /// Lists and structs as DuckDB reads them from JSON.
-bool store_nested(duckdb::ClientContext& context, yyjson_val* value, const LogicalType& type,
-                  Vector& vector, std::size_t row) {
-    if (yyjson_is_str(value)) return false;
-    quote_numbers(value, type);
-    duckdb::Value from(written(value));
+Fit store_nested(duckdb::ClientContext& context, yyjson_val* value, const LogicalType& type,
+                 Vector& vector, std::size_t row) {
+    if (yyjson_is_str(value)) return Fit::kMisfit;
+    CastInput input;
+    input.append(value, type);
+    duckdb::Value from(std::move(input.json));
     from.Reinterpret(LogicalType::JSON());
     duckdb::Value to;
     std::string reason;
@@ -232,19 +300,17 @@ bool store_nested(duckdb::ClientContext& context, yyjson_val* value, const Logic
         const LogicalType texts = duckdb::TypeVisitor::VisitReplace(type, [](const auto& part) {
             return part.id() == LogicalTypeId::BLOB ? LogicalType(LogicalType::VARCHAR) : part;
         });
-        if (!from.TryCastAs(context, texts, to, &reason, true)) return false;
+        if (!from.TryCastAs(context, texts, to, &reason, true)) return Fit::kMisfit;
         from = std::move(to);
     }
-    const bool fits = from.TryCastAs(context, type, to, &reason, true);
-    if (fits) vector.SetValue(row, to);
-    return fits;
+    if (!from.TryCastAs(context, type, to, &reason, true)) return Fit::kMisfit;
+    vector.SetValue(row, to);
+    return input.has_undeclared_members ? Fit::kPartial : Fit::kComplete;
 }
 
-bool store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::Target& to,
-           std::size_t row) {
+bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t row) {
     Vector& vector = *to.vector;
     const bool is_text = to.type.id() == LogicalTypeId::VARCHAR;
-    if (to.type.IsNested()) return store_nested(context, value, to.type, vector, row);
     if (is_text && is_jsonb(to.type)) return store_jsonb(written(value), vector, row);
     if (is_text && (to.type.IsJSONType() || !yyjson_is_str(value))) {
         store_text(written(value), vector, row);
@@ -265,16 +331,17 @@ bool store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::
 }
 
 /// Some of DuckDB's casts throw although they were asked to try, such as those of a MAP's keys.
-bool try_store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::Target& to,
-               std::size_t row) {
+Fit try_store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::Target& to,
+              std::size_t row) {
     try {
-        return store(context, value, to, row);
+        if (to.type.IsNested()) return store_nested(context, value, to.type, *to.vector, row);
+        return store_scalar(value, to, row) ? Fit::kComplete : Fit::kMisfit;
     } catch (const std::exception& thrown) {
         const auto type = duckdb::ErrorData(thrown).Type();
         if (type != duckdb::ExceptionType::CONVERSION &&
             type != duckdb::ExceptionType::INVALID_INPUT)
             throw;
-        return false;
+        return Fit::kMisfit;
     }
 }
 
@@ -297,6 +364,12 @@ std::string other_members(yyjson_val* object, const std::vector<std::string_view
 
 }  // namespace
 
+std::string decoding_revision(std::string_view type) {
+    const std::string lower = lower_ascii(type);
+    return lower.contains("struct") || lower.contains("row") || lower.contains("union") ? "\t2"
+                                                                                        : "";
+}
+
 std::string shortened(std::string text) {
     std::size_t shown = 100;
     if (text.size() <= shown) return text;
@@ -318,9 +391,9 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
     taken_.clear();
     for (Target& target : targets) {
         yyjson_val* const value = yyjson_obj_getn(root, target.name.data(), target.name.size());
-        const bool fits = fill(target, value, row, error);
-        if (rest == nullptr || value == nullptr) continue;
-        if (target.in_rest == InRest::kNever || (target.in_rest == InRest::kIfMisfit && fits))
+        const Fit fit = fill(target, value, row, error);
+        if (rest == nullptr || value == nullptr || target.in_rest == InRest::kAlways) continue;
+        if (fit == Fit::kComplete || (fit == Fit::kMisfit && target.in_rest == InRest::kIfPartial))
             taken_.push_back(target.name);
     }
     if (rest == nullptr) return;
@@ -328,13 +401,13 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
     if (yyjson_obj_size(root) > taken_.size()) *rest = other_members(root, taken_);
 }
 
-bool JsonFields::fill(const Target& target, yyjson_val* value, std::size_t row,
-                      std::string* error) {
+Fit JsonFields::fill(const Target& target, yyjson_val* value, std::size_t row, std::string* error) {
     const bool is_null = value == nullptr || yyjson_is_null(value);
-    if (!is_null && try_store(context_, value, target, row)) return true;
+    const Fit fit = is_null ? Fit::kComplete : try_store(context_, value, target, row);
+    if (!is_null && fit != Fit::kMisfit) return fit;
     if (!is_null && error != nullptr && error->empty()) *error = misfit(target, value);
     FlatVector::SetNull(*target.vector, row, true);
-    return is_null;
+    return fit;
 }
 
 }  // namespace dlog::duck

@@ -14,17 +14,23 @@ namespace dlog::duck {
 /// At most the first 100 bytes of a text, for messages.
 std::string shortened(std::string text);
 
+/// Changes when the same record gives another value in a column of this type. Stored rows include
+/// it in their version, so that an upgrade rebuilds only the affected ones.
+std::string decoding_revision(std::string_view type);
+
 /// For one thread.
 class JsonFields {
   public:
-    /// When `rest` has a target's member too.
-    enum class InRest : std::uint8_t { kNever, kIfMisfit, kAlways };
+    /// kPartial: the value has nested members that its STRUCT does not declare.
+    enum class Fit : std::uint8_t { kComplete, kPartial, kMisfit };
+    /// When `rest` has a target's member too. Each includes the ones before it.
+    enum class InRest : std::uint8_t { kIfPartial, kIfMisfit, kAlways };
 
     struct Target {
         std::string name;
         duckdb::LogicalType type;
         duckdb::Vector* vector = nullptr;
-        InRest in_rest = InRest::kNever;
+        InRest in_rest = InRest::kIfPartial;
     };
 
     explicit JsonFields(duckdb::ClientContext& context) : context_(context) {}
@@ -36,9 +42,9 @@ class JsonFields {
               std::string* error, std::string* rest = nullptr);
 
   private:
-    /// Returns false, and sets the error, if the value neither fits nor is absent or null.
-    bool fill(const Target& target, duckdb_yyjson::yyjson_val* value, std::size_t row,
-              std::string* error);
+    /// Sets the error if the value neither fits nor is absent or null.
+    Fit fill(const Target& target, duckdb_yyjson::yyjson_val* value, std::size_t row,
+             std::string* error);
 
     duckdb::ClientContext& context_;
     JsonReader reader_;

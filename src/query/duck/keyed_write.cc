@@ -19,6 +19,7 @@
 #include <duckdb/planner/operator/logical_update.hpp>
 
 #include "base/assert.h"
+#include "builtins/json_parts.h"
 #include "duck/errors.h"
 #include "duck/keyed_rows.h"
 #include "duck/keyed_scan.h"
@@ -260,10 +261,11 @@ class RowWriter {
                 std::optional<std::string> key, std::string value) const {
         const duckdb::Value rest = chunk.GetValue(layout_.row_ids[2], row);
         if (!table_.topic()->is_document())
-            value = join_objects(std::move(value), rest.IsNull() ? "" : rest.ToString());
+            value = with_rest(context, state, row, std::move(value),
+                              rest.IsNull() ? "" : rest.ToString());
         RowChange old = deletion_of(context, chunk, row);
         if (layout_.merged) layout_.merged->add(old.key, old.stray);
-        if (!key && (old.stray || error_in(context, state, {.key = old.key}).empty()))
+        if (!key && (old.stray || decode(context, state, {.key = old.key}).error().empty()))
             state.keys.refuse_null(state.rows, row);
         if (!old.stray && (!key || *key == old.key)) {
             old.value = std::move(value);
@@ -274,13 +276,30 @@ class RowWriter {
         state.inserted.push_back({*std::move(key), engine::kNoRecord, std::move(value)});
     }
 
-    /// The text of `_error` for a record; empty if it is well.
-    const std::string& error_in(ClientContext& context, WriteState& state,
-                                const engine::Record& record) const {
+    /// Adds the old record's undeclared members to an updated row. A STRUCT that has some is in
+    /// `rest` as a whole, and stays as it is unless the statement changes its value.
+    std::string with_rest(ClientContext& context, WriteState& state, idx_t row, std::string value,
+                          std::string rest) const {
+        for (idx_t i = 0; !rest.empty() && i < state.rows.ColumnCount(); ++i) {
+            if (!state.rows.data[i].GetType().IsNested()) continue;
+            const std::string& name = table_.topic()->fields[field_index(table_.sources()[i])].name;
+            if (!builtins::member_of(rest, name)) continue;
+            const duckdb::Value old =
+                decode(context, state, {.value = rest}).chunk().GetValue(i, 0);
+            std::string& outdated =
+                duckdb::Value::NotDistinctFrom(old, state.rows.GetValue(i, row)) ? value : rest;
+            outdated = without_member(outdated, name);
+        }
+        return join_objects(std::move(value), rest);
+    }
+
+    /// Returns the record as a single row, valid until the next call.
+    KeyedRows& decode(ClientContext& context, WriteState& state,
+                      const engine::Record& record) const {
         if (!state.seen) state.seen.emplace(context, table_);
         state.seen->clear();
         state.seen->add(record);
-        return state.seen->error();
+        return *state.seen;
     }
 
     void check_new(ClientContext& context, const Changes& changes, const WriteState& state) const {

@@ -15,6 +15,7 @@
 #include "digest/hash.h"
 #include "duck/errors.h"
 #include "duck/groups.h"
+#include "duck/json_fields.h"
 #include "duck/keyed_table.h"
 #include "duck/plan_expressions.h"
 #include "duck/scan_plan.h"
@@ -367,12 +368,14 @@ class LivePlanner {
                 plan_.named.back().view_hash = hex(sha256_of(topic->view)).substr(0, 32);
             described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
                          topic->secrecy + '\t' + topic->view;
-            // Windows ignore unused columns, because a rebuild would lose their deleted records.
+            // Windows ignore unused columns and revisions, because a rebuild would lose their
+            // deleted records.
             for (const engine::Field& field : topic->fields)
                 if (!plan_.clock || field.is_key ||
                     ddl::mentions(plan_.definition.query, field.name))
-                    described +=
-                        '\t' + field.name + ' ' + field.type + (field.is_key ? " key" : "");
+                    described += '\t' + field.name + ' ' + field.type +
+                                 (field.is_key ? " key" : "") +
+                                 (plan_.clock ? "" : decoding_revision(field.type));
         }
         plan_.shape = 1 + std::stoll(hex(sha256_of(described)).substr(0, 15), nullptr, 16);
     }

@@ -6,6 +6,7 @@
 
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
+#include "builtins/json_parts.h"
 #include "duck/errors.h"
 #include "duck/json_column.h"
 #include "duck/row_records.h"
@@ -42,6 +43,10 @@ void write_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector
         const std::string_view rest = rests.at(row).value_or("");
         if (!rest.empty() && !rest.starts_with('{'))
             raise({.sqlstate = "22023", .message = "dlog_row takes the column _rest of its table"});
+        // A STRUCT with undeclared members is complete only in `_rest`.
+        for (const auto& [name, type] : duckdb::StructType::GetChildTypes(rows.GetType()))
+            if (type.IsNested() && !rest.empty() && builtins::member_of(rest, name))
+                object = without_member(object, name);
         set_text(result, row, join_objects(std::move(object), rest));
     }
 }

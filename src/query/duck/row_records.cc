@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/utf8.h"
+#include "builtins/json_parts.h"
 #include "ddl/column_types.h"
 #include "duck/errors.h"
 
@@ -39,6 +40,14 @@ std::string join_objects(std::string first, std::string_view second) {
     DLOG_ASSERT(first.ends_with('}'), first);
     first.back() = ',';
     return first.append(second.substr(1));
+}
+
+std::string without_member(std::string_view object, std::string_view name) {
+    std::string others;
+    for (const auto& [key, value] : builtins::children_of(object))
+        if (builtins::string_in(key) != name)
+            others.append(others.empty() ? "{" : ",").append(key).append(":").append(value);
+    return others.empty() ? others : others + '}';
 }
 
 void refuse_null_in(const LogTable& table, std::size_t column) {

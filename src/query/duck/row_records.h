@@ -16,6 +16,8 @@ namespace dlog::duck {
 
 /// Returns {"a":1,"b":2} for {"a":1} and {"b":2}. An empty text is an object without members.
 std::string join_objects(std::string first, std::string_view second);
+/// Returns the object without this member, or an empty text if no other remains.
+std::string without_member(std::string_view object, std::string_view name);
 
 /// `headers` is a MAP that is not NULL.
 void add_headers(engine::NewRecord& record, const duckdb::Value& headers);

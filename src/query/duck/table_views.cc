@@ -9,6 +9,7 @@
 #include <duckdb/common/types/hash.hpp>
 
 #include "duck/errors.h"
+#include "duck/json_fields.h"
 #include "duck/view_files.h"
 
 namespace dlog::duck {
@@ -27,7 +28,8 @@ std::string version_of(const engine::Topic& topic) {
     if (topic.is_document()) described += "\tdocument";
     described += topic.secrecy + '\t' + std::to_string(topic.partition_count);
     for (const auto& field : topic.fields)
-        described += '\n' + field.name + '\t' + field.type + (field.is_key ? "\tkey" : "");
+        described += '\n' + field.name + '\t' + field.type + decoding_revision(field.type) +
+                     (field.is_key ? "\tkey" : "");
     std::array<char, 17> version{};
     (void)std::snprintf(
         version.data(), version.size(), "%016llx",

@@ -148,5 +148,34 @@ TEST_CASE("the catalog lists topics, not those of the nodes") {
     CHECK(sql("SELECT absent FROM events").substr(0, 5) == "42703");
 }
 
+TEST_CASE("a STRUCT ignores undeclared members and reads absent ones as NULL, at any depth") {
+    const auto log = std::make_shared<TestingLog>();
+    log->add_topic({.name = "t",
+                    .fields = {{"s", "STRUCT(a INTEGER, b STRUCT(c INTEGER, d VARCHAR))"},
+                               {"l", "STRUCT(a INTEGER)[]"},
+                               {"m", "MAP(VARCHAR, STRUCT(a INTEGER, b BLOB))"}}});
+    log->append("t", 0, R"({"s":{"x":1,"b":{"d":1.50,"y":[]}},"l":[{},null,{"z":0,"a":2}],
+                            "m":{"k":{"a":3,"z":0}}})");
+    log->append("t", 0, R"({"s":{"a":1.5,"x":1},"l":[7]})");
+    TestingSession sql(log);
+    CHECK(sql("SELECT s.a, s.b.c, s.b.d, l[3].a, m['k'].a, _error FROM t WHERE _offset = 0") ==
+          "NULL|NULL|1.50|2|3|NULL\n");
+    CHECK(sql("SELECT s, l, _error FROM t WHERE _offset = 1")
+              .starts_with(R"(NULL|NULL|s: {"a":1.5,"x":1} is no STRUCT)"));
+}
+
+TEST_CASE("an UPDATE keeps the undeclared members of a STRUCT that it does not change") {
+    const auto log = std::make_shared<TestingLog>();
+    TestingSession sql(log);
+    REQUIRE(sql("CREATE TABLE t (id INT PRIMARY KEY, n INT, s STRUCT(a INT, b INT))") == "");
+    log->append("t", 0, {{.key = "1", .value = R"({"s":{"a":1,"x":2},"y":3})"}});
+    CHECK(sql("UPDATE t SET n = 5 WHERE id = 1") == "");
+    const std::string kept = R"({"id":1,"n":5,"s":{"a":1,"x":2},"y":3})";
+    CHECK(*log->records("t").back().value == kept);
+    CHECK(sql("SELECT dlog_row(t, _rest) FROM t") == kept + '\n');
+    CHECK(sql("UPDATE t SET s = NULL") == "");
+    CHECK(*log->records("t").back().value == R"({"id":1,"n":5,"y":3})");
+}
+
 }  // namespace
 }  // namespace dlog::engine
