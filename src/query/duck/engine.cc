@@ -4,6 +4,7 @@
 #include <duckdb/main/valid_checker.hpp>
 #include <duckdb/storage/object_cache.hpp>
 
+#include "duck/asof_joins.h"
 #include "duck/builtin.h"
 #include "duck/catalog.h"
 #include "duck/client_functions.h"
@@ -161,6 +162,7 @@ class DuckEngine : public engine::Engine {
         set("allow_persistent_secrets", duckdb::Value::BOOLEAN(false));
         register_log(config);
         register_dynamic_filters(config);
+        register_asof_joins(config);
         register_shortcuts(config);
         register_keyed_tables(config);
         auto database =

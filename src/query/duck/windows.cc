@@ -187,8 +187,7 @@ void expand_sessions(SelectNode& select, Window& window, const ExpressionTrees& 
     names = numbered_names("$session", names.size() + 1);
     window.start = column_named("$session", names.back());
     window.end = expression_of("dlog_window(max($1), 1, " + gap + ')', {time.get()});
-    // DuckDB's ASOF JOIN has lost rows on a busy machine, and a join on a range of times compares
-    // each record with each session of its group. So this one joins on equal times.
+    // A join on a range of times would compare each record with each session of its group.
     ExpressionTree condition = expression_of(
         "$1 = $2", {time.get(), column_named("$session", names[groups.size()]).get()});
     for (std::size_t i = 0; i < groups.size(); ++i)
