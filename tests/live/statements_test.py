@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+import time
 
 import confluent_kafka
 import confluent_kafka.admin
@@ -245,6 +246,28 @@ def test_an_idle_partition_stops_nobody_and_late_records_are_kept_aside(node, sq
     eventually(lambda: described(node, view)["late"], equals=1)
     sql.execute(f"DROP MATERIALIZED VIEW {view}")
     assert view not in dlog(node, "topic", "list").stdout
+
+
+@pytest.mark.parametrize("is_selected", [True, False])
+def test_a_future_time_does_not_make_later_records_late(sql, is_selected):
+    log, view = f"pings_{is_selected:d}", f"ping_counts_{is_selected:d}"
+
+    def write(time_ms: int) -> None:
+        sql.execute(f"INSERT INTO {log} VALUES ({time_ms})")
+        sql.execute(f"REFRESH MATERIALIZED VIEW {view}")
+
+    sql.execute(f"CREATE TABLE {log} (ms BIGINT) WITH (partitions = 1)")
+    sql.execute(
+        f"CREATE MATERIALIZED VIEW {view} AS SELECT count(*) FROM {log} WHERE {is_selected} OR ms < 4000000000000"
+        " GROUP BY TUMBLE(ms, INTERVAL '1' MILLISECOND) EMIT FINAL"
+    )
+    write(1000)
+    write(4_100_000_000_000)
+    assert listed(sql, f"FROM {view}") == ([(1,)] if is_selected else [])
+    lagging_ms = int(time.time() * 1000) if is_selected else 2000
+    for step in (0, 0, 0, 1):
+        write(lagging_ms + step)
+    assert listed(sql, f"FROM {view}") == [(1,), (3,)]
 
 
 def test_what_cannot_be_kept_is_refused_and_leaves_no_topic(node, sql):

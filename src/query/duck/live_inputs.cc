@@ -16,6 +16,15 @@ namespace {
 constexpr std::int64_t kChangesMost = 200'000;
 /// The index of times gets a mark for so many offsets.
 constexpr std::int64_t kBlockOffsets = 16'384;
+/// A time further in the future is an outlier, not the result of a producer's fast clock.
+constexpr std::int64_t kClockSkewMostUs = 60'000'000;
+
+void keep_newest(std::map<std::size_t, std::int64_t>& times, std::int64_t partition,
+                 std::int64_t time) {
+    std::int64_t& newest =
+        times.try_emplace(static_cast<std::size_t>(partition), time).first->second;
+    newest = std::max(newest, time);
+}
 
 }  // namespace
 
@@ -126,20 +135,19 @@ std::vector<live::TimeIndex>& LiveInputs::times(std::size_t source) {
 }
 
 void LiveInputs::read_times(std::int64_t now_us) {
+    const std::int64_t horizon = now_us + kClockSkewMostUs;
     for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
         const LiveSource& timed = plan_.sources[source];
         if (!timed.time) continue;
         const Input& input = input_of(source);
         std::vector<live::TimeIndex>& indexes = times(source);
-        for (std::size_t i = 0; i < indexes.size(); ++i)
-            if (indexes[i].active_at == live::kNoTime || input.from[i] < input.ranges[i].end)
-                indexes[i].active_at = now_us;
         if (!has_new(input)) continue;
         SelectTree records = select_of("SELECT _partition, _offset", table_of(timed));
         records->select_list.push_back(expression_of("dlog_micros($1)", {timed.time.get()}));
         keep_new(*records, source);
         const Collected blocks = session_.run(
-            select_of("SELECT p, max(o) + 1, min(t), max(t) WHERE t IS NOT NULL GROUP BY p, o // " +
+            select_of("SELECT p, max(o) + 1, min(t), max(t), max(t) FILTER (WHERE t <= " +
+                          std::to_string(horizon) + ") WHERE t IS NOT NULL GROUP BY p, o // " +
                           std::to_string(kBlockOffsets) + " ORDER BY 2",
                       as_table(std::move(records), "r", {"p", "o", "t"})));
         for (const duckdb::ColumnDataRow& block : blocks->Rows()) {
@@ -149,8 +157,57 @@ void LiveInputs::read_times(std::int64_t now_us) {
             indexes.at(static_cast<std::size_t>(at(0))).add({.offset = at(1), .newest = at(3)});
             std::int64_t& oldest = oldest_new_.try_emplace(source, at(2)).first->second;
             oldest = std::min(oldest, at(2));
+            if (source != plan_.clock) continue;
+            has_future_records_ |= at(3) > horizon;
+            if (!block.GetValue(4).IsNull()) keep_newest(newest_new_, at(0), at(4));
         }
     }
+}
+
+/// The clock's time index must keep a future time, to find its record again. The watermark has
+/// indexes of its own, in which no time is later than the moment at which it was read.
+std::vector<live::TimeIndex>& LiveInputs::event_times(std::int64_t now_us) {
+    const std::vector<live::TimeIndex>& exact = times(*plan_.clock);
+    auto& capped = progress_.times[input_of(*plan_.clock).topic->first_id() + ".watermark"];
+    // Progress from an earlier version has only the exact times.
+    for (std::size_t i = capped.size(); i < exact.size(); ++i) {
+        capped.emplace_back();
+        if (exact[i].last().newest <= now_us) capped[i].add(exact[i].last());
+    }
+    capped.resize(exact.size());
+    return capped;
+}
+
+/// An outlier counts only if the query selects it, and then as the time at which it was written.
+void LiveInputs::count_future_records(std::int64_t now_us) {
+    const Window& window = *plan_.window;
+    const std::string& alias = plan_.sources[*plan_.clock].alias;
+    SelectTree records = copy_of(*window.records);
+    records->select_list[0] = column_named(alias, "_partition");
+    records->select_list.push_back(call_of("dlog_micros", column_named(alias, "_timestamp")));
+    add_condition(records->where_clause,
+                  expression_of("dlog_micros($1) > " + std::to_string(now_us + kClockSkewMostUs),
+                                {window.time.get()}));
+    keep_new(*records, *plan_.clock);
+    const Collected newest =
+        session_.run(select_of("SELECT p, max(t) WHERE t IS NOT NULL GROUP BY p",
+                               as_table(std::move(records), "r", {"p", "t"})));
+    for (const duckdb::ColumnDataRow& row : newest->Rows())
+        keep_newest(newest_new_, row.GetValue(0).GetValue<std::int64_t>(),
+                    row.GetValue(1).GetValue<std::int64_t>());
+}
+
+std::int64_t LiveInputs::advance_watermark(std::int64_t now_us) {
+    // In a backlog, an outlier would make all records late that are still unread.
+    if (has_future_records_ && !is_behind_) count_future_records(now_us);
+    const Input& input = input_of(*plan_.clock);
+    std::vector<live::TimeIndex>& partitions = event_times(now_us);
+    for (std::size_t i = 0; i < partitions.size(); ++i)
+        if (partitions[i].active_at == live::kNoTime || input.from[i] < input.ranges[i].end)
+            partitions[i].active_at = now_us;
+    for (const auto& [i, newest] : newest_new_)
+        partitions.at(i).add({.offset = input.ranges[i].end, .newest = std::min(newest, now_us)});
+    return live::watermark_of(partitions, now_us);
 }
 
 std::optional<std::int64_t> LiveInputs::oldest_new(std::size_t source) const {

@@ -43,7 +43,9 @@ class LiveInputs {
 
     /// Adds the new records to the indexes of times.
     void read_times(std::int64_t now_us);
-    [[nodiscard]] std::vector<live::TimeIndex>& times(std::size_t source);
+    /// Adds the new records to the partitions' event times, and returns the watermark. Call it
+    /// once, after `read_times`, for a plan with a clock.
+    [[nodiscard]] std::int64_t advance_watermark(std::int64_t now_us);
     /// The oldest time among the source's new records. Returns nothing if none has a time.
     [[nodiscard]] std::optional<std::int64_t> oldest_new(std::size_t source) const;
     /// Finds the rows of keyed sources that have changed, as they were and as they are. Returns
@@ -79,6 +81,9 @@ class LiveInputs {
     };
 
     [[nodiscard]] const Input& input_of(std::size_t source) const;
+    [[nodiscard]] std::vector<live::TimeIndex>& times(std::size_t source);
+    [[nodiscard]] std::vector<live::TimeIndex>& event_times(std::int64_t now_us);
+    void count_future_records(std::int64_t now_us);
     [[nodiscard]] static bool has_new(const Input& input);
     /// Returns them by partition, or nothing if they are too many.
     [[nodiscard]] std::optional<std::vector<std::vector<std::string>>> changed_keys(
@@ -95,6 +100,10 @@ class LiveInputs {
     live::Progress& progress_;
     std::map<std::string, Input> inputs_;  ///< by the topic's id
     std::map<std::size_t, std::int64_t> oldest_new_;
+    /// By partition of the clock: the newest time among its new records that counts for the
+    /// watermark.
+    std::map<std::size_t, std::int64_t> newest_new_;
+    bool has_future_records_ = false;
     std::map<std::size_t, Images> images_;
     bool is_behind_ = false;
 };

@@ -294,7 +294,7 @@ class Refresh {
     void keep_open(SelectNode& select) const { keep_ending(select, true, was_closed_); }
 
     void close_windows(std::int64_t now_us) {
-        const std::int64_t watermark = live::watermark_of(inputs_.times(*plan_.clock), now_us);
+        const std::int64_t watermark = inputs_.advance_watermark(now_us);
         if (watermark != live::kNoTime)
             progress_.closed = std::max(progress_.closed, watermark - plan_.within_us);
     }
