@@ -3,11 +3,14 @@
 src/query/logql/testdata/queries.txt has the cases of the language. Here its statements meet the real engine.
 """
 
+import json
 import time
+import urllib.request
 
 import pytest
 from node import Node
-from readers import Client, add_readers, fill, time_text
+from readers import Client, add_readers, dlog, fill, time_text
+from waiting import PATIENCE_S
 
 COLUMNS = """timestamp TIMESTAMPTZ, severity TEXT, service TEXT, message TEXT, trace_id TEXT, span_id TEXT,
     event_name TEXT, severity_number INTEGER, severity_text TEXT, attributes JSON, resource JSON, scope JSON"""
@@ -163,3 +166,30 @@ def test_a_user_who_may_not_read_the_topic_cannot_even_tell_whether_it_exists():
         assert seconds_of(ann, shop) == [1]
         assert [bob.ask(*each) for each in asked] == before
         assert {answer.status for answer in before} == {403}
+
+
+@pytest.mark.parametrize("has_old_table", [False, True])
+def test_lines_keep_their_nanoseconds_and_their_order(has_old_table):
+    trace = [(ns(0), text) for text in ("failed", "in charge", "in basket", "in main", "because")]
+    repeats = [(ns(1) + i, "GET /") for i in range(20)]
+    sent = [trace[0]] * 10 + trace + repeats[::-1]
+    records = [{"timeUnixNano": str(time_ns), "body": {"stringValue": text}} for time_ns, text in sent]
+    body = json.dumps({"resourceLogs": [{"scopeLogs": [{"logRecords": records}]}]}).encode()
+    with Node() as node:
+        if has_old_table:
+            dlog(node, "sql", "-c", f"CREATE TABLE dlog_logs ({COLUMNS})")
+        url, headers = f"http://127.0.0.1:{node.http_port}/v1/logs", {"Content-Type": "application/json"}
+        urllib.request.urlopen(urllib.request.Request(url, body, headers), timeout=PATIENCE_S).close()
+
+        def found(query: str, **parameters) -> list[tuple]:
+            data = Client(node.http_port).get(f"{API}/query_range", {"query": query, **RANGE, **parameters})["data"]
+            return [(int(time_ns), text) for time_ns, text in data["result"][0]["values"]]
+
+        # SQL sorts the lines of the first query only.
+        for query in '{service_name=~".+"}', '{service_name=~".+"} |~ "."':
+            assert found(query, direction="forward") == trace + repeats
+            assert found(query) == (trace + repeats)[::-1]
+            assert found(query, direction="forward", limit=2) == trace[:2]
+            assert found(query, end=ns(1), limit=2) == trace[:-3:-1]
+            assert found(query, direction="forward", start=ns(1) + 10, limit=2) == repeats[10:12]
+            assert found(query, end=ns(1) + 10, limit=1) == [repeats[9]]

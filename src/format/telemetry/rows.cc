@@ -96,6 +96,11 @@ bool Rows::add(const MetricInfo& info) {
 bool Rows::add(const LogLine& line) {
     DLOG_ASSERT(table_ == Table::kLogs);
     begin_row(row_, line.time_ns);
+    // SQL reads only the microseconds of a timestamp.
+    if (const auto extra_ns = static_cast<std::int32_t>(line.time_ns % 1'000); extra_ns != 0) {
+        append_name(row_, "extra_ns");
+        append_integer(row_, extra_ns);
+    }
     append_text_member(row_, "service", line.service);
     append_json_member(row_, "resource", line.resource);
     append_json_member(row_, "scope", line.scope);

@@ -20,7 +20,7 @@ constexpr std::string_view kSampleColumns =
 constexpr std::string_view kLogColumns =
     "timestamp TIMESTAMP WITH TIME ZONE, severity TEXT, service TEXT, message TEXT, "
     "trace_id TEXT, span_id TEXT, event_name TEXT, severity_number INTEGER, severity_text TEXT, "
-    "attributes JSON, resource JSON, scope JSON";
+    "attributes JSON, resource JSON, scope JSON, extra_ns INTEGER";
 constexpr std::string_view kMetadataColumns =
     "name TEXT PRIMARY KEY, type TEXT, unit TEXT, help TEXT";
 

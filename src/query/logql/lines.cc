@@ -30,7 +30,7 @@ using api::text_at;
 using api::text_literal;
 using engine::Chunk;
 using engine::Result;
-using Take = std::function<Result<void>(Line&)>;
+using Take = std::function<Result<void>(Line&, Position)>;
 
 /// The attributes of resources that Loki makes stream labels of by default.
 constexpr std::string_view kStreamLabels[] = {"cloud_availability_zone",
@@ -54,11 +54,23 @@ constexpr std::string_view kStreamLabels[] = {"cloud_availability_zone",
 constexpr std::string_view kServiceLabel = "service_name";
 constexpr std::string_view kUnknownService = "unknown_service";
 
-constexpr std::string_view kSelectLines =
-    "SELECT \"timestamp\", service, resource, message, severity, attributes, scope, trace_id, "
-    "span_id, event_name, severity_text, severity_number::TEXT FROM dlog_logs WHERE ";
+/// For a table without the column `extra_ns`, as earlier versions created it. Its records have the
+/// digits too, but its column files do not.
+constexpr std::string_view kExtraNsOfRecord =
+    R"(try_cast(regexp_extract(_value, '^\{"timestamp":"[^".]*\.\d{6}(\d{3})', 1) AS INTEGER))";
+
+std::string select_lines(std::string_view extra_ns) {
+    return "SELECT \"timestamp\", coalesce(" + std::string(extra_ns) +
+           ", 0)::INTEGER, _partition, _offset, service, resource, message, severity, attributes, "
+           "scope, trace_id, span_id, event_name, severity_text, severity_number::TEXT "
+           "FROM dlog_logs WHERE ";
+}
+
 enum Column : std::uint8_t {
     kTime,
+    kExtraNs,
+    kPartition,
+    kOffset,
     kService,
     kResource,
     kMessage,
@@ -148,8 +160,8 @@ struct Condition {
 Condition condition_of(const std::vector<Matcher>& selector, const std::vector<Stage>& stages,
                        TimeRange range) {
     DLOG_ASSERT(range.start_ns >= 0 && range.end_ns >= 0, range.start_ns, range.end_ns);
-    const auto next_us = [](std::int64_t ns) { return (ns + 999) / 1'000; };
-    Condition condition{api::time_condition(next_us(range.start_ns), next_us(range.end_ns) - 1)};
+    Condition condition{
+        api::time_condition(range.start_ns / 1'000, (range.end_ns + 999) / 1'000 - 1)};
     for (const Matcher& matcher : selector) condition.add(matcher);
     bool has_new_text = false;
     bool has_new_labels = false;
@@ -182,19 +194,27 @@ class LineReader {
 
     /// `sql` is the statement from its condition on.
     Result<void> read(TimeRange range, const std::string& sql) {
-        return api::read_rows(source_, std::string(kSelectLines) + sql,
-                              [&](const Chunk& chunk) -> Result<void> {
-                                  for (std::size_t row = 0; row < chunk.row_count; ++row) {
-                                      DLOG_TRY(read_row(range, chunk, row));
-                                  }
-                                  return {};
-                              });
+        const api::TakeRows take = [&](const Chunk& chunk) -> Result<void> {
+            row_count_ += static_cast<std::int64_t>(chunk.row_count);
+            for (std::size_t row = 0; row < chunk.row_count; ++row) {
+                DLOG_TRY(read_row(range, chunk, row));
+            }
+            return {};
+        };
+        Result<void> result = api::read_rows(source_, select_lines("extra_ns") + sql, take);
+        if (result || result.error().sqlstate != "42703") return result;  // undefined_column
+        return api::read_rows(source_, select_lines(kExtraNsOfRecord) + sql, take);
     }
+
+    /// Includes the rows that gave no line.
+    [[nodiscard]] std::int64_t row_count() const { return row_count_; }
 
   private:
     Result<void> read_row(TimeRange range, const Chunk& chunk, std::size_t row) {
         DLOG_TRY(api::check_cancelled(source_));
-        const std::int64_t time_ns = api::number_at<std::int64_t>(chunk, kTime, row) * 1'000;
+        const std::int64_t time_ns =
+            api::number_at<std::int64_t>(chunk, kTime, row) * 1'000 +
+            std::clamp(api::number_at<std::int32_t>(chunk, kExtraNs, row), 0, 999);
         if (time_ns < range.start_ns || time_ns >= range.end_ns) return {};
         const Stream& stream = stream_at(chunk, row);
         if (!stream.is_selected) return {};
@@ -213,7 +233,8 @@ class LineReader {
             if (!run_stage(*stage, line)) return {};
             DLOG_TRY(api::check_cancelled(source_));
         }
-        return take_(line);
+        return take_(line, {api::number_at<std::int32_t>(chunk, kPartition, row),
+                            api::number_at<std::int64_t>(chunk, kOffset, row)});
     }
 
     const Stream& stream_at(const Chunk& chunk, std::size_t row) {
@@ -278,6 +299,7 @@ class LineReader {
     const Names* const wanted_;
     const Take take_;
     bool needs_attributes_ = true;
+    std::int64_t row_count_ = 0;
     std::string key_;
     std::unordered_map<std::string, Stream> streams_;
     std::size_t stream_bytes_ = 0;
@@ -292,13 +314,13 @@ class BestEntries {
 
     [[nodiscard]] bool is_full() const { return std::ssize(entries_) >= limit_; }
 
-    Result<void> add(Line& line) {
+    Result<void> add(Line& line, Position position) {
         if (is_full() && (is_backward_ ? line.time_ns() < worst()->time_ns
                                        : line.time_ns() > worst()->time_ns)) {
             return {};
         }
-        const auto added =
-            entries_.insert({line.time_ns(), labels_json(line.labels()), std::string(line.text())});
+        const auto added = entries_.insert(
+            {line.time_ns(), position, labels_json(line.labels()), std::string(line.text())});
         bytes_ += added->labels.size() + added->text.size();
         if (std::ssize(entries_) > limit_) {
             bytes_ -= worst()->labels.size() + worst()->text.size();
@@ -311,6 +333,7 @@ class BestEntries {
     [[nodiscard]] std::vector<Entry> take() {
         std::vector<Entry> entries;
         while (!entries_.empty()) entries.push_back(std::move(entries_.extract(worst()).value()));
+        bytes_ = 0;
         std::ranges::reverse(entries);
         return entries;
     }
@@ -357,14 +380,15 @@ Result<std::map<Labels, StreamSize>> read_streams(api::Source& source,
 }
 
 Result<void> read_lines(api::Source& source, const LogQuery& query, TimeRange range,
-                        const Names* wanted, const Take& take) {
+                        const Names* wanted, const std::function<Result<void>(Line&)>& take) {
     std::optional<Names> needed;
     if (wanted != nullptr) {
         needed = *wanted;
         needed->insert({std::string(kErrorLabel), "level"});
         add_labels_read(query.stages, *needed);
     }
-    LineReader reader(source, query, needed ? &*needed : nullptr, take);
+    LineReader reader(source, query, needed ? &*needed : nullptr,
+                      [&take](Line& line, Position) { return take(line); });
     return reader.read(range, condition_of(query.selector, query.stages, range).sql);
 }
 
@@ -372,15 +396,18 @@ Result<std::vector<Entry>> read_entries(api::Source& source, const LogQuery& que
                                         std::int64_t limit, bool is_backward) {
     DLOG_ASSERT(limit > 0 && range.start_ns <= range.end_ns, limit);
     BestEntries best(limit, is_backward);
-    const Take take = [&best](Line& line) { return best.add(line); };
+    const Take take = [&best](Line& line, Position position) { return best.add(line, position); };
     const Condition whole = condition_of(query.selector, query.stages, range);
     if (whole.is_exact) {
         // Twice the limit leaves room for copies.
-        const std::string order = std::string(" ORDER BY \"timestamp\"") +
-                                  (is_backward ? " DESC" : "") + " LIMIT " +
-                                  std::to_string(2 * limit);
-        DLOG_TRY(LineReader(source, query, nullptr, take).read(range, whole.sql + order));
-        return best.take();
+        const std::int64_t row_limit = 2 * limit;
+        const char* const order = is_backward ? " ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC LIMIT "
+                                              : " ORDER BY 1, 2, 3, 4 LIMIT ";
+        LineReader sorted(source, query, nullptr, take);
+        DLOG_TRY(sorted.read(range, whole.sql + order + std::to_string(row_limit)));
+        std::vector<Entry> entries = best.take();
+        // Otherwise too many rows were copies, or a few nanoseconds outside the range.
+        if (std::ssize(entries) == limit || sorted.row_count() < row_limit) return entries;
     }
     LineReader reader(source, query, nullptr, take);
     for (std::int64_t window_ns = kFirstWindow.ns; !best.is_full(); window_ns *= 10) {

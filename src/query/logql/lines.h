@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "api/api.h"
@@ -35,8 +36,12 @@ struct StreamSize {
     api::Source& source, const LogQuery& query, TimeRange range, const Names* wanted,
     const std::function<engine::Result<void>(Line&)>& take);
 
+/// The partition and offset of a line's record. It orders lines with equal times.
+using Position = std::pair<std::int32_t, std::int64_t>;
+
 struct Entry {
     std::int64_t time_ns = 0;
+    Position position;
     std::string labels;  ///< as JSON
     std::string text;
 

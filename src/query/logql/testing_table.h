@@ -25,8 +25,13 @@ class Table final : public api::Source {
         statements.emplace_back(sql);
         for (const Row& row : rows) {
             const std::int64_t time_us = row.time_s * 1'000'000;
+            const std::int32_t zero = 0;
+            const std::int64_t offset = &row - rows.data();
             const std::vector<std::string_view> texts(row.texts.begin(), row.texts.end());
-            engine::Chunk chunk{.row_count = 1, .columns = {{.data = &time_us}}};
+            engine::Chunk chunk{
+                .row_count = 1,
+                .columns = {
+                    {.data = &time_us}, {.data = &zero}, {.data = &zero}, {.data = &offset}}};
             for (const std::string_view& text : texts) chunk.columns.push_back({.data = &text});
             DLOG_TRY(take(chunk));
         }
