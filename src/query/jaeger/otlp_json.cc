@@ -89,6 +89,16 @@ std::string link_json(const JsonChild& link) {
                          {"attributes", attributes_json(member_json(link.value, "attributes"))}});
 }
 
+/// OTLP has no field for warnings, so Jaeger puts them into an attribute.
+std::string span_attributes_json(const Span& span) {
+    std::string attributes = attributes_json(span.attributes);
+    if (span.warning.empty()) return attributes;
+    const std::string warning =
+        json_object({{"key", json_string("@jaeger@warnings")},
+                     {"value", any_value_json(json_array({json_string(span.warning)}), 0)}});
+    return attributes.insert(1, attributes == "[]" ? warning : warning + ',');
+}
+
 std::string otlp_span_json(const Span* span) {
     const std::int64_t start_ns = span->start_us * 1'000;
     return message_json(
@@ -100,7 +110,7 @@ std::string otlp_span_json(const Span* span) {
          {"kind", enum_json(kKinds, span->kind)},
          {"startTimeUnixNano", time_json(start_ns)},
          {"endTimeUnixNano", time_json(start_ns + span->duration.ns)},
-         {"attributes", attributes_json(span->attributes)},
+         {"attributes", span_attributes_json(*span)},
          {"events", json_array(children_of(span->events), event_json)},
          {"links", json_array(children_of(span->links), link_json)},
          {"status", message_json({{"message", json_string(span->status_message)},

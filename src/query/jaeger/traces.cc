@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstddef>
 #include <iterator>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -26,6 +27,10 @@ using engine::Result;
 
 /// All spans of one response.
 constexpr std::size_t kSpanBytesMax = std::size_t{48} << 20;
+/// An attribute counts as at least so much, because the response wraps each in an object.
+constexpr std::size_t kAttributeBytesMin = 24;
+/// A span that is too large by itself keeps only the fields up to this size.
+constexpr std::size_t kShortFieldBytes = 128;
 /// Of services, operations or dependencies. Nobody picks one from a longer list.
 constexpr std::string_view kListLimit = " LIMIT 10000";
 /// A search shows the spans of a trace that began at most so long before its range.
@@ -55,8 +60,7 @@ Result<void> for_each_row(api::Source& source, const std::string& sql, Take take
     });
 }
 
-/// Adds the size of the span to `bytes`.
-Span span_at(const Chunk& chunk, std::size_t row, std::size_t& bytes) {
+Span span_at(const Chunk& chunk, std::size_t row) {
     DLOG_ASSERT(chunk.columns.size() == 2 + std::size(kTextMembers), chunk.columns.size());
     const auto duration_ms = number_at<double>(chunk, 1, row);
     Span span{.start_us =
@@ -64,21 +68,97 @@ Span span_at(const Chunk& chunk, std::size_t row, std::size_t& bytes) {
     if (duration_ms > 0)
         span.duration.ns = std::llround(std::min(duration_ms, kDurationMsMax) * 1e6);
     std::size_t column = 2;
-    for (const auto member : kTextMembers) {
-        span.*member = text_at(chunk, column++, row);
-        bytes += (span.*member).size();
-    }
-    bytes += sizeof span;
+    for (const auto member : kTextMembers) span.*member = text_at(chunk, column++, row);
     return span;
 }
 
-void sort_and_drop_copies(Trace& trace) {
-    const auto identity = [](const Span& span) {
-        return std::tie(span.start_us, span.span_id, span.service, span.name);
-    };
-    std::ranges::sort(trace, {}, identity);
-    trace.erase(std::ranges::unique(trace, {}, identity).begin(), trace.end());
+std::size_t charged_bytes(const Span& span) {
+    std::size_t bytes = sizeof span;
+    for (const auto member : kTextMembers) {
+        const std::string& text = span.*member;
+        std::size_t attribute_count = 0;
+        for (auto at = text.find(':', 1); at != std::string::npos; at = text.find(':', at + 1)) {
+            if (text[at - 1] == '"') ++attribute_count;
+        }
+        bytes += std::max(text.size(), attribute_count * kAttributeBytesMin);
+    }
+    return bytes;
 }
+
+/// Groups spans into traces of kSpanBytesMax in total. Beyond that the largest trace loses its
+/// latest span, so small traces stay complete and parents outlast their children.
+class TraceCollector {
+  public:
+    void add(Span span) {
+        Collected& trace = traces_[span.trace_id];
+        const auto [added, is_new] = trace.spans.insert(std::move(span));
+        if (is_new) resize(trace, trace.bytes + charged_bytes(*added));
+        while (bytes_ > kSpanBytesMax) shrink(traces_.at(by_size_.rbegin()->second));
+    }
+
+    /// Returns no spans for an id that is unknown or already taken. No `add` may follow.
+    Trace take(const std::string& id) {
+        Collected& found = traces_[id];
+        Trace trace;
+        trace.reserve(found.spans.size());
+        while (!found.spans.empty()) {
+            trace.push_back(std::move(found.spans.extract(found.spans.begin()).value()));
+        }
+        if (trace.empty() || (found.omitted_count == 0 && !found.lacks_fields)) return trace;
+        trace[0].warning = "the trace is truncated, because a response is limited to 48 MiB: " +
+                           std::to_string(found.omitted_count) + " spans" +
+                           (found.lacks_fields ? " and the long fields of a span" : "") +
+                           " are omitted. Request this trace alone, or query dlog_traces with SQL";
+        return trace;
+    }
+
+  private:
+    /// Copies of a span are equivalent. A root precedes other spans with the same start.
+    struct ByStart {
+        static auto key(const Span& span) {
+            return std::tuple(span.start_us, !span.parent_span_id.empty(),
+                              std::tie(span.span_id, span.service, span.name));
+        }
+        bool operator()(const Span& left, const Span& right) const {
+            return key(left) < key(right);
+        }
+    };
+    struct Collected {
+        std::set<Span, ByStart> spans;
+        std::size_t bytes = 0;
+        std::size_t omitted_count = 0;
+        bool lacks_fields = false;
+    };
+
+    void shrink(Collected& trace) {
+        Span last = std::move(trace.spans.extract(std::prev(trace.spans.end())).value());
+        if (!trace.spans.empty()) {
+            ++trace.omitted_count;
+            return resize(trace, trace.bytes - charged_bytes(last));
+        }
+        for (const auto member : kTextMembers) {
+            if ((last.*member).size() > kShortFieldBytes) std::string().swap(last.*member);
+        }
+        // A request has at most 1,500 traces, so the largest has over 32 KiB, and a long field.
+        const std::size_t bytes = charged_bytes(last);
+        DLOG_ASSERT(bytes < trace.bytes, bytes, traces_.size());
+        trace.lacks_fields = true;
+        trace.spans.insert(std::move(last));
+        resize(trace, bytes);
+    }
+
+    void resize(Collected& trace, std::size_t bytes) {
+        const std::string& id = trace.spans.begin()->trace_id;
+        by_size_.erase({trace.bytes, id});
+        by_size_.emplace(bytes, id);
+        bytes_ = bytes_ - trace.bytes + bytes;
+        trace.bytes = bytes;
+    }
+
+    std::map<std::string, Collected> traces_;
+    std::set<std::pair<std::size_t, std::string>> by_size_;
+    std::size_t bytes_ = 0;
+};
 
 std::string id_condition(const std::vector<std::string>& ids) {
     DLOG_ASSERT(!ids.empty());
@@ -89,29 +169,15 @@ std::string id_condition(const std::vector<std::string>& ids) {
 /// The statement is as plain as can be: to plan it takes longer than to look into the index.
 Result<std::vector<Trace>> read_where(api::Source& source, const std::vector<std::string>& ids,
                                       const std::string& condition) {
-    std::map<std::string, Trace> by_id;
-    std::size_t bytes = 0;
+    TraceCollector collector;
     const std::string sql = "SELECT \"timestamp\", duration_ms, " + std::string(kTextColumns) +
                             " FROM dlog_traces WHERE " + condition;
-    DLOG_TRY(api::read_rows(source, sql, [&](const Chunk& chunk) -> Result<void> {
-        for (std::size_t row = 0; row < chunk.row_count; ++row) {
-            Span span = span_at(chunk, row, bytes);
-            if (bytes > kSpanBytesMax) {
-                return unexpected(api::over_limit(
-                    "the spans take more than 48 MiB: ask for fewer traces, or read the table "
-                    "dlog_traces by SQL"));
-            }
-            Trace& trace = by_id[span.trace_id];
-            trace.push_back(std::move(span));
-        }
-        return {};
+    DLOG_TRY(for_each_row(source, sql, [&collector](const Chunk& chunk, std::size_t row) {
+        collector.add(span_at(chunk, row));
     }));
     std::vector<Trace> traces;
     for (const std::string& id : ids) {
-        auto found = by_id.extract(id);
-        if (found.empty()) continue;
-        sort_and_drop_copies(found.mapped());
-        traces.push_back(std::move(found.mapped()));
+        if (Trace trace = collector.take(id); !trace.empty()) traces.push_back(std::move(trace));
     }
     return traces;
 }

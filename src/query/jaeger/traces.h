@@ -31,6 +31,8 @@ struct Span {
     std::string scope = {};
     std::string events = {};
     std::string links = {};
+    /// Not a column. The first span of a truncated trace says what is missing.
+    std::string warning = {};
 };
 
 /// The spans of one trace by their starts: at least one, and none twice.
@@ -61,7 +63,8 @@ struct Dependency {
     std::int64_t call_count = 0;
 };
 
-/// Returns those of the traces that exist, in the order of `ids`.
+/// Returns those of the traces that exist, in the order of `ids`. The largest are truncated if the
+/// response would be too large.
 [[nodiscard]] engine::Result<std::vector<Trace>> read_traces(api::Source& source,
                                                              const std::vector<std::string>& ids);
 /// Returns the traces with the newest spans that fit, newest first.

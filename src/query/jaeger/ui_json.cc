@@ -138,21 +138,23 @@ std::string process_json(const Span& span) {
 
 std::string ui_span_json(const Span& span, const std::string& process_id,
                          const std::set<std::string_view>& span_ids) {
-    std::string warnings = "null";
+    std::vector<std::string> warnings;
+    if (!span.warning.empty()) warnings.push_back(span.warning);
     if (!span.parent_span_id.empty() && !span_ids.contains(span.parent_span_id)) {
-        warnings = json_array({json_string("invalid parent span IDs=" + span.parent_span_id +
-                                           "; skipping clock skew adjustment")});
+        warnings.push_back("invalid parent span IDs=" + span.parent_span_id +
+                           "; skipping clock skew adjustment");
     }
-    return json_object({{"traceID", json_string(short_trace_id(span.trace_id))},
-                        {"spanID", json_string(span.span_id)},
-                        {"operationName", json_string(span.name)},
-                        {"references", json_array(references_of(span), reference_json)},
-                        {"startTime", std::to_string(span.start_us)},
-                        {"duration", std::to_string(span.duration.ns / 1'000)},
-                        {"tags", span_tags_json(span)},
-                        {"logs", json_array(builtins::children_of(span.events), log_json)},
-                        {"processID", process_id},
-                        {"warnings", std::move(warnings)}});
+    return json_object(
+        {{"traceID", json_string(short_trace_id(span.trace_id))},
+         {"spanID", json_string(span.span_id)},
+         {"operationName", json_string(span.name)},
+         {"references", json_array(references_of(span), reference_json)},
+         {"startTime", std::to_string(span.start_us)},
+         {"duration", std::to_string(span.duration.ns / 1'000)},
+         {"tags", span_tags_json(span)},
+         {"logs", json_array(builtins::children_of(span.events), log_json)},
+         {"processID", process_id},
+         {"warnings", warnings.empty() ? "null" : json_array(warnings, json_string)}});
 }
 
 }  // namespace
@@ -175,10 +177,12 @@ std::string ui_json(const Trace& trace) {
         }
         return ui_span_json(span, known->second, span_ids);
     });
-    return json_object({{"traceID", json_string(short_trace_id(trace[0].trace_id))},
-                        {"spans", std::move(spans)},
-                        {"processes", '{' + processes + '}'},
-                        {"warnings", "null"}});
+    const std::string& warning = trace[0].warning;
+    return json_object(
+        {{"traceID", json_string(short_trace_id(trace[0].trace_id))},
+         {"spans", std::move(spans)},
+         {"processes", '{' + processes + '}'},
+         {"warnings", warning.empty() ? "null" : json_array({json_string(warning)})}});
 }
 
 }  // namespace dlog::jaeger
