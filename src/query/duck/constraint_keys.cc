@@ -128,7 +128,7 @@ Keys ask_rows(duckdb::ClientContext& context, const std::string& sql) {
     if (context.IsInterrupted()) throw duckdb::InterruptException();
     const auto session = SessionState::of(context);
     session->is_describing = false;
-    session->is_upsert = false;
+    session->on_conflict = {};
     session->has_plain_names = false;
     // The expressions of constraints are a user's.
     const PostgresSql written(sql);

@@ -343,13 +343,12 @@ void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOp
         auto& remove = plan->Cast<duckdb::LogicalDelete>();
         if (remove.return_chunk && is_keyed(remove.table)) return_deleted(remove);
     }
+    // The plan below an EXECUTE was bound, and so handled, by itself.
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_MERGE_INTO &&
-        is_keyed(plan->Cast<duckdb::LogicalMergeInto>().table)) {
-        if (SessionState::of(input.context)->is_upsert)
-            keep_all_rows(plan);
-        else
-            keep_null_keys(input.context, *plan);
-    }
+        std::ranges::count(above, duckdb::LogicalOperatorType::LOGICAL_EXECUTE,
+                           &LogicalOperator::type) == 0)
+        handle_repeated_keys(input.binder, plan->Cast<duckdb::LogicalMergeInto>(),
+                             SessionState::of(input.context)->on_conflict);
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_GET &&
         plan->Cast<duckdb::LogicalGet>().function.name == kKeyedScanName) {
         plan = rows_in_place_of(input, plan->Cast<duckdb::LogicalGet>(), above);

@@ -26,6 +26,7 @@
 #include "duck/row_records.h"
 #include "duck/table_indexes.h"
 #include "duck/transaction.h"
+#include "duck/upserts.h"
 #include "duck/vectors.h"
 #include "duck/written_rows.h"
 #include "engine/staged_log.h"
@@ -47,20 +48,10 @@ class MergedRows {
   public:
     explicit MergedRows(bool is_upsert) : is_upsert_(is_upsert) {}
 
-    /// Whether the statement says ON CONFLICT, so that new rows with one key conflict as well.
-    bool is_upsert() const { return is_upsert_; }
     void clear() { keys_.clear(); }
     /// `stray` is as in `RowChange`.
     void add(const std::string& key, std::optional<std::int32_t> stray = {}) {
-        if (keys_[stray].insert(key).second) return;
-        const char* const hint =
-            is_upsert_ ? "Ensure that no rows proposed for insertion within the same command have "
-                         "duplicate constrained values."
-                       : "Ensure that not more than one source row matches any one target row.";
-        raise({.sqlstate = "21000",
-               .message = std::string(is_upsert_ ? "ON CONFLICT DO UPDATE" : "MERGE") +
-                          " command cannot affect row a second time",
-               .hint = hint});
+        if (!keys_[stray].insert(key).second) reject_second_change(is_upsert_);
     }
 
   private:
@@ -193,7 +184,6 @@ class RowWriter {
                 continue;
             }
             if (!keys[row]) state.keys.refuse_null(state.rows, row);
-            if (layout_.merged && layout_.merged->is_upsert()) layout_.merged->add(*keys[row]);
             state.inserted.push_back({*std::move(keys[row]), engine::kNoRecord, std::move(value)});
         }
     }
@@ -506,7 +496,8 @@ duckdb::PhysicalOperator& plan_keyed_merge(ClientContext& context,
     duckdb::map<duckdb::MergeActionCondition,
                 duckdb::vector<duckdb::unique_ptr<duckdb::MergeIntoOperator>>>
         actions;
-    const auto merged = std::make_shared<MergedRows>(SessionState::of(context)->is_upsert);
+    const auto merged =
+        std::make_shared<MergedRows>(SessionState::of(context)->on_conflict.is_upsert());
     for (auto& [condition, bound] : op.actions)
         for (auto& action : bound)
             actions[condition].push_back(plan_action(context, planner, op, *action, merged));

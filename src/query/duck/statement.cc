@@ -412,7 +412,7 @@ void DuckStatement::repeat(const std::function<std::optional<duckdb::ErrorData>(
     auto& state = session_.state();
     state.has_plain_names = has_plain_names_;
     state.is_describing = false;
-    state.is_upsert = is_upsert(*parsed_);
+    state.on_conflict = conflict_clause_of(session_.context(), *parsed_);
     run_until_done(session_, once);
 }
 

@@ -15,6 +15,7 @@
 #include "duck/duckdb.h"
 #include "duck/kept_tables.h"
 #include "duck/table_views.h"
+#include "duck/upserts.h"
 #include "engine/engine.h"
 #include "engine/log.h"
 
@@ -45,8 +46,8 @@ struct SessionState : duckdb::ClientContextState {
     std::shared_ptr<ColumnStore> columns;
     /// The statement is only to be described: it needs no rows.
     bool is_describing = false;
-    /// As `is_upsert` says of the statement.
-    bool is_upsert = false;
+    /// The clause of the running statement.
+    ConflictClause on_conflict;
     /// The log has refused what the statement wrote when it ran first.
     bool is_rerun = false;
     /// The views that the statement has read.

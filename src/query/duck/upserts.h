@@ -1,19 +1,35 @@
-/// INSERT ... ON CONFLICT DO UPDATE, and INSERT OR REPLACE. DuckDB makes a MERGE of them.
+/// INSERT ... ON CONFLICT, INSERT OR REPLACE and INSERT OR IGNORE. DuckDB plans them as a MERGE.
 #pragma once
+
+#include <string>
+#include <vector>
 
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// Whether the statement is one, or explains one.
-bool is_upsert(const duckdb::SQLStatement& statement);
+struct ConflictClause {
+    /// THROW if the statement has no such clause.
+    duckdb::OnConflictAction action = duckdb::OnConflictAction::THROW;
+    /// Empty for all unique keys.
+    std::vector<std::string> columns = {};
 
-/// DuckDB gives the MERGE only one of several new rows with the same key. Gives it all, so that it
-/// can refuse them.
-void keep_all_rows(duckdb::unique_ptr<duckdb::LogicalOperator>& merge);
+    bool is_upsert() const {
+        return action == duckdb::OnConflictAction::UPDATE ||
+               action == duckdb::OnConflictAction::REPLACE;
+    }
+};
 
-/// For ON CONFLICT DO NOTHING, DuckDB keeps one new row of each unique key, and takes NULL for a
-/// key like any other. This keeps all rows that have a NULL in it.
-void keep_null_keys(duckdb::ClientContext& context, duckdb::LogicalOperator& merge);
+/// The clause of the statement, or of the one that it explains or executes.
+ConflictClause conflict_clause_of(duckdb::ClientContext& context,
+                                  const duckdb::SQLStatement& statement);
+
+/// Makes a MERGE treat repeated keys as PostgreSQL does. DO NOTHING skips a row only if it
+/// conflicts with a stored or an inserted row. DO UPDATE and MERGE fail if they affect a row twice.
+void handle_repeated_keys(duckdb::Binder& binder, duckdb::LogicalMergeInto& merge,
+                          const ConflictClause& clause);
+
+/// Throws 21000.
+[[noreturn]] void reject_second_change(bool is_upsert);
 
 }  // namespace dlog::duck
