@@ -19,12 +19,14 @@
 #include <duckdb/planner/operator/logical_update.hpp>
 
 #include "base/assert.h"
+#include "builtins/json_parts.h"
 #include "duck/errors.h"
 #include "duck/keyed_rows.h"
 #include "duck/keyed_scan.h"
 #include "duck/row_records.h"
 #include "duck/table_indexes.h"
 #include "duck/transaction.h"
+#include "duck/upserts.h"
 #include "duck/vectors.h"
 #include "duck/written_rows.h"
 #include "engine/staged_log.h"
@@ -46,20 +48,10 @@ class MergedRows {
   public:
     explicit MergedRows(bool is_upsert) : is_upsert_(is_upsert) {}
 
-    /// Whether the statement says ON CONFLICT, so that new rows with one key conflict as well.
-    bool is_upsert() const { return is_upsert_; }
     void clear() { keys_.clear(); }
     /// `stray` is as in `RowChange`.
     void add(const std::string& key, std::optional<std::int32_t> stray = {}) {
-        if (keys_[stray].insert(key).second) return;
-        const char* const hint =
-            is_upsert_ ? "Ensure that no rows proposed for insertion within the same command have "
-                         "duplicate constrained values."
-                       : "Ensure that not more than one source row matches any one target row.";
-        raise({.sqlstate = "21000",
-               .message = std::string(is_upsert_ ? "ON CONFLICT DO UPDATE" : "MERGE") +
-                          " command cannot affect row a second time",
-               .hint = hint});
+        if (!keys_[stray].insert(key).second) reject_second_change(is_upsert_);
     }
 
   private:
@@ -192,7 +184,6 @@ class RowWriter {
                 continue;
             }
             if (!keys[row]) state.keys.refuse_null(state.rows, row);
-            if (layout_.merged && layout_.merged->is_upsert()) layout_.merged->add(*keys[row]);
             state.inserted.push_back({*std::move(keys[row]), engine::kNoRecord, std::move(value)});
         }
     }
@@ -260,10 +251,11 @@ class RowWriter {
                 std::optional<std::string> key, std::string value) const {
         const duckdb::Value rest = chunk.GetValue(layout_.row_ids[2], row);
         if (!table_.topic()->is_document())
-            value = join_objects(std::move(value), rest.IsNull() ? "" : rest.ToString());
+            value = with_rest(context, state, row, std::move(value),
+                              rest.IsNull() ? "" : rest.ToString());
         RowChange old = deletion_of(context, chunk, row);
         if (layout_.merged) layout_.merged->add(old.key, old.stray);
-        if (!key && (old.stray || error_in(context, state, {.key = old.key}).empty()))
+        if (!key && (old.stray || decode(context, state, {.key = old.key}).error().empty()))
             state.keys.refuse_null(state.rows, row);
         if (!old.stray && (!key || *key == old.key)) {
             old.value = std::move(value);
@@ -274,13 +266,30 @@ class RowWriter {
         state.inserted.push_back({*std::move(key), engine::kNoRecord, std::move(value)});
     }
 
-    /// The text of `_error` for a record; empty if it is well.
-    const std::string& error_in(ClientContext& context, WriteState& state,
-                                const engine::Record& record) const {
+    /// Adds the old record's undeclared members to an updated row. A STRUCT that has some is in
+    /// `rest` as a whole, and stays as it is unless the statement changes its value.
+    std::string with_rest(ClientContext& context, WriteState& state, idx_t row, std::string value,
+                          std::string rest) const {
+        for (idx_t i = 0; !rest.empty() && i < state.rows.ColumnCount(); ++i) {
+            if (!state.rows.data[i].GetType().IsNested()) continue;
+            const std::string& name = table_.topic()->fields[field_index(table_.sources()[i])].name;
+            if (!builtins::member_of(rest, name)) continue;
+            const duckdb::Value old =
+                decode(context, state, {.value = rest}).chunk().GetValue(i, 0);
+            std::string& outdated =
+                duckdb::Value::NotDistinctFrom(old, state.rows.GetValue(i, row)) ? value : rest;
+            outdated = without_member(outdated, name);
+        }
+        return join_objects(std::move(value), rest);
+    }
+
+    /// Returns the record as a single row, valid until the next call.
+    KeyedRows& decode(ClientContext& context, WriteState& state,
+                      const engine::Record& record) const {
         if (!state.seen) state.seen.emplace(context, table_);
         state.seen->clear();
         state.seen->add(record);
-        return state.seen->error();
+        return *state.seen;
     }
 
     void check_new(ClientContext& context, const Changes& changes, const WriteState& state) const {
@@ -487,7 +496,8 @@ duckdb::PhysicalOperator& plan_keyed_merge(ClientContext& context,
     duckdb::map<duckdb::MergeActionCondition,
                 duckdb::vector<duckdb::unique_ptr<duckdb::MergeIntoOperator>>>
         actions;
-    const auto merged = std::make_shared<MergedRows>(SessionState::of(context)->is_upsert);
+    const auto merged =
+        std::make_shared<MergedRows>(SessionState::of(context)->on_conflict.is_upsert());
     for (auto& [condition, bound] : op.actions)
         for (auto& action : bound)
             actions[condition].push_back(plan_action(context, planner, op, *action, merged));
