@@ -220,7 +220,8 @@ def test_a_restore_to_a_time_has_the_rows_of_sql_at_that_time(node, tmp_path):
     for i, ms in enumerate(times):
         at = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(ms // 1000)) + f".{ms % 1000:03}Z"
         for _ in range(2):
-            backup(node, "restore", tmp_path, "timed", "--to", at, "--as", f"timed{i}")
+            # The second time divides a transaction.
+            dlog(node, "backup", "restore", tmp_path, "timed", "--to", at, "--as", f"timed{i}", code=int(i == 1))
         select = "SELECT _partition, _offset, _timestamp, _key, _value FROM {} ORDER BY 1, 2"
         expected = rows(node, select.format(f"timed AT (TIMESTAMP => '{at}')"))
         assert rows(node, select.format(f"timed{i}")) == expected
@@ -264,7 +265,7 @@ def test_a_restore_to_a_time_repeats_no_refresh_and_names_what_it_cannot_undo(no
     dlog(node, "topic", "delete", "feed", "feeds", "fed", "emptied")
     command = [BINARY, "backup", "restore", tmp_path, "--to", at, "-b", owner(node).bootstrap]
     ran = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S)
-    assert ran.returncode == 0 and "emptied lost records since backup" in ran.stderr, ran
+    assert ran.returncode == 1 and "emptied lost records since backup" in ran.stderr, ran
     rows(node, "REFRESH CONTINUOUS QUERY feed")
     assert len(records(node, "feeds")) == 1
 

@@ -114,23 +114,22 @@ std::string change_between(const SavedTopic& before, const SavedTopic* after) {
     return {};
 }
 
-/// Warns of a DROP, a TRUNCATE or an ALTER since the last backup before the time. People restore to
+/// Reports a DROP, a TRUNCATE or an ALTER since the last backup before the time. People restore to
 /// a time just before such a change, but the first backup after that time already has it.
 Task<void> note_changes(Destination at, std::vector<Listed> all, const Manifest* chosen,
-                        const RestoreOptions* options) {
+                        const RestoreOptions* options, std::vector<std::string>* shortfalls) {
     auto listed = std::ranges::lower_bound(all, make_id(*options->time, 0), {}, &Listed::id);
     for (int i = 0; i < kCandidateBackupsMax && listed != all.begin(); ++i) {
         --listed;
         const auto earlier = co_await read_manifest(at, *listed);
         if (!earlier || earlier->cluster_id != chosen->cluster_id) continue;
         if (earlier->scope != chosen->scope) continue;
-        const auto names = options->selection.choose(topic_names(*earlier), "");
-        for (const std::string& name : names.value_or(std::vector<std::string>())) {
+        for (const std::string& name : options->selection.among(topic_names(*earlier))) {
             const std::string change = change_between(*earlier->find(name), chosen->find(name));
             if (change.empty()) continue;
-            at.observer.noted(name + ' ' + change + " since backup " + earlier->id +
-                              ", and the restore does not undo that; `--backup " + earlier->id +
-                              "` restores it as it was then");
+            shortfalls->push_back(name + ' ' + change + " since backup " + earlier->id +
+                                  ", and the restore does not undo that; `--backup " + earlier->id +
+                                  "` restores it as it was then");
         }
         break;
     }
@@ -154,11 +153,12 @@ Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options
                           "; name such a topic to restore it from an earlier backup");
     }
     if (options->time && *options->time > chosen.manifest.started_at) {
-        at.observer.noted("the backup began at " + utc_text(chosen.manifest.started_at) +
-                          ", so it lacks the records that were written between then and " +
-                          utc_text(*options->time));
+        chosen.shortfalls.push_back(
+            "the backup began at " + utc_text(chosen.manifest.started_at) +
+            ", so it lacks the records that were written between then and " +
+            utc_text(*options->time));
     } else if (options->time) {
-        co_await note_changes(at, std::move(all), &chosen.manifest, options);
+        co_await note_changes(at, std::move(all), &chosen.manifest, options, &chosen.shortfalls);
     }
     co_return chosen;
 }

@@ -16,6 +16,8 @@ struct Chosen {
     std::vector<std::string> ids;
     /// Has the topics and partitions of all these backups.
     Manifest manifest;
+    /// See `Restored::shortfalls`.
+    std::vector<std::string> shortfalls = {};
 };
 
 [[nodiscard]] port::Task<Result<Chosen>> choose_backup(Destination at,

@@ -124,6 +124,7 @@ Task<Result<Restored>> Restorer::run() {
     DLOG_CO_TRY_ASSIGN(Chosen chosen, co_await choose_backup(at_, &options_));
     manifest_ = std::move(chosen.manifest);
     restored_.backups = std::move(chosen.ids);
+    restored_.shortfalls = std::move(chosen.shortfalls);
     DLOG_CO_TRY(plan_topics());
     DLOG_CO_TRY(co_await look_at_cluster());
     DLOG_CO_TRY(co_await find_endings());
@@ -137,6 +138,8 @@ Task<Result<Restored>> Restorer::run() {
     }
     for (const Plan& plan : plans_) {
         if (plan.stage == Stage::kSkipped) continue;
+        // This includes finished topics, so that a repeated restore has the same exit code.
+        note_surprises(plan);
         RestoredTopic topic{.name = plan.copy.definition.name,
                             .partition_count = plan.copy.definition.partition_count,
                             .was_there = plan.stage == Stage::kFinished};
@@ -426,7 +429,6 @@ Task<Result<void>> Restorer::write() {
                            co_await transfer::promote(cluster_, plan.copy.definition.name,
                                                       cluster_.default_deadline()));
         note(promoted.notes);
-        note_surprises(plan);
     }
     co_return {};
 }
@@ -449,6 +451,10 @@ Task<Result<void>> Restorer::apply_state() {
                                                               cluster_.default_deadline()));
     restored_.state_changes = applied.changes;
     note(applied.notes);
+    if (applied.is_incomplete) {
+        restored_.shortfalls.emplace_back(
+            "some users, keys, rules, quotas or settings are not applied");
+    }
     co_return {};
 }
 
@@ -492,7 +498,7 @@ Task<Result<void>> Restorer::commit_groups() {
                        co_await transfer::commit_group_offsets(cluster_, std::move(groups),
                                                                cluster_.default_deadline()));
     restored_.group_count = committed.groups;
-    note(committed.notes);
+    for (const std::string& one : committed.notes) restored_.shortfalls.push_back(one);
     co_return {};
 }
 
@@ -523,20 +529,21 @@ void Restorer::note_surprises(const Plan& plan) {
                            "keep them");
     }
     if (lacks_time) {
-        at_.observer.noted(topic.name +
-                           ": the records of that time were deleted before the backup");
+        restored_.shortfalls.push_back(topic.name +
+                                       ": the records of that time were deleted before the backup");
     }
     const std::int64_t lag_ms =
         number_of(plan.saved->definition, "min.compaction.lag.ms").value_or(0);
     if (options_.time && has_gaps && is_compacted(plan.saved->definition) &&
         manifest_.started_at.ms - options_.time->ms > lag_ms) {
-        at_.observer.noted(topic.name +
-                           " was compacted between that time and the backup, so keys " +
-                           "that changed in between may be missing or have older values");
+        restored_.shortfalls.push_back(
+            topic.name + " was compacted between that time and the backup, so keys " +
+            "that changed in between may be missing or have older values");
     }
     if (divided > 0) {
-        at_.observer.noted(topic.name + ": the time lies within committed transactions, of which " +
-                           "only the earlier records are restored");
+        restored_.shortfalls.push_back(topic.name +
+                                       ": the time lies within committed transactions, of which " +
+                                       "only the earlier records are restored");
     }
 }
 

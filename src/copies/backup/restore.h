@@ -51,6 +51,8 @@ struct Restored {
     std::int32_t group_count = 0;
     /// The users, keys, rules, roles, quotas and settings that were added.
     std::int32_t state_changes = 0;
+    /// One sentence for each known difference between the request and the result.
+    std::vector<std::string> shortfalls = {};
 };
 
 /// Changes nothing unless all files are intact and no topic is in the way. Topics refuse producers

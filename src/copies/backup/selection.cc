@@ -53,4 +53,14 @@ Result<std::vector<std::string>> Selection::without_excluded(std::vector<std::st
     return names;
 }
 
+std::vector<std::string> Selection::among(std::vector<std::string> names) const {
+    names = without_excluded(std::move(names)).value_or(std::vector<std::string>());
+    if (is_all()) return names;
+    const auto search = whole_name_search(pattern);
+    std::erase_if(names, [&](const std::string& name) {
+        return std::ranges::count(topics, name) == 0 && !(search && search->find(name, 0, {}));
+    });
+    return names;
+}
+
 }  // namespace dlog::backup

@@ -23,6 +23,9 @@ struct Selection {
                                                           const std::string& owner) const;
     [[nodiscard]] Result<std::vector<std::string>> without_excluded(
         std::vector<std::string> names) const;
+    /// Returns the selected names that are not excluded. Unlike `choose`, it accepts that selected
+    /// topics are absent. An invalid pattern selects nothing.
+    [[nodiscard]] std::vector<std::string> among(std::vector<std::string> names) const;
 };
 
 }  // namespace dlog::backup

@@ -92,6 +92,7 @@ class Application {
         if (changed) {
             outcome_.changes += static_cast<std::int32_t>(changes);
         } else if (is_refusal(changed.error())) {
+            outcome_.is_incomplete = true;
             outcome_.notes.push_back(printable(subject) +
                                      " is not applied: " + printable(changed.error().text()));
         } else {
@@ -101,6 +102,7 @@ class Application {
     }
 
     void note_unreadable(std::string_view part) {
+        outcome_.is_incomplete = true;
         outcome_.notes.push_back(std::string(part) +
                                  " are not applied: " + printable(caller_.caller.principal.text()) +
                                  " may not read those of this cluster");
@@ -152,6 +154,7 @@ class Application {
         }
         const AccessPlan plan = plan_access(present_, wanted_, earlier_, caller_);
         outcome_.notes.insert(outcome_.notes.end(), plan.notes.begin(), plan.notes.end());
+        if (!plan.notes.empty()) outcome_.is_incomplete = true;
         const auto done = co_await carry_out(&plan);
         if (done || done.error().code != ErrorCode::kClusterAuthorizationFailed) co_return done;
         co_return count(done, "the change of rules and roles");
@@ -223,6 +226,7 @@ class Application {
 
     Task<Result<void>> apply_secrets() {
         if (!is_super_user(caller_)) {
+            outcome_.is_incomplete = true;
             outcome_.notes.emplace_back(
                 "users and signing keys are not applied: only super users may do that; sign in as "
                 "one, or connect through the socket in a node's data folder");

@@ -72,6 +72,8 @@ struct AppliedState {
     /// The users, keys, rules, roles, members, quotas and settings that were changed.
     std::int32_t changes = 0;
     Notes notes = {};
+    /// The cluster has rejected a change, or the caller lacks a privilege. `notes` has the details.
+    bool is_incomplete = false;
 };
 
 /// Adds to the cluster what `state` has, and replaces values that differ. It removes only what

@@ -57,6 +57,14 @@ std::expected<backup::CreateOptions, std::string> create_options(const Invocatio
     return options;
 }
 
+/// Prints the reasons why a backup or restore is incomplete, and returns the exit code.
+int report_shortfalls(backup::Observer& observer, const std::string& work,
+                      const std::vector<std::string>& shortfalls) {
+    for (const std::string& one : shortfalls)
+        observer.noted("the " + work + " is incomplete: " + one);
+    return shortfalls.empty() ? kOk : kFailed;
+}
+
 Task<BackupResult> make_backup(backup::Destination at, client::Cluster& cluster,
                                backup::CreateOptions options) {
     DLOG_CO_TRY_ASSIGN(const backup::Created created,
@@ -134,7 +142,9 @@ Task<BackupResult> restore_backup(backup::Destination at, client::Cluster& clust
                              {"time", time ? json_string(utc_text(*time)) : "null"},
                              {"topics", json_array(topics)},
                              {"groups", std::to_string(restored.group_count)},
-                             {"state_changes", std::to_string(restored.state_changes)}})};
+                             {"state_changes", std::to_string(restored.state_changes)},
+                             {"incomplete", json_array(restored.shortfalls, json_string)}}),
+        .exit_code = report_shortfalls(at.observer, "restore", restored.shortfalls)};
 }
 
 }  // namespace
