@@ -142,7 +142,7 @@ def test_tables_and_views_go_on_working(node, tmp_path):
         )
         eventually(lambda: has_total(old, 11), "the view has both sales")
         # The table of the view, its sequence and the table of its foreign key come along.
-        backup(old, "create", tmp_path / "saved", "spent", "large")
+        backup(old, "create", tmp_path / "saved", "spent", "large", "--dependencies")
     assert "super user" in dlog(node, "backup", "restore", tmp_path / "saved", code=1)
     assert "sales" not in dlog(node, "topic", "list")
     command = [BINARY, "backup", "restore", tmp_path / "saved", "--bootstrap", owner(node).bootstrap]
@@ -152,6 +152,22 @@ def test_tables_and_views_go_on_working(node, tmp_path):
     assert rows(node, "SELECT amount FROM large ORDER BY id").split() == ["amount", "10", "100"]
     eventually(lambda: has_total(node, 111), "the view counts each sale once")
     assert "foreign key" in dlog(node, "sql", "-c", "INSERT INTO sales (buyer) VALUES ('bob')", code=1)
+
+
+def test_references_to_other_tables_do_not_widen_a_selection(node, tmp_path):
+    rows(node, "CREATE TABLE cards (id INT PRIMARY KEY, number TEXT); INSERT INTO cards VALUES (1, 'secret')")
+    rows(node, "CREATE TABLE trips (id SERIAL PRIMARY KEY, card INT REFERENCES cards)")
+    rows(node, "INSERT INTO trips (card) VALUES (1)")
+    narrow, wide = tmp_path / "narrow", tmp_path / "wide"
+    assert backup(node, "create", narrow, "trips")["topics"] == ["trips", "trips__constraints", "trips_id_seq"]
+    assert "cards" in backup(node, "create", wide, "trips", "--dependencies")["topics"]
+    # The name of the referenced table sorts between the new name and the old one.
+    backup(node, "restore", wide, "trips", "--as", "a_trips", "--dependencies")
+    assert records(node, "a_trips__constraints") == records(node, "trips__constraints")
+    dlog(node, "topic", "delete", "cards")
+    assert "cards, which is not in" in dlog(node, "backup", "restore", narrow, "trips", "--as", "b_trips", code=1)
+    assert "cards, which was not selected" in dlog(node, "backup", "restore", wide, "trips", "--as", "c_trips", code=1)
+    assert "cards" not in dlog(node, "topic", "list").split()
 
 
 @pytest.mark.parametrize("place", ["data/20200101-000000-000-aaaaaa", "keyrings"])
@@ -253,14 +269,14 @@ def test_an_open_transaction_keeps_no_committed_record_out(node, tmp_path):
 def test_a_restore_to_a_time_repeats_no_refresh_and_names_what_it_cannot_undo(node, tmp_path):
     rows(node, "CREATE TABLE fed (n INT) WITH (partitions = 1); CREATE TABLE emptied AS SELECT 1 AS n")
     rows(node, "CREATE CONTINUOUS QUERY feed INTO feeds AS SELECT n FROM fed")
-    backup(node, "create", tmp_path, "feed", "emptied")
+    backup(node, "create", tmp_path, "feed", "emptied", "--dependencies")
     # The row is older than the time of the restore, and the refresh that writes it is younger.
     rows(node, "INSERT INTO fed (n, _timestamp) VALUES (1, now() - INTERVAL 1 MINUTE)")
     rows(node, "REFRESH CONTINUOUS QUERY feed")
     ms = int(rows(node, "SELECT epoch_ms(max(_timestamp)) - 1 FROM feed").splitlines()[1])
     at = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(ms // 1000)) + f".{ms % 1000:03}Z"
     rows(node, "TRUNCATE emptied")
-    backup(node, "create", tmp_path, "feed", "emptied")
+    backup(node, "create", tmp_path, "feed", "emptied", "--dependencies")
     assert "each row" in dlog(owner(node), "backup", "restore", tmp_path, "feed", "--as", "feed2", code=1)
     dlog(node, "topic", "delete", "feed", "feeds", "fed", "emptied")
     command = [BINARY, "backup", "restore", tmp_path, "--to", at, "-b", owner(node).bootstrap]

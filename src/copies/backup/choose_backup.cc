@@ -41,6 +41,7 @@ Result<void> merge(Manifest& into, Manifest other) {
     }
     // Offsets are committed in this order, so those of the first backup win.
     into.groups.insert(into.groups.begin(), other.groups.begin(), other.groups.end());
+    into.unselected.merge(other.unselected);
     if (!into.state) into.state = std::move(other.state);
     return {};
 }

@@ -17,6 +17,7 @@
 #include "port/stop_signal.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
+#include "transfer/relations.h"
 #include "transfer/requests.h"
 
 namespace dlog::backup {
@@ -121,7 +122,7 @@ Task<Result<Created>> Creator::run() {
     co_return Created{.manifest = std::move(manifest_), .written_bytes = saving_.written_bytes};
 }
 
-/// Returns the chosen topics, and those that they need.
+/// Returns the chosen topics, with their parts or all their dependencies.
 Task<Result<std::vector<TopicDefinition>>> Creator::read_topics() {
     DLOG_CO_TRY_ASSIGN(const auto listed,
                        co_await transfer::list_topics(cluster_, cluster_.default_deadline()));
@@ -129,20 +130,32 @@ Task<Result<std::vector<TopicDefinition>>> Creator::read_topics() {
     DLOG_CO_TRY_ASSIGN(std::vector<std::string> names,
                        options_.selection.choose(all, "the cluster"));
     std::set<std::string> known(names.begin(), names.end());
-    std::vector<TopicDefinition> topics;
-    while (!names.empty()) {
-        DLOG_CO_TRY_ASSIGN(auto read,
-                           co_await transfer::read_definitions(cluster_, std::exchange(names, {}),
-                                                               cluster_.default_deadline()));
-        for (TopicDefinition& topic : read) {
-            for (const std::string& needed : transfer::needed_topics(topic)) {
-                if (!std::ranges::binary_search(all, needed)) continue;
-                if (!known.insert(needed).second) continue;
-                at_.observer.noted(needed + " is saved too, because " + topic.name + " needs it");
-                names.push_back(needed);
-            }
-            topics.push_back(std::move(topic));
+    DLOG_CO_TRY_ASSIGN(auto topics, co_await transfer::read_definitions(
+                                        cluster_, std::move(names), cluster_.default_deadline()));
+    std::map<std::string, std::string> referrers;
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+        const std::string name = topics[i].name;
+        for (const std::string& needed : transfer::needed_topics(topics[i])) {
+            if (known.contains(needed) || !std::ranges::binary_search(listed, needed)) continue;
+            referrers.emplace(needed, name);
+            const bool takes_any = options_.selection.has_dependencies;
+            // The caller may lack the privilege to describe an unrelated topic.
+            if (!takes_any && !needed.starts_with(name)) continue;
+            if (!std::ranges::binary_search(all, needed)) continue;
+            DLOG_CO_TRY_ASSIGN(auto read,
+                               co_await transfer::read_definitions(cluster_, std::vector(1, needed),
+                                                                   cluster_.default_deadline()));
+            if (read.empty() || !(takes_any || transfer::is_part_of(read.front(), name))) continue;
+            at_.observer.noted(needed + " is saved too, because " + name + " needs it");
+            known.insert(needed);
+            topics.push_back(std::move(read.front()));
         }
+    }
+    for (const auto& [needed, name] : referrers) {
+        if (known.contains(needed)) continue;
+        manifest_.unselected.insert(needed);
+        at_.observer.noted(name + " refers to " + needed +
+                           ", which is not saved; select it too, or use --dependencies");
     }
     transfer::sort_by_dependence(topics);
     co_return topics;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -118,6 +119,8 @@ struct Manifest {
     std::optional<File> state = {};
     std::vector<SavedTopic> topics = {};
     std::vector<transfer::GroupOffsets> groups = {};
+    /// Topics that existed and that saved topics refer to, but that were not selected.
+    std::set<std::string> unselected = {};
 
     [[nodiscard]] std::vector<const File*> files() const;
     [[nodiscard]] const SavedTopic* find(std::string_view topic) const;

@@ -81,6 +81,15 @@ class Reader {
         const auto ms = parse_rfc3339(text(object, name));
         return Timestamp{require(ms && *ms >= 0, name) ? *ms : 0};
     }
+    /// Manifests of earlier versions lack these members.
+    std::set<std::string> optional_names(const json& object, const char* name) {
+        std::set<std::string> names;
+        if (!object.contains(name)) return names;
+        for (const json& one : array(object, name)) {
+            if (require(one.is_string(), name)) names.insert(one.get<std::string>());
+        }
+        return names;
+    }
 
     File file(const json& value);
     std::vector<LeafFile> leaves(const json& object, const char* name);
@@ -192,6 +201,7 @@ Manifest Reader::manifest(const json& value) {
                   .has_whole_transactions = flag(value, "whole_transactions"),
                   .has_secrets = flag(value, "secrets")};
     require(is_id(read.id), "id");
+    read.unselected = optional_names(value, "unselected");
     if (const json& state = member(value, "state"); !state.is_null()) read.state = file(state);
     std::set<std::string> names;
     for (const json& one : array(value, "topics")) {

@@ -84,6 +84,13 @@ void keep_present(transfer::ClusterState& saved, const transfer::ClusterState& p
     }
 }
 
+/// Returns the name that `needed` gets when the topic that needs it is restored as `new_name`.
+std::string restored_name(const std::string& needed, const std::string& old_name,
+                          const std::string& new_name) {
+    const bool is_attached = std::ranges::count(transfer::attached_topics(old_name), needed) > 0;
+    return is_attached ? new_name + needed.substr(old_name.size()) : needed;
+}
+
 class Restorer {
   public:
     Restorer(Destination at, client::Cluster& cluster, RestoreOptions options)
@@ -96,6 +103,7 @@ class Restorer {
     [[nodiscard]] Plan plan_of(const SavedTopic& saved, std::string name) const;
     Task<Result<void>> look_at_cluster();
     Task<Result<void>> look_at(Plan* plan);
+    void find_missing_dependencies(const std::vector<std::string>& present);
     Result<void> refuse_existing(Plan& plan, const std::string& why);
     Task<Result<TransactionSet>> find_later_refreshes();
     Task<Result<void>> find_endings();
@@ -193,11 +201,13 @@ Result<void> Restorer::plan_topics() {
         add(name, options_.new_name.empty() ? name : options_.new_name, false);
     }
     for (std::size_t i = 0; i < order.size(); ++i) {
-        // A table's companion is named after the table, so it follows a new name.
-        const auto needed = transfer::needed_topics(order[i]);
-        const auto saved = transfer::needed_topics(plans.at(order[i].name).saved->definition);
-        for (std::size_t k = 0; k < saved.size(); ++k) {
-            add(saved[k], needed.size() == saved.size() ? needed[k] : saved[k], true);
+        const TopicDefinition& saved = plans.at(order[i].name).saved->definition;
+        for (const std::string& needed : transfer::needed_topics(saved)) {
+            if (!all.contains(needed)) continue;
+            if (options_.selection.has_dependencies ||
+                transfer::is_part_of(all.at(needed)->definition, saved.name)) {
+                add(needed, restored_name(needed, saved.name, order[i].name), true);
+            }
         }
     }
     transfer::sort_by_dependence(order);
@@ -231,7 +241,29 @@ Task<Result<void>> Restorer::look_at_cluster() {
         }
         at_.observer.noted(lack + "; the others stay empty");
     }
+    find_missing_dependencies(present);
     co_return {};
+}
+
+void Restorer::find_missing_dependencies(const std::vector<std::string>& present) {
+    std::set<std::string_view> available(present.begin(), present.end());
+    for (const Plan& plan : plans_) available.insert(plan.copy.definition.name);
+    for (const Plan& plan : plans_) {
+        if (plan.stage == Stage::kSkipped) continue;
+        const TopicDefinition& saved = plan.saved->definition;
+        const std::string& name = plan.copy.definition.name;
+        for (const std::string& needed : transfer::needed_topics(saved)) {
+            if (available.contains(restored_name(needed, saved.name, name))) continue;
+            const std::string fact = name + " refers to " + needed;
+            if (manifest_.find(needed) != nullptr) {
+                restored_.shortfalls.push_back(
+                    fact + ", which was not selected; select it too, or use --dependencies");
+            } else if (manifest_.unselected.contains(needed)) {
+                restored_.shortfalls.push_back(
+                    fact + ", which is not in this backup; restore it from another one");
+            }
+        }
+    }
 }
 
 Task<Result<void>> Restorer::look_at(Plan* plan) {

@@ -15,6 +15,8 @@ struct Selection {
     std::string pattern = {};
     /// Patterns of topics that are left out, also if another topic needs them.
     std::vector<std::string> excluded = {};
+    /// Adds all topics that the selected ones refer to. See `transfer::is_part_of`.
+    bool has_dependencies = false;
 
     [[nodiscard]] bool is_all() const { return topics.empty() && pattern.empty(); }
     /// Returns the chosen ones of `names`, sorted. Fails if a name or the pattern finds nothing.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/sql_lexer.h"
+#include "schema/constraints.h"
 #include "schema/live.h"
 #include "transfer/described.h"
 
@@ -36,6 +37,15 @@ std::string target_of(const TopicDefinition& definition) {
     SqlLexer lexer(value_in(definition.settings, schema::kLiveQuerySetting));
     if (!lexer.next().is("into")) return {};
     return take_relation(lexer);
+}
+
+std::vector<std::string> attached_topics(const std::string& topic) {
+    return {topic + std::string(schema::kCompanionEnding), schema::late_topic_of(topic)};
+}
+
+bool is_part_of(const TopicDefinition& needed, const std::string& topic) {
+    if (std::ranges::count(attached_topics(topic), needed.name) > 0) return true;
+    return needed.name.starts_with(topic + '_') && !value_in(needed.settings, "sequence").empty();
 }
 
 std::vector<std::string> relations_in(std::string_view query) {

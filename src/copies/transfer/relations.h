@@ -17,6 +17,15 @@ namespace dlog::transfer {
 /// Returns the topic that a continuous query appends to, and an empty text for all other topics.
 [[nodiscard]] std::string target_of(const TopicDefinition& definition);
 
+/// Returns the topics that are named after `topic` and belong to it: its constraint topic and its
+/// topic of late records. They need not exist.
+[[nodiscard]] std::vector<std::string> attached_topics(const std::string& topic);
+
+/// Returns true if `needed`, one of the `needed_topics` of `topic`, is an attached topic or the
+/// sequence of one of its columns. Other references must not widen a selection by themselves: a
+/// topic's owner can name any topic in its settings, without a privilege on it.
+[[nodiscard]] bool is_part_of(const TopicDefinition& needed, const std::string& topic);
+
 /// Returns the names in the FROM clauses of a query. Some may be those of its own subqueries.
 [[nodiscard]] std::vector<std::string> relations_in(std::string_view query);
 

@@ -37,7 +37,8 @@ Task<int> run_as_copier(Session& session, const Invocation* invocation, ClusterB
 backup::Selection selection_of(const Invocation& invocation) {
     return {.topics = {invocation.arguments.begin() + 1, invocation.arguments.end()},
             .pattern = invocation.option("pattern"),
-            .excluded = invocation.all("exclude")};
+            .excluded = invocation.all("exclude"),
+            .has_dependencies = invocation.is_on("dependencies")};
 }
 
 std::expected<backup::CreateOptions, std::string> create_options(const Invocation& invocation) {

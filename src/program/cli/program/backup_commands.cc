@@ -11,7 +11,7 @@ Argument destination_argument() {
 
 Argument topics_argument() {
     return {.name = "TOPIC",
-            .documentation = "only these topics, and those that they need",
+            .documentation = "only these topics, with their constraint topics and sequences",
             .is_required = false,
             .is_repeated = true};
 }
@@ -20,6 +20,13 @@ Option pattern_option() {
     return {.name = "pattern",
             .value_name = "REGEX",
             .documentation = "Only the topics whose whole names match this regular expression."};
+}
+
+Option dependencies_option() {
+    return {.name = "dependencies",
+            .documentation =
+                "Add the topics that views, foreign keys and defaults of the selected topics refer "
+                "to. A topic's owner can refer to any topic."};
 }
 
 Option exclude_option() {
@@ -41,6 +48,7 @@ Command backup_create_command() {
         .arguments = {destination_argument(), topics_argument()},
         .options = {pattern_option(),
                     exclude_option(),
+                    dependencies_option(),
                     {.name = "node",
                      .value_name = "N",
                      .documentation = "Only the partitions that this node holds."},
@@ -104,6 +112,7 @@ std::vector<Option> restore_options() {
     return {
         pattern_option(),
         exclude_option(),
+        dependencies_option(),
         {.name = "backup",
          .value_name = "ID",
          .documentation = "The backup's id, or its beginning. By default it is the newest one "
