@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "backup/source.h"
+#include "base/text.h"
 #include "base/time_text.h"
 
 namespace dlog::backup {
@@ -42,8 +43,18 @@ Result<void> merge(Manifest& into, Manifest other) {
     // Offsets are committed in this order, so those of the first backup win.
     into.groups.insert(into.groups.begin(), other.groups.begin(), other.groups.end());
     into.unselected.merge(other.unselected);
+    into.incomplete.merge(other.incomplete);
     if (!into.state) into.state = std::move(other.state);
     return {};
+}
+
+/// Returns the selected topics of which the backup could not read any partition.
+std::vector<std::string> unread_topics(const Manifest& manifest, const Selection& selection) {
+    std::vector<std::string> names;
+    for (const std::string& name : manifest.incomplete) {
+        if (transfer::is_copied(name) && manifest.find(name) == nullptr) names.push_back(name);
+    }
+    return selection.among(std::move(names));
 }
 
 Task<Result<Chosen>> read_named(Destination at, std::vector<Listed> all,
@@ -84,6 +95,11 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
         }
         const auto names = options->selection.choose(topic_names(*manifest), "backup " + listed.id);
         if (!names) {
+            if (const auto unread = unread_topics(*manifest, options->selection); !unread.empty()) {
+                co_return failed(
+                    "backup " + listed.id + " could not read " + printable(unread.front()),
+                    "--backup ID selects an earlier backup");
+            }
             if (!first_refusal) first_refusal = names.error();
             continue;
         }
@@ -152,6 +168,14 @@ Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options
     if (options->selection.is_all() && chosen.manifest.scope.starts_with("cluster without ")) {
         at.observer.noted("backup " + chosen.manifest.id + " is of the " + chosen.manifest.scope +
                           "; name such a topic to restore it from an earlier backup");
+    }
+    for (const std::string& name : unread_topics(chosen.manifest, options->selection)) {
+        chosen.shortfalls.push_back("the backup could not read " + printable(name) +
+                                    "; restore it from an earlier one with --backup ID");
+    }
+    if (options->wants_groups && options->new_name.empty() && chosen.manifest.groups.empty() &&
+        chosen.manifest.incomplete.contains(kGroupOffsetsTopic)) {
+        chosen.shortfalls.emplace_back("the backup could not read the consumer group offsets");
     }
     if (options->time && *options->time > chosen.manifest.started_at) {
         chosen.shortfalls.push_back(

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -98,7 +99,7 @@ Task<std::string> describe(Tool* tool, std::string topic) {
         client::Fetcher fetcher(tool->cluster, backup::fetcher_config(1 << 20));
         fetcher.assign(topic, partition, range.start);
         while (fetcher.position(topic, partition) < range.end) {
-            const auto fetched = co_await backup::fetch_next(tool->cluster, fetcher);
+            const auto fetched = co_await backup::fetch_next(tool->cluster, fetcher, topic);
             REQUIRE((fetched && !fetched->error));
             for (const ByteView batch : fetched->batches) {
                 const auto header = *record::read_batch_header(batch);
@@ -348,6 +349,68 @@ TEST_CASE("records go on moving after their leader has lost power for good") {
         CHECK((*back)->partitions[0].replicas.size() == 3);
         CHECK(site.run(describe(&site.tool(), "back")) == before);
     }
+}
+
+TEST_CASE("a topic that is deleted at any step does not fail or delay the backup") {
+    Site site(1);
+    client::Cluster& user = site.user().cluster;
+    const backup::Selection plain{.topics = {"plain"}};
+    const std::string first = site.succeed(site.create()).manifest.id;
+    for (std::int64_t delay_ms = -12; delay_ms < 60; delay_ms += 4) {
+        CAPTURE(delay_ms);
+        const std::string name = "scratch" + std::to_string(delay_ms);
+        site.succeed(site.restore({.backups = {first}, .selection = plain, .new_name = name}));
+        const auto start_deletion = [&] {
+            site.start(site.nodes.client,
+                       client::delete_topics(user, {name}, user.default_deadline()));
+        };
+        const Instant began = site.nodes.world.now();
+        if (delay_ms < 0) {
+            start_deletion();
+            site.nodes.world.run_for(milliseconds(-delay_ms));
+        }
+        const auto creating = site.start(site.host, site.create());
+        if (delay_ms >= 0) {
+            site.nodes.world.run_for(milliseconds(delay_ms));
+            start_deletion();
+        }
+        const auto created = site.finish(creating);
+        REQUIRE_MESSAGE(created.has_value(), (created ? "" : created.error().text));
+        CHECK(created->shortfalls.empty());
+        CHECK(created->manifest.find("plain") != nullptr);
+        CHECK(site.nodes.world.now() < began + seconds(10));
+    }
+    CHECK(site.tool().notes.contains("was deleted during the backup"));
+    CHECK(site.verify().findings.empty());
+}
+
+TEST_CASE("a backup saves the readable partitions, and does not replace a complete one") {
+    Site site(1);
+    client::Cluster& user = site.user().cluster;
+    REQUIRE(site.ask(client::create_topics(user, {{"one", 1, 1, {}}, {"spread", 3, 1, {}}},
+                                           user.default_deadline())));
+    site.nodes.world.run_for(seconds(1));
+    const std::string complete = site.succeed(site.create()).manifest.id;
+    sim::Host& lost = site.nodes.host(leader_of(site.nodes, 1, "one"));
+    site.nodes.world.kill(lost);
+    site.nodes.world.run_for(seconds(20));
+    site.succeed(site.create());
+    const backup::Created created = site.succeed(site.create());
+    CHECK(created.shortfalls.size() == 2);
+    CHECK(created.manifest.incomplete == std::set<std::string>{"one", "spread"});
+    REQUIRE(created.manifest.find("spread") != nullptr);
+    CHECK(created.manifest.find("spread")->partitions.size() == 2);
+    site.succeed(backup::prune(site.tool().at, {.keep = 1}));
+    CHECK(site.verify().backups == std::vector{complete, created.manifest.id});
+
+    site.nodes.world.restart(lost);
+    site.nodes.wait_for_all();
+    const std::string before = site.logs();
+    site.delete_topics();
+    CHECK(site.succeed(site.restore({.skips_existing = true})).shortfalls.size() == 1);
+    CHECK(site.logs() == before);
+    const auto older = site.run(site.restore({.selection = {.topics = {"one"}}, .new_name = "b"}));
+    CHECK((!older && older.error().text.contains("could not read one")));
 }
 
 TEST_CASE("a disk that is full at any step gives an error, and the next run goes on") {

@@ -16,6 +16,7 @@
 #include "port/entropy.h"
 #include "port/stop_signal.h"
 #include "transfer/cluster_state.h"
+#include "transfer/described.h"
 #include "transfer/keyrings.h"
 #include "transfer/relations.h"
 #include "transfer/requests.h"
@@ -35,6 +36,7 @@ constexpr Duration kSignOfLife = seconds(60);
 /// The pause after a write of that manifest is this many times as long as the write took.
 constexpr std::int64_t kPauseFactor = 10;
 constexpr std::string_view kRunAgain = "run the command again; it keeps what is saved already";
+constexpr std::string_view kWasDeleted = " was deleted during the backup, and is not saved";
 
 /// A partition as another backup has it.
 struct Earlier {
@@ -49,7 +51,20 @@ struct Job {
     /// The partition in the newest finished backup that has it, and in later unfinished backups.
     std::vector<Earlier> earlier = {};
     bool has_finished_one = false;
+    /// Set if the partition is left out of the backup.
+    std::optional<Error> error = {};
 };
+
+bool is_leaderless(const client::PartitionInfo& partition) {
+    return partition.leader.value < 0;
+}
+
+bool has_transactional_batches(const SavedTopic& topic) {
+    return std::ranges::any_of(topic.partitions, [](const SavedPartition& saved) {
+        return std::ranges::any_of(
+            saved.segments, [](const Segment& one) { return one.contents.has_transactions; });
+    });
+}
 
 std::string scope_of(const CreateOptions& options) {
     std::vector<std::string> parts;
@@ -75,11 +90,21 @@ class Creator {
     Task<Result<Created>> run();
 
   private:
+    using Step = Task<Result<void>> (Creator::*)(Job*);
+
     Task<Result<std::vector<TopicDefinition>>> read_topics();
     Task<Result<void>> choose_partitions(std::vector<TopicDefinition> topics);
     Task<Result<void>> find_earlier();
     void take_earlier(Manifest earlier, bool is_finished);
     Task<Result<void>> find_ends();
+    Task<Result<void>> find_ranges();
+    Task<Result<void>> probe_topic(const SavedTopic* topic, std::set<std::string>* failing);
+    Task<Result<void>> find_own_range(Job* job);
+    Task<Result<void>> attempt(Job* job, Step step);
+    Task<Result<void>> attempt_all(Step step);
+    Task<Result<void>> save_job(Job* job);
+    void leave_out(const std::string& topic, const Error& error);
+    Result<void> remove_failed();
     Task<Result<void>> choose_base(Job* job);
     Task<Result<void>> announce();
     Task<Result<void>> save_records();
@@ -100,6 +125,9 @@ class Creator {
     /// The backups whose files were taken over.
     std::set<std::string> bases_;
     std::set<std::string> remade_topics_;
+    /// The topics that were deleted since the backup began.
+    std::set<std::string> deleted_;
+    std::vector<std::string> shortfalls_;
     port::StopSignal stopping_;
 };
 
@@ -114,12 +142,14 @@ Task<Result<Created>> Creator::run() {
     DLOG_CO_TRY(co_await find_earlier());
     DLOG_CO_TRY(co_await find_ends());
     DLOG_CO_TRY_ASSIGN(sizes_, co_await list_data(at_));
-    DLOG_CO_TRY(co_await run_each(at_.ports.spawn, jobs_.size(),
-                                  [this](std::size_t i) { return choose_base(&jobs_[i]); }));
+    DLOG_CO_TRY(co_await attempt_all(&Creator::choose_base));
     DLOG_CO_TRY(co_await announce());
     DLOG_CO_TRY(co_await save_records());
+    DLOG_CO_TRY(remove_failed());
     DLOG_CO_TRY(co_await finish());
-    co_return Created{.manifest = std::move(manifest_), .written_bytes = saving_.written_bytes};
+    co_return Created{.manifest = std::move(manifest_),
+                      .written_bytes = saving_.written_bytes,
+                      .shortfalls = std::move(shortfalls_)};
 }
 
 /// Returns the chosen topics, with their parts or all their dependencies.
@@ -165,8 +195,12 @@ Task<Result<void>> Creator::choose_partitions(std::vector<TopicDefinition> topic
     DLOG_CO_TRY_ASSIGN(manifest_.cluster_id,
                        co_await transfer::read_cluster_id(cluster_, cluster_.default_deadline()));
     for (TopicDefinition& definition : topics) {
-        DLOG_CO_TRY_ASSIGN(const auto shape, co_await cluster_.shape_of(
-                                                 definition.name, cluster_.default_deadline()));
+        auto found = co_await cluster_.shape_of(definition.name, cluster_.default_deadline());
+        if (!found && found.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) {
+            at_.observer.noted(definition.name + std::string(kWasDeleted));
+            continue;
+        }
+        DLOG_CO_TRY_ASSIGN(const auto shape, std::move(found));
         SavedTopic topic{.definition = std::move(definition)};
         for (std::int32_t i = 0; i < topic.definition.partition_count; ++i) {
             const auto index = static_cast<std::size_t>(i);
@@ -235,25 +269,140 @@ Task<Result<void>> Creator::find_ends() {
     for (const SavedTopic& topic : manifest_.topics) names.push_back(topic.definition.name);
     // Offsets are read before the ends. So after a restore a group may read records again, but it
     // skips none whose results the backup lacks.
-    DLOG_CO_TRY_ASSIGN(manifest_.groups,
-                       co_await transfer::read_group_offsets(cluster_, std::move(names),
-                                                             cluster_.default_deadline()));
-    DLOG_CO_TRY_ASSIGN(Ranges ranges, co_await read_ranges(cluster_, &manifest_.topics));
-    manifest_.has_whole_transactions = ranges.has_whole_transactions;
+    auto groups = co_await transfer::read_group_offsets(cluster_, std::move(names),
+                                                        cluster_.default_deadline());
+    if (groups) {
+        manifest_.groups = *std::move(groups);
+    } else {
+        manifest_.incomplete.insert(kGroupOffsetsTopic);
+        shortfalls_.push_back("the consumer group offsets are not saved: " + groups.error().text());
+    }
+    DLOG_CO_TRY(co_await find_ranges());
+    // Retention may delete the beginning of a transaction that is still open.
+    for (Job& job : jobs_) job.range.end = std::max(job.range.start, job.range.end);
+    co_return {};
+}
+
+/// Reads all ranges together, so that no transaction is divided. One topic can fail that request.
+/// It is then repeated without the topics that are deleted or fail on their own.
+Task<Result<void>> Creator::find_ranges() {
+    std::vector<SavedTopic> topics = manifest_.topics;
+    std::set<std::string> failing;
+    const auto is_apart = [&](const SavedTopic& topic) {
+        return deleted_.contains(topic.definition.name) || failing.contains(topic.definition.name);
+    };
+    auto ranges = co_await read_ranges(cluster_, &topics);
+    while (!ranges) {
+        DLOG_CO_TRY(co_await check_topics());
+        if (std::ranges::none_of(topics, is_apart)) {
+            DLOG_CO_TRY(co_await run_each(at_.ports.spawn, topics.size(), [&](std::size_t i) {
+                return probe_topic(&topics[i], &failing);
+            }));
+        }
+        if (std::erase_if(topics, is_apart) == 0) co_return unexpected(ranges.error());
+        ranges = co_await read_ranges(cluster_, &topics);
+    }
+    manifest_.has_whole_transactions = ranges->has_whole_transactions && failing.empty();
+    std::vector<Job*> apart;
     for (Job& job : jobs_) {
-        const Range range = ranges.of[job.topic->name][job.saved->number];
-        // Retention may delete the beginning of a transaction that is still open.
-        job.range = {.start = range.start, .end = std::max(range.start, range.end)};
-        if (range.start < Offset{0}) {
-            co_return failed(client::partition_text(job.topic->name, job.saved->number) +
-                             ": the broker does not say where it starts");
+        if (ranges->of.contains(job.topic->name)) {
+            job.range = ranges->of[job.topic->name][job.saved->number];
+        } else {
+            apart.push_back(&job);
         }
     }
+    co_return co_await run_each(at_.ports.spawn, apart.size(), [&](std::size_t i) {
+        return attempt(apart[i], &Creator::find_own_range);
+    });
+}
+
+Task<Result<void>> Creator::probe_topic(const SavedTopic* topic, std::set<std::string>* failing) {
+    const std::string& name = topic->definition.name;
+    const auto shape = co_await cluster_.shape_of(name, cluster_.default_deadline());
+    // The request for all ranges has already waited for elections.
+    bool is_readable = shape && std::ranges::none_of((*shape)->partitions, is_leaderless);
+    if (is_readable) {
+        const std::vector<SavedTopic> alone(1, *topic);
+        is_readable = (co_await read_ranges(cluster_, &alone)).has_value();
+    }
+    if (!is_readable) failing->insert(name);
     co_return {};
+}
+
+Task<Result<void>> Creator::find_own_range(Job* job) {
+    const std::string& name = job->topic->name;
+    DLOG_CO_TRY_ASSIGN(const auto shape,
+                       co_await cluster_.shape_of(name, cluster_.default_deadline()));
+    const auto index = static_cast<std::size_t>(job->saved->number);
+    if (index < shape->partitions.size() && is_leaderless(shape->partitions[index])) {
+        co_return failed("it has no leader", "`dlog cluster status` shows the nodes that are down");
+    }
+    DLOG_CO_TRY_ASSIGN(job->range, co_await read_range(cluster_, name, job->saved->number));
+    co_return {};
+}
+
+/// A failed step leaves its partition out. The backup itself fails only if the destination fails or
+/// the cluster no longer responds.
+Task<Result<void>> Creator::attempt(Job* job, Step step) {
+    if (!job->error && deleted_.contains(job->topic->name)) job->error = Error("it was deleted");
+    if (job->error) co_return {};
+    Result<void> done = co_await (this->*step)(job);
+    if (!done && !done.error().is_of_store) {
+        job->error = done.error();
+        done = co_await check_topics();
+    }
+    saving_.has_failed = saving_.has_failed || !done;
+    co_return done;
+}
+
+Task<Result<void>> Creator::attempt_all(Step step) {
+    return run_each(at_.ports.spawn, jobs_.size(),
+                    [this, step](std::size_t i) { return attempt(&jobs_[i], step); });
+}
+
+Task<Result<void>> Creator::save_job(Job* job) {
+    return save_partition(&saving_, job->topic, job->saved, job->range.end);
+}
+
+void Creator::leave_out(const std::string& topic, const Error& error) {
+    for (Job& job : jobs_) {
+        if (job.topic->name == topic) job.error = error;
+    }
+}
+
+/// Removes the failed partitions from the manifest, and clears `jobs_`, which points into it.
+Result<void> Creator::remove_failed() {
+    std::map<std::string, std::set<std::int32_t>> lost;
+    for (const Job& job : std::exchange(jobs_, {})) {
+        if (!job.error) continue;
+        const std::string& name = job.topic->name;
+        lost[name].insert(job.saved->number);
+        if (deleted_.contains(name) && std::ranges::count(options_.selection.topics, name) == 0)
+            continue;
+        manifest_.incomplete.insert(name);
+        shortfalls_.push_back(client::partition_text(name, job.saved->number) +
+                              " is not saved: " + job.error->text +
+                              (job.error->hint.empty() ? "" : "; " + job.error->hint));
+    }
+    for (SavedTopic& topic : manifest_.topics) {
+        const std::string& name = topic.definition.name;
+        if (!lost.contains(name)) continue;
+        if (deleted_.contains(name)) {
+            at_.observer.noted(name + std::string(kWasDeleted));
+            topic.partitions.clear();
+        }
+        std::erase_if(topic.partitions,
+                      [&](const SavedPartition& one) { return lost[name].contains(one.number); });
+    }
+    std::erase_if(manifest_.topics, [](const SavedTopic& one) { return one.partitions.empty(); });
+    if (manifest_.topics.empty() && !shortfalls_.empty())
+        return failed("no backup was made: " + shortfalls_.back());
+    return {};
 }
 
 Task<Result<void>> Creator::choose_base(Job* job) {
     const auto [start, end] = job->range;
+    if (start < Offset{0}) co_return failed("the broker does not report its start offset");
     const std::int32_t number = job->saved->number;
     const std::string place = client::partition_text(job->topic->name, number);
     const bool compacts = is_compacted(*job->topic);
@@ -265,9 +414,10 @@ Task<Result<void>> Creator::choose_base(Job* job) {
         if (earlier.start > start || earlier.end > end) continue;
         SavedPartition kept = reusable_part(earlier, start, sizes_, compacts);
         if (!kept.segments.empty()) {
-            DLOG_CO_TRY_ASSIGN(const bool is_same,
-                               co_await has_batch(cluster_, job->topic->name, number,
-                                                  kept.segments.back().contents.last, compacts));
+            DLOG_CO_TRY_ASSIGN(
+                const bool is_same,
+                co_await has_batch(cluster_, job->topic->name, number,
+                                   kept.segments.back().contents.last, compacts, job->topic->id));
             if (!is_same) continue;
         }
         if (start > earlier.end) {
@@ -305,9 +455,7 @@ Task<Result<void>> Creator::save_records() {
     at_.observer.began("saving", record_count);
     Background progress;
     progress.start(at_.ports.spawn, keep_progress());
-    auto saved = co_await run_each(at_.ports.spawn, jobs_.size(), [this](std::size_t i) {
-        return save_partition(&saving_, jobs_[i].topic, jobs_[i].saved, jobs_[i].range.end);
-    });
+    auto saved = co_await attempt_all(&Creator::save_job);
     if (saved) saved = co_await check_topics();
     if (saved) saved = co_await save_state();
     stopping_.raise();
@@ -341,16 +489,26 @@ Task<Result<void>> Creator::keep_progress() {
     co_return {};
 }
 
-/// Fails if a topic was deleted and made anew during the backup. A fetch asks for a topic by name,
-/// so it would not notice that.
+/// Updates `deleted_`. A topic that was also created again is left out even if it was read without
+/// an error: a fetch names its topic, so it may have returned records of the new one.
 Task<Result<void>> Creator::check_topics() {
     DLOG_CO_TRY_ASSIGN(const auto all, co_await cluster_.all_topics(cluster_.default_deadline()));
     std::map<std::string_view, TopicId> ids;
     for (const client::TopicInfoPtr& topic : all) ids[topic->name] = topic->id;
     for (const SavedTopic& topic : manifest_.topics) {
-        const auto found = ids.find(topic.definition.name);
-        if (found == ids.end() || found->second == topic.definition.id) continue;
-        co_return failed(topic.definition.name + " was deleted and made anew while it was saved");
+        const std::string& name = topic.definition.name;
+        const auto found = ids.find(name);
+        if (found != ids.end() && found->second != topic.definition.id) {
+            deleted_.insert(name);
+            manifest_.incomplete.insert(name);
+            leave_out(name, Error("it was deleted and created again", std::string(kRunAgain)));
+        } else if (found == ids.end() && !deleted_.contains(name)) {
+            // The list also lacks topics that have an error at the moment.
+            const auto described =
+                co_await transfer::describe_all(cluster_, client::ConfigTarget::Kind::kTopic,
+                                                std::vector(1, name), cluster_.default_deadline());
+            if (described && described->empty()) deleted_.insert(name);
+        }
     }
     co_return {};
 }
@@ -385,9 +543,10 @@ Task<Result<void>> Creator::save_keyring(const TopicDefinition* topic) {
     auto keyring =
         co_await transfer::export_keyring(cluster_, topic->name, "", cluster_.default_deadline());
     if (!keyring) {
-        co_return failed(
-            "cannot read the keyring of " + topic->name + ": " + keyring.error().text(),
-            "--no-secrets leaves it out, but then the topic cannot be restored");
+        leave_out(topic->name,
+                  Error("cannot read its keyring: " + keyring.error().text(),
+                        "--no-secrets leaves it out, but then the topic cannot be restored"));
+        co_return co_await check_topics();
     }
     manifest_.has_secrets = true;
     co_return co_await write_keyring(at_, topic->id, manifest_.id, std::move(keyring->bytes));
@@ -403,11 +562,8 @@ Task<Result<void>> Creator::finish() {
     DLOG_CO_TRY(co_await write_manifest(at_, &manifest_, /*is_finished=*/true));
     // The final manifest hides this one, so a failure does no harm.
     static_cast<void>(co_await at_.store.remove(Listed{manifest_.id, false}.name()));
-    const auto has_transactions = [](const Job& job) {
-        return std::ranges::any_of(
-            job.saved->segments, [](const Segment& one) { return one.contents.has_transactions; });
-    };
-    if (!manifest_.has_whole_transactions && std::ranges::any_of(jobs_, has_transactions)) {
+    if (!manifest_.has_whole_transactions &&
+        std::ranges::any_of(manifest_.topics, has_transactional_batches)) {
         at_.observer.noted(
             "the partitions end at different moments: a transaction that ended just then may be "
             "restored in some of them only");

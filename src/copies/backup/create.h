@@ -3,6 +3,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "backup/destination.h"
 #include "backup/error.h"
@@ -28,6 +30,8 @@ struct CreateOptions {
 struct Created {
     Manifest manifest;
     std::uint64_t written_bytes = 0;
+    /// One sentence for each partition that could not be read. The backup has the others.
+    std::vector<std::string> shortfalls = {};
 };
 
 /// The cluster's client id must be `transfer::kCopyClientId`. The backup has every record that was

@@ -17,13 +17,15 @@ struct Error {
     explicit Error(std::string what, std::string next = {})
         : text(std::move(what)), hint(std::move(next)) {}
     Error(const client::Error& error) : text(error.text()), of_cluster(error) {}
-    Error(objects::Error error) : text(std::move(error.text)), hint(std::move(error.hint)) {}
+    Error(objects::Error error)
+        : text(std::move(error.text)), hint(std::move(error.hint)), is_of_store(true) {}
 
     /// Says what went wrong and where, without a full stop.
     std::string text;
     /// Says what to do next; may be empty.
     std::string hint;
     std::optional<client::Error> of_cluster;
+    bool is_of_store = false;
 };
 
 template <class T>

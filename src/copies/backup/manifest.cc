@@ -166,6 +166,7 @@ std::string manifest_text(const Manifest& manifest) {
         {"secrets", json_bool(manifest.has_secrets)},
         {"state", manifest.state ? file_json(*manifest.state) : "null"},
         {"unselected", json_array(manifest.unselected, json_string)},
+        {"incomplete", json_array(manifest.incomplete, json_string)},
         {"topics", lines(manifest.topics, 2, topic_json)},
         {"groups", lines(manifest.groups, 2, group_json)}};
     const auto line_of = [](const auto& member) {

@@ -24,6 +24,7 @@ inline constexpr std::int64_t kFormatVersion = 1;
 inline constexpr std::size_t kManifestBytesMax = std::size_t{256} << 20;
 /// Every file that a manifest lists lies below this folder, in that of the backup that wrote it.
 inline constexpr std::string_view kDataFolder = "data/";
+inline constexpr char kGroupOffsetsTopic[] = "__consumer_offsets";
 
 /// A file never changes once it has its name.
 struct File {
@@ -121,6 +122,9 @@ struct Manifest {
     std::vector<transfer::GroupOffsets> groups = {};
     /// Topics that existed and that saved topics refer to, but that were not selected.
     std::set<std::string> unselected = {};
+    /// Selected topics that are missing or lack partitions, because they could not be read.
+    /// `kGroupOffsetsTopic` stands for `groups`.
+    std::set<std::string> incomplete = {};
 
     [[nodiscard]] std::vector<const File*> files() const;
     [[nodiscard]] const SavedTopic* find(std::string_view topic) const;

@@ -202,6 +202,7 @@ Manifest Reader::manifest(const json& value) {
                   .has_secrets = flag(value, "secrets")};
     require(is_id(read.id), "id");
     read.unselected = optional_names(value, "unselected");
+    read.incomplete = optional_names(value, "incomplete");
     if (const json& state = member(value, "state"); !state.is_null()) read.state = file(state);
     std::set<std::string> names;
     for (const json& one : array(value, "topics")) {

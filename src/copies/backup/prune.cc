@@ -24,6 +24,21 @@ Task<Result<Manifest>> read_kept(Destination at, Listed listed) {
                      "`dlog backup prune --backup " + listed.id + "` removes that backup");
 }
 
+/// The finished backups of one cluster and scope, visited from the newest to the oldest.
+struct Series {
+    std::size_t count = 0;
+    /// The topics that are incomplete in all of them.
+    std::set<std::string> lacking;
+
+    /// Returns true if `manifest` has the newest complete copy of such a topic.
+    bool add(const Manifest& manifest) {
+        if (count++ == 0) lacking = manifest.incomplete;
+        return std::erase_if(lacking, [&](const std::string& name) {
+                   return !manifest.incomplete.contains(name);
+               }) > 0;
+    }
+};
+
 Task<Result<Pruned>> choose(Destination at, const PruneOptions* options) {
     DLOG_CO_TRY_ASSIGN(std::vector<Listed> all, co_await list_backups(at));
     if (all.empty()) DLOG_CO_TRY(co_await list_finished(at));
@@ -34,17 +49,18 @@ Task<Result<Pruned>> choose(Destination at, const PruneOptions* options) {
     }
     std::ranges::reverse(all);
     Pruned pruned;
-    std::map<std::pair<std::string, std::string>, std::size_t> newer_counts;
+    std::map<std::pair<std::string, std::string>, Series> all_series;
     for (const Listed& listed : all) {
         bool goes = named.contains(listed.id);
         if (!goes) {
             DLOG_CO_TRY_ASSIGN(const Manifest manifest, co_await read_kept(at, listed));
-            std::size_t& newer = newer_counts[{manifest.cluster_id, manifest.scope}];
+            Series& series = all_series[{manifest.cluster_id, manifest.scope}];
+            const std::size_t newer = series.count;
             const std::int64_t silent_ms = at.ports.clock.wall_now().ms - manifest.written_at.ms;
             goes =
                 options->keep && (listed.is_finished ? newer >= *options->keep
                                                      : newer > 0 && silent_ms > kSilenceMost.ms());
-            newer += listed.is_finished;
+            if (listed.is_finished && series.add(manifest)) goes = false;
         }
         if (goes) pruned.removed.insert(pruned.removed.begin(), listed);
         pruned.kept_count += !goes && listed.is_finished;

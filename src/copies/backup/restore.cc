@@ -235,9 +235,10 @@ Task<Result<void>> Restorer::look_at_cluster() {
                                  std::to_string(wanted.partition_count) + " partitions of " +
                                  plan.saved->definition.name;
         if (!options_.allows_partial) {
-            co_return failed(lack,
-                             "give --backup once for the backup of each node, or --partial to "
-                             "leave the other partitions empty");
+            co_return failed(
+                lack,
+                "repeat --backup to add backups that have the others, or use --partial to "
+                "leave the other partitions empty");
         }
         at_.observer.noted(lack + "; the others stay empty");
     }
@@ -258,7 +259,8 @@ void Restorer::find_missing_dependencies(const std::vector<std::string>& present
             if (manifest_.find(needed) != nullptr) {
                 restored_.shortfalls.push_back(
                     fact + ", which was not selected; select it too, or use --dependencies");
-            } else if (manifest_.unselected.contains(needed)) {
+            } else if (manifest_.unselected.contains(needed) ||
+                       manifest_.incomplete.contains(needed)) {
                 restored_.shortfalls.push_back(
                     fact + ", which is not in this backup; restore it from another one");
             }

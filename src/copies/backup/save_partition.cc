@@ -132,7 +132,8 @@ Task<Result<void>> PartitionSaver::copy() {
 
 Task<Result<void>> PartitionSaver::fetch_all(client::Fetcher* fetcher) {
     while (position_ < end_ && !saving_.has_failed) {
-        DLOG_CO_TRY_ASSIGN(const client::Fetched fetched, co_await fetch_next(cluster_, *fetcher));
+        DLOG_CO_TRY_ASSIGN(const client::Fetched fetched,
+                           co_await fetch_next(cluster_, *fetcher, topic_.name, topic_.id));
         DLOG_CO_TRY_ASSIGN(const std::vector<Buffer> blocks, clip(fetched));
         for (const Buffer& block : blocks) {
             auto appended = co_await append(block);
@@ -310,15 +311,7 @@ Task<Result<void>> save_partition(Saving* saving, const transfer::TopicDefinitio
                                   SavedPartition* saved, Offset end) {
     DLOG_ASSERT(saved->end <= end, saved->end, end);
     PartitionSaver saver(saving, topic, saved, end);
-    auto outcome = co_await saver.run();
-    saving->has_failed = saving->has_failed || !outcome;
-    // A cluster's error need not name the topic, and its owner can make it fail every time.
-    if (!outcome && outcome.error().of_cluster && outcome.error().hint.empty()) {
-        outcome.error().hint = client::partition_text(topic->name, saved->number) +
-                               " is not saved: run the command again; it keeps what is saved " +
-                               "already. --exclude " + topic->name + " saves the other topics";
-    }
-    co_return outcome;
+    co_return co_await saver.run();
 }
 
 }  // namespace dlog::backup

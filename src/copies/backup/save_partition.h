@@ -30,7 +30,7 @@ struct Saving {
     /// Notified each time a file is written. `has_changed` is then true until `manifest` is stored.
     port::Notifier changed = {};
     bool has_changed = false;
-    /// A partition has failed, so the others close their segments and stop.
+    /// The backup has failed, so all partitions close their segments and stop.
     bool has_failed = false;
 };
 

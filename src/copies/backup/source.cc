@@ -1,5 +1,6 @@
 #include "backup/source.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -63,6 +64,18 @@ Task<Result<void>> add_ranges(client::Cluster& cluster, std::vector<const SavedT
     co_return {};
 }
 
+Task<client::Result<client::Fetched>> poll_until(client::Cluster& cluster, client::Fetcher& fetcher,
+                                                 Instant deadline) {
+    while (cluster.ports().clock.now() < deadline) {
+        DLOG_CO_TRY_ASSIGN(std::vector<client::Fetched> answers, co_await fetcher.poll(deadline));
+        for (client::Fetched& one : answers) {
+            if (one.error || one.next_offset > one.from) co_return std::move(one);
+        }
+    }
+    co_return unexpected(client::Error{.kind = client::ErrorKind::kTimedOut,
+                                       .detail = "records that the partition had a moment ago"});
+}
+
 }  // namespace
 
 Task<Result<Ranges>> read_ranges(client::Cluster& cluster, const std::vector<SavedTopic>* topics) {
@@ -88,6 +101,15 @@ Task<Result<Ranges>> read_ranges(client::Cluster& cluster, const std::vector<Sav
     co_return ranges;
 }
 
+Task<Result<Range>> read_range(client::Cluster& cluster, std::string topic,
+                               std::int32_t partition) {
+    SavedTopic wanted{.definition = {.name = topic}};
+    wanted.partitions.push_back({.number = partition});
+    Ranges ranges;
+    DLOG_CO_TRY(co_await add_listed_ranges(cluster, &wanted, &ranges));
+    co_return ranges.of[topic][partition];
+}
+
 client::FetcherConfig fetcher_config(std::int32_t bytes_max) {
     return {.wait_max = milliseconds(100),
             .partition_bytes_max = bytes_max,
@@ -99,16 +121,22 @@ Instant failover_deadline(const client::Cluster& cluster) {
     return cluster.default_deadline() + cluster.config().request_timeout;
 }
 
-Task<Result<client::Fetched>> fetch_next(client::Cluster& cluster, client::Fetcher& fetcher) {
+Task<Result<client::Fetched>> fetch_next(client::Cluster& cluster, client::Fetcher& fetcher,
+                                         std::string topic, TopicId id) {
     const Instant deadline = failover_deadline(cluster);
-    while (cluster.ports().clock.now() < deadline) {
-        DLOG_CO_TRY_ASSIGN(std::vector<client::Fetched> answers, co_await fetcher.poll(deadline));
-        for (client::Fetched& one : answers) {
-            if (one.error || one.next_offset > one.from) co_return std::move(one);
-        }
+    // The fetcher retries a deleted topic until its deadline, so the wait is divided.
+    for (Duration wait = seconds(1);; wait = wait * 2) {
+        const Instant until = std::min(deadline, cluster.ports().clock.now() + wait);
+        auto fetched = co_await poll_until(cluster, fetcher, until);
+        if (fetched) co_return *std::move(fetched);
+        if (until == deadline || !fetched.error().is_retriable())
+            co_return unexpected(fetched.error());
+        cluster.forget_topic(topic);
+        const auto shape = co_await cluster.shape_of(topic, deadline);
+        const bool is_deleted = shape ? id != TopicId() && (*shape)->id != id
+                                      : shape.error().code == ErrorCode::kUnknownTopicOrPartition;
+        if (is_deleted) co_return failed("topic " + topic + " was deleted");
     }
-    co_return unexpected(client::Error{.kind = client::ErrorKind::kTimedOut,
-                                       .detail = "records that the partition had a moment ago"});
 }
 
 bool is_same_batch(const BatchMark& saved, const record::BatchHeader& found, bool is_compacted) {
@@ -123,11 +151,11 @@ bool is_same_batch(const BatchMark& saved, const record::BatchHeader& found, boo
 }
 
 Task<Result<bool>> has_batch(client::Cluster& cluster, std::string topic, std::int32_t partition,
-                             BatchMark saved, bool is_compacted) {
+                             BatchMark saved, bool is_compacted, TopicId id) {
     // A broker sends the first batch whatever its size (KIP-74).
     client::Fetcher fetcher(cluster, fetcher_config(1));
-    fetcher.assign(std::move(topic), partition, saved.end - 1);
-    const auto fetched = co_await fetch_next(cluster, fetcher);
+    fetcher.assign(topic, partition, saved.end - 1);
+    const auto fetched = co_await fetch_next(cluster, fetcher, topic, id);
     co_await fetcher.close();
     if (!fetched) co_return unexpected(fetched.error());
     if (fetched->batches.empty()) {

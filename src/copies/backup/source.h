@@ -33,6 +33,11 @@ struct Ranges {
 [[nodiscard]] port::Task<Result<Ranges>> read_ranges(client::Cluster& cluster,
                                                      const std::vector<SavedTopic>* topics);
 
+/// Returns the range of one partition, regardless of transactions and of the topic's other
+/// partitions.
+[[nodiscard]] port::Task<Result<Range>> read_range(client::Cluster& cluster, std::string topic,
+                                                   std::int32_t partition);
+
 /// Reads every batch, as it is stored, up to the high watermark.
 [[nodiscard]] client::FetcherConfig fetcher_config(std::int32_t bytes_max);
 
@@ -40,9 +45,11 @@ struct Ranges {
 /// leaves as much time again for the next leader.
 [[nodiscard]] Instant failover_deadline(const client::Cluster& cluster);
 
-/// Waits for the next batches of the fetcher's only partition, or for its error.
+/// Waits for the next batches of the fetcher's only partition, or for its error. Fails early
+/// if `topic` is deleted, or no longer has the id `id`. An empty id matches any.
 [[nodiscard]] port::Task<Result<client::Fetched>> fetch_next(client::Cluster& cluster,
-                                                             client::Fetcher& fetcher);
+                                                             client::Fetcher& fetcher,
+                                                             std::string topic, TopicId id = {});
 
 /// `found` is the first batch of a log that ends behind the last offset of `saved`. Returns true if
 /// it is the saved batch, or what compaction may have left of it.
@@ -52,7 +59,7 @@ struct Ranges {
 /// Looks for `saved` in the partition. Returns false if the log does not have its offsets.
 [[nodiscard]] port::Task<Result<bool>> has_batch(client::Cluster& cluster, std::string topic,
                                                  std::int32_t partition, BatchMark saved,
-                                                 bool is_compacted);
+                                                 bool is_compacted, TopicId id = {});
 
 /// The topic's own value of a setting, or that of its brokers; empty if there is neither.
 [[nodiscard]] std::string setting_of(const transfer::TopicDefinition& topic, std::string_view name);

@@ -153,6 +153,7 @@ std::string summary_json(const backup::Manifest& manifest, bool is_finished) {
          {"cluster", json_string(manifest.cluster_id)},
          {"scope", json_string(manifest.scope)},
          {"topics", json_array(manifest.topics, name_of)},
+         {"incomplete", json_array(manifest.incomplete, json_string)},
          {"partitions", std::to_string(totals.partition_count)},
          {"records", std::to_string(totals.record_count)},
          {"groups", std::to_string(manifest.groups.size())},

@@ -76,7 +76,8 @@ Task<BackupResult> make_backup(backup::Destination at, client::Cluster& cluster,
         .text = "backup " + manifest.id + " has " + plural(manifest.topics.size(), "topic") + ", " +
                 plural(totals.record_count, "record") + " and " + size_text(totals.size_bytes) +
                 ", of which " + size_text(totals.own_bytes) + " are new\n",
-        .json = summary_json(manifest, /*is_finished=*/true)};
+        .json = summary_json(manifest, /*is_finished=*/true),
+        .exit_code = report_shortfalls(at.observer, "backup", created.shortfalls)};
 }
 
 std::expected<backup::RestoreOptions, std::string> parse_restore_options(

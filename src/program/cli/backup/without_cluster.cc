@@ -61,7 +61,8 @@ Task<BackupResult> list_all(Destination at) {
         rows.push_back({listed.id, std::to_string(manifest->topics.size()),
                         std::to_string(totals.record_count), size_text(totals.size_bytes),
                         size_text(totals.own_bytes),
-                        manifest->scope + (listed.is_finished ? "" : " (unfinished)")});
+                        manifest->scope + (listed.is_finished ? "" : " (unfinished)") +
+                            (manifest->incomplete.empty() ? "" : " (incomplete)")});
         values.push_back(summary_json(*manifest, listed.is_finished));
     }
     output.text = table_text(std::move(rows));
