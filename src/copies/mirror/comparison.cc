@@ -96,4 +96,13 @@ port::Task<Result<LogView>> view_of(Reader& reader, Place place) {
     co_return LogView{.reader = &reader, .place = std::move(place), .range = range};
 }
 
+port::Task<Result<Page>> read_on(const LogView* log, Offset from) {
+    for (const ReadKind kind : {ReadKind::kBulk, ReadKind::kProbe}) {
+        auto page = co_await log->reader->read(log->place, from, kind);
+        if (!page || page->next > from) co_return page;
+    }
+    co_return unexpected(
+        client::broker_error(protocol::ErrorCode::kOffsetNotAvailable, log->place.text()));
+}
+
 }  // namespace dlog::mirror

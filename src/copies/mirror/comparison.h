@@ -41,4 +41,7 @@ struct Comparison {
 /// Asks for the log's range.
 [[nodiscard]] port::Task<Result<LogView>> view_of(Reader& reader, Place place);
 
+/// Reads as a consumer of committed records does, and then on through open transactions.
+[[nodiscard]] port::Task<Result<Page>> read_on(const LogView* log, Offset from);
+
 }  // namespace dlog::mirror

@@ -1,6 +1,7 @@
 #include "mirror/mirror.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstddef>
 #include <string_view>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "transfer/cluster_state.h"
+#include "transfer/described.h"
 #include "transfer/keyrings.h"
 
 namespace dlog::mirror {
@@ -33,6 +35,16 @@ bool is_to_copy(Relation relation) {
 bool is_transient_setup_error(const Error& error) {
     return error.is_retriable() || error.code == protocol::ErrorCode::kTopicAlreadyExists ||
            error.code == protocol::ErrorCode::kPolicyViolation;
+}
+
+/// Returns 0 if the source does not report the setting, so that every gap is checked.
+std::int64_t tombstone_retention_ms(const transfer::TopicDefinition& topic) {
+    constexpr std::string_view kName = "delete.retention.ms";
+    const std::string_view text = transfer::value_in(
+        topic.settings.contains(kName) ? topic.settings : topic.inherited, kName);
+    std::int64_t ms = 0;
+    std::from_chars(text.data(), text.data() + text.size(), ms);
+    return ms;
 }
 
 }  // namespace
@@ -211,6 +223,8 @@ port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefini
                                          .is_verified = definition.is_verified()}));
         sites_.ports().spawn.spawn(PartitionCopy::run(copies_.enter(), topic->partitions.back()));
     }
+    const std::int64_t retention_ms = tombstone_retention_ms(definition);
+    for (const auto& copy : topic->partitions) copy->set_tombstone_retention_ms(retention_ms);
     co_return Result<void>();
 }
 

@@ -84,6 +84,39 @@ TEST_CASE("a selection matches whole names, and keeps a table with its companion
     CHECK_FALSE(Selection::make({"("}, {}).has_value());
 }
 
+TEST_CASE("a mirror continues after compaction, unless it has missed a tombstone") {
+    TwoSites two;
+    two.create(two.east, "t", 1,
+               {{"cleanup.policy", "compact"},
+                {"delete.retention.ms", "500"},
+                {"segment.ms", "100"},
+                {"min.cleanable.dirty.ratio", "0"}});
+    const auto compact = [&] {
+        for (int i = 0; i < 5; ++i) {
+            REQUIRE(two.write(two.east, "t", {"b" + std::to_string(i)}));
+            two.world.run_for(seconds(20));
+        }
+    };
+    REQUIRE(two.write(two.east, "t", {"a", "b"}));
+    CHECK(problems_of(two.mirror_once(two.east, two.west)) == "");
+    compact();
+    CHECK(problems_of(two.read_status(two.east, two.west)) == "");
+    CHECK(problems_of(two.mirror_once(two.east, two.west)) == "");
+
+    Application& application = two.add_application(two.east);
+    const std::string key = application.sent.emplace_back("a");
+    REQUIRE(
+        two.run(application.producer.send({.topic = "t", .partition = 0, .key = as_bytes(key)})));
+    two.run(application.producer.flush());
+    compact();
+    for (int run = 0; run < 2; ++run) {
+        CHECK(problems_of(two.read_status(two.east, two.west)).contains("tombstones"));
+        CHECK(problems_of(two.mirror_once(two.east, two.west)).contains("tombstones"));
+    }
+    delete_topic(two, two.west, "t");
+    CHECK(problems_of(two.mirror_once(two.east, two.west)) == "");
+}
+
 TEST_CASE("a mirror follows records, new topics, partitions, settings and deletions") {
     TwoSites two;
     two.create(two.east, "t");

@@ -21,6 +21,8 @@ constexpr Duration kQuietFailure = seconds(3);
 /// The pause after a failure that will not pass by itself.
 constexpr Duration kLongPause = seconds(10);
 constexpr Duration kEmptyPause = milliseconds(200);
+/// The pause between two tombstone checks is this many times as long as the last one took.
+constexpr std::int64_t kCheckPauseFactor = 10;
 
 /// A node may take a moment to learn that the topic is a copy.
 bool is_transient_copy_error(const Error& error) {
@@ -69,6 +71,8 @@ port::Task<Result<void>> PartitionCopy::follow() {
         const client::CopyRange range,
         at_target(co_await link_.writer.append(config_.target, {.source = config_.mirror_source})));
     copy_ = {.start = range.start, .end = range.end};
+    if (copy_.end == stale_end_) co_return transfer::refused(std::string(kMissedTombstones));
+    Instant next_requested_at = now();
     Reader::ReadPtr read = link_.source.begin(config_.source, copy_.end, ReadKind::kBulk);
     while (!is_done_ && !stopping_.is_raised()) {
         const Reader::ReadPtr answered = std::exchange(read, nullptr);
@@ -90,6 +94,7 @@ port::Task<Result<void>> PartitionCopy::follow() {
         if (is_behind && page->batches.empty() && answered->kind == ReadKind::kBulk) {
             co_await port::sleep_for(link_.sites.ports().clock, kEmptyPause);
         }
+        const Instant requested_at = std::exchange(next_requested_at, now());
         // The next page is fetched while this one is appended.
         if (!link_.is_once || page->next < *goal_) {
             read = link_.source.begin(config_.source, page->next,
@@ -104,8 +109,10 @@ port::Task<Result<void>> PartitionCopy::follow() {
             witness_ = {.connection = page->connection};
         }
         if (!page->batches.empty()) witness_->epoch = page->batches.back().header.leader_epoch;
+        DLOG_CO_TRY(co_await check_tombstones(&*page, requested_at));
         DLOG_CO_TRY_ASSIGN(const bool is_alone, co_await append(&*page));
         if (!is_alone) break;
+        if (!is_behind) complete_at_ = requested_at;
         DLOG_CO_TRY(co_await complete_tree());
         note_progress(*page);
     }
@@ -138,6 +145,33 @@ port::Task<Result<void>> PartitionCopy::check(Range source) {
                                         {&link_.source, config_.source, source}, evidence));
     has_diverged_ = !comparison.is_prefix;
     if (has_diverged_) co_return transfer::refused(divergence_text(comparison, copy_, source));
+    co_return Result<void>();
+}
+
+/// Runs before the page is appended, so that the next mirror meets the same gap and stops too.
+/// A check reads both logs. So a long catch-up checks at the first gap, at intervals, and before
+/// its last page.
+port::Task<Result<void>> PartitionCopy::check_tombstones(const Page* page, Instant requested_at) {
+    if (copy_.start == copy_.end) {
+        complete_at_ = requested_at;
+        co_return Result<void>();
+    }
+    // The margin allows for a compaction pass that began earlier, and for clock drift.
+    const bool is_recent =
+        complete_at_ && (now() - *complete_at_).ms() < tombstone_retention_ms_ / 2;
+    if (!is_recent && has_gaps(*page, copy_.end)) has_unchecked_gaps_ = true;
+    const bool is_last = page->next >= (link_.is_once ? *goal_ : page->stable_end);
+    const Instant began = now();
+    if (!has_unchecked_gaps_ || (!is_last && began < next_tombstone_check_))
+        co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(const bool has_missed,
+                       co_await link_.tombstones.has_missed(config_.source, config_.target));
+    if (has_missed) {
+        stale_end_ = copy_.end;
+        co_return transfer::refused(std::string(kMissedTombstones));
+    }
+    has_unchecked_gaps_ = false;
+    next_tombstone_check_ = now() + (now() - began) * kCheckPauseFactor;
     co_return Result<void>();
 }
 

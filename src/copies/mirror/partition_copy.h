@@ -12,6 +12,7 @@
 #include "mirror/reader.h"
 #include "mirror/sites.h"
 #include "mirror/status.h"
+#include "mirror/tombstones.h"
 #include "mirror/writer.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
@@ -26,12 +27,14 @@ struct Link {
           source(both.source),
           target(both.target),
           writer(both.target),
+          tombstones(both),
           is_once(ends) {}
 
     Sites& sites;
     Reader source;
     Reader target;
     Writer writer;
+    TombstoneCheck tombstones;
     /// Each partition ends when it has the records that the source had at its first answer.
     const bool is_once;
     std::int64_t copied_bytes = 0;
@@ -60,6 +63,8 @@ class PartitionCopy {
     [[nodiscard]] std::optional<Offset> checked_end() const;
     /// Keeps the lag true while the partition cannot be read or written.
     void note_source_end(Offset end);
+    /// Sets the source's delete.retention.ms.
+    void set_tombstone_retention_ms(std::int64_t ms) { tombstone_retention_ms_ = ms; }
     [[nodiscard]] bool is_failing() const { return error_.has_value(); }
 
   private:
@@ -78,6 +83,7 @@ class PartitionCopy {
     port::Task<Result<void>> follow();
     port::Task<Result<Offset>> offset_after_refusal(Offset asked, Error refusal);
     port::Task<Result<void>> check(Range source);
+    port::Task<Result<void>> check_tombstones(const Page* page, Instant requested_at);
     /// Returns false if another mirror has appended.
     port::Task<Result<bool>> append(const Page* page);
     port::Task<Result<void>> complete_tree();
@@ -96,6 +102,13 @@ class PartitionCopy {
     std::optional<Error> error_;
     Instant failing_since_;
     std::int64_t missed_ = 0;
+    std::int64_t tombstone_retention_ms_ = 0;
+    /// At this time the copy was empty or had all stable records, so it lacked no tombstone.
+    std::optional<Instant> complete_at_;
+    Instant next_tombstone_check_ = {};
+    /// The copy's end when a missed tombstone was found.
+    Offset stale_end_ = kNoOffset;
+    bool has_unchecked_gaps_ = false;
     bool has_followed_ = false;
     bool has_diverged_ = false;
     bool may_lack_leaves_ = true;

@@ -48,19 +48,10 @@ struct Branch {
     }
 };
 
-/// Reads as a consumer of committed records does, and then on through open transactions.
-port::Task<Result<Page>> read_on(const LogView* log, Offset from) {
-    for (const ReadKind kind : {ReadKind::kBulk, ReadKind::kProbe}) {
-        auto page = at_target(co_await log->reader->read(log->place, from, kind));
-        if (!page || page->next > from) co_return page;
-    }
-    co_return unexpected(client::broker_error(ErrorCode::kOffsetNotAvailable, log->place.text()));
-}
-
 port::Task<Result<void>> count_records(Branch* branch) {
     const Place& place = branch->log.place;
     for (Offset next = branch->first(); next < branch->log.range.end;) {
-        DLOG_CO_TRY_ASSIGN(const Page page, co_await read_on(&branch->log, next));
+        DLOG_CO_TRY_ASSIGN(const Page page, at_target(co_await read_on(&branch->log, next)));
         client::AbortedTransactions aborted;
         for (const auto& [producer, first] : page.aborted) aborted.add(producer, first);
         for (const auto& batch : page.batches) {
@@ -100,8 +91,9 @@ port::Task<Result<void>> save_branch(const Branch* branch, client::CopyAppend ap
     client::Cluster* const cluster = &branch->log.reader->cluster();
     DLOG_CO_TRY_ASSIGN(client::CopyRange saved, co_await append_to_new(cluster, append));
     while (saved.end < branch->log.range.end) {
-        DLOG_CO_TRY_ASSIGN(const Page page,
-                           co_await read_on(&branch->log, std::max(saved.end, branch->first())));
+        DLOG_CO_TRY_ASSIGN(
+            const Page page,
+            at_target(co_await read_on(&branch->log, std::max(saved.end, branch->first()))));
         std::vector<std::uint8_t> bytes;
         for (const auto& batch : page.batches) {
             if (branch->has(batch.header))

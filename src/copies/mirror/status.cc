@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "client/partition_text.h"
 #include "mirror/reader.h"
+#include "mirror/tombstones.h"
 #include "port/clock.h"
 
 namespace dlog::mirror {
@@ -20,6 +21,7 @@ constexpr std::size_t kPartitionsAtOnce = 64;
 struct Readers {
     Reader source;
     Reader target;
+    TombstoneCheck tombstones;
 };
 
 /// The age of the first record that the copy lacks. Producers choose the times of records.
@@ -32,6 +34,16 @@ port::Task<Result<Duration>> age_at(const LogView* log, Offset offset) {
         if (time.ms >= 0) co_return milliseconds(std::max<std::int64_t>(now.ms - time.ms, 0));
     }
     co_return Duration();
+}
+
+/// A mirror that finds a missed tombstone stops before a page with gaps.
+port::Task<Result<bool>> lacks_tombstones(Readers* readers, const LogView* copy,
+                                          const LogView* source) {
+    const Offset end = copy->range.end;
+    if (end <= std::max(copy->range.start, source->range.start)) co_return false;
+    DLOG_CO_TRY_ASSIGN(const Page page, at_source(co_await read_on(source, end)));
+    if (!has_gaps(page, end)) co_return false;
+    co_return co_await readers->tombstones.has_missed(source->place, copy->place);
 }
 
 port::Task<Result<void>> inspect_partition(Readers* readers, const TopicPair* pair,
@@ -56,6 +68,8 @@ port::Task<Result<void>> inspect_partition(Readers* readers, const TopicPair* pa
     if (copy.range.end > Offset{0}) status->missed = next.since(copy.range.end);
     if (next < source.range.end) {
         DLOG_CO_TRY_ASSIGN(status->behind, at_source(co_await age_at(&source, next)));
+        DLOG_CO_TRY_ASSIGN(const bool is_stale, co_await lacks_tombstones(readers, &copy, &source));
+        if (is_stale) status->problem = kMissedTombstones;
     }
     co_return Result<void>();
 }
@@ -165,7 +179,7 @@ port::Task<Result<Status>> read_status(Sites& sites, Selection selection) {
     DLOG_CO_TRY_ASSIGN(const Survey found, co_await survey(sites, selection));
     Status status{.problems = found.problems};
     status.topics.reserve(found.topics.size());
-    Readers readers{Reader(sites.source), Reader(sites.target)};
+    Readers readers{Reader(sites.source), Reader(sites.target), TombstoneCheck(sites)};
     std::vector<port::Task<void>> tasks;
     for (const TopicPair& pair : found.topics) {
         TopicStatus& topic = status.topics.emplace_back();
