@@ -117,6 +117,19 @@ TEST_CASE("a mirror continues after compaction, unless it has missed a tombstone
     CHECK(problems_of(two.mirror_once(two.east, two.west)) == "");
 }
 
+TEST_CASE("a copy has at least the default replication factor of its target") {
+    TwoSites two(1, 3);
+    client::Cluster& east = *two.east.client;
+    client::Cluster& west = *two.west.client;
+    REQUIRE(two.run(client::create_topics(east, {{"t", 1, 1, {}}}, east.default_deadline())));
+    REQUIRE(two.write(two.east, "t", {"a"}));
+    CHECK(problems_of(two.mirror_once(two.east, two.west)) == "");
+    CHECK(two.run(west.shape_of("t", west.default_deadline()))
+              .value()
+              ->partitions[0]
+              .replicas.size() == 3);
+}
+
 TEST_CASE("a mirror follows records, new topics, partitions, settings and deletions") {
     TwoSites two;
     two.create(two.east, "t");

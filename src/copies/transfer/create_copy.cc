@@ -10,9 +10,11 @@
 #include "client/access.h"
 #include "client/admin.h"
 #include "client/copies.h"
+#include "client/outcome.h"
 #include "client/topic_check.h"
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
+#include "protocol/messages/create_topics.h"
 #include "schema/live.h"
 #include "transfer/access_plan.h"
 #include "transfer/described.h"
@@ -220,6 +222,37 @@ class CopyMaker {
         wanted_.settings.erase(change.name);
     }
 
+    /// A dry run reports the default (KIP-525), and needs no privilege on the cluster's settings.
+    Task<Result<std::int16_t>> read_default_replicas() {
+        protocol::CreateTopicsRequest request;
+        request.validate_only = true;
+        request.topics.push_back(
+            {.name = wanted_.name, .num_partitions = 1, .replication_factor = -1});
+        DLOG_CO_TRY_ASSIGN(const auto response,
+                           co_await cluster_.call_any(std::move(request), deadline_));
+        if (response->topics.size() != 1) co_return refused("the CreateTopics response is empty");
+        const auto& topic = response->topics.front();
+        DLOG_CO_TRY(client::outcome(topic.error_code, topic.error_message, subject()));
+        co_return topic.replication_factor;
+    }
+
+    /// A copy of a single node's topic must be as durable as the target's other topics.
+    Task<Result<void>> raise_replicas() {
+        std::int16_t& factor = wanted_.replication_factor;
+        const auto least =
+            co_await retry(cluster_, deadline_, [this] { return read_default_replicas(); });
+        if (least) {
+            factor = std::max(factor, *least);
+        } else if (least.error().code == ErrorCode::kInvalidReplicationFactor) {
+            (void)co_await cluster_.all_topics(deadline_);
+            factor = std::max(factor, static_cast<std::int16_t>(cluster_.known_brokers().size()));
+            note("the cluster has too few nodes for its default.replication.factor");
+        } else if (least.error().code != ErrorCode::kTopicAlreadyExists) {
+            co_return unexpected(least.error());
+        }
+        co_return Result<void>();
+    }
+
     /// Clients are not told of nodes that are down, so the cluster is asked how many replicas fit.
     Task<void> fit_replicas() {
         // This tells which brokers there are.
@@ -240,6 +273,7 @@ class CopyMaker {
 
     Task<Result<void>> create() {
         DLOG_CO_TRY(co_await fit_to_rights());
+        DLOG_CO_TRY(co_await raise_replicas());
         co_await fit_replicas();
         if (fit_min_insync(wanted_.replication_factor)) {
             note("min.insync.replicas is lowered to its number of replicas");
