@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/joined.h"
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -41,8 +42,6 @@ using protocol::ErrorCode;
 using protocol::MetadataResponse;
 using Nodes = ClusterNodes;
 
-constexpr std::string_view kDraining = "node.draining";
-constexpr std::string_view kFilling = "node.filling";
 /// Between two looks at a node that is drained or filled.
 constexpr Duration kLookAgain = seconds(1);
 
@@ -62,6 +61,9 @@ struct Overview {
     std::size_t partitions = 0;
     std::size_t under_replicated = 0;
     std::size_t without_leader = 0;
+    /// The number of partitions with a single replica, and their topics.
+    std::size_t single_replica = 0;
+    std::set<std::string> single_replica_topics;
     /// Replicas whose records somebody had changed, by node.
     std::map<std::int32_t, client::StoredLogs> changed;
 };
@@ -73,16 +75,6 @@ Task<client::Result<MetadataResponse>> ask_metadata(Session& session) {
     DLOG_CO_TRY_ASSIGN(auto answer,
                        co_await session.cluster.call_any(std::move(request), session.deadline()));
     co_return std::move(answer.message);
-}
-
-/// All nodes that the cluster has, as the node that answers sees them at this moment. Metadata does
-/// not say who is up: it goes on to name a node that has just ended, for the sake of clients.
-Task<client::Result<Nodes>> ask_nodes(Session& session) {
-    protocol::DescribeClusterRequest request;
-    request.include_fenced_brokers = true;
-    DLOG_CO_TRY_ASSIGN(auto answer,
-                       co_await session.cluster.call_any(std::move(request), session.deadline()));
-    co_return std::move(answer.message.brokers);
 }
 
 std::size_t count_up(const Nodes& nodes, std::int32_t except) {
@@ -100,6 +92,10 @@ Overview overview_of(const MetadataResponse& metadata, const Nodes& nodes) {
     for (const auto& topic : metadata.topics) {
         for (const auto& partition : topic.partitions) {
             ++overview.partitions;
+            if (partition.replica_nodes.size() == 1) {
+                ++overview.single_replica;
+                overview.single_replica_topics.insert(printable(topic.name.value_or("")));
+            }
             const auto& in_sync = partition.isr_nodes;
             if (in_sync.size() < partition.replica_nodes.size()) ++overview.under_replicated;
             if (partition.leader_id < 0) ++overview.without_leader;
@@ -156,6 +152,21 @@ std::string changed_json(const Overview& overview) {
     return json_array(changed);
 }
 
+std::string single_replica_text(const Overview& overview) {
+    constexpr std::size_t kTopicsShown = 5;
+    if (overview.single_replica == 0) return {};
+    std::vector names(overview.single_replica_topics.begin(), overview.single_replica_topics.end());
+    if (names.size() > kTopicsShown) {
+        names[kTopicsShown] = "and " + std::to_string(names.size() - kTopicsShown) + " more";
+        names.resize(kTopicsShown + 1);
+    }
+    const std::size_t nodes = overview.nodes.size();
+    return "warning: " + plural(overview.single_replica, "partition") +
+           " with a single replica, in " + joined(names, ", ") +
+           "\n  one disk failure loses records; " + (nodes == 1 ? "add nodes, and " : "") +
+           "run `dlog topic alter --all --replicas " + (nodes == 2 ? "2" : "3") + "`\n";
+}
+
 std::string overview_text(const Overview& overview) {
     std::vector<std::vector<std::string>> rows{
         {"node", "state", "address", "rack", "leads", "replicas", "not in sync"}};
@@ -168,7 +179,7 @@ std::string overview_text(const Overview& overview) {
            "  partitions=" + std::to_string(overview.partitions) +
            "  under replicated=" + std::to_string(overview.under_replicated) +
            "  without leader=" + std::to_string(overview.without_leader) + '\n' + table_text(rows) +
-           changed_text(overview);
+           single_replica_text(overview) + changed_text(overview);
 }
 
 std::string overview_json(const Overview& overview) {
@@ -184,6 +195,7 @@ std::string overview_json(const Overview& overview) {
     }
     return json_object({{"cluster", json_string(overview.cluster_id)},
                         {"partitions", std::to_string(overview.partitions)},
+                        {"single_replica", std::to_string(overview.single_replica)},
                         {"under_replicated", std::to_string(overview.under_replicated)},
                         {"without_leader", std::to_string(overview.without_leader)},
                         {"nodes", json_array(nodes)},
@@ -258,14 +270,6 @@ std::size_t tell_replicas(const MetadataResponse& metadata, std::int32_t node, s
     return held;
 }
 
-Task<client::Result<bool>> is_filling(Session& session, std::int32_t node) {
-    DLOG_CO_TRY_ASSIGN(const auto settings,
-                       co_await client::describe_settings(session.cluster, broker_target(node),
-                                                          session.deadline()));
-    const auto found = std::ranges::find(settings, kFilling, &client::Setting::name);
-    co_return found != settings.end() && found->value == "true";
-}
-
 Task<int> add_node(Session& session, std::int32_t node, bool waits) {
     const auto nodes = co_await ask_nodes(session);
     if (!nodes) co_return tell(nodes.error());
@@ -286,7 +290,7 @@ Task<int> add_node(Session& session, std::int32_t node, bool waits) {
     while (waits) {
         // The node itself may hear of the setting a moment later.
         co_await port::sleep_for(session.ports.clock, kLookAgain);
-        const auto is_going_on = co_await is_filling(session, node);
+        const auto is_going_on = co_await has_node_flag(session, node, kFilling);
         if (!is_going_on) co_return tell(is_going_on.error());
         const auto metadata = co_await ask_metadata(session);
         if (!metadata) co_return tell(metadata.error());

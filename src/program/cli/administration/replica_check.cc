@@ -105,4 +105,21 @@ Task<client::Result<std::vector<std::string>>> check_replicas(Session* session,
     co_return silent;
 }
 
+port::Task<client::Result<ClusterNodes>> ask_nodes(Session& session) {
+    protocol::DescribeClusterRequest request;
+    request.include_fenced_brokers = true;
+    DLOG_CO_TRY_ASSIGN(auto answer,
+                       co_await session.cluster.call_any(std::move(request), session.deadline()));
+    co_return std::move(answer.message.brokers);
+}
+
+port::Task<client::Result<bool>> has_node_flag(Session& session, std::int32_t node,
+                                               std::string_view flag) {
+    const client::ConfigTarget target{client::ConfigTarget::Kind::kBroker, std::to_string(node)};
+    DLOG_CO_TRY_ASSIGN(const auto settings, co_await client::describe_settings(
+                                                session.cluster, target, session.deadline()));
+    const auto found = std::ranges::find(settings, flag, &client::Setting::name);
+    co_return found != settings.end() && found->value == "true";
+}
+
 }  // namespace dlog::cli

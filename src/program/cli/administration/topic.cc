@@ -9,6 +9,7 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cli/administration/replication.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
@@ -130,6 +131,7 @@ struct AlterPlan {
     std::vector<std::string> topics;
     std::vector<client::SettingChange> changes;
     std::optional<std::int32_t> partition_count;
+    std::optional<std::size_t> replica_count;
     bool is_dry_run = false;
     bool is_json = false;
 };
@@ -148,11 +150,22 @@ std::expected<AlterPlan, std::string> plan_alter(const Invocation& invocation) {
     for (const std::string& name : invocation.all("delete-config")) {
         plan.changes.push_back({name, std::nullopt});
     }
-    if (plan.is_dry_run && plan.partition_count) {
-        return unexpected("--dry-run checks settings only: leave out --partitions");
+    if (invocation.is_given("replicas")) {
+        DLOG_TRY_ASSIGN(const std::int64_t count,
+                        whole_number("replicas", invocation.option("replicas"), 1, 16));
+        plan.replica_count = static_cast<std::size_t>(count);
     }
-    if (plan.changes.empty() && !plan.partition_count) {
-        return unexpected("nothing to alter: give --config, --delete-config or --partitions");
+    if (plan.topics.empty() != invocation.is_on("all"))
+        return unexpected("give either TOPIC or --all");
+    if (plan.is_dry_run && (plan.partition_count || plan.replica_count)) {
+        return unexpected("--dry-run checks settings only: leave out --partitions and --replicas");
+    }
+    const bool has_other_changes = !plan.changes.empty() || plan.partition_count;
+    if (plan.topics.empty() && has_other_changes)
+        return unexpected("--all works only with --replicas");
+    if (!has_other_changes && !plan.replica_count) {
+        return unexpected(
+            "nothing to alter: give --config, --delete-config, --partitions or --replicas");
     }
     return plan;
 }
@@ -174,8 +187,20 @@ port::Task<client::Result<void>> alter_one(Session& session, const AlterPlan* pl
 
 port::Task<int> alter_topics(Session& session, AlterPlan plan) {
     std::vector<Outcome> outcomes;
+    TopicResults raised;
+    // Replicas come first, because settings such as write.quorum may need them.
+    if (plan.replica_count) {
+        auto results = co_await raise_replication(session, plan.topics, *plan.replica_count);
+        if (!results) co_return tell(results.error());
+        raised = *std::move(results);
+    }
+    if (plan.topics.empty()) {
+        for (const auto& [name, result] : raised) outcomes.push_back({name, result});
+    }
     for (const std::string& name : plan.topics) {
-        outcomes.push_back({name, co_await alter_one(session, &plan, name)});
+        client::Result<void> result = raised[name];
+        if (result) result = co_await alter_one(session, &plan, name);
+        outcomes.push_back({name, std::move(result)});
     }
     co_return report(outcomes, plan.is_dry_run ? "would alter" : "altered", plan.is_json);
 }

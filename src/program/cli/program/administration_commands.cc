@@ -236,36 +236,47 @@ Command topic_repartition_command() {
 Command topic_alter_command() {
     return {
         .name = "topic alter",
-        .summary = "Change settings of topics, or give them more partitions",
+        .summary = "Change settings of topics, or add partitions or replicas",
         .description =
             "All settings of a topic change together or not at all, without a restart. Partitions "
             "are added after\nthat; records that exist stay in their partitions.",
-        .arguments = {{.name = "TOPIC", .documentation = "the topic's name", .is_repeated = true}},
-        .options = {{.name = "config",
-                     .letter = 'c',
-                     .value_name = "KEY=VALUE",
-                     .documentation = "A topic setting by its Kafka name; may be given several "
-                                      "times. Sizes may have a unit: segment.bytes=64MiB.",
-                     .is_repeated = true},
-                    {.name = "delete-config",
-                     .letter = 'd',
-                     .value_name = "KEY",
-                     .documentation = "Remove a setting of the topic, so that the node's value "
-                                      "applies. May be given several times.",
-                     .is_repeated = true},
-                    {.name = "partitions",
-                     .letter = 'p',
-                     .value_name = "N",
-                     .documentation = "The new number of partitions. It can only grow."},
-                    dry_run_option(),
-                    internal_option(),
-                    json_option(),
-                    bootstrap_option(),
-                    timeout_option()},
+        .arguments = {{.name = "TOPIC",
+                       .documentation = "the topic's name",
+                       .is_required = false,
+                       .is_repeated = true}},
+        .options =
+            {{.name = "config",
+              .letter = 'c',
+              .value_name = "KEY=VALUE",
+              .documentation = "A topic setting by its Kafka name; may be given several "
+                               "times. Sizes may have a unit: segment.bytes=64MiB.",
+              .is_repeated = true},
+             {.name = "delete-config",
+              .letter = 'd',
+              .value_name = "KEY",
+              .documentation = "Remove a setting of the topic, so that the node's value "
+                               "applies. May be given several times.",
+              .is_repeated = true},
+             {.name = "partitions",
+              .letter = 'p',
+              .value_name = "N",
+              .documentation = "The new number of partitions. It can only grow."},
+             {.name = "replicas",
+              .value_name = "N",
+              .documentation =
+                  "Raise the replication factor, and wait until the new replicas have caught up."},
+             {.name = "all",
+              .documentation = "Apply --replicas to all topics, including internal ones."},
+             dry_run_option(),
+             internal_option(),
+             json_option(),
+             bootstrap_option(),
+             timeout_option()},
         .examples = {{"dlog topic alter orders --config retention.ms=86400000", "Keep one day"},
                      {"dlog topic alter orders --delete-config retention.ms",
                       "Keep what the node keeps"},
-                     {"dlog topic alter orders --partitions 16", "More partitions"}},
+                     {"dlog topic alter orders --partitions 16", "More partitions"},
+                     {"dlog topic alter --all --replicas 3", "Three replicas of every topic"}},
     };
 }
 
