@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "backup/source.h"
+#include "base/text.h"
 #include "base/time_text.h"
 
 namespace dlog::backup {
@@ -41,8 +42,19 @@ Result<void> merge(Manifest& into, Manifest other) {
     }
     // Offsets are committed in this order, so those of the first backup win.
     into.groups.insert(into.groups.begin(), other.groups.begin(), other.groups.end());
+    into.unselected.merge(other.unselected);
+    into.incomplete.merge(other.incomplete);
     if (!into.state) into.state = std::move(other.state);
     return {};
+}
+
+/// Returns the selected topics of which the backup could not read any partition.
+std::vector<std::string> unread_topics(const Manifest& manifest, const Selection& selection) {
+    std::vector<std::string> names;
+    for (const std::string& name : manifest.incomplete) {
+        if (transfer::is_copied(name) && manifest.find(name) == nullptr) names.push_back(name);
+    }
+    return selection.among(std::move(names));
 }
 
 Task<Result<Chosen>> read_named(Destination at, std::vector<Listed> all,
@@ -83,6 +95,11 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
         }
         const auto names = options->selection.choose(topic_names(*manifest), "backup " + listed.id);
         if (!names) {
+            if (const auto unread = unread_topics(*manifest, options->selection); !unread.empty()) {
+                co_return failed(
+                    "backup " + listed.id + " could not read " + printable(unread.front()),
+                    "--backup ID selects an earlier backup");
+            }
             if (!first_refusal) first_refusal = names.error();
             continue;
         }
@@ -114,23 +131,22 @@ std::string change_between(const SavedTopic& before, const SavedTopic* after) {
     return {};
 }
 
-/// Warns of a DROP, a TRUNCATE or an ALTER since the last backup before the time. People restore to
+/// Reports a DROP, a TRUNCATE or an ALTER since the last backup before the time. People restore to
 /// a time just before such a change, but the first backup after that time already has it.
 Task<void> note_changes(Destination at, std::vector<Listed> all, const Manifest* chosen,
-                        const RestoreOptions* options) {
+                        const RestoreOptions* options, std::vector<std::string>* shortfalls) {
     auto listed = std::ranges::lower_bound(all, make_id(*options->time, 0), {}, &Listed::id);
     for (int i = 0; i < kCandidateBackupsMax && listed != all.begin(); ++i) {
         --listed;
         const auto earlier = co_await read_manifest(at, *listed);
         if (!earlier || earlier->cluster_id != chosen->cluster_id) continue;
         if (earlier->scope != chosen->scope) continue;
-        const auto names = options->selection.choose(topic_names(*earlier), "");
-        for (const std::string& name : names.value_or(std::vector<std::string>())) {
+        for (const std::string& name : options->selection.among(topic_names(*earlier))) {
             const std::string change = change_between(*earlier->find(name), chosen->find(name));
             if (change.empty()) continue;
-            at.observer.noted(name + ' ' + change + " since backup " + earlier->id +
-                              ", and the restore does not undo that; `--backup " + earlier->id +
-                              "` restores it as it was then");
+            shortfalls->push_back(name + ' ' + change + " since backup " + earlier->id +
+                                  ", and the restore does not undo that; `--backup " + earlier->id +
+                                  "` restores it as it was then");
         }
         break;
     }
@@ -153,12 +169,21 @@ Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options
         at.observer.noted("backup " + chosen.manifest.id + " is of the " + chosen.manifest.scope +
                           "; name such a topic to restore it from an earlier backup");
     }
+    for (const std::string& name : unread_topics(chosen.manifest, options->selection)) {
+        chosen.shortfalls.push_back("the backup could not read " + printable(name) +
+                                    "; restore it from an earlier one with --backup ID");
+    }
+    if (options->wants_groups && options->new_name.empty() && chosen.manifest.groups.empty() &&
+        chosen.manifest.incomplete.contains(kGroupOffsetsTopic)) {
+        chosen.shortfalls.emplace_back("the backup could not read the consumer group offsets");
+    }
     if (options->time && *options->time > chosen.manifest.started_at) {
-        at.observer.noted("the backup began at " + utc_text(chosen.manifest.started_at) +
-                          ", so it lacks the records that were written between then and " +
-                          utc_text(*options->time));
+        chosen.shortfalls.push_back(
+            "the backup began at " + utc_text(chosen.manifest.started_at) +
+            ", so it lacks the records that were written between then and " +
+            utc_text(*options->time));
     } else if (options->time) {
-        co_await note_changes(at, std::move(all), &chosen.manifest, options);
+        co_await note_changes(at, std::move(all), &chosen.manifest, options, &chosen.shortfalls);
     }
     co_return chosen;
 }

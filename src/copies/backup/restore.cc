@@ -84,6 +84,13 @@ void keep_present(transfer::ClusterState& saved, const transfer::ClusterState& p
     }
 }
 
+/// Returns the name that `needed` gets when the topic that needs it is restored as `new_name`.
+std::string restored_name(const std::string& needed, const std::string& old_name,
+                          const std::string& new_name) {
+    const bool is_attached = std::ranges::count(transfer::attached_topics(old_name), needed) > 0;
+    return is_attached ? new_name + needed.substr(old_name.size()) : needed;
+}
+
 class Restorer {
   public:
     Restorer(Destination at, client::Cluster& cluster, RestoreOptions options)
@@ -96,6 +103,7 @@ class Restorer {
     [[nodiscard]] Plan plan_of(const SavedTopic& saved, std::string name) const;
     Task<Result<void>> look_at_cluster();
     Task<Result<void>> look_at(Plan* plan);
+    void find_missing_dependencies(const std::vector<std::string>& present);
     Result<void> refuse_existing(Plan& plan, const std::string& why);
     Task<Result<TransactionSet>> find_later_refreshes();
     Task<Result<void>> find_endings();
@@ -124,6 +132,7 @@ Task<Result<Restored>> Restorer::run() {
     DLOG_CO_TRY_ASSIGN(Chosen chosen, co_await choose_backup(at_, &options_));
     manifest_ = std::move(chosen.manifest);
     restored_.backups = std::move(chosen.ids);
+    restored_.shortfalls = std::move(chosen.shortfalls);
     DLOG_CO_TRY(plan_topics());
     DLOG_CO_TRY(co_await look_at_cluster());
     DLOG_CO_TRY(co_await find_endings());
@@ -137,6 +146,8 @@ Task<Result<Restored>> Restorer::run() {
     }
     for (const Plan& plan : plans_) {
         if (plan.stage == Stage::kSkipped) continue;
+        // This includes finished topics, so that a repeated restore has the same exit code.
+        note_surprises(plan);
         RestoredTopic topic{.name = plan.copy.definition.name,
                             .partition_count = plan.copy.definition.partition_count,
                             .was_there = plan.stage == Stage::kFinished};
@@ -190,11 +201,13 @@ Result<void> Restorer::plan_topics() {
         add(name, options_.new_name.empty() ? name : options_.new_name, false);
     }
     for (std::size_t i = 0; i < order.size(); ++i) {
-        // A table's companion is named after the table, so it follows a new name.
-        const auto needed = transfer::needed_topics(order[i]);
-        const auto saved = transfer::needed_topics(plans.at(order[i].name).saved->definition);
-        for (std::size_t k = 0; k < saved.size(); ++k) {
-            add(saved[k], needed.size() == saved.size() ? needed[k] : saved[k], true);
+        const TopicDefinition& saved = plans.at(order[i].name).saved->definition;
+        for (const std::string& needed : transfer::needed_topics(saved)) {
+            if (!all.contains(needed)) continue;
+            if (options_.selection.has_dependencies ||
+                transfer::is_part_of(all.at(needed)->definition, saved.name)) {
+                add(needed, restored_name(needed, saved.name, order[i].name), true);
+            }
         }
     }
     transfer::sort_by_dependence(order);
@@ -222,13 +235,37 @@ Task<Result<void>> Restorer::look_at_cluster() {
                                  std::to_string(wanted.partition_count) + " partitions of " +
                                  plan.saved->definition.name;
         if (!options_.allows_partial) {
-            co_return failed(lack,
-                             "give --backup once for the backup of each node, or --partial to "
-                             "leave the other partitions empty");
+            co_return failed(
+                lack,
+                "repeat --backup to add backups that have the others, or use --partial to "
+                "leave the other partitions empty");
         }
         at_.observer.noted(lack + "; the others stay empty");
     }
+    find_missing_dependencies(present);
     co_return {};
+}
+
+void Restorer::find_missing_dependencies(const std::vector<std::string>& present) {
+    std::set<std::string_view> available(present.begin(), present.end());
+    for (const Plan& plan : plans_) available.insert(plan.copy.definition.name);
+    for (const Plan& plan : plans_) {
+        if (plan.stage == Stage::kSkipped) continue;
+        const TopicDefinition& saved = plan.saved->definition;
+        const std::string& name = plan.copy.definition.name;
+        for (const std::string& needed : transfer::needed_topics(saved)) {
+            if (available.contains(restored_name(needed, saved.name, name))) continue;
+            const std::string fact = name + " refers to " + needed;
+            if (manifest_.find(needed) != nullptr) {
+                restored_.shortfalls.push_back(
+                    fact + ", which was not selected; select it too, or use --dependencies");
+            } else if (manifest_.unselected.contains(needed) ||
+                       manifest_.incomplete.contains(needed)) {
+                restored_.shortfalls.push_back(
+                    fact + ", which is not in this backup; restore it from another one");
+            }
+        }
+    }
 }
 
 Task<Result<void>> Restorer::look_at(Plan* plan) {
@@ -426,7 +463,6 @@ Task<Result<void>> Restorer::write() {
                            co_await transfer::promote(cluster_, plan.copy.definition.name,
                                                       cluster_.default_deadline()));
         note(promoted.notes);
-        note_surprises(plan);
     }
     co_return {};
 }
@@ -449,6 +485,10 @@ Task<Result<void>> Restorer::apply_state() {
                                                               cluster_.default_deadline()));
     restored_.state_changes = applied.changes;
     note(applied.notes);
+    if (applied.is_incomplete) {
+        restored_.shortfalls.emplace_back(
+            "some users, keys, rules, quotas or settings are not applied");
+    }
     co_return {};
 }
 
@@ -492,7 +532,7 @@ Task<Result<void>> Restorer::commit_groups() {
                        co_await transfer::commit_group_offsets(cluster_, std::move(groups),
                                                                cluster_.default_deadline()));
     restored_.group_count = committed.groups;
-    note(committed.notes);
+    for (const std::string& one : committed.notes) restored_.shortfalls.push_back(one);
     co_return {};
 }
 
@@ -523,20 +563,21 @@ void Restorer::note_surprises(const Plan& plan) {
                            "keep them");
     }
     if (lacks_time) {
-        at_.observer.noted(topic.name +
-                           ": the records of that time were deleted before the backup");
+        restored_.shortfalls.push_back(topic.name +
+                                       ": the records of that time were deleted before the backup");
     }
     const std::int64_t lag_ms =
         number_of(plan.saved->definition, "min.compaction.lag.ms").value_or(0);
     if (options_.time && has_gaps && is_compacted(plan.saved->definition) &&
         manifest_.started_at.ms - options_.time->ms > lag_ms) {
-        at_.observer.noted(topic.name +
-                           " was compacted between that time and the backup, so keys " +
-                           "that changed in between may be missing or have older values");
+        restored_.shortfalls.push_back(
+            topic.name + " was compacted between that time and the backup, so keys " +
+            "that changed in between may be missing or have older values");
     }
     if (divided > 0) {
-        at_.observer.noted(topic.name + ": the time lies within committed transactions, of which " +
-                           "only the earlier records are restored");
+        restored_.shortfalls.push_back(topic.name +
+                                       ": the time lies within committed transactions, of which " +
+                                       "only the earlier records are restored");
     }
 }
 

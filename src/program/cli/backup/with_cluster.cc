@@ -37,7 +37,8 @@ Task<int> run_as_copier(Session& session, const Invocation* invocation, ClusterB
 backup::Selection selection_of(const Invocation& invocation) {
     return {.topics = {invocation.arguments.begin() + 1, invocation.arguments.end()},
             .pattern = invocation.option("pattern"),
-            .excluded = invocation.all("exclude")};
+            .excluded = invocation.all("exclude"),
+            .has_dependencies = invocation.is_on("dependencies")};
 }
 
 std::expected<backup::CreateOptions, std::string> create_options(const Invocation& invocation) {
@@ -57,6 +58,14 @@ std::expected<backup::CreateOptions, std::string> create_options(const Invocatio
     return options;
 }
 
+/// Prints the reasons why a backup or restore is incomplete, and returns the exit code.
+int report_shortfalls(backup::Observer& observer, const std::string& work,
+                      const std::vector<std::string>& shortfalls) {
+    for (const std::string& one : shortfalls)
+        observer.noted("the " + work + " is incomplete: " + one);
+    return shortfalls.empty() ? kOk : kFailed;
+}
+
 Task<BackupResult> make_backup(backup::Destination at, client::Cluster& cluster,
                                backup::CreateOptions options) {
     DLOG_CO_TRY_ASSIGN(const backup::Created created,
@@ -67,7 +76,8 @@ Task<BackupResult> make_backup(backup::Destination at, client::Cluster& cluster,
         .text = "backup " + manifest.id + " has " + plural(manifest.topics.size(), "topic") + ", " +
                 plural(totals.record_count, "record") + " and " + size_text(totals.size_bytes) +
                 ", of which " + size_text(totals.own_bytes) + " are new\n",
-        .json = summary_json(manifest, /*is_finished=*/true)};
+        .json = summary_json(manifest, /*is_finished=*/true),
+        .exit_code = report_shortfalls(at.observer, "backup", created.shortfalls)};
 }
 
 std::expected<backup::RestoreOptions, std::string> parse_restore_options(
@@ -134,7 +144,9 @@ Task<BackupResult> restore_backup(backup::Destination at, client::Cluster& clust
                              {"time", time ? json_string(utc_text(*time)) : "null"},
                              {"topics", json_array(topics)},
                              {"groups", std::to_string(restored.group_count)},
-                             {"state_changes", std::to_string(restored.state_changes)}})};
+                             {"state_changes", std::to_string(restored.state_changes)},
+                             {"incomplete", json_array(restored.shortfalls, json_string)}}),
+        .exit_code = report_shortfalls(at.observer, "restore", restored.shortfalls)};
 }
 
 }  // namespace
