@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <new>
+#include <set>
 #include <tuple>
 
 #include "base/assert.h"
@@ -24,6 +25,25 @@ void name_author(std::vector<engine::NewRecord>& records, duckdb::ClientContext&
     const std::string& user = SessionState::of(context)->user;
     for (engine::NewRecord& record : records)
         if (!record.value) record.headers.emplace_back("author", user);
+}
+
+/// Takes one snapshot of both lists. Tables that are dropped meanwhile are removed from `others`.
+engine::Result<void> take_common_snapshot(engine::StagedLog& log, engine::Log& shared_log,
+                                          const std::vector<TopicPtr>& wanted,
+                                          std::vector<TopicPtr>& others) {
+    while (true) {
+        std::vector<TopicPtr> all = others;
+        std::ranges::copy(wanted, std::back_inserter(all));
+        auto taken = log.take_snapshot(all);
+        if (taken || others.empty()) return taken;
+        std::set<std::string> existing;
+        for (const TopicPtr& topic : value_or_raise(shared_log.topics()))
+            existing.insert(topic->id);
+        const auto is_dropped = [&](const TopicPtr& topic) {
+            return !existing.contains(topic->id);
+        };
+        if (std::erase_if(others, is_dropped) == 0) return taken;
+    }
 }
 
 }  // namespace
@@ -51,6 +71,21 @@ struct LogTransaction::State {
         for (const auto& [partition, own] : std::exchange(own_views, {})) own.second->discard();
     }
 
+    /// Records that these tables are not in the snapshot.
+    void exclude(const std::vector<TopicPtr>& topics, engine::Error cause) {
+        for (const TopicPtr& topic : topics) excluded.insert(topic->id);
+        exclusion_cause = std::move(cause);
+    }
+
+    /// A later snapshot of an excluded table could show half of another transaction.
+    void check_included(const engine::Topic& topic) const {
+        if (!excluded.contains(topic.id)) return;
+        raise({.sqlstate = exclusion_cause.sqlstate == "42P01" ? "40001" : exclusion_cause.sqlstate,
+               .message = "could not include table \"" + topic.name +
+                          "\" in the transaction's snapshot: " + exclusion_cause.message,
+               .hint = "Retry the transaction, or read all its tables in its first statement."});
+    }
+
     engine::Log& shared_log;
     engine::StagedLog log;
     ReadChecks checks;
@@ -58,6 +93,9 @@ struct LogTransaction::State {
     /// The topics that statements are going to read, and that may have no snapshot yet.
     std::vector<TopicPtr> unread;
     bool has_read = false;
+    /// Topic ids. Not empty only if the snapshot of all tables has failed.
+    std::set<std::string> excluded;
+    engine::Error exclusion_cause;
     /// By the topic, the time and the log's version.
     std::map<std::tuple<TopicPtr, std::int64_t, std::uint64_t>, std::vector<std::int64_t>> first_at;
     std::set<std::shared_ptr<LogTable>> tables;
@@ -123,6 +161,7 @@ void LogTransaction::forget(const std::string& name) {
 void LogTransaction::will_read(const TopicPtr& topic) {
     if (staged().has_snapshot(*topic)) return;
     const std::lock_guard lock(state_->mutex);
+    if (state_->excluded.contains(topic->id)) return;
     const auto is_same = [&](const TopicPtr& other) { return other->id == topic->id; };
     if (std::ranges::none_of(state_->unread, is_same)) state_->unread.push_back(topic);
 }
@@ -145,14 +184,16 @@ const std::vector<engine::OffsetRange>& LogTransaction::snapshot(const TopicPtr&
     if (!log.has_snapshot(*topic)) {
         will_read(topic);
         const std::lock_guard lock(state_->mutex);
-        std::vector<TopicPtr> asked = state_->has_read ? std::vector<TopicPtr>() : other_tables();
+        state_->check_included(*topic);
+        std::vector<TopicPtr> others = state_->has_read ? std::vector<TopicPtr>() : other_tables();
         // A topic that the user may not read must not fail the statements after a savepoint.
         const std::vector<TopicPtr> wanted = std::exchange(state_->unread, {});
-        std::ranges::copy(wanted, std::back_inserter(asked));
-        auto taken = log.take_snapshot(asked);
-        // Another table may have just been dropped.
-        if (!taken && asked.size() > wanted.size()) taken = log.take_snapshot(wanted);
-        value_or_raise(std::move(taken));
+        if (auto taken = take_common_snapshot(log, state_->shared_log, wanted, others); !taken) {
+            if (others.empty()) raise(taken.error());
+            // One unavailable table must not stop transactions that need no further table.
+            value_or_raise(log.take_snapshot(wanted));
+            state_->exclude(others, std::move(taken).error());
+        }
         state_->has_read = true;
     }
     return *value_or_raise(log.ranges_of(topic));

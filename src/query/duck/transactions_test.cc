@@ -266,5 +266,41 @@ TEST_CASE_FIXTURE(TwoSessions, "AND CHAIN keeps the modes, which are fixed by th
         CHECK_MESSAGE(state_after(ann, wrong) == "42601", wrong);
 }
 
+/// Fails each snapshot that includes the table "stuck".
+struct StuckTableLog : TestingLog {
+    Result<std::vector<std::vector<OffsetRange>>> ranges(
+        std::span<const TopicPtr> topics) override {
+        for (const TopicPtr& topic : topics) {
+            if (topic->name != "stuck") continue;
+            if (drops_table) REQUIRE(drop(topic));
+            return std::unexpected(Error{.sqlstate = "58000", .message = "no leader"});
+        }
+        return TestingLog::ranges(topics);
+    }
+    bool drops_table = false;
+};
+
+TEST_CASE("a transaction never reads a table outside of its snapshot") {
+    const auto log = std::make_shared<StuckTableLog>();
+    TestingSession reader(log);
+    TestingSession writer(log);
+    for (const std::string name : {"cash", "bank", "stuck"})
+        REQUIRE(writer("CREATE TABLE " + name + " (id INT PRIMARY KEY)") == "");
+    SUBCASE("another table is unavailable") {}
+    SUBCASE("another table is dropped") {
+        log->drops_table = true;
+    }
+    REQUIRE(reader("BEGIN") == "");
+    CHECK(reader("SELECT count(*) FROM cash") == "0\n");
+    REQUIRE(writer("INSERT INTO bank VALUES (1)") == "");
+    REQUIRE(reader("SAVEPOINT before_read") == "");
+    for (const char* const query : {"SELECT id FROM bank", "SELECT id FROM bank WHERE id = 1"}) {
+        const Answer result = reader.run(query);
+        CHECK(result.rows.empty());
+        CHECK(result.error.value_or(Error()).message.contains("snapshot") == !log->drops_table);
+        REQUIRE(reader("ROLLBACK TO before_read") == "");
+    }
+}
+
 }  // namespace
 }  // namespace dlog::engine
