@@ -1,8 +1,10 @@
 #include "base/sql_lexer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/ascii.h"
+#include "base/sql_literal.h"
 
 namespace dlog {
 
@@ -22,30 +24,6 @@ bool is_word_part(char c) {
     return is_word_start(c) || is_digit(c) || c == '$';
 }
 
-bool is_blank(char c) {
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
-/// Takes doubled quotes together.
-std::string without_quotes(std::string_view text, char quote) {
-    text.remove_prefix(1);
-    if (text.ends_with(quote)) text.remove_suffix(1);
-    std::string value;
-    for (std::size_t at = 0; at < text.size(); ++at) {
-        value += text[at];
-        if (text[at] == quote) ++at;
-    }
-    return value;
-}
-
-/// `$$text$$` or `$tag$text$tag$`.
-std::string without_dollars(std::string_view text) {
-    const std::size_t tag = text.find('$', 1) + 1;
-    text.remove_prefix(tag);
-    if (text.size() >= tag) text.remove_suffix(tag);
-    return std::string(text);
-}
-
 }  // namespace
 
 bool SqlToken::is(std::string_view word) const {
@@ -53,23 +31,17 @@ bool SqlToken::is(std::string_view word) const {
 }
 
 std::string SqlToken::value() const {
-    if (kind == Kind::kName) return without_quotes(text, '"');
-    if (kind == Kind::kString && text.starts_with('$')) return without_dollars(text);
-    if (kind == Kind::kString) return without_quotes(text.substr(text.find('\'')), '\'');
-    return kind == Kind::kWord ? lower_ascii(text) : std::string(text);
+    if (kind == Kind::kWord) return lower_ascii(text);
+    auto decoded =
+        kind == Kind::kName || kind == Kind::kString ? decode_literal(text) : std::nullopt;
+    return decoded ? *std::move(decoded) : std::string(text);
 }
 
 void SqlLexer::skip_blanks() {
-    while (!text_.empty()) {
-        if (is_blank(text_[0])) {
-            text_.remove_prefix(1);
-        } else if (text_.starts_with("--")) {
-            text_.remove_prefix(std::min(text_.find('\n'), text_.size()));
-        } else if (text_.starts_with("/*")) {
-            skip_comment();
-        } else {
-            return;
-        }
+    while (true) {
+        text_.remove_prefix(skip_line_space(text_, 0));
+        if (!text_.starts_with("/*")) return;
+        skip_comment();
     }
 }
 
@@ -86,16 +58,7 @@ void SqlLexer::skip_comment() {
 }
 
 std::size_t SqlLexer::quoted_size(char quote, bool has_escapes) {
-    std::size_t at = text_.find(quote) + 1;
-    for (; at < text_.size(); ++at) {
-        if (has_escapes && text_[at] == '\\') {
-            ++at;
-        } else if (text_[at] == quote) {
-            // A doubled one is part of the text.
-            if (at + 1 == text_.size() || text_[at + 1] != quote) return at + 1;
-            ++at;
-        }
-    }
+    if (const auto size = quoted_literal_size(text_, has_escapes)) return *size;
     open_ = quote;
     return text_.size();
 }
@@ -126,14 +89,15 @@ SqlToken SqlLexer::next() {
     skip_blanks();
     if (text_.empty()) return {.kind = Kind::kEnd, .text = text_};
     const char first = text_[0];
-    if (first == '\'') return take(Kind::kString, quoted_size('\'', false));
-    if (first == '"') return take(Kind::kName, quoted_size('"', false));
-    if (lower_ascii(first) == 'e' && text_.substr(1).starts_with('\'')) {
-        return take(Kind::kString, quoted_size('\'', true));
-    }
+    if (const auto quote = opening_quote(text_))
+        return take(text_[*quote] == '"' ? Kind::kName : Kind::kString,
+                    quoted_size(text_[*quote], lower_ascii(first) == 'e'));
     const auto end_of = [this](auto is_part) {
-        return static_cast<std::size_t>(std::find_if_not(text_.begin() + 1, text_.end(), is_part) -
-                                        text_.begin());
+        std::size_t end = 1;
+        while (end < text_.size() && is_part(text_[end]) &&
+               unicode_space_size(text_.substr(end)) == 0)
+            ++end;
+        return end;
     };
     if (first == '$') {
         const std::size_t digits = end_of(is_digit);

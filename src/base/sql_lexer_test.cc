@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "base/sql_literal.h"
+
 namespace dlog {
 namespace {
 
@@ -33,6 +35,28 @@ TEST_CASE("a lexer knows what the text ends in") {
     CHECK(open_in("a \"b'") == '"');
     CHECK(open_in("$x$ $$") == '$');
     CHECK(open_in("/* /* */") == '*');
+}
+
+TEST_CASE("a line comment ends at a carriage return") {
+    CHECK(split_statements("a --\r; b").size() == 2);
+}
+
+TEST_CASE("literals are decoded as in PostgreSQL 15 §4.1.2") {
+    const auto decoded = [](std::string_view text) {
+        return decode_literal(SqlLexer(text).next().text);
+    };
+    CHECK(decoded(R"('a\n''b')") == "a\\n'b");
+    CHECK(decoded(R"(E'\n\\\'''\101\x41\xg\q\v')") == "\n\\''AAxgqv");
+    CHECK(decoded(R"(e'\u00e9\303\251\U0001F600\ud83d\ude00')") == "éé😀😀");
+    CHECK(decoded("E'\\x4' -- it's\n '1\\''") == "\0041'");
+    CHECK(decoded("'a' 'b'") == "a");
+    CHECK(decoded(R"(U&'\0061\+000062\\')") == "ab\\");
+    CHECK(decoded(R"(u&"!0061\" UESCAPE '!')") == "a\\");
+    CHECK(decoded(R"($a$\n''$a$)") == "\\n''");
+    for (const std::string_view invalid :
+         {R"(E'\0')", R"(E'\xff')", R"(E'\u12')", R"(E'\ud83dx\ude00')", R"(E'\ude00')",
+          R"(E'\U00110000')", R"(U&'\')", "U&'a' UESCAPE '+'"})
+        CHECK_MESSAGE(!decoded(invalid), invalid);
 }
 
 }  // namespace

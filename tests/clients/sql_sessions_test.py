@@ -257,6 +257,14 @@ def test_roles_and_grants_are_the_rules_of_dlog_acl(guarded, session):
     assert {"CreateAcls", "AlterUserScramCredentials", "IncrementalAlterConfigs"} <= actions
 
 
+def test_statements_outside_of_the_engine_decode_literals(session):
+    root = session("root")
+    root.execute(r"SET app.x = E'a\\b\x41'; LISTEN escapes; NOTIFY escapes, U&'\00e9'")
+    assert one(root, "SHOW app.x") == "a\\bA"
+    assert heard(root, 1) == [("escapes", "é")]
+    assert outcome(root, r"SET app.x = E'\u12'") == "42601"
+
+
 def test_a_grant_takes_effect_at_commit(session):
     root = session("root")
     has = "SELECT has_table_privilege('cy', 'open', 'SELECT'), has_table_privilege('cy', 'secret', 'SELECT')"

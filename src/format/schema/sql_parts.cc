@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "base/ascii.h"
+#include "base/sql_literal.h"
 #include "schema/names.h"
 
 namespace dlog::schema {
@@ -16,20 +17,6 @@ const char* end_of(const SqlToken& token) {
 int depth_change(const SqlToken& token) {
     if (token.is_sign('(') || token.is_sign('[') || token.is_sign('{')) return 1;
     return token.is_sign(')') || token.is_sign(']') || token.is_sign('}') ? -1 : 0;
-}
-
-/// The text between the quotes of E'...'.
-std::string without_escapes(std::string_view text) {
-    constexpr std::string_view kLetters = "bfnrt";
-    constexpr std::string_view kMeanings = "\b\f\n\r\t";
-    std::string value;
-    for (std::size_t at = 0; at < text.size(); ++at) {
-        const bool is_escape = text[at] == '\\';
-        if ((is_escape || text[at] == '\'') && at + 1 < text.size()) ++at;
-        const std::size_t letter = is_escape ? kLetters.find(text[at]) : std::string_view::npos;
-        value += letter == std::string_view::npos ? text[at] : kMeanings[letter];
-    }
-    return value;
 }
 
 }  // namespace
@@ -78,9 +65,9 @@ std::optional<std::int64_t> take_integer(SqlReader& reader) {
 std::optional<std::string> take_string(SqlReader& reader) {
     const SqlToken token = reader.peek();
     if (token.kind != SqlToken::Kind::kString) return std::nullopt;
-    reader.skip();
-    if (lower_ascii(token.text[0]) != 'e' || token.text.size() < 3) return token.value();
-    return without_escapes(token.text.substr(2, token.text.size() - 3));
+    auto value = decode_literal(token.text);
+    if (value) reader.skip();
+    return value;
 }
 
 std::optional<std::string_view> take_bracketed(SqlReader& reader) {

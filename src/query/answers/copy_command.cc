@@ -4,8 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "answers/copy_text.h"
-#include "base/ascii.h"
 #include "base/result.h"
 #include "base/sql_lexer.h"
 
@@ -52,17 +50,9 @@ engine::Error refused(std::string message, std::string hint = {}) {
     return {.sqlstate = "0A000", .message = std::move(message), .hint = std::move(hint)};
 }
 
-/// A string as it is meant: E'\t' is a tab.
-std::string text_of(const SqlToken& token) {
-    std::string text = token.value();
-    const bool has_escapes =
-        token.kind == SqlToken::Kind::kString && lower_ascii(token.text[0]) == 'e';
-    return has_escapes ? without_escapes(text) : text;
-}
-
 /// One sign, as in DELIMITER ';'.
 engine::Result<char> one_byte(const SqlToken& token, std::string_view option) {
-    const std::string value = text_of(token);
+    const std::string value = token.value();
     const bool is_one = token.kind == SqlToken::Kind::kString && value.size() == 1 &&
                         value[0] != '\n' && value[0] != '\r' && value[0] != '\0';
     if (is_one) return value[0];
@@ -121,10 +111,10 @@ class OptionReader {
         (void)tokens_.take("as");
         const SqlToken value = tokens_.take();
         if (name.is("null")) {
-            null_ = text_of(value);
+            null_ = value.value();
             return {};
         }
-        if (name.is("encoding")) return set_encoding(text_of(value));
+        if (name.is("encoding")) return set_encoding(value.value());
         char* const byte = name.is("delimiter") ? &delimiter_
                            : name.is("quote")   ? &format_.quote
                            : name.is("escape")  ? &escape_

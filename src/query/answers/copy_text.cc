@@ -79,15 +79,6 @@ char unescaped(std::string_view text, std::size_t& at) {
 
 }  // namespace
 
-std::string without_escapes(std::string_view text) {
-    std::string plain;
-    for (std::size_t at = 0; at < text.size(); ++at) {
-        const bool is_escape = text[at] == '\\' && at + 1 < text.size();
-        plain += is_escape ? unescaped(text, ++at) : text[at];
-    }
-    return plain;
-}
-
 void write_copy_header(wire::Output& output, std::span<const engine::Column> columns,
                        const CopyFormat& format, const forms::Style& style) {
     const forms::Encoding encoding = format.encoding.value_or(style.encoding);

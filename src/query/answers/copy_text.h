@@ -26,9 +26,6 @@ void write_copy_header(wire::Output& output, std::span<const engine::Column> col
                                                   const CopyFormat& format,
                                                   const forms::Style& style, wire::Output& scratch);
 
-/// The text with what its backslashes stand for: a tab for `\t`.
-[[nodiscard]] std::string without_escapes(std::string_view text);
-
 /// Takes apart what the client sends, in whatever pieces it comes.
 class CopyReader {
   public:

@@ -10,6 +10,7 @@
 #include "answers/values.h"
 #include "base/result.h"
 #include "base/sql_lexer.h"
+#include "base/sql_normal_form.h"
 #include "base/utf8.h"
 
 namespace dlog::answers {
@@ -152,6 +153,9 @@ engine::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_vi
     may_have_temporary_ = may_have_temporary_ || creates_temporary(SqlLexer(text));
     const SqlToken first = SqlLexer(text).next();
     if (first.kind == SqlToken::Kind::kEnd) return prepared;
+    // Statements that never reach the engine need valid literals too.
+    if (auto normal = normalize_sql(text); !normal)
+        return unexpected(engine::Error{.sqlstate = "42601", .message = std::move(normal).error()});
     if (first.is("copy")) {
         DLOG_TRY_ASSIGN(prepared->copy, parse_copy(text));
         if (prepared->copy && prepared->copy->is_from_client) return prepared;

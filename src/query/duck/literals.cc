@@ -9,6 +9,8 @@
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
 #include "base/ascii.h"
+#include "base/sql_normal_form.h"
+#include "base/sql_reader.h"
 #include "base/trim.h"
 #include "duck/client_functions.h"
 #include "duck/decimals.h"
@@ -166,26 +168,36 @@ void refuse_long_numbers(const std::string& statement) {
     }
 }
 
+std::string normalized(std::string_view statement) {
+    auto normal = normalize_sql(statement);
+    if (!normal) raise({.sqlstate = "42601", .message = std::move(normal).error()});
+    if (std::string changed; duckdb::Parser::StripUnicodeSpaces(*normal, changed))
+        refuse("a literal with non-ASCII whitespace cannot follow an unquoted name with \"$\"",
+               "Put that name in double quotes.");
+    return *std::move(normal);
+}
+
 std::string spell_bytes(const std::string& statement) {
-    constexpr std::string_view kOpening = "'\\x";
-    constexpr std::string_view kClosing = "'::bytea";
+    if (!statement.contains("\\x")) return statement;
     std::string spelt;
-    std::size_t copied = 0;
-    for (std::size_t at = statement.find(kOpening); at != std::string::npos;
-         at = statement.find(kOpening, at + 1)) {
-        const std::size_t first = at + kOpening.size();
-        const std::size_t end = statement.find_first_not_of(kHexLiteralDigits, first);
-        const bool is_bytes = end != std::string::npos && (end - first) % 2 == 0 &&
-                              duckdb::StringUtil::CIEquals(statement.substr(end, kClosing.size()),
-                                                           std::string(kClosing));
-        if (!is_bytes) continue;
-        spelt.append(statement, copied, at + 1 - copied);
-        for (std::size_t byte = first; byte < end; byte += 2)
-            spelt.append("\\x").append(statement, byte, 2);
-        copied = end;
+    const char* copied = statement.data();
+    for (SqlReader reader(statement); !reader.is_at_end();) {
+        const SqlToken token = reader.peek();
+        reader.skip();
+        if (!token.text.starts_with('\'') || !reader.take_sign(':') || !reader.take_sign(':') ||
+            !reader.take({"bytea"}))
+            continue;
+        const std::string value = token.value();
+        if (!value.starts_with("\\x") || value.size() % 2 != 0 ||
+            value.find_first_not_of(kHexLiteralDigits, 2) != std::string::npos)
+            continue;
+        spelt.append(copied, token.text.data()).append("'");
+        for (std::size_t byte = 2; byte < value.size(); byte += 2)
+            spelt.append("\\x").append(value, byte, 2);
+        spelt += '\'';
+        copied = token.text.data() + token.text.size();
     }
-    spelt.append(statement, copied);
-    return spelt;
+    return spelt.append(copied, statement.data() + statement.size());
 }
 
 }  // namespace dlog::duck

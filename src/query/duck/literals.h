@@ -23,6 +23,9 @@ void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan
 /// Throws 22003 for a number of more digits than DuckDB keeps: it would take it for a DOUBLE.
 void refuse_long_numbers(const std::string& statement);
 
+/// Applies `normalize_sql`, as is required for all user text that DuckDB parses. Throws.
+std::string normalized(std::string_view statement);
+
 /// Writes '\x6162'::BYTEA as '\x61\x62'::BYTEA in a statement: DuckDB's parser reads the bytes at
 /// once, and takes two digits after each "\x".
 std::string spell_bytes(const std::string& statement);

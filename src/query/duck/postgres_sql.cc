@@ -16,6 +16,7 @@
 #include "builtins/spelling.h"
 #include "duck/builtin.h"
 #include "duck/column_names.h"
+#include "duck/literals.h"
 #include "duck/postgres_calls.h"
 #include "duck/set_functions.h"
 
@@ -262,18 +263,14 @@ std::string with_quotes_of(std::string_view parsed, std::string_view text) {
 
 }  // namespace
 
-PostgresSql::PostgresSql(const std::string& text) : text_(text) {
-    // DuckDB's parser would do the same, and move all positions behind such a blank.
-    if (std::string plain; duckdb::Parser::StripUnicodeSpaces(text, plain))
-        with_plain_blanks_ = std::move(plain);
-    spelt_ = builtins::with_stand_ins(this->text());
-}
+PostgresSql::PostgresSql(const std::string& text)
+    : text_(normalized(text)), spelt_(builtins::with_stand_ins(text_)) {}
 
 void PostgresSql::translate(duckdb::SQLStatement& statement) const {
-    if (statement.query.size() > text().size())
-        statement.query = with_quotes_of(statement.query, text());
+    if (statement.query.size() > text_.size())
+        statement.query = with_quotes_of(statement.query, text_);
     else
-        statement.query = text();
+        statement.query = text_;
     Translator(statement.query).visit(statement);
 }
 
@@ -285,13 +282,13 @@ std::vector<std::string> PostgresSql::texts_of(
         const std::size_t start = for_parser().find(statement->query, end);
         const bool is_found = start != std::string::npos;
         if (is_found) end = start + statement->query.size();
-        texts.push_back(is_found ? text().substr(start, end - start) : statement->query);
+        texts.push_back(is_found ? text_.substr(start, end - start) : statement->query);
     }
     return texts;
 }
 
 void PostgresSql::translate(ParsedPtr& expression) const {
-    Translator(text()).visit(expression);
+    Translator(text_).visit(expression);
 }
 
 bool is_postgres_function(const std::string& name) {

@@ -12,11 +12,11 @@ namespace dlog::duck {
 
 class PostgresSql {
   public:
-    /// `text` outlives it.
+    /// Throws if the text has a malformed token.
     explicit PostgresSql(const std::string& text);
 
-    /// What DuckDB's parser has to read. It is as long as the user's text.
-    [[nodiscard]] const std::string& for_parser() const { return spelt_ ? *spelt_ : text(); }
+    /// What DuckDB's parser has to read. It is as long as the normalized text.
+    [[nodiscard]] const std::string& for_parser() const { return spelt_ ? *spelt_ : text_; }
     /// Changes what the parser has made of `for_parser`. Throws.
     void translate(duckdb::SQLStatement& statement) const;
     void translate(duckdb::unique_ptr<duckdb::ParsedExpression>& expression) const;
@@ -25,12 +25,7 @@ class PostgresSql {
         const duckdb::vector<duckdb::unique_ptr<duckdb::SQLStatement>>& statements) const;
 
   private:
-    [[nodiscard]] const std::string& text() const {
-        return with_plain_blanks_ ? *with_plain_blanks_ : text_;
-    }
-
-    const std::string& text_;
-    std::optional<std::string> with_plain_blanks_;
+    std::string text_;
     std::optional<std::string> spelt_;
 };
 

@@ -8,6 +8,7 @@
 #include "access/rule.h"
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/sql_literal.h"
 #include "base/sql_reader.h"
 
 namespace dlog::grants {
@@ -289,6 +290,7 @@ class Parser {
         if (reader_.is_at_end()) return wrong();
         SqlLexer rest({reader_.peek().text.data(), text_.data() + text_.size()});
         if (rest.next().kind != SqlToken::Kind::kString || rest.open() != 0) return wrong();
+        if (!decode_literal(reader_.peek().text)) return wrong();
         std::string password = reader_.peek().value();
         reader_.skip();
         if (password.size() > kPasswordBytesMost) {
