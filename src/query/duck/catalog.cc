@@ -8,20 +8,14 @@
 #include <duckdb/planner/operator/logical_update.hpp>
 
 #include "ddl/views.h"
-#include "duck/column_names.h"
 #include "duck/errors.h"
 #include "duck/keyed_table.h"
 #include "duck/keyed_write.h"
 #include "duck/missing_entries.h"
-#include "duck/operand_types.h"
-#include "duck/postgres_names.h"
-#include "duck/postgres_sql.h"
 #include "duck/schema_changes.h"
-#include "duck/statement_walk.h"
-#include "duck/table_expressions.h"
+#include "duck/stored_view.h"
 #include "duck/transaction.h"
 #include "duck/truncation.h"
-#include "duck/windows.h"
 #include "pgcatalog/catalog.h"
 
 namespace dlog::duck {
@@ -39,41 +33,6 @@ constexpr const char* kNeverChange = "rows of a table without a PRIMARY KEY neve
 [[noreturn]] void refuse_form(const std::string& statement) {
     refuse("this " + statement + " is not possible for a topic",
            "Write it as PostgreSQL does, without OR REPLACE, EXPLAIN or PREPARE.");
-}
-
-/// A view means the same to all its readers: it divides as PostgreSQL does, and its columns have
-/// PostgreSQL's names. Throws unless the text is one SELECT.
-duckdb::unique_ptr<duckdb::SelectStatement> parse_view(const std::string& text) {
-    duckdb::ParserOptions options;
-    options.integer_division = true;
-    duckdb::Parser parser(options);
-    parse_with_free_words(parser, text);
-    if (parser.statements.size() != 1 ||
-        parser.statements[0]->type != duckdb::StatementType::SELECT_STATEMENT)
-        refuse("a view is one SELECT");
-    auto view = duckdb::unique_ptr_cast<duckdb::SQLStatement, duckdb::SelectStatement>(
-        std::move(parser.statements[0]));
-    if (view->node->type != duckdb::QueryNodeType::SELECT_NODE) return view;
-    for (const auto& output : view->node->Cast<duckdb::SelectNode>().select_list)
-        if (!output->HasAlias() &&
-            output->GetExpressionClass() == duckdb::ExpressionClass::FUNCTION)
-            output->SetAlias(column_name(*output));
-    return view;
-}
-
-/// DuckDB would find the reader's temporary table before the topic that a view names.
-void pass_temporary_tables(ClientContext& context, duckdb::SelectStatement& view) {
-    StatementWalk walk;
-    walk.at_table = [&](const StatementWalk::TablePtr& from) {
-        if (from->type != duckdb::TableReferenceType::BASE_TABLE) return;
-        auto& table = from->Cast<duckdb::BaseTableRef>();
-        if (!table.schema_name.empty() || walk.is_of_with(table)) return;
-        const duckdb::EntryLookupInfo lookup(CatalogType::TABLE_ENTRY, table.table_name);
-        if (duckdb::Catalog::GetCatalog(context, TEMP_CATALOG)
-                .GetEntry(context, DEFAULT_SCHEMA, lookup, duckdb::OnEntryNotFound::RETURN_NULL))
-            table.schema_name = "public";
-    };
-    walk.visit(view);
 }
 
 class LogSchema : public duckdb::SchemaCatalogEntry {
@@ -99,8 +58,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         const auto topic = log.find(lookup.GetEntryName());
         if (!topic) return nullptr;
         if (!topic->view.empty() && columns_ == Columns::kDeclared)
-            if (auto* const view = log.view(*topic, [&] { return make_view(context, *topic); }))
-                return view;
+            if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;
         // A connection without a session has found no topic.
         const auto session = SessionState::of(context);
         return &log.keep(session->tables.find(topic, columns_, session->has_plain_names,
@@ -170,20 +128,10 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
 
   private:
     /// Null if the setting is no SELECT: then the topic shows its own records.
-    std::unique_ptr<CatalogEntry> make_view(ClientContext& context, const engine::Topic& topic) {
+    std::unique_ptr<CatalogEntry> make_view(const engine::Topic& topic) {
         duckdb::CreateViewInfo info(*this, topic.name);
-        const PostgresSql sql(topic.view);
-        try {
-            info.query = parse_view(sql.for_parser());
-        } catch (const std::exception&) {
-            return nullptr;
-        }
-        check_view_calls(context, topic);
-        resolve_names(context, *info.query);
-        pass_temporary_tables(context, *info.query);
-        sql.translate(*info.query);
-        give_literals_types(*info.query);
-        expand_windows(context, *info.query);
+        info.query = guarded_query(topic);
+        if (!info.query) return nullptr;
         return std::make_unique<duckdb::ViewCatalogEntry>(catalog, *this, info);
     }
 

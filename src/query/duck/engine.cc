@@ -33,6 +33,7 @@
 #include "duck/sparql_statement.h"
 #include "duck/spill_cipher.h"
 #include "duck/spill_space.h"
+#include "duck/stored_view.h"
 #include "duck/tail_scan.h"
 #include "duck/windows.h"
 #include "duck/written_rows.h"
@@ -178,6 +179,7 @@ class DuckEngine : public engine::Engine {
         add_document_functions(*database->instance);
         add_cypher_functions(*database->instance);
         add_changes_function(*database->instance);
+        add_view_function(*database->instance);
         add_tail_function(*database->instance);
         add_index_scan_function(*database->instance);
         add_import_function(*database->instance);

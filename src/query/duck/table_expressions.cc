@@ -11,14 +11,15 @@
 #include <duckdb/parser/expression/function_expression.hpp>
 #include <duckdb/parser/expression/subquery_expression.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/planner/binder.hpp>
 
 #include "base/ascii.h"
+#include "cypher/translator.h"
 #include "duck/builtin.h"
 #include "duck/errors.h"
 #include "duck/plain_select.h"
 #include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
-#include "schema/foreign_sql.h"
 
 namespace dlog::duck {
 namespace {
@@ -174,41 +175,35 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
     return expression;
 }
 
-/// Returns the name of a function in the SQL that may change something; empty if there is none.
-std::string find_acting(duckdb::ClientContext& context, std::string_view sql, int macros) {
-    for (const std::string& name : schema::called_names(sql)) {
-        const auto is_name = [&](const char* other) { return name == other; };
-        // The SQL that `query` runs may be computed.
-        if (name == "nextval" || name == "query" || name == "u&" || macros > kMacrosMost)
-            return name;
-        if (std::ranges::any_of(kCircumstances, is_name) ||
-            std::ranges::any_of(kGenerators, is_name) || name == "error")
-            continue;
-        if (acts(name)) return name;
-        const auto entry = find_system_function(context, name);
-        if (entry && entry->type == duckdb::CatalogType::MACRO_ENTRY) {
-            for (const auto& macro : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros) {
-                const std::string body =
-                    macro->Cast<duckdb::ScalarMacroFunction>().expression->ToString();
-                if (!find_acting(context, body, macros + 1).empty()) return name;
-            }
-        }
-        if (!entry || entry->type != duckdb::CatalogType::SCALAR_FUNCTION_ENTRY) continue;
-        for (const auto& function :
-             entry->Cast<duckdb::ScalarFunctionCatalogEntry>().functions.functions)
-            if (function.GetStability() == duckdb::FunctionStability::VOLATILE) return name;
-    }
-    return {};
+/// Macros need no check: the binder resolves each function in their bodies.
+bool has_side_effects(const duckdb::CatalogEntry& entry, const std::string& name) {
+    // Its SQL may be computed, so the tables that it reads are unknown.
+    if (entry.type == duckdb::CatalogType::TABLE_FUNCTION_ENTRY) return name == "query";
+    if (entry.type != duckdb::CatalogType::SCALAR_FUNCTION_ENTRY) return false;
+    const auto is_name = [&](const char* other) { return name == other; };
+    const bool is_harmless = std::ranges::any_of(kCircumstances, is_name) ||
+                             (std::ranges::any_of(kGenerators, is_name) && name != "nextval") ||
+                             name == "error" || name == "sparql_random_value" ||
+                             name == cypher::kBudgetFunction;
+    const auto is_volatile = [](const duckdb::ScalarFunction& function) {
+        return function.GetStability() == duckdb::FunctionStability::VOLATILE;
+    };
+    const auto& overloads = entry.Cast<duckdb::ScalarFunctionCatalogEntry>().functions.functions;
+    return !is_harmless && (acts(name) || std::ranges::any_of(overloads, is_volatile));
 }
 
 }  // namespace
 
-void check_view_calls(duckdb::ClientContext& context, const engine::Topic& view) {
-    const std::string name = find_acting(context, view.view, 0);
-    if (name.empty()) return;
-    raise({.sqlstate = "42501",
-           .message = "the view \"" + view.name + "\" may not call " + name,
-           .hint = "A view runs with the rights of its reader, so it may only read."});
+void forbid_side_effects(duckdb::Binder& binder, const std::string& subject) {
+    binder.SetCatalogLookupCallback(
+        [subject, outer = binder.EntryRetriever().GetCallback()](duckdb::CatalogEntry& entry) {
+            const std::string name = lower_ascii(plain_name(entry.name));
+            if (has_side_effects(entry, name))
+                raise({.sqlstate = "42501",
+                       .message = subject + " may not call " + name,
+                       .hint = "It runs with the privileges of its reader, so it may only read."});
+            if (outer) outer(entry);
+        });
 }
 
 void check_table_expression(duckdb::ClientContext& context, std::string_view sql, bool is_default) {

@@ -3,6 +3,7 @@
 /// time.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "duck/duckdb.h"
@@ -14,9 +15,9 @@ namespace dlog::duck {
 /// random numbers and the values of sequences. Needs a transaction.
 void check_table_expression(duckdb::ClientContext& context, std::string_view sql, bool is_default);
 
-/// Throws 42501 if the query of a view calls a function that acts: it would do so with the rights
-/// of whoever reads the view. Needs a transaction.
-void check_view_calls(duckdb::ClientContext& context, const engine::Topic& view);
+/// Makes the binder and its future children throw 42501 when they resolve a function that may have
+/// side effects. `subject` names the SQL in the error message.
+void forbid_side_effects(duckdb::Binder& binder, const std::string& subject);
 
 /// Null if the column has no default, or one that is not safe: settings may be written by hand.
 duckdb::unique_ptr<duckdb::ParsedExpression> default_of(duckdb::ClientContext& context,

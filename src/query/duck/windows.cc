@@ -17,6 +17,7 @@
 #include "duck/groups.h"
 #include "duck/session_catalog.h"
 #include "duck/statement_walk.h"
+#include "duck/table_expressions.h"
 
 namespace dlog::duck {
 namespace {
@@ -300,6 +301,8 @@ duckdb::Value constant_value(ClientContext& context, const ParsedExpression& con
     duckdb::Value value;
     in_transaction(context, [&] {
         const auto binder = duckdb::Binder::CreateBinder(context);
+        // The window may be part of a view, whose binder is not this one's parent.
+        forbid_side_effects(*binder, "an interval");
         ExpressionTree copy = constant.Copy();
         const auto bound = duckdb::ConstantBinder(*binder, context, "an interval").Bind(copy);
         if (bound->HasParameter() || !bound->IsFoldable())

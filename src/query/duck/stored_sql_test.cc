@@ -1,0 +1,57 @@
+/// SQL in topic settings, which any Kafka client that may create a topic can write.
+#include <doctest/doctest.h>
+
+#include <memory>
+#include <string>
+
+#include "duck/testing_session.h"
+#include "engine/testing_log.h"
+
+namespace dlog::engine {
+namespace {
+
+struct StoredSql {
+    StoredSql() { must("CREATE SEQUENCE victim"); }
+
+    void must(const std::string& statement) { REQUIRE_MESSAGE(sql(statement) == "", statement); }
+    std::string sqlstate(const std::string& statement) {
+        const Answer result = sql.run(statement);
+        return result.error ? result.error->sqlstate : "";
+    }
+    void alter(const std::string& topic, const TopicChange& change) {
+        REQUIRE(log->alter(*log->find(topic), change));
+    }
+    bool is_victim_untouched() { return sql("SELECT nextval('victim')") == "1\n"; }
+
+    std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
+    TestingSession sql{log};
+};
+
+TEST_CASE_FIXTURE(StoredSql, "a view has no side effects, however it spells or reaches a call") {
+    must("CREATE VIEW v AS SELECT 1 AS a");
+    must("CREATE TEMP MACRO helper() AS nextval('victim')");
+    for (const std::string query :
+         {"SELECT 1 BETWEEN --\rsetval\nSYMMETRIC ('victim', 7) AND 2", "SELECT helper()",
+          "SELECT U&\"nextv\\0061l\"('victim')", "SELECT ('victim').nextval()",
+          "FROM range(nextval('victim'))", "SELECT 1 LIMIT nextval('victim')",
+          "WITH c AS (SELECT nextval('victim')) SELECT (FROM c)", "SELECT pg_sleep(0)",
+          "SELECT list_transform([1], x -> nextval('victim'))", "FROM query('SELECT 1')",
+          "FROM victim AT (VERSION => nextval('victim'))",
+          "FROM (SUMMARIZE SELECT nextval('victim'))"}) {
+        CAPTURE(query);
+        alter("v", {.settings = {{"view", query}}});
+        CHECK(sql.run("SELECT * FROM v").error.has_value());
+        if (!query.contains("SYMMETRIC")) CHECK(sqlstate("SELECT * FROM v") == "42501");
+        sql("FROM pragma_table_info('v')");
+    }
+    CHECK(sqlstate("FROM dlog_view()") == "42883");
+    CHECK(is_victim_untouched());
+}
+
+TEST_CASE_FIXTURE(StoredSql, "a view restricts neither its literals nor its reader") {
+    must("CREATE VIEW v AS SELECT 'setval(1)' AS a, random() AS b, clock_timestamp() AS c");
+    CHECK(sql("SELECT a, nextval('victim') FROM v") == "setval(1)|1\n");
+}
+
+}  // namespace
+}  // namespace dlog::engine
