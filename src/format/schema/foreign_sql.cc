@@ -1,7 +1,7 @@
 #include "schema/foreign_sql.h"
 
-#include <algorithm>
-#include <cstdint>
+#include <utility>
+#include <vector>
 
 #include "base/ascii.h"
 #include "base/sql_lexer.h"
@@ -21,10 +21,6 @@ constexpr std::string_view kPlainCalls =
     "abs array_agg avg bool_and bool_or ceil coalesce concat count date_part date_trunc dense_rank "
     "extract floor greatest lag lead least length lower max min now rank round row_number "
     "string_agg substr substring sum trim upper ";
-
-bool is_in_word(char c) {
-    return (lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z') || is_digit(c) || c == '_';
-}
 
 /// Whether PostgreSQL's lexer and ours may end the token at different places.
 bool is_ambiguous(const SqlToken& token) {
@@ -55,22 +51,28 @@ std::optional<std::string> self_contained(std::string_view sql) {
     return text;
 }
 
-std::set<std::string> called_names(std::string_view sql) {
-    const std::string text = lower_ascii(sql);
-    std::set<std::string> names;
-    if (text.contains("u&")) names.emplace("u&");
-    // DuckDB takes some characters beyond ASCII for blanks.
-    const auto is_between = [](char c) {
-        return c == '"' || c <= ' ' || static_cast<std::uint8_t>(c) >= 128;
+bool is_quick_to_parse(std::string_view sql) {
+    constexpr std::size_t kTokensMax = 1'000'000;
+    std::size_t count = 0;
+    struct OpenCase {
+        std::size_t start = 0;
+        std::optional<std::size_t> operand_size = {};
     };
-    for (auto at = text.begin(); at != text.end();) {
-        const auto word = std::find_if(at, text.end(), is_in_word);
-        at = std::find_if_not(word, text.end(), is_in_word);
-        const std::string_view rest(std::find_if_not(at, text.end(), is_between), text.end());
-        if (rest.starts_with('(') || rest.starts_with("/*") || rest.starts_with("--"))
-            names.emplace(word, at);
+    // CASE, WHEN and END are also valid as labels, but only after a dot or AS.
+    bool is_label = false;
+    std::vector<OpenCase> open;
+    SqlLexer lexer(sql);
+    for (SqlToken token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
+        if (++count > kTokensMax) return false;
+        if (std::exchange(is_label, token.is_sign('.') || token.is("as"))) continue;
+        if (token.is("case")) open.push_back({.start = count});
+        if (open.empty()) continue;
+        auto& [start, operand_size] = open.back();
+        if (token.is("when") && operand_size) count += *operand_size;
+        if (token.is("when") && !operand_size) operand_size = count - start;
+        if (token.is("end") && operand_size) open.pop_back();
     }
-    return names;
+    return true;
 }
 
 bool is_plain_query(std::string_view sql) {
@@ -83,16 +85,20 @@ bool is_plain_query(std::string_view sql) {
     int depth = 0;
     int choices = 0;
     SqlLexer lexer(*text);
+    SqlToken previous;
     for (SqlToken token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
+        const bool is_call =
+            token.is_sign('(') && (previous.kind == Kind::kWord || previous.kind == Kind::kName);
+        if (is_call && !kPlainCalls.contains(' ' + lower_ascii(previous.value()) + ' '))
+            return false;
+        previous = token;
         depth += token.is_sign('(') ? 1 : token.is_sign(')') ? -1 : 0;
         choices += token.is("when") ? 1 : 0;
         if (depth > kDepthMost || choices > kChoicesMost || token.is("pivot") || token.is("for") ||
             token.is("with"))
             return false;
     }
-    return std::ranges::all_of(called_names(*text), [](const std::string& name) {
-        return kPlainCalls.contains(' ' + name + ' ');
-    });
+    return true;
 }
 
 }  // namespace dlog::schema

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -13,10 +12,9 @@ namespace dlog::schema {
 /// could end a statement or a bracket around it, here or in psql.
 [[nodiscard]] std::optional<std::string> self_contained(std::string_view sql);
 
-/// Returns in small letters each word that may be called as a function, also within quotes and
-/// comments: no lexer can find a call that is not among them. Names with Unicode escapes count as
-/// the name "u&".
-[[nodiscard]] std::set<std::string> called_names(std::string_view sql);
+/// Returns false if the parse tree would be huge: the parser copies the operand of `CASE x WHEN`
+/// for each WHEN, and cannot be interrupted.
+[[nodiscard]] bool is_quick_to_parse(std::string_view sql);
 
 /// Whether a query is so short and flat, and calls such plain functions, that it takes no time to
 /// parse it and to compute its constants.

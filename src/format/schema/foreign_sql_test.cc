@@ -13,11 +13,20 @@ TEST_CASE("SQL that could leave its place in a dump is refused, and comments go"
 }
 
 TEST_CASE("no spelling hides a call") {
-    for (const char* const sql : {"SetVal(1)", "\"setval\" (1)", "x.setval/**/(1)",
-                                  "setval -- \n(1)", "setval\u00a0(1)", "query('setval(1)')"})
-        CHECK_MESSAGE(called_names(sql).contains("setval"), sql);
-    CHECK(called_names("U&\"setv\\0061l\"(1)").contains("u&"));
-    CHECK(called_names("SELECT setval, a - 1").empty());
+    for (const char* const sql : {"Repeat(1)", "\"repeat\" (1)", "x.repeat/**/(1)", "--\rrepeat(1)",
+                                  "repeat -- \n(1)", "repeat\u00a0(1)", "U&\"repe\\0061t\"(1)"})
+        CHECK_MESSAGE(!is_plain_query(sql), sql);
+}
+
+TEST_CASE("CASE is slow to parse only if it is nested in the operand") {
+    std::string in_operand = "x";
+    std::string in_result = "x";
+    for (int i = 0; i < 30; ++i) {
+        in_operand = "CASE " + in_operand + " WHEN 1 THEN t.end WHEN 2 THEN 1 END";
+        in_result = "CASE x WHEN 1 THEN 2 WHEN 2 THEN " + in_result + " END";
+    }
+    CHECK_FALSE(is_quick_to_parse(in_operand));
+    CHECK(is_quick_to_parse(in_result));
 }
 
 TEST_CASE("a plain query calls nothing that can take long") {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <iterator>
+#include <limits>
 #include <set>
 #include <thread>
 #include <utility>
@@ -10,13 +12,15 @@
 #include <duckdb/catalog/catalog_entry/index_catalog_entry.hpp>
 #include <duckdb/catalog/catalog_entry/view_catalog_entry.hpp>
 #include <duckdb/parser/constraints/list.hpp>
+#include <duckdb/parser/expression/between_expression.hpp>
+#include <duckdb/parser/expression/columnref_expression.hpp>
 #include <duckdb/parser/parsed_data/create_view_info.hpp>
 #include <duckdb/planner/binder.hpp>
 
 #include "base/ascii.h"
 #include "base/joined.h"
 #include "base/quotes.h"
-#include "base/sql_reader.h"
+#include "base/sql_normal_form.h"
 #include "duck/postgres_sql.h"
 #include "duck/rules.h"
 #include "duck/sequences.h"
@@ -203,36 +207,76 @@ class Watchdog {
 
 constexpr const char* kDescribing = "dlog_describes_views";
 
-/// DuckDB copies an expression to each place that names its alias. Returns how many copies of one
-/// the query may make, at most.
-double count_copies(const std::string& text, const duckdb::SelectNode& select) {
-    double copies = 1;
-    for (const auto& column : select.select_list) {
-        if (!column->HasAlias()) continue;
-        double mentions = 0;
-        for (SqlReader reader(text); !reader.is_at_end(); reader.skip())
-            mentions += equal_ignoring_case(reader.peek().value(), column->GetAlias()) ? 1 : 0;
-        copies *= std::max(mentions - 1, 1.0);
+/// Estimates how many copies of one expression the binder may make. It copies an expression to each
+/// reference to its alias, the operand of BETWEEN to both comparisons, and columns to each star.
+class CopyEstimate {
+  public:
+    double of(duckdb::SelectStatement& query) && {
+        StatementWalk walk;
+        walk.at_expression = [this](const StatementWalk::ExpressionPtr& part) { add(*part); };
+        walk.at_table = [this](const StatementWalk::TablePtr& table) { add(*table); };
+        walk.visit(query);
+        for (const std::string& alias : aliases_)
+            copies_ *= std::max(references_[alias] + qualifiers_[alias], 1.0);
+        for (const std::string& row : row_names_) copies_ *= std::max(references_[row], 1.0);
+        return copies_;
     }
-    return copies;
-}
+
+  private:
+    void add(const duckdb::ParsedExpression& part) {
+        using enum duckdb::ExpressionClass;
+        if (part.HasAlias()) aliases_.push_back(part.GetAlias());
+        const duckdb::ExpressionClass kind = part.GetExpressionClass();
+        if (kind == COLUMN_REF) {
+            const auto& names = part.Cast<duckdb::ColumnRefExpression>().column_names;
+            ++references_[names.back()];
+            // In `a.b`, `a` may be the alias of a struct.
+            for (std::size_t i = 0; i + 1 < names.size(); ++i) ++qualifiers_[names[i]];
+        }
+        if (kind == STAR || kind == POSITIONAL_REFERENCE) copies_ *= 2;
+        if (kind != BETWEEN) return;
+        const auto& operand = *part.Cast<duckdb::BetweenExpression>().input;
+        if (operand.GetExpressionClass() == COLUMN_REF)
+            add(operand);
+        else
+            copies_ *= 2;
+    }
+
+    void add(const duckdb::TableRef& table) {
+        using enum duckdb::TableReferenceType;
+        if (table.type == PIVOT || table.type == SHOW_REF)
+            copies_ = std::numeric_limits<double>::infinity();
+        if (table.type == SUBQUERY)
+            row_names_.push_back(table.alias.empty() ? "unnamed_subquery" : table.alias);
+        std::ranges::copy(table.column_name_alias, std::back_inserter(aliases_));
+    }
+
+    double copies_ = 1;
+    std::vector<std::string> aliases_;
+    /// A reference to a subquery is a struct of all its columns.
+    std::vector<std::string> row_names_;
+    duckdb::case_insensitive_map_t<double> references_;
+    duckdb::case_insensitive_map_t<double> qualifiers_;
+};
 
 /// Finds the tables in the view's query, unless it is no SELECT: then it is no view. Anybody who
 /// may create a topic can write one that takes for ever to bind, and that cannot be interrupted. So
 /// this returns true only for one that is sure to be quick.
 bool read_query(RelationSource& source) {
     constexpr double kCopiesMost = 1000;
-    const auto shown = schema::self_contained(source.topic->view);
+    const auto normal = normalize_sql(source.topic->view);
+    const auto shown = normal ? schema::self_contained(*normal) : std::nullopt;
     const std::string text = shown.value_or("SELECT 'the text of this view cannot be shown'");
     source.qualified_view = text;
-    if (!schema::is_plain_query(source.topic->view)) {
+    if (!shown || !schema::is_plain_query(text)) {
         source.view_columns.emplace();
         return false;
     }
     double copies = 1;
     std::set<std::size_t, std::greater<>> bare_names;
     try {
-        const auto query = duckdb::CreateViewInfo::ParseSelect(PostgresSql(text).for_parser());
+        const PostgresSql sql(text);
+        const auto query = duckdb::CreateViewInfo::ParseSelect(sql.for_parser());
         StatementWalk walk;
         walk.at_table = [&](StatementWalk::TablePtr& ref) {
             if (ref->type != duckdb::TableReferenceType::BASE_TABLE) return;
@@ -245,12 +289,13 @@ bool read_query(RelationSource& source) {
                 bare_names.insert(
                     std::min<std::size_t>(table.query_location.GetIndex(), text.size()));
         };
-        walk.at_select = [&](duckdb::SelectNode& select) { copies *= count_copies(text, select); };
         walk.visit(*query);
+        source.view_columns.emplace();
+        sql.translate(*query);
+        copies = CopyEstimate().of(*query);
     } catch (const std::exception&) {
         return false;
     }
-    source.view_columns.emplace();
     for (const std::size_t place : bare_names) source.qualified_view.insert(place, "public.");
     return copies <= kCopiesMost;
 }

@@ -53,5 +53,23 @@ TEST_CASE_FIXTURE(StoredSql, "a view restricts neither its literals nor its read
     CHECK(sql("SELECT a, nextval('victim') FROM v") == "setval(1)|1\n");
 }
 
+TEST_CASE_FIXTURE(StoredSql, "the catalog binds no view whose plan grows exponentially") {
+    std::string aliases = "SELECT 1 AS a0 --\r";
+    std::string ranges = "SELECT true AS a0";
+    for (int i = 0; i < 11; ++i) {
+        const std::string name = 'a' + std::to_string(i);
+        aliases += ", " + name + " + " + name + " AS a" + std::to_string(i + 1);
+        ranges += ", " + name + " BETWEEN false AND true AS a" + std::to_string(i + 1);
+    }
+    std::string stars = "SELECT 1 AS a";
+    for (int i = 0; i < 5; ++i) stars = "SELECT *, *, *, * FROM (" + stars + ") t";
+    log->add_topic({.name = "aliases", .view = aliases});
+    log->add_topic({.name = "ranges", .view = ranges});
+    log->add_topic({.name = "stars", .view = stars});
+    log->add_topic({.name = "plain", .view = "SELECT * FROM (SELECT 1 BETWEEN 0 AND 2 AS a) t"});
+    CHECK(sql("SELECT DISTINCT table_name FROM information_schema.columns "
+              "WHERE table_schema = 'public'") == "plain\n");
+}
+
 }  // namespace
 }  // namespace dlog::engine

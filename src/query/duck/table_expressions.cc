@@ -20,6 +20,7 @@
 #include "duck/plain_select.h"
 #include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
+#include "schema/foreign_sql.h"
 
 namespace dlog::duck {
 namespace {
@@ -154,6 +155,8 @@ class Judge {
 
 duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context,
                                                   std::string_view sql, bool is_default) {
+    if (!schema::is_quick_to_parse(sql))
+        raise({.sqlstate = "54001", .message = "the expression is nested too deeply"});
     // The text later stands within statements, so it must not close a bracket that it finds open.
     // The parser sees to that, since it gets the text without any.
     duckdb::Parser parser(context.GetParserOptions());
