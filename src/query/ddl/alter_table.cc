@@ -195,7 +195,19 @@ class Alteration {
                 return fail("42601", "column " + quoted(field.name) + " is an identity column",
                             "Use ALTER COLUMN ... DROP IDENTITY first.");
         }
+        return change_identity_sequence(identity, options);
+    }
+
+    /// The table's settings can name any sequence, so the sequence has to name the table too.
+    Done change_identity_sequence(const Constraint& identity,
+                                  const schema::SequenceOptions& options) {
         DLOG_TRY_ASSIGN(const Table sequence, load_table(database_, identity.name));
+        const auto definition = schema::parse_sequence(sequence.topic->sequence);
+        if (!definition || definition->owner_table != table_.name)
+            return fail("55000",
+                        "sequence " + quoted(sequence.name) + " is not owned by table " +
+                            quoted(table_.name),
+                        "Drop the column's identity, and add it again.");
         return change_sequence(database_, sequence.topic, options);
     }
 
@@ -211,9 +223,7 @@ class Alteration {
         if (identity == nullptr) return {};
         if (sequence_type(type).empty())
             return fail("22023", "identity column type must be smallint, integer, or bigint");
-        DLOG_TRY_ASSIGN(const Table sequence, load_table(database_, identity->name));
-        return change_sequence(database_, sequence.topic,
-                               {.type = std::string(sequence_type(type))});
+        return change_identity_sequence(*identity, {.type = std::string(sequence_type(type))});
     }
 
     Done add_rule() {

@@ -116,6 +116,10 @@ std::string engine_type(std::string_view declared) {
     return std::string(parts.kept->engine) + parts.brackets;
 }
 
+std::string parsed_type(Database& database, const engine::Field& field) {
+    return database.type_name(engine_type(field.type)).value_or("VARCHAR");
+}
+
 std::optional<std::size_t> length_of(std::string_view declared) {
     if (!declared.ends_with(')')) return std::nullopt;
     const Parts parts = parts_of(declared);

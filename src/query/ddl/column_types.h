@@ -17,6 +17,10 @@ namespace dlog::ddl {
 /// Returns the type that the engine has for a declared one: `VARCHAR` for `VARCHAR(20)`.
 [[nodiscard]] std::string engine_type(std::string_view declared);
 
+/// Returns an existing column's type for use in a statement. Any client may have written the
+/// declared text, so the engine parses and prints it. An unknown type is VARCHAR, as in queries.
+[[nodiscard]] std::string parsed_type(Database& database, const engine::Field& field);
+
 /// The most characters of a `VARCHAR(20)` or a `CHAR(20)`. Nothing for other types.
 [[nodiscard]] std::optional<std::size_t> length_of(std::string_view declared);
 

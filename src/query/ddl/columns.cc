@@ -144,7 +144,7 @@ Done set_default(Database& database, engine::Field& field, std::string_view sql)
     DLOG_TRY(database.check_expression(sql, true));
     // Otherwise each INSERT that leaves the column out would fail.
     DLOG_TRY(database.ask("SELECT CAST((" + field.default_value + ") AS " +
-                          engine_type(field.type) + ")::VARCHAR" +
+                          parsed_type(database, field) + ")::VARCHAR" +
                           (mentions(sql, "nextval") ? " WHERE false" : "")));
     const std::vector<schema::Column> kept = {
         {.name = field.name, .type = field.type, .default_value = field.default_value}};

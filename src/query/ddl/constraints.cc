@@ -38,11 +38,11 @@ Done resolve_columns(Table& table, std::vector<std::string>& columns) {
 }
 
 /// A table with one row of NULL and the columns of this one. It needs no rights.
-std::string empty_row(const Table& table) {
+std::string empty_row(Database& database, const Table& table) {
     std::string row;
     for (const engine::Field& field : table.fields)
-        row += (row.empty() ? "(SELECT NULL::" : ", NULL::") + engine_type(field.type) + " AS " +
-               quoted(field.name);
+        row += (row.empty() ? "(SELECT NULL::" : ", NULL::") + parsed_type(database, field) +
+               " AS " + quoted(field.name);
     return row + ") AS " + quoted(table.name);
 }
 
@@ -60,7 +60,8 @@ Done check_expressions(Database& database, const Table& table, const Constraint&
         }
     }
     if (!tests.empty())
-        DLOG_TRY(database.ask("SELECT '' FROM " + empty_row(table) + " WHERE false" + tests));
+        DLOG_TRY(
+            database.ask("SELECT '' FROM " + empty_row(database, table) + " WHERE false" + tests));
     return {};
 }
 
@@ -262,11 +263,12 @@ Done add_constraint(Database& database, Table& table, Constraint constraint, boo
 
 Done check_rows(Database& database, const Table& table, const Constraint& constraint) {
     if (table.topic == nullptr) return {};
+    // A stored constraint may have been written as a topic setting, without any check.
+    DLOG_TRY(check_expressions(database, table, constraint));
     if (constraint.is_unique) return check_unique_rows(database, table, constraint);
     if (constraint.kind == ConstraintKind::kForeignKey)
         return check_key_rows(database, table, constraint);
     if (constraint.kind != ConstraintKind::kCheck) return {};
-    DLOG_TRY(database.check_expression(constraint.condition, false));
     DLOG_TRY_ASSIGN(const bool is_broken,
                     has_rows(database, table, "NOT (" + constraint.condition + ')'));
     if (!is_broken) return {};

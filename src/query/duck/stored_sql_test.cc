@@ -71,5 +71,37 @@ TEST_CASE_FIXTURE(StoredSql, "the catalog binds no view whose plan grows exponen
               "WHERE table_schema = 'public'") == "plain\n");
 }
 
+TEST_CASE_FIXTURE(StoredSql, "ALTER TABLE does not run a column's type as SQL") {
+    log->add_topic(
+        {.name = "a", .fields = {{"note", "VARCHAR) || CAST(setval('victim', 7) AS VARCHAR"}}});
+    log->add_topic({.name = "b",
+                    .fields = {{"note",
+                                "TEXT AS note FROM range(nextval('victim')) "
+                                "UNION ALL SELECT 'x'"}}});
+    must("ALTER TABLE a ALTER COLUMN note SET DEFAULT 'none'");
+    must("ALTER TABLE b ADD CHECK (note <> '')");
+    CHECK(is_victim_untouched());
+}
+
+TEST_CASE_FIXTURE(StoredSql, "ALTER TABLE checks a stored index expression before it runs it") {
+    must("CREATE TABLE t (id INT PRIMARY KEY, n INT)");
+    must("INSERT INTO t VALUES (1, 1)");
+    must("CREATE UNIQUE INDEX one ON t (abs(id))");
+    std::string constraints = log->settings("t").at("constraints");
+    constraints.replace(constraints.find("abs(id)"), 7, "setval('victim', 7)");
+    alter("t", {.settings = {{"constraints", constraints}}});
+    CHECK(sqlstate("ALTER TABLE t ALTER COLUMN n TYPE TEXT") == "0A000");
+    CHECK(is_victim_untouched());
+}
+
+TEST_CASE_FIXTURE(StoredSql, "an identity column cannot redirect ALTER TABLE to another sequence") {
+    must("CREATE TABLE t (id INT GENERATED ALWAYS AS IDENTITY)");
+    std::string constraints = log->settings("t").at("constraints");
+    constraints.replace(constraints.find("t_id_seq"), 8, "victim");
+    alter("t", {.settings = {{"constraints", constraints}}});
+    CHECK(sqlstate("ALTER TABLE t ALTER COLUMN id RESTART WITH 7") == "55000");
+    CHECK(is_victim_untouched());
+}
+
 }  // namespace
 }  // namespace dlog::engine

@@ -168,6 +168,7 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
     const duckdb::SelectNode* const select =
         is_select ? as_plain_select(*statement->Cast<duckdb::SelectStatement>().node) : nullptr;
     if (select == nullptr || select->select_list.size() != 1 || select->where_clause ||
+        !select->modifiers.empty() ||
         select->from_table->type != duckdb::TableReferenceType::EMPTY_FROM ||
         select->select_list[0]->GetAlias() != "checked")
         raise({.sqlstate = "42601", .message = "this is not one expression: " + std::string(sql)});
