@@ -3,6 +3,7 @@
 #include <atomic>
 #include <map>
 #include <random>
+#include <set>
 #include <utility>
 
 #include "base/hex.h"
@@ -44,9 +45,22 @@ digest::Bytes key_digest(const Key& key) {
     return digest::hash_of(digest::Hash::kSha256, as_bytes(key_text(key)));
 }
 
-std::string bucket_entry(const std::string& constraint, const Key& key) {
-    const digest::Bytes hash = key_digest(key);
-    return constraint + ' ' + std::to_string((hash[0] * 256U + hash[1]) % kBuckets) + '.';
+bool is_encrypted_table(ClientContext& context, const std::string& table) {
+    const engine::TopicPtr topic = value_or_raise(log_of(context).find(table));
+    return topic && !topic->secrecy.empty();
+}
+
+std::set<std::string> buckets_of(ClientContext& context, const std::string& table,
+                                 const schema::Constraint& foreign_key, const Keys& keys) {
+    if (is_encrypted_table(context, table) || is_encrypted_table(context, foreign_key.table))
+        return {foreign_key.name + " all."};
+    std::set<std::string> buckets;
+    for (const Key& key : keys) {
+        const digest::Bytes hash = key_digest(key);
+        buckets.insert(foreign_key.name + ' ' +
+                       std::to_string((hash[0] * 256U + hash[1]) % kBuckets) + '.');
+    }
+    return buckets;
 }
 
 KeyedTable& find_companion(ClientContext& context, const std::string& table) {
@@ -91,6 +105,10 @@ void change(ClientContext& context, const std::string& table, const Entries& ent
 
 void claim_keys(ClientContext& context, const std::string& table, const std::string& constraint,
                 const Keys& added, const Keys& removed) {
+    if (is_encrypted_table(context, table)) {
+        if (!added.empty()) change(context, table, {{constraint + " all", true}});
+        return;
+    }
     Entries entries;
     const auto entry_of = [&](const Key& key) {
         const digest::Bytes hash = key_digest(key);
@@ -102,19 +120,18 @@ void claim_keys(ClientContext& context, const std::string& table, const std::str
 }
 
 void claim_references(ClientContext& context, const std::string& table,
-                      const std::string& constraint, const Keys& keys) {
+                      const schema::Constraint& foreign_key, const Keys& keys) {
     const unsigned lane = context.registered_state->GetOrCreate<Lane>("dlog_lane")->number;
     Entries entries;
-    for (const Key& key : keys)
-        entries[bucket_entry(constraint, key) + std::to_string(lane)] = true;
+    for (const std::string& bucket : buckets_of(context, table, foreign_key, keys))
+        entries[bucket + std::to_string(lane)] = true;
     change(context, table, entries);
 }
 
 void claim_referenced(ClientContext& context, const std::string& table,
-                      const std::string& constraint, const Keys& keys) {
+                      const schema::Constraint& foreign_key, const Keys& keys) {
     Entries entries;
-    for (const Key& key : keys) {
-        const std::string bucket = bucket_entry(constraint, key);
+    for (const std::string& bucket : buckets_of(context, table, foreign_key, keys)) {
         for (unsigned lane = 0; lane < kLanes; ++lane)
             entries[bucket + std::to_string(lane)] = true;
     }

@@ -324,7 +324,7 @@ class Checker {
         if (added.empty()) return;
         check_columns(key);
         cast_keys(rows.topic->name, key, added);
-        claim_references(context_, rows.topic->name, key.name, added);
+        claim_references(context_, rows.topic->name, key, added);
         add({rows.topic->name, key.name, false}, key, std::move(added));
     }
 
@@ -344,7 +344,7 @@ class Checker {
                 std::ranges::copy(after[i], back_inserter(moves.emplace_back(before[i])));
         }
         if (removed.empty()) return;
-        claim_referenced(context_, line.table, key->name, removed);
+        claim_referenced(context_, line.table, *key, removed);
         if (checking_of(context_) == Checking::kClaimed) return;
         const KeyAction action = rows.after ? key->on_update : key->on_delete;
         act(line.table, *key, action, removed, moves);

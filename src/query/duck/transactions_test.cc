@@ -302,5 +302,29 @@ TEST_CASE("a transaction never reads a table outside of its snapshot") {
     }
 }
 
+TEST_CASE("constraint topics reveal nothing about the values of an encrypted table") {
+    const auto entries_for = [](const std::string& phone) {
+        const auto log = std::make_shared<TestingLog>();
+        TestingSession sql(log);
+        REQUIRE(sql("BEGIN") == "");
+        REQUIRE(sql("CREATE TABLE people (id INT PRIMARY KEY, phone TEXT UNIQUE) "
+                    "WITH (encryption = 'per-key')") == "");
+        REQUIRE(sql("INSERT INTO people VALUES (1, $1)", {phone}) == "");
+        REQUIRE(sql("COMMIT") == "");
+        REQUIRE(sql("CREATE TABLE calls (phone TEXT REFERENCES people (phone))") == "");
+        REQUIRE(sql("DELETE FROM people") == "");
+
+        REQUIRE(sql("BEGIN") == "");
+        REQUIRE(sql("INSERT INTO people VALUES (2, $1)", {phone}) == "");
+        REQUIRE(TestingSession(log)("INSERT INTO people VALUES (3, $1)", {phone}) == "");
+        CHECK(sql("COMMIT").contains("40001"));
+        std::string entries;
+        for (const char* const topic : {"people__constraints", "calls__constraints"})
+            for (const NewRecord& record : log->records(topic)) entries += *record.key + '\n';
+        return entries;
+    };
+    CHECK(entries_for("555-0101") == entries_for("555-0199"));
+}
+
 }  // namespace
 }  // namespace dlog::engine

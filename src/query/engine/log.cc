@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/trim.h"
 
 namespace dlog::engine {
 
@@ -11,6 +12,9 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
     if (change.fields) topic.fields = *change.fields;
     for (const auto& [name, value] : change.settings) {
         if (name == "model") topic.model = value;
+        // The node reports the keyring's version only once the topic exists.
+        if (name == "encryption" && trim(value) == "per-key" && topic.secrecy.empty())
+            topic.secrecy = "new";
         if (name == "view") topic.view = value;
         if (name == "indexes") topic.indexes = value;
         if (name == "constraints") topic.constraints = value;
