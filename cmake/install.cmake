@@ -13,7 +13,7 @@ set_target_properties(dlog_client_archive PROPERTIES
 target_include_directories(dlog_client_archive INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_compile_features(dlog_client_archive INTERFACE cxx_std_23)
 find_package(Threads REQUIRED)
-target_link_libraries(dlog_client_archive INTERFACE isal z lz4 zstd snappy -l:libre2.a ssl crypto Threads::Threads)
+target_link_libraries(dlog_client_archive INTERFACE isal z lz4 zstd snappy -l:libre2.a ssl crypto idn Threads::Threads)
 
 # ./run builds the program and no client: what is to be installed is built here.
 get_filename_component(folder ${CMAKE_BINARY_DIR} DIRECTORY)

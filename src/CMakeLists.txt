@@ -43,7 +43,7 @@ dlog_room(objects COLD LIBRARIES -l:libpugixml.a TEST_LIBRARIES dlog_sim dlog_re
 # security
 dlog_room(access)
 dlog_room(ldap COLD)
-dlog_room(sasl TEST_LIBRARIES crypto)
+dlog_room(sasl LIBRARIES idn TEST_LIBRARIES crypto)
 
 # log
 dlog_room(storage)

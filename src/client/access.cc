@@ -1,6 +1,7 @@
 #include "client/access.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <string_view>
 
@@ -20,6 +21,7 @@
 #include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/list_config_resources.h"
 #include "sasl/disguise.h"
+#include "sasl/saslprep.h"
 
 namespace dlog::client {
 
@@ -185,16 +187,22 @@ port::Task<Result<std::vector<User>>> describe_users(Cluster& cluster, Instant d
 port::Task<Result<void>> set_password(Cluster& cluster, std::string user, std::string password,
                                       Instant deadline) {
     protocol::AlterUserScramCredentialsRequest request;
+    const std::string prepared = sasl::saslprep(password);
     // Owns the bytes that the request views.
     std::vector<digest::Bytes> kept;
     kept.reserve(2 * std::size(kMechanisms));
     for (const ScramMechanism mechanism : kMechanisms) {
         digest::Bytes& salt = kept.emplace_back(sasl::kSaltBytes);
         fill_random(salt, cluster.ports().entropy);
-        const digest::Bytes& salted = kept.emplace_back(digest::pbkdf2(
-            sasl::hash_of(mechanism), as_bytes(password), salt, sasl::kScramIterationsMin));
+        const auto salted_form = [&](const std::string& form) {
+            return digest::pbkdf2(sasl::hash_of(mechanism), as_bytes(form), salt,
+                                  sasl::kScramIterationsMin);
+        };
+        digest::Bytes& salted = kept.emplace_back(salted_form(password));
+        const bool is_dual = mechanism == ScramMechanism::kSha256 && prepared != password;
+        if (is_dual) std::ranges::copy(salted_form(prepared), std::back_inserter(salted));
         request.upsertions.push_back({.name = user,
-                                      .mechanism = number(mechanism),
+                                      .mechanism = is_dual ? sasl::kDualSha256 : number(mechanism),
                                       .iterations = sasl::kScramIterationsMin,
                                       .salt = ByteView(salt),
                                       .salted_password = ByteView(salted)});

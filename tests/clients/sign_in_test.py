@@ -165,6 +165,15 @@ def test_the_command_makes_and_ends_delegation_tokens(asking, tmp_path):
     assert dlog("whoami", *by_token, **place).returncode == 1
 
 
+def test_librdkafka_authenticates_with_a_password_that_saslprep_changes(asking, tmp_path):
+    secret = tmp_path / "password"
+    secret.touch(0o600)
+    secret.write_text("long²word", encoding="utf-8")
+    added = dlog("user", "add", "hal", "--password-file", str(secret), DLOG_BOOTSTRAP=asking.node.bootstrap)
+    assert added.returncode == 0, added.stderr
+    write_and_wait(asking.settings("SCRAM-SHA-256", "hal", "long²word"), "rdkafka")
+
+
 def test_a_client_signs_in_again_while_it_writes(asking):
     write_and_wait(asking.settings("SCRAM-SHA-256"), "again", seconds=7)
 

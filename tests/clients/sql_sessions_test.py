@@ -321,6 +321,12 @@ def test_an_administrator_shares_no_engine_with_other_users(guarded, session):
     assert set(guarded.node.engines) - others
 
 
+def test_libpq_authenticates_with_a_password_that_saslprep_changes(guarded, session):
+    session("root").execute(r"CREATE USER hal PASSWORD E'long²\\word'")
+    with psycopg.connect(f"postgresql://hal@127.0.0.1:{guarded.port}/dlog", password="long²\\word") as hal:
+        assert one(hal, "SELECT current_user") == "hal"
+
+
 def test_no_password_is_shown_or_logged(guarded, session):
     root, other = session("root"), session("root")
     for statement in ["CREATE USER gil PASSWORD 'tulip-4711'", "ALTER USER gil PASSWORD tulip-4711"]:

@@ -8,6 +8,7 @@
 #include "metadata/nodes.h"
 #include "metadata/scram_users.h"
 #include "metadata/state.h"
+#include "sasl/saslprep.h"
 
 namespace dlog::metadata {
 
@@ -22,8 +23,13 @@ std::size_t key_bytes_of(std::int8_t mechanism) {
     return mechanism == std::to_underlying(ScramMechanism::kSha512) ? 64 : 0;
 }
 
+bool is_dual(const ScramCredentialRecord& one) {
+    return one.mechanism == std::to_underlying(ScramMechanism::kSha256) &&
+           one.stored_key.size() == sasl::kDualKeyBytes;
+}
+
 bool is_acceptable(const ScramCredentialRecord& one) {
-    const std::size_t key_bytes = key_bytes_of(one.mechanism);
+    const std::size_t key_bytes = is_dual(one) ? sasl::kDualKeyBytes : key_bytes_of(one.mechanism);
     return key_bytes > 0 && !one.is_removed && !one.user.empty() &&
            one.user.size() <= kUserNameBytesMax && !one.salt.empty() &&
            one.salt.size() <= kSaltBytesMax && one.stored_key.size() == key_bytes &&

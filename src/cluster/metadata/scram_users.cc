@@ -11,6 +11,7 @@
 #include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "metadata/state.h"
+#include "sasl/saslprep.h"
 
 namespace dlog::metadata {
 
@@ -97,6 +98,19 @@ ScramCredentialRecord record_of(const ScramUpsertion& upsertion) {
                                               static_cast<std::uint32_t>(upsertion.iterations)));
 }
 
+Refusal check_dual_upsertion(const ScramUpsertion& upsertion) {
+    if (upsertion.salted_password.size() != sasl::kDualKeyBytes)
+        return {ErrorCode::kUnacceptableCredential, "Two salted passwords must have 64 bytes."};
+    return check_upsertion(upsertion);
+}
+
+ScramCredentialRecord dual_record_of(const ScramUpsertion& upsertion) {
+    return credential_record(
+        upsertion.user, ScramMechanism::kSha256,
+        sasl::make_dual_credential(as_bytes(upsertion.salted_password), as_bytes(upsertion.salt),
+                                   static_cast<std::uint32_t>(upsertion.iterations)));
+}
+
 /// The alterations of one request, by user.
 class Alterations {
   public:
@@ -150,8 +164,13 @@ Decision<AlterUserScramCredentialsReply> decide(const State& state,
             deletion, [&](const auto& change) { return check_credential_deletion(state, change); },
             credential_removal);
     }
-    for (const ScramUpsertion& upsertion : request.upsertions) {
-        alterations.add(upsertion, check_upsertion, record_of);
+    for (ScramUpsertion upsertion : request.upsertions) {
+        if (upsertion.mechanism != sasl::kDualSha256) {
+            alterations.add(upsertion, check_upsertion, record_of);
+            continue;
+        }
+        upsertion.mechanism = static_cast<std::int8_t>(ScramMechanism::kSha256);
+        alterations.add(upsertion, check_dual_upsertion, dual_record_of);
     }
     return std::move(alterations).decision();
 }

@@ -10,6 +10,7 @@
 #include "digest/hash.h"
 #include "metadata/features.h"
 #include "metadata/testing_cluster.h"
+#include "sasl/saslprep.h"
 
 namespace dlog::metadata {
 namespace {
@@ -116,6 +117,14 @@ TEST_CASE("a cluster with older nodes takes no passwords") {
         cluster.ask(AlterUserScramCredentials{.deletions = {}, .upsertions = {upsertion("ann")}});
     CHECK(reply.at(0).second.code == ErrorCode::kUnsupportedVersion);
     CHECK(cluster.state.scram_users().is_empty());
+}
+
+TEST_CASE_FIXTURE(UsersFixture, "a dual credential needs both passwords") {
+    ScramUpsertion dual = upsertion("ann", sasl::kDualSha256);
+    CHECK(add(dual) == ErrorCode::kUnacceptableCredential);
+    dual.salted_password.resize(sasl::kDualKeyBytes);
+    CHECK(add(dual) == ErrorCode::kNone);
+    CHECK(cluster.state.scram_users().find("ann")->contains(ScramMechanism::kSha256));
 }
 
 }  // namespace

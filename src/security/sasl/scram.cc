@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "digest/base64.h"
 #include "sasl/disguise.h"
+#include "sasl/saslprep.h"
 #include "sasl/scram_message.h"
 
 namespace dlog::sasl {
@@ -93,17 +94,20 @@ std::expected<Reply, SignInFailure> ScramServer::check(std::string_view message)
     const digest::Hash hash = hash_of(mechanism_);
     signed_ += ",";
     signed_ += final->without_proof;
-    const digest::Bytes signature = digest::hmac(hash, credential_.stored_key, as_bytes(signed_));
-    const bool is_good =
-        final->proof.size() == signature.size() &&
-        digest::equal_in_constant_time(digest::hash_of(hash, exclusive_or(final->proof, signature)),
-                                       credential_.stored_key);
-    if (!is_good) {
+    std::optional<ByteView> server_key;
+    for (const ScramKeys& keys : key_forms(mechanism_, credential_)) {
+        const digest::Bytes signature = digest::hmac(hash, keys.stored_key, as_bytes(signed_));
+        if (final->proof.size() == signature.size() &&
+            digest::equal_in_constant_time(
+                digest::hash_of(hash, exclusive_or(final->proof, signature)), keys.stored_key))
+            server_key = keys.server_key;
+    }
+    if (!server_key) {
         return std::unexpected(SignInFailure{.answer = "The user name or the password is wrong.",
                                              .reason = "the user name or the password is wrong",
                                              .claimed_name = name_});
     }
-    const digest::Bytes proof = digest::hmac(hash, credential_.server_key, as_bytes(signed_));
+    const digest::Bytes proof = digest::hmac(hash, *server_key, as_bytes(signed_));
     return Reply{.message = "v=" + digest::to_base64(proof), .identity = identity_};
 }
 

@@ -1,5 +1,7 @@
 #include "sasl/scram_credential.h"
 
+#include "sasl/saslprep.h"
+
 namespace dlog::sasl {
 
 std::string_view name_of(ScramMechanism mechanism) {
@@ -32,7 +34,10 @@ ScramCredential make_scram_credential_of_salted(ScramMechanism mechanism, ByteVi
 bool is_password(ScramMechanism mechanism, const ScramCredential& credential, ByteView password) {
     const ScramCredential made =
         make_scram_credential(mechanism, password, credential.salt, credential.iterations);
-    return digest::equal_in_constant_time(made.stored_key, credential.stored_key);
+    bool matches = false;
+    for (const ScramKeys& keys : key_forms(mechanism, credential))
+        matches |= digest::equal_in_constant_time(made.stored_key, keys.stored_key);
+    return matches;
 }
 
 }  // namespace dlog::sasl

@@ -6,6 +6,7 @@
 
 #include "digest/base64.h"
 #include "sasl/plain.h"
+#include "sasl/saslprep.h"
 #include "sasl/scram_message.h"
 #include "sasl/testing_users.h"
 
@@ -236,6 +237,35 @@ TEST_CASE("a malformed message of PLAIN is refused in words") {
     CHECK(answer_of(server, "root\0ann\0sesame"s) == "A user cannot sign in as another one.");
     PlainServer same(users);
     CHECK(same.step(as_bytes("ann\0ann\0sesame"s))->identity.has_value());
+}
+
+TEST_CASE("SASLprep maps as in RFC 4013 §3, and leaves prohibited passwords unchanged") {
+    CHECK(saslprep("I\u00adX") == "IX");
+    CHECK(saslprep("\u00aa\u00a0\u2168") == "a IX");
+    CHECK(saslprep("\ufdfa").size() == 33);
+    for (const std::string_view same : {"USER", "\u00aa\a", "\u0627\u00b2", "\xff\u00aa", "\u00ad"})
+        CHECK(saslprep(same) == same);
+}
+
+TEST_CASE("a dual credential accepts both forms of its password, and no other") {
+    struct DualUser final : Users {
+        std::optional<ScramCredential> find(ScramMechanism, std::string_view) const override {
+            std::string salted;
+            for (const std::string_view form : {"x²", "x2"})
+                salted += as_text(
+                    digest::pbkdf2(digest::Hash::kSha256, as_bytes(form), as_bytes("salt"), 4096));
+            return make_dual_credential(as_bytes(salted), as_bytes("salt"), 4096);
+        }
+        ByteView disguise_key() const override { return as_bytes("a secret"); }
+    } users;
+    for (const std::string password : {"x²", "x2", "x3"}) {
+        ScramServer server(ScramMechanism::kSha256, users, kServerNonce);
+        ScramClient client(ScramMechanism::kSha256, "user", password, kNonce);
+        CHECK(testing::sign_in(client, server).is_client_content == (password != "x3"));
+        PlainServer plain_server(users);
+        PlainClient plain_client("user", password);
+        CHECK(testing::sign_in(plain_client, plain_server).is_client_content == (password != "x3"));
+    }
 }
 
 }  // namespace

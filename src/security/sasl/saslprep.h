@@ -1,0 +1,38 @@
+/// PostgreSQL clients apply SASLprep (RFC 4013) to a password, and Kafka clients do not. If that
+/// changes the password, its SCRAM-SHA-256 credential is *dual*: it has one salt, and each key is
+/// the key of the original form followed by that of the prepared form.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "sasl/scram_credential.h"
+
+namespace dlog::sasl {
+
+/// The mechanism number in AlterUserScramCredentials that sets a dual credential from both salted
+/// passwords. Servers that do not support it reject it.
+inline constexpr std::int8_t kDualSha256 = 101;
+inline constexpr std::size_t kDualKeyBytes = 64;
+
+/// Returns the password unchanged if SASLprep prohibits it, as libpq does.
+[[nodiscard]] std::string saslprep(std::string_view password);
+
+/// `salted_passwords` has `kDualKeyBytes`.
+[[nodiscard]] ScramCredential make_dual_credential(ByteView salted_passwords, ByteView salt,
+                                                   std::uint32_t iterations);
+
+struct ScramKeys {
+    ByteView stored_key;
+    ByteView server_key;
+};
+
+/// The keys of both forms. They are equal unless the credential is dual. Callers check both in any
+/// case, so that timing does not reveal which users have such a password.
+[[nodiscard]] std::array<ScramKeys, 2> key_forms(ScramMechanism mechanism,
+                                                 const ScramCredential& credential);
+
+}  // namespace dlog::sasl
