@@ -126,11 +126,9 @@ class Alteration {
 
     /// As in PostgreSQL, the table's own constraints and indexes go with their column.
     Done drop_dependents(const std::string& column, bool cascades) {
-        const auto is_named = [&](const std::string& sql) { return mentions(sql, column); };
         for (const Constraint& constraint : std::vector(table_.constraints)) {
-            if (std::ranges::count(constraint.columns, column) == 0 &&
-                !is_named(constraint.condition) && std::ranges::none_of(constraint.keys, is_named))
-                continue;
+            DLOG_TRY_ASSIGN(const bool is_used, uses_column(database_, table_, constraint, column));
+            if (!is_used) continue;
             if (constraint.kind == ConstraintKind::kIdentity)
                 std::erase(table_.constraints, constraint);
             else

@@ -83,8 +83,11 @@ Done name_constraint(Database& database, Table& table, Constraint& constraint) {
     if (constraint.kind == ConstraintKind::kPrimaryKey) ending = "pkey";
     if (constraint.kind == ConstraintKind::kCheck) {
         ending = "check";
-        for (const engine::Field& field : table.fields)
-            if (mentions(constraint.condition, field.name)) columns.push_back(field.name);
+        for (const engine::Field& field : table.fields) {
+            DLOG_TRY_ASSIGN(const bool is_used,
+                            uses_column(database, table, constraint, field.name));
+            if (is_used) columns.push_back(field.name);
+        }
     }
     if (ending == "pkey" || (ending == "check" && columns.size() > 1)) columns.clear();
     DLOG_TRY_ASSIGN(const auto taken, relation_names(database, &table));
@@ -369,6 +372,18 @@ Done drop_referring_keys(Database& database, Table& table, const std::string& dr
         std::erase(table.constraints, line);
         return {};
     });
+}
+
+Result<bool> uses_column(Database& database, const Table& table, const Constraint& constraint,
+                         const std::string& column) {
+    if (std::ranges::count(constraint.columns, column) > 0) return true;
+    std::vector<std::string_view> expressions = {constraint.condition};
+    for (const std::string& key : constraint.keys) expressions.push_back(key_expression(key));
+    for (const std::string_view sql : expressions) {
+        DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(sql, table.name, column));
+        if (!tokens.empty()) return true;
+    }
+    return false;
 }
 
 }  // namespace dlog::ddl

@@ -48,4 +48,9 @@ using LineChange = std::function<void(Table& referenced, schema::Constraint& lin
     Database& database, Table& table, const std::string& dropped, bool cascades,
     const std::function<bool(const Table&, const schema::Constraint&)>& depends);
 
+/// Whether the constraint or index has the column in its keys or its condition.
+[[nodiscard]] Result<bool> uses_column(Database& database, const Table& table,
+                                       const schema::Constraint& constraint,
+                                       const std::string& column);
+
 }  // namespace dlog::ddl

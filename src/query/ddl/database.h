@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,6 +49,12 @@ class Database {
     /// Other users compute a table's expressions with their own rights. Fails with 0A000 unless the
     /// expression is safe for them. Only a default may differ from call to call.
     [[nodiscard]] virtual Done check_expression(std::string_view sql, bool is_default) = 0;
+    /// The numbers, from 0, of the tokens in a table's expression that refer to the column.
+    [[nodiscard]] virtual Result<std::set<std::size_t>> column_tokens(
+        std::string_view sql, const std::string& table, const std::string& column) = 0;
+    /// Whether the query of a stored or live view names the table; or its column, if not empty.
+    [[nodiscard]] virtual bool view_refers_to(const engine::Topic& view, const std::string& table,
+                                              const std::string& column) = 0;
     /// Fails unless the engine can serve the index. Spells its columns as the topic does.
     [[nodiscard]] virtual Done check_index(const engine::Topic& topic, schema::Index& index) = 0;
     virtual void notice(std::string message) = 0;

@@ -1,6 +1,7 @@
 #include "ddl/rewrites.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/result.h"
@@ -9,7 +10,9 @@
 #include "ddl/sequences.h"
 #include "ddl/tables.h"
 #include "ddl/views.h"
+#include "ddl/violations.h"
 #include "ddl/words.h"
+#include "schema/names.h"
 
 namespace dlog::ddl {
 
@@ -52,18 +55,38 @@ void rename_in(std::vector<std::string>& columns, const std::string& from, const
     std::ranges::replace(columns, from, to);
 }
 
+std::string with_tokens_replaced(std::string_view sql, const std::set<std::size_t>& tokens,
+                                 const std::string& name) {
+    std::string replaced;
+    const char* copied = sql.data();
+    SqlReader reader(sql);
+    for (std::size_t number = 0; !reader.is_at_end(); reader.skip(), ++number) {
+        if (!tokens.contains(number)) continue;
+        const std::string_view token = reader.peek().text;
+        replaced.append(copied, token.data()).append(schema::quoted_name(name));
+        copied = token.data() + token.size();
+    }
+    return replaced.append(copied, sql.data() + sql.size());
+}
+
 /// In all of the definition but the fields.
-void rename_in(Table& table, const std::string& from, const std::string& to) {
+Done rename_in(Database& database, Table& table, const std::string& from, const std::string& to) {
+    const auto rename = [&](std::string& sql, std::string_view expression) -> Done {
+        DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(expression, table.name, from));
+        sql = with_tokens_replaced(sql, tokens, to);
+        return {};
+    };
     for (Constraint& constraint : table.constraints) {
         rename_in(constraint.columns, from, to);
-        constraint.condition = with_column_renamed(constraint.condition, from, to);
-        for (std::string& key : constraint.keys) key = with_column_renamed(key, from, to);
+        DLOG_TRY(rename(constraint.condition, constraint.condition));
+        for (std::string& key : constraint.keys) DLOG_TRY(rename(key, key_expression(key)));
     }
     for (schema::Index& index : table.indexes)
         for (schema::IndexColumn& column : index.columns)
             if (index.label.empty() && column.name == from) column.name = to;
     for (schema::Comment& comment : table.comments)
         if (comment.kind == "column" && comment.name == from) comment.name = to;
+    return {};
 }
 
 /// Whether a record's value for the one type is that for the other too, if it fits.
@@ -129,7 +152,7 @@ Done rename_column(Database& database, Table& table, const std::string& from,
         const std::string copy = field.is_key ? "" : quoted(to) + " = " + quoted(from) + ", ";
         DLOG_TRY(update_as(database, table, std::move(both), copy + quoted(from) + " = NULL"));
     }
-    rename_in(table, from, to);
+    DLOG_TRY(rename_in(database, table, from, to));
     DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
         rename_in(key.table_columns, from, to);
         return Done();

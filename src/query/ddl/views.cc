@@ -38,12 +38,9 @@ Failure is_no(const engine::Topic& topic, ViewKind wanted) {
         std::string(kind ? kDrops.at(std::to_underlying(*kind)) : "DROP TABLE") + " removes it.");
 }
 
-bool reads(const engine::Topic& view, const std::string& table, const std::string& column) {
-    if (view.name == table) return false;
-    const bool reads_table =
-        view.is_live() ? schema::has_input(view.live.inputs, table) : mentions(view.view, table);
-    return reads_table &&
-           (column.empty() || mentions(view.is_live() ? view.live.query : view.view, column));
+bool reads(Database& database, const engine::Topic& view, const std::string& table,
+           const std::string& column) {
+    return view.name != table && database.view_refers_to(view, table, column);
 }
 
 /// Other sessions would read a table of their own by that name, or none.
@@ -89,7 +86,7 @@ Done refuse_if_read(Database& database, const std::string& table, const std::str
                     const std::string& verb, const char* hint) {
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const engine::TopicPtr& topic : topics) {
-        if (!reads(*topic, table, column)) continue;
+        if (!reads(database, *topic, table, column)) continue;
         const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
         return fail("2BP01",
                     "cannot " + verb + ' ' + part + "table " + quoted(table) + " because the " +
@@ -182,7 +179,7 @@ Done drop_views_of(Database& database, const std::string& table) {
         gone.pop_back();
         DLOG_TRY_ASSIGN(const auto topics, database.topics());
         for (const engine::TopicPtr& view : topics) {
-            if (!reads(*view, name, {})) continue;
+            if (!reads(database, *view, name, {})) continue;
             const bool is_only_a_view = view->is_live() || view->fields.empty();
             if (!is_only_a_view || !drop_view(database, view)) continue;
             database.notice("drop cascades to " + name_of(*view_kind_of(*view)) + ' ' + view->name);

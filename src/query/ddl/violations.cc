@@ -21,6 +21,11 @@ std::string key_text(const std::string& keys, const std::string& values) {
 
 }  // namespace
 
+std::string_view key_expression(std::string_view key) {
+    SqlReader reader(key);
+    return schema::take_until(reader, is_order);
+}
+
 std::vector<std::string> unique_keys(const schema::Constraint& unique) {
     std::vector<std::string> keys;
     for (std::size_t i = 0; i < unique.columns.size(); ++i) {
@@ -28,8 +33,7 @@ std::vector<std::string> unique_keys(const schema::Constraint& unique) {
             keys.push_back(quoted(unique.columns[i]));
             continue;
         }
-        SqlReader reader(unique.keys.at(i));
-        keys.push_back('(' + std::string(schema::take_until(reader, is_order)) + ')');
+        keys.push_back('(' + std::string(key_expression(unique.keys.at(i))) + ')');
     }
     return keys;
 }

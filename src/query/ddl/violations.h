@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/error.h"
@@ -10,6 +11,8 @@
 
 namespace dlog::ddl {
 
+/// An index key without its order, collation and operator class.
+[[nodiscard]] std::string_view key_expression(std::string_view key);
 /// The SQL of what a UNIQUE constraint or a unique index keeps apart.
 [[nodiscard]] std::vector<std::string> unique_keys(const schema::Constraint& unique);
 

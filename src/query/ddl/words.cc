@@ -5,7 +5,6 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "schema/names.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::ddl {
@@ -108,22 +107,6 @@ bool mentions(std::string_view sql, std::string_view name) {
     for (SqlReader reader(sql); !reader.is_at_end(); reader.skip())
         if (is_name(reader.peek(), name)) return true;
     return false;
-}
-
-std::string with_column_renamed(std::string_view sql, std::string_view from, std::string_view to) {
-    std::string renamed;
-    const char* done = sql.data();
-    bool is_type = false;
-    for (SqlReader reader(sql); !reader.is_at_end();) {
-        const SqlToken token = reader.peek();
-        reader.skip();
-        if (is_name(token, from) && !is_type && !reader.peek().is_sign('(')) {
-            renamed.append(done, token.text.data()).append(schema::quoted_name(to));
-            done = token.text.data() + token.text.size();
-        }
-        is_type = token.is_sign(':') || token.is("as");
-    }
-    return renamed.append(done, sql.data() + sql.size());
 }
 
 }  // namespace dlog::ddl

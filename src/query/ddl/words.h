@@ -37,10 +37,8 @@ bool take_cascade(SqlReader& reader);
                                       std::string_view ending,
                                       const std::function<bool(const std::string&)>& is_taken);
 
-/// Whether the name stands in the SQL, perhaps with another meaning.
+/// Whether the name stands in the SQL, perhaps with another meaning. This can rule out a
+/// dependency, but only a parse tree establishes one.
 [[nodiscard]] bool mentions(std::string_view sql, std::string_view name);
-/// Returns the SQL with `to` wherever it has the column `from`.
-[[nodiscard]] std::string with_column_renamed(std::string_view sql, std::string_view from,
-                                              std::string_view to);
 
 }  // namespace dlog::ddl

@@ -7,6 +7,7 @@
 #include "ddl/statement.h"
 #include "ddl/words.h"
 #include "duck/constraint_checks.h"
+#include "duck/dependencies.h"
 #include "duck/errors.h"
 #include "duck/index_statement.h"
 #include "duck/missing_entries.h"
@@ -106,6 +107,15 @@ class SessionDatabase : public ddl::Database {
     }
     Done check_expression(std::string_view sql, bool is_default) override {
         return in_transaction([&] { check_table_expression(context_, sql, is_default); });
+    }
+    Result<std::set<std::size_t>> column_tokens(std::string_view sql, const std::string& table,
+                                                const std::string& column) override {
+        return caught([&] { return duck::column_tokens(sql, table, column); });
+    }
+    bool view_refers_to(const engine::Topic& view, const std::string& table,
+                        const std::string& column) override {
+        // A view that cannot be parsed reads nothing, and must not block other users' statements.
+        return caught([&] { return duck::view_refers_to(view, table, column); }).value_or(false);
     }
     Done check_index(const engine::Topic& topic, schema::Index& index) override {
         return in_transaction([&] { duck::check_index(context_, topic, index); });

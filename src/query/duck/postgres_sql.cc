@@ -266,11 +266,12 @@ std::string with_quotes_of(std::string_view parsed, std::string_view text) {
 PostgresSql::PostgresSql(const std::string& text)
     : text_(normalized(text)), spelt_(builtins::with_stand_ins(text_)) {}
 
+std::string PostgresSql::located_text(const duckdb::SQLStatement& statement) const {
+    return statement.query.size() > text_.size() ? with_quotes_of(statement.query, text_) : text_;
+}
+
 void PostgresSql::translate(duckdb::SQLStatement& statement) const {
-    if (statement.query.size() > text_.size())
-        statement.query = with_quotes_of(statement.query, text_);
-    else
-        statement.query = text_;
+    statement.query = located_text(statement);
     Translator(statement.query).visit(statement);
 }
 

@@ -20,6 +20,8 @@ class PostgresSql {
     /// Changes what the parser has made of `for_parser`. Throws.
     void translate(duckdb::SQLStatement& statement) const;
     void translate(duckdb::unique_ptr<duckdb::ParsedExpression>& expression) const;
+    /// The user's text, spelled so that the positions in the parsed statement point into it.
+    [[nodiscard]] std::string located_text(const duckdb::SQLStatement& statement) const;
     /// The statements that the parser has found, as the user wrote them.
     [[nodiscard]] std::vector<std::string> texts_of(
         const duckdb::vector<duckdb::unique_ptr<duckdb::SQLStatement>>& statements) const;

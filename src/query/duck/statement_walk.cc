@@ -1,5 +1,8 @@
 #include "duck/statement_walk.h"
 
+#include <optional>
+#include <utility>
+
 #include <duckdb/parser/expression/function_expression.hpp>
 #include <duckdb/parser/expression/subquery_expression.hpp>
 #include <duckdb/parser/parsed_data/create_view_info.hpp>
@@ -79,6 +82,9 @@ void StatementWalk::visit_change(duckdb::SQLStatement& statement) {
 }
 
 void StatementWalk::visit(duckdb::QueryNode& query) {
+    // The names of a WITH are visible only within its query.
+    std::optional<duckdb::case_insensitive_set_t> outer_names;
+    if (!query.cte_map.map.empty()) outer_names = with_names_;
     visit(query.cte_map);
     if (query.type == duckdb::QueryNodeType::SELECT_NODE) {
         auto& select = query.Cast<duckdb::SelectNode>();
@@ -97,6 +103,7 @@ void StatementWalk::visit(duckdb::QueryNode& query) {
     }
     duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
         query, [this](ExpressionPtr& expression) { visit(expression); });
+    if (outer_names) with_names_ = *std::move(outer_names);
 }
 
 void StatementWalk::visit(duckdb::CommonTableExpressionMap& with) {

@@ -26,7 +26,7 @@ class StatementWalk {
     void visit(duckdb::SQLStatement& statement);
     void visit(ExpressionPtr& expression);
 
-    /// Whether a WITH that was met so far may define this table.
+    /// Whether a WITH in the current scope defines this table.
     [[nodiscard]] bool is_of_with(const duckdb::BaseTableRef& table) const;
 
   private:

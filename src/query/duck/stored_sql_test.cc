@@ -103,5 +103,43 @@ TEST_CASE_FIXTURE(StoredSql, "an identity column cannot redirect ALTER TABLE to 
     CHECK(is_victim_untouched());
 }
 
+TEST_CASE_FIXTURE(StoredSql, "a function, type or field is no reference to a column of its name") {
+    must(
+        "CREATE TABLE t (id INT PRIMARY KEY, length INT, text INT, year INT, x INT, code TEXT, "
+        "d DATE, s STRUCT(x INT), CHECK (length(code::text) = 3 AND extract(year FROM d) > 0 "
+        "AND s.x > 0 AND list_transform([1], x -> x) = [1]), CHECK (t.x > 0))");
+    must("CREATE UNIQUE INDEX one ON t (lower(code::text) DESC)");
+    must("ALTER TABLE t DROP length, DROP text, DROP year, DROP x");
+    must("INSERT INTO t (id, code) VALUES (1, 'abc')");
+    CHECK(sqlstate("INSERT INTO t (id, code) VALUES (2, 'long')") == "23514");
+    CHECK(sqlstate("INSERT INTO t (id, code) VALUES (2, 'ABC')") == "23505");
+}
+
+TEST_CASE_FIXTURE(StoredSql,
+                  "RENAME COLUMN changes the references to the column and nothing else") {
+    must(
+        "CREATE TABLE t (id INT PRIMARY KEY, at JSON, date DATE, CHECK (at->>'é' <> 'date' AND "
+        "date > DATE '2000-01-01' AND t.date::date = ANY (ARRAY[date])))");
+    must("ALTER TABLE t RENAME date TO due");
+    CHECK(log->settings("t")
+              .at("constraints")
+              .contains("'date' AND due > DATE '2000-01-01' AND t.due::date = ANY (ARRAY[due])"));
+}
+
+TEST_CASE_FIXTURE(StoredSql, "a view depends only on the tables and columns that it refers to") {
+    must("CREATE TABLE status (id INT)");
+    must("CREATE TABLE a (id INT, status TEXT, count INT, note TEXT)");
+    must("CREATE TABLE b (id INT, note TEXT)");
+    must("CREATE VIEW v AS SELECT status, b.note, count(*) FROM a JOIN b USING (id) GROUP BY 1, 2");
+    must("CREATE VIEW w AS SELECT 1 FROM (WITH status AS (SELECT 1) FROM status) s, status");
+    must("DROP TABLE status CASCADE");
+    CHECK(sqlstate("FROM w") == "42P01");
+    CHECK((*log->find("w") == nullptr));
+    must("ALTER TABLE a DROP count, DROP note");
+    must("FROM v");
+    for (const std::string change : {"a DROP status", "a DROP id", "b DROP note"})
+        CHECK_MESSAGE(sqlstate("ALTER TABLE " + change) == "2BP01", change);
+}
+
 }  // namespace
 }  // namespace dlog::engine
