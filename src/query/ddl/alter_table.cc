@@ -126,11 +126,9 @@ class Alteration {
 
     /// As in PostgreSQL, the table's own constraints and indexes go with their column.
     Done drop_dependents(const std::string& column, bool cascades) {
-        const auto is_named = [&](const std::string& sql) { return mentions(sql, column); };
         for (const Constraint& constraint : std::vector(table_.constraints)) {
-            if (std::ranges::count(constraint.columns, column) == 0 &&
-                !is_named(constraint.condition) && std::ranges::none_of(constraint.keys, is_named))
-                continue;
+            DLOG_TRY_ASSIGN(const bool is_used, uses_column(database_, table_, constraint, column));
+            if (!is_used) continue;
             if (constraint.kind == ConstraintKind::kIdentity)
                 std::erase(table_.constraints, constraint);
             else
@@ -195,7 +193,19 @@ class Alteration {
                 return fail("42601", "column " + quoted(field.name) + " is an identity column",
                             "Use ALTER COLUMN ... DROP IDENTITY first.");
         }
+        return change_identity_sequence(identity, options);
+    }
+
+    /// The table's settings can name any sequence, so the sequence has to name the table too.
+    Done change_identity_sequence(const Constraint& identity,
+                                  const schema::SequenceOptions& options) {
         DLOG_TRY_ASSIGN(const Table sequence, load_table(database_, identity.name));
+        const auto definition = schema::parse_sequence(sequence.topic->sequence);
+        if (!definition || definition->owner_table != table_.name)
+            return fail("55000",
+                        "sequence " + quoted(sequence.name) + " is not owned by table " +
+                            quoted(table_.name),
+                        "Drop the column's identity, and add it again.");
         return change_sequence(database_, sequence.topic, options);
     }
 
@@ -211,9 +221,7 @@ class Alteration {
         if (identity == nullptr) return {};
         if (sequence_type(type).empty())
             return fail("22023", "identity column type must be smallint, integer, or bigint");
-        DLOG_TRY_ASSIGN(const Table sequence, load_table(database_, identity->name));
-        return change_sequence(database_, sequence.topic,
-                               {.type = std::string(sequence_type(type))});
+        return change_identity_sequence(*identity, {.type = std::string(sequence_type(type))});
     }
 
     Done add_rule() {

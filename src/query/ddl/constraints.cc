@@ -38,11 +38,11 @@ Done resolve_columns(Table& table, std::vector<std::string>& columns) {
 }
 
 /// A table with one row of NULL and the columns of this one. It needs no rights.
-std::string empty_row(const Table& table) {
+std::string empty_row(Database& database, const Table& table) {
     std::string row;
     for (const engine::Field& field : table.fields)
-        row += (row.empty() ? "(SELECT NULL::" : ", NULL::") + engine_type(field.type) + " AS " +
-               quoted(field.name);
+        row += (row.empty() ? "(SELECT NULL::" : ", NULL::") + parsed_type(database, field) +
+               " AS " + quoted(field.name);
     return row + ") AS " + quoted(table.name);
 }
 
@@ -60,7 +60,8 @@ Done check_expressions(Database& database, const Table& table, const Constraint&
         }
     }
     if (!tests.empty())
-        DLOG_TRY(database.ask("SELECT '' FROM " + empty_row(table) + " WHERE false" + tests));
+        DLOG_TRY(
+            database.ask("SELECT '' FROM " + empty_row(database, table) + " WHERE false" + tests));
     return {};
 }
 
@@ -82,8 +83,11 @@ Done name_constraint(Database& database, Table& table, Constraint& constraint) {
     if (constraint.kind == ConstraintKind::kPrimaryKey) ending = "pkey";
     if (constraint.kind == ConstraintKind::kCheck) {
         ending = "check";
-        for (const engine::Field& field : table.fields)
-            if (mentions(constraint.condition, field.name)) columns.push_back(field.name);
+        for (const engine::Field& field : table.fields) {
+            DLOG_TRY_ASSIGN(const bool is_used,
+                            uses_column(database, table, constraint, field.name));
+            if (is_used) columns.push_back(field.name);
+        }
     }
     if (ending == "pkey" || (ending == "check" && columns.size() > 1)) columns.clear();
     DLOG_TRY_ASSIGN(const auto taken, relation_names(database, &table));
@@ -262,11 +266,12 @@ Done add_constraint(Database& database, Table& table, Constraint constraint, boo
 
 Done check_rows(Database& database, const Table& table, const Constraint& constraint) {
     if (table.topic == nullptr) return {};
+    // A stored constraint may have been written as a topic setting, without any check.
+    DLOG_TRY(check_expressions(database, table, constraint));
     if (constraint.is_unique) return check_unique_rows(database, table, constraint);
     if (constraint.kind == ConstraintKind::kForeignKey)
         return check_key_rows(database, table, constraint);
     if (constraint.kind != ConstraintKind::kCheck) return {};
-    DLOG_TRY(database.check_expression(constraint.condition, false));
     DLOG_TRY_ASSIGN(const bool is_broken,
                     has_rows(database, table, "NOT (" + constraint.condition + ')'));
     if (!is_broken) return {};
@@ -367,6 +372,18 @@ Done drop_referring_keys(Database& database, Table& table, const std::string& dr
         std::erase(table.constraints, line);
         return {};
     });
+}
+
+Result<bool> uses_column(Database& database, const Table& table, const Constraint& constraint,
+                         const std::string& column) {
+    if (std::ranges::count(constraint.columns, column) > 0) return true;
+    std::vector<std::string_view> expressions = {constraint.condition};
+    for (const std::string& key : constraint.keys) expressions.push_back(key_expression(key));
+    for (const std::string_view sql : expressions) {
+        DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(sql, table.name, column));
+        if (!tokens.empty()) return true;
+    }
+    return false;
 }
 
 }  // namespace dlog::ddl
