@@ -9,11 +9,13 @@
 #include <cstdint>
 #include <utility>
 
+#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/function/function_binder.hpp>
 #include <duckdb/planner/expression/bound_case_expression.hpp>
 #include <duckdb/planner/expression/bound_operator_expression.hpp>
 #include <duckdb/planner/operator/logical_comparison_join.hpp>
 
+#include "duck/errors.h"
 #include "duck/plan_expressions.h"
 
 namespace dlog::duck {
@@ -52,6 +54,11 @@ bool needs_string_key(const JoinCondition& condition) {
 
 /// The string is never NULL, and equal exactly for keys that are not distinct.
 BoundPtr string_key(duckdb::ClientContext& context, BoundPtr key) {
+    // '1 day' equals '24 hours', but DuckDB normalizes only top-level intervals for sorting.
+    if (key->return_type.IsNested() &&
+        duckdb::TypeVisitor::Contains(key->return_type, duckdb::LogicalTypeId::INTERVAL))
+        refuse("an ASOF JOIN key cannot have the type " + key->return_type.ToString(),
+               "Compare each interval in a condition of its own.");
     const auto call = [&](const char* name, auto... given) {
         duckdb::vector<BoundPtr> arguments;
         (arguments.push_back(std::move(given)), ...);

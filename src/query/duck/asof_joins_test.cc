@@ -27,6 +27,8 @@ TEST_CASE("an ASOF JOIN finds the latest match of a plain join, with NULL and ne
             CHECK(sql("SELECT a.i, b.t FROM " + left + " ASOF" + join + " ORDER BY 1") == expected);
         }
     }
+    CHECK(sql("FROM ticks a ASOF JOIN ticks b ON [to_hours(a.n)] = [to_hours(b.n)] AND a.t > b.t")
+              .substr(0, 5) == "0A000");
 }
 
 }  // namespace

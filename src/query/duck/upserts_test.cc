@@ -40,5 +40,13 @@ TEST_CASE("DO UPDATE and MERGE affect a row once, by any unique key and in tempo
     }
 }
 
+TEST_CASE("EXECUTE of an upsert rejects a repeated key, and forgets the keys of earlier runs") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (id INT PRIMARY KEY, n INT)") == "");
+    REQUIRE(sql("PREPARE p AS INSERT OR REPLACE INTO t VALUES (1, 1), ($1, 2)") == "");
+    CHECK(sql("EXECUTE p(1)").substr(0, 5) == "21000");
+    CHECK(sql("EXECUTE p(2)") == "");
+}
+
 }  // namespace
 }  // namespace dlog::engine
