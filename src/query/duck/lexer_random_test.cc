@@ -57,10 +57,11 @@ class ReferenceLexer {
 std::string random_lexeme(Random& random) {
     constexpr std::array kOpeners = {"'", "E'", "U&'", "$$", "$a$", "\"", "/*", "--", ""};
     constexpr std::array kClosers = {"'", "'", "'", "$$", "$a$", "\"", "*/", "\n", ""};
+    // No word ends in "é": after a syntax error DuckDB trims such bytes, and parses again.
     constexpr std::array kFragments = {
         "'",       "''",     "\\",     "\\'", "\"",       "$",         "$$",        "$1",
         "--",      "/*",     "*/",     "\n",  "\r",       "\f",        " ",         "'\n'",
-        "e",       "n",      "x",      "1",   "41",       ".",         "_",         "é",
+        "e",       "n",      "x",      "1",   "41",       ".",         "_",         "éx",
         "\\u0041", "\u00a0", "\u3000", ";",   ";SELECT ", ";SELECT 1", ";SELECT 1 "};
     const std::size_t kind = random.below(kOpeners.size());
     std::string text = kOpeners.at(kind);

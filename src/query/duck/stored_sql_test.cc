@@ -40,8 +40,8 @@ TEST_CASE_FIXTURE(StoredSql, "a view has no side effects, however it spells or r
           "FROM (SUMMARIZE SELECT nextval('victim'))"}) {
         CAPTURE(query);
         alter("v", {.settings = {{"view", query}}});
-        CHECK(sql.run("SELECT * FROM v").error.has_value());
-        if (!query.contains("SYMMETRIC")) CHECK(sqlstate("SELECT * FROM v") == "42501");
+        // The first is a syntax error, so the topic shows its own records.
+        CHECK(sqlstate("SELECT * FROM v") == (query.contains("SYMMETRIC") ? "" : "42501"));
         sql("FROM pragma_table_info('v')");
     }
     CHECK(sqlstate("FROM dlog_view()") == "42883");
@@ -87,7 +87,7 @@ TEST_CASE_FIXTURE(StoredSql, "ALTER TABLE checks a stored index expression befor
     must("CREATE TABLE t (id INT PRIMARY KEY, n INT)");
     must("INSERT INTO t VALUES (1, 1)");
     must("CREATE UNIQUE INDEX one ON t (abs(id))");
-    std::string constraints = log->settings("t").at("constraints");
+    std::string constraints = (*log->find("t"))->constraints;
     constraints.replace(constraints.find("abs(id)"), 7, "setval('victim', 7)");
     alter("t", {.settings = {{"constraints", constraints}}});
     CHECK(sqlstate("ALTER TABLE t ALTER COLUMN n TYPE TEXT") == "0A000");
@@ -96,7 +96,7 @@ TEST_CASE_FIXTURE(StoredSql, "ALTER TABLE checks a stored index expression befor
 
 TEST_CASE_FIXTURE(StoredSql, "an identity column cannot redirect ALTER TABLE to another sequence") {
     must("CREATE TABLE t (id INT GENERATED ALWAYS AS IDENTITY)");
-    std::string constraints = log->settings("t").at("constraints");
+    std::string constraints = (*log->find("t"))->constraints;
     constraints.replace(constraints.find("t_id_seq"), 8, "victim");
     alter("t", {.settings = {{"constraints", constraints}}});
     CHECK(sqlstate("ALTER TABLE t ALTER COLUMN id RESTART WITH 7") == "55000");
@@ -121,9 +121,9 @@ TEST_CASE_FIXTURE(StoredSql,
         "CREATE TABLE t (id INT PRIMARY KEY, at JSON, date DATE, CHECK (at->>'é' <> 'date' AND "
         "date > DATE '2000-01-01' AND t.date::date = ANY (ARRAY[date])))");
     must("ALTER TABLE t RENAME date TO due");
-    CHECK(log->settings("t")
-              .at("constraints")
-              .contains("'date' AND due > DATE '2000-01-01' AND t.due::date = ANY (ARRAY[due])"));
+    CHECK((*log->find("t"))
+              ->constraints.contains(
+                  "'date' AND due > DATE '2000-01-01' AND t.due::date = ANY (ARRAY[due])"));
 }
 
 TEST_CASE_FIXTURE(StoredSql, "a view depends only on the tables and columns that it refers to") {

@@ -174,7 +174,7 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
         raise({.sqlstate = "42601", .message = "this is not one expression: " + std::string(sql)});
     auto expression = select->select_list[0]->Copy();
     expression->ClearAlias();
-    written.translate(expression);
+    PostgresSql(written.located_text(*statement)).translate(expression);
     Judge(context, is_default).check(*expression);
     return expression;
 }
