@@ -64,9 +64,12 @@ bool is_quick_to_parse(std::string_view sql) {
     SqlLexer lexer(sql);
     for (SqlToken token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
         if (++count > kTokensMax) return false;
-        if (std::exchange(is_label, token.is_sign('.') || token.is("as"))) continue;
+        if (std::exchange(is_label, !is_label && (token.is_sign('.') || token.is("as")))) continue;
         if (token.is("case")) open.push_back({.start = count});
         if (open.empty()) continue;
+        // DuckDB reads `1when` as two tokens.
+        if (is_digit(token.text[0]) && token.text.find_first_not_of("0123456789._eE") != sql.npos)
+            return false;
         auto& [start, operand_size] = open.back();
         if (token.is("when") && operand_size) count += *operand_size;
         if (token.is("when") && !operand_size) operand_size = count - start;
@@ -81,7 +84,7 @@ bool is_plain_query(std::string_view sql) {
     // `CASE x WHEN` copies x for each WHEN.
     constexpr int kChoicesMost = 16;
     const auto text = sql.size() <= kBytesMost ? self_contained(sql) : std::nullopt;
-    if (!text) return false;
+    if (!text || !is_quick_to_parse(*text)) return false;
     int depth = 0;
     int choices = 0;
     SqlLexer lexer(*text);

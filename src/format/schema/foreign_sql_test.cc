@@ -29,6 +29,15 @@ TEST_CASE("CASE is slow to parse only if it is nested in the operand") {
     CHECK(is_quick_to_parse(in_result));
 }
 
+TEST_CASE("no spelling hides a WHEN") {
+    for (const char* const hidden : {"1when", "t.as WHEN"}) {
+        std::string sql = "x";
+        for (int i = 0; i < 30; ++i)
+            sql = "CASE " + sql + " WHEN 1 THEN " + hidden + " 2 THEN 1 END";
+        CHECK_MESSAGE(!is_quick_to_parse(sql), hidden);
+    }
+}
+
 TEST_CASE("a plain query calls nothing that can take long") {
     CHECK(is_plain_query("SELECT a, count(*) FROM t WHERE b IN (1, 2) GROUP BY a"));
     CHECK_FALSE(is_plain_query("SELECT * FROM range(levenshtein(repeat('a', 99000), 'b'))"));
