@@ -33,21 +33,6 @@ constexpr Duration kOpenAgain = seconds(1);
 constexpr Duration kStepDownMost = seconds(2);
 constexpr Duration kSetAsideMost = seconds(30);
 
-replicas::GroupStart start_on(const node::Core& core, const node::TopicView& topic,
-                              PartitionId partition) {
-    const NodeId self = core.config.node_id;
-    replicas::GroupStart start = group_start(topic.partition(partition.value), topic.config, self);
-    // A cluster's only founder may have run standalone, with its start count as every leader epoch.
-    // Clients and partitions fence lower epochs, even if this log has no batch with that one. So
-    // the group begins above it, as it begins above the terms before a rescue.
-    const node::NodeMeta& meta = core.shared.folder.meta;
-    if (meta.members.size() == 1 && start.rescue.id.value == 0 &&
-        start.voters.nodes() == std::vector{self}) {
-        start.rescue.term = meta.epoch;
-    }
-    return start;
-}
-
 }  // namespace
 
 std::string folder_set_aside(const std::string& data_dir) {
@@ -95,7 +80,9 @@ Task<void> ReplicaKeeper::open_now(GroupId group, const node::TopicView* describ
         const std::string name = described->topic->name;
         const auto opened = co_await replicas().open(
             {.topic = name, .topic_id = group.topic, .partition = group.partition},
-            described->log_config, start_on(core_, *described, group.partition));
+            described->log_config,
+            group_start(described->partition(group.partition.value), described->config,
+                        core_.config.node_id));
         if (!opened) {
             core_.ports.log.error("a replica cannot be opened and takes no part until it can",
                                   {{"topic", name},

@@ -213,6 +213,12 @@ port::Task<port::DiskResult<void>> sync_names(port::Disk* disk, std::string path
     co_return co_await disk->sync({}, std::move(directories));
 }
 
+/// A node that is alone has the only copy of its records, and a new cluster does not know of them.
+port::Task<bool> has_logs(port::Disk* disk, std::string path) {
+    const auto topics = co_await disk->list(path + "/topics");
+    co_return topics.has_value() && !topics->empty();
+}
+
 }  // namespace
 
 LeaderEpoch first_epoch(Timestamp now) {
@@ -246,6 +252,11 @@ port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports 
         folder.meta = *std::move(meta);
         std::string fault = fault_of(folder.meta, path, user);
         if (!fault.empty()) co_return std::unexpected(std::move(fault));
+        if (user.is_clustered && folder.meta.members.empty() && co_await has_logs(&disk, path)) {
+            co_return std::unexpected("The data folder " + path +
+                                      " holds the logs of a node that ran alone, which cannot join "
+                                      "a cluster. Choose an empty folder with --data-dir.");
+        }
     } else {
         folder.meta = {.node_id = user.node_id, .cluster_id = random_cluster_id(ports.entropy)};
         if (user.is_clustered) folder.meta.epoch = first_epoch(ports.clock.wall_now());

@@ -32,57 +32,16 @@ Formation join(NodeId self, const Introduction& own, NodeId from, const Introduc
     return {.membership = std::move(membership), .addresses = formed.addresses};
 }
 
-/// A node with data from running standalone names itself as the only member, and no cluster. So
-/// empty nodes wait for it, instead of forming a cluster whose majority lacks its data.
-bool is_standalone(const Introduction& node) {
-    return !node.members.empty() && node.cluster_id.empty();
-}
-
-/// A standalone node becomes the only founding member, and the others join like any later node.
-/// All of them must be empty first: otherwise two clusters would serve the same clients.
-Formation grow(NodeId self, const Introduction& own, const std::map<NodeId, Introduction>& heard) {
-    std::vector<NodeId> silent;
-    for (const NodeId node : own.nodes) {
-        if (node == self) continue;
-        const auto other = heard.find(node);
-        if (other == heard.end()) {
-            silent.push_back(node);
-        } else if (is_standalone(other->second)) {
-            return {.waits_for = "this node and " + node_text(node) +
-                                 " both have data from running standalone; restart one of them "
-                                 "with an empty data directory"};
-        } else if (!other->second.members.empty()) {
-            return {.waits_for = node_text(node) +
-                                 " is already in a cluster, and this node has data from running "
-                                 "standalone; to join, restart it with an empty data directory"};
-        }
-    }
-    if (!silent.empty()) {
-        return {.waits_for =
-                    "this node has data from running standalone, so all other nodes must start "
-                    "with empty data directories; there is no response from " +
-                    joined(silent)};
-    }
-    return {.membership = Membership{.cluster_id = own.folder_id, .members = own.members}};
-}
-
 }  // namespace
 
 Formation form(NodeId self, const Introduction& own, const std::map<NodeId, Introduction>& heard) {
     DLOG_ASSERT(std::ranges::binary_search(own.nodes, self), self);
-    if (is_standalone(own)) return grow(self, own, heard);
     if (!own.members.empty() && !own.is_refilling) {
         return {.membership = Membership{.cluster_id = own.cluster_id, .members = own.members}};
     }
     Formation outcome;
     for (const auto& [node, other] : heard) {
         if (other.members.empty()) continue;
-        if (is_standalone(other)) {
-            outcome.waits_for = node_text(node) +
-                                " has data from running standalone, and has not formed the cluster "
-                                "yet; see its log";
-            continue;
-        }
         outcome = join(self, own, node, other);
         if (outcome.membership) return outcome;
     }
