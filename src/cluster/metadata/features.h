@@ -38,8 +38,11 @@ inline constexpr std::int16_t kCopiesLevel = 8;
 /// Adds compaction.strategy, and several partitions for a topic with a PRIMARY KEY.
 inline constexpr std::int16_t kStrategiesLevel = 9;
 
+/// Adds SCRAM credentials that also accept the SASLprep form of their password.
+inline constexpr std::int16_t kSaslprepLevel = 10;
+
 /// The highest feature level that this program understands.
-inline constexpr std::int16_t kLatestFeatureLevel = kStrategiesLevel;
+inline constexpr std::int16_t kLatestFeatureLevel = kSaslprepLevel;
 
 /// Kafka's feature that tells clients how to use transactions. It follows the cluster's level.
 inline constexpr std::string_view kTransactionFeatureName = "transaction.version";

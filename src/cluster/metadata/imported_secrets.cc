@@ -44,6 +44,8 @@ Refusal add_credential(const State& state, const ScramCredentialRecord& one,
         return {ErrorCode::kUnacceptableCredential,
                 "Its name, mechanism, iterations, salt or keys cannot be."};
     }
+    std::string fault = fault_of_level(state, kSaslprepLevel, "A password that SASLprep changes");
+    if (is_dual(one) && !fault.empty()) return {ErrorCode::kUnsupportedVersion, std::move(fault)};
     const ScramCredentials* const known = state.scram_users().find(one.user);
     const ScramUsers changed = with_record(state.scram_users(), one);
     if (known == nullptr || *known != *changed.find(one.user)) records.emplace_back(one);

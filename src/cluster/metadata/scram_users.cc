@@ -98,7 +98,9 @@ ScramCredentialRecord record_of(const ScramUpsertion& upsertion) {
                                               static_cast<std::uint32_t>(upsertion.iterations)));
 }
 
-Refusal check_dual_upsertion(const ScramUpsertion& upsertion) {
+Refusal check_dual_upsertion(const State& state, const ScramUpsertion& upsertion) {
+    std::string fault = fault_of_level(state, kSaslprepLevel, "A password that SASLprep changes");
+    if (!fault.empty()) return {ErrorCode::kUnsupportedVersion, std::move(fault)};
     if (upsertion.salted_password.size() != sasl::kDualKeyBytes)
         return {ErrorCode::kUnacceptableCredential, "Two salted passwords must have 64 bytes."};
     return check_upsertion(upsertion);
@@ -170,7 +172,9 @@ Decision<AlterUserScramCredentialsReply> decide(const State& state,
             continue;
         }
         upsertion.mechanism = static_cast<std::int8_t>(ScramMechanism::kSha256);
-        alterations.add(upsertion, check_dual_upsertion, dual_record_of);
+        alterations.add(
+            upsertion, [&](const auto& change) { return check_dual_upsertion(state, change); },
+            dual_record_of);
     }
     return std::move(alterations).decision();
 }

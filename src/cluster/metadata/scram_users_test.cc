@@ -119,12 +119,15 @@ TEST_CASE("a cluster with older nodes takes no passwords") {
     CHECK(cluster.state.scram_users().is_empty());
 }
 
-TEST_CASE_FIXTURE(UsersFixture, "a dual credential needs both passwords") {
+TEST_CASE_FIXTURE(UsersFixture, "a dual credential needs both passwords and its feature level") {
     ScramUpsertion dual = upsertion("ann", sasl::kDualSha256);
     CHECK(add(dual) == ErrorCode::kUnacceptableCredential);
     dual.salted_password.resize(sasl::kDualKeyBytes);
     CHECK(add(dual) == ErrorCode::kNone);
     CHECK(cluster.state.scram_users().find("ann")->contains(ScramMechanism::kSha256));
+    cluster = TestCluster();
+    REQUIRE(cluster.add_node(1, {}, kSaslprepLevel - 1).code == ErrorCode::kNone);
+    CHECK(add(dual) == ErrorCode::kUnsupportedVersion);
 }
 
 }  // namespace
