@@ -47,7 +47,7 @@ struct Question {
             const std::string name = (by.empty() ? "" : ", ") + std::string(kColumns[order.column]);
             columns += name;
             by += name + (order.is_descending ? " DESC" : "") +
-                  (order.has_nulls_first ? " NULLS FIRST" : "");
+                  (order.has_nulls_first ? " NULLS FIRST" : " NULLS LAST");
         }
         return "SELECT " + columns + " FROM " + table + " WHERE " + where + " ORDER BY " + by +
                (limit ? " LIMIT " + std::to_string(*limit) : "") + " OFFSET " +

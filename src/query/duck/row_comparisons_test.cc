@@ -14,7 +14,7 @@ void fill_tables(TestingSession& sql) {
     for (const char* const text : {
              "CREATE TABLE t (id BIGINT PRIMARY KEY, f REAL, g INT, d DATE, de DECIMAL(9,2), "
              "n NUMERIC)",
-             "INSERT INTO t SELECT range, g / 10, g, DATE '2020-01-01' + g, g / 10, g / 10 "
+             "INSERT INTO t SELECT range, g / 10.0, g, DATE '2020-01-01' + g, g / 10.0, g / 10.0 "
              "FROM (SELECT range, (range % 20)::INT AS g FROM range(400))",
              "CREATE INDEX ON t (f, id)",
              "CREATE INDEX ON t (g, id)",

@@ -136,7 +136,6 @@ std::string judge(TestingSession& sql, const ScriptRecord& record) {
 void run_file(const std::filesystem::path& path, std::size_t stride, std::size_t queries_min = 1) {
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);
-    // As PostgreSQL divides, and as most files expect it.
     LogicFile file(path);
     std::size_t queries = 0;
     std::size_t failures = 0;
