@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "base/ascii.h"
+#include "base/quotes.h"
 #include "base/result.h"
 #include "ddl/column_types.h"
 #include "ddl/constraints.h"
@@ -109,8 +111,26 @@ Done change_owner(Database& database, const std::vector<engine::TopicPtr>& seque
     return {};
 }
 
+/// Fails if records have members in a STRUCT column that its type does not declare, because a
+/// rewrite from the column's values would lose them. Only keyed tables have `_rest`.
+Done check_members_declared(Database& database, const Table& table, const engine::Field& field) {
+    const std::string type = lower_ascii(field.type);
+    if (!type.contains("struct") && !type.contains("row")) return {};
+    if (table.topic == nullptr || !table.topic->is_keyed() || table.topic->is_document()) return {};
+    const std::string condition =
+        "list_contains(json_keys(_rest), " + in_quotes(field.name, '\'') + ')';
+    DLOG_TRY_ASSIGN(const bool has_undeclared, has_rows(database, table, condition));
+    if (!has_undeclared) return {};
+    return refuse(
+        "column " + quoted(field.name) + " of " + quoted(table.name) +
+            " has members that its type does not declare, and this change would lose them",
+        "Declare them first with dlog topic alter --config schema=..., which rewrites no record.");
+}
+
 /// Fails if SQL cannot copy the table's rows as they are.
 Done check_copy(Database& database, const Table& table, const std::string& change) {
+    for (const engine::Field& field : table.fields)
+        DLOG_TRY(check_members_declared(database, table, field));
     const bool is_keyed = table.topic->is_keyed();
     const std::string condition =
         is_keyed ? "_error IS NOT NULL" : "_error IS NOT NULL OR _key IS NOT NULL";
@@ -145,6 +165,7 @@ Done rename_column(Database& database, Table& table, const std::string& from,
     if (has_values && table.key_columns().empty())
         return refuse_log(table, "their members keep their names");
     engine::Field& field = *table.find_field(from);
+    DLOG_TRY(check_members_declared(database, table, field));
     field.name = to;
     if (has_values && !table.topic->is_document()) {
         std::vector<engine::Field> both = table.fields;
@@ -173,6 +194,7 @@ Done change_type(Database& database, Table& table, const std::string& column,
         if (is_long) return fail("22001", "value too long for type " + type);
     }
     engine::Field& field = *table.find_field(column);
+    DLOG_TRY(check_members_declared(database, table, field));
     const std::string differs = is_written_alike(field.type, type)
                                     ? cast + "::VARCHAR IS DISTINCT FROM " + name + "::VARCHAR"
                                     : cast + " IS NOT NULL OR " + name + " IS NOT NULL";
