@@ -125,9 +125,10 @@ TEST_CASE_FIXTURE(UsersFixture, "a dual credential needs both passwords and its 
     dual.salted_password.resize(sasl::kDualKeyBytes);
     CHECK(add(dual) == ErrorCode::kNone);
     CHECK(cluster.state.scram_users().find("ann")->contains(ScramMechanism::kSha256));
-    cluster = TestCluster();
-    REQUIRE(cluster.add_node(1, {}, kSaslprepLevel - 1).code == ErrorCode::kNone);
-    CHECK(add(dual) == ErrorCode::kUnsupportedVersion);
+    TestCluster older;
+    REQUIRE(older.add_node(1, {}, kSaslprepLevel - 1).code == ErrorCode::kNone);
+    const auto reply = older.ask(AlterUserScramCredentials{.deletions = {}, .upsertions = {dual}});
+    CHECK(reply.at(0).second.code == ErrorCode::kUnsupportedVersion);
 }
 
 }  // namespace
