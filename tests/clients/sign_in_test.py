@@ -172,6 +172,8 @@ def test_librdkafka_authenticates_with_a_password_that_saslprep_changes(asking, 
     added = dlog("user", "add", "hal", "--password-file", str(secret), DLOG_BOOTSTRAP=asking.node.bootstrap)
     assert added.returncode == 0, added.stderr
     write_and_wait(asking.settings("SCRAM-SHA-256", "hal", "long²word"), "rdkafka")
+    # An unknown name gets the salt length of a random user, and another test expects that of ann.
+    assert dlog("user", "delete", "hal", DLOG_BOOTSTRAP=asking.node.bootstrap).returncode == 0
 
 
 def test_a_client_signs_in_again_while_it_writes(asking):

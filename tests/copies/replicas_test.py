@@ -14,7 +14,7 @@ def status(node: Node) -> dict:
 def test_a_topic_survives_the_loss_of_a_disk_after_its_replication_is_raised(tmp_path):
     with NodeCluster(tmp_path) as cluster:
         first, second = cluster.nodes[1], cluster.nodes[2]
-        dlog(first, "topic", "create", "plain", "--partitions", 3, "--replicas", 1)
+        dlog(first, "topic", "create", "plain", "--partitions", 3, "--replication-factor", 1)
         dlog(first, "produce", "plain", "-K", ":", text="".join(f"{key}:value\n" for key in range(30)))
         before = records(first, "plain")
         assert "with a single replica" in dlog(first, "cluster", "status", "--wait")
