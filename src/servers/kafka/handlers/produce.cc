@@ -706,6 +706,10 @@ void watch_parts(const Request& request, ProduceWork& work) {
     }
 }
 
+bool may_be_recompressed(const ProducePart& part) {
+    return target_codec(part.topic->config.compression_type).has_value();
+}
+
 /// Starts every core's share; returns this core's own.
 std::span<ProducePart> start_parts(node::Core& home, ProduceWork& work, Affinity& affinity) {
     const std::span<ProducePart> all = work.parts;
@@ -854,8 +858,9 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     const std::span<ProducePart> own = start_parts(core, work, *request.affinity);
     const Instant arrived = request.frame.arrived;
     const std::size_t frame_bytes = request.frame.bytes.size();
-    // The batches hold what is left of the frame's block; the rest of it is free from here on.
-    request.frame = {};
+    // Recompression can take long, so such a request keeps its share of the request memory.
+    // Otherwise the batches hold what is left of the frame's block, and the rest is free.
+    if (std::ranges::none_of(work.parts, may_be_recompressed)) request.frame = {};
     co_await await_safe(own, work.acks, work.deadline);
     while (work.cores_left > 0) co_await work.core_done.wait();
     for (const ProducePart& part : work.parts) {
