@@ -291,14 +291,12 @@ Task<Result<void>> Creator::find_ranges() {
     const auto is_apart = [&](const SavedTopic& topic) {
         return deleted_.contains(topic.definition.name) || failing.contains(topic.definition.name);
     };
+    const auto probe = [&](std::size_t i) { return probe_topic(&topics[i], &failing); };
     auto ranges = co_await read_ranges(cluster_, &topics);
     while (!ranges) {
         DLOG_CO_TRY(co_await check_topics());
-        if (std::ranges::none_of(topics, is_apart)) {
-            DLOG_CO_TRY(co_await run_each(at_.ports.spawn, topics.size(), [&](std::size_t i) {
-                return probe_topic(&topics[i], &failing);
-            }));
-        }
+        if (std::ranges::none_of(topics, is_apart))
+            DLOG_CO_TRY(co_await run_each(at_.ports.spawn, topics.size(), probe));
         if (std::erase_if(topics, is_apart) == 0) co_return unexpected(ranges.error());
         ranges = co_await read_ranges(cluster_, &topics);
     }
