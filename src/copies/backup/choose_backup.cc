@@ -117,12 +117,14 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
 std::string change_between(const SavedTopic& before, const SavedTopic* after) {
     if (after == nullptr) return "was deleted";
     if (after->definition.id != before.definition.id) return "was deleted and made anew";
-    if (setting_of(after->definition, "schema") != setting_of(before.definition, "schema")) {
+    if (transfer::setting_of(after->definition, "schema") !=
+        transfer::setting_of(before.definition, "schema")) {
         return "got other columns";
     }
     // Retention moves the start of other topics all the time.
-    const bool keeps_all = number_of(after->definition, "retention.ms").value_or(-1) < 0 &&
-                           number_of(after->definition, "retention.bytes").value_or(-1) < 0;
+    const bool keeps_all =
+        transfer::number_of(after->definition, "retention.ms").value_or(-1) < 0 &&
+        transfer::number_of(after->definition, "retention.bytes").value_or(-1) < 0;
     for (std::size_t i = 0; i < std::min(before.partitions.size(), after->partitions.size()); ++i) {
         const SavedPartition& old = before.partitions[i];
         const SavedPartition& now = after->partitions[i];

@@ -538,8 +538,9 @@ Task<Result<void>> Restorer::commit_groups() {
 
 void Restorer::note_surprises(const Plan& plan) {
     const TopicDefinition& topic = plan.copy.definition;
-    const std::int64_t retention_ms = number_of(topic, "retention.ms").value_or(-1);
-    const bool expires = retention_ms >= 0 && setting_of(topic, "cleanup.policy") != "compact";
+    const std::int64_t retention_ms = transfer::number_of(topic, "retention.ms").value_or(-1);
+    const bool expires =
+        retention_ms >= 0 && transfer::setting_of(topic, "cleanup.policy") != "compact";
     bool has_expired = false;
     bool lacks_time = false;
     bool has_gaps = false;
@@ -567,7 +568,7 @@ void Restorer::note_surprises(const Plan& plan) {
                                        ": the records of that time were deleted before the backup");
     }
     const std::int64_t lag_ms =
-        number_of(plan.saved->definition, "min.compaction.lag.ms").value_or(0);
+        transfer::number_of(plan.saved->definition, "min.compaction.lag.ms").value_or(0);
     if (options_.time && has_gaps && is_compacted(plan.saved->definition) &&
         manifest_.started_at.ms - options_.time->ms > lag_ms) {
         restored_.shortfalls.push_back(

@@ -93,7 +93,7 @@ Task<Result<void>> PartitionSaver::run() {
     const bool is_continued = !saved_.segments.empty();
     DLOG_CO_TRY(co_await copy());
     const std::int64_t kept_ms =
-        number_of(topic_, "delete.retention.ms").value_or(kDeleteRetentionMs);
+        transfer::number_of(topic_, "delete.retention.ms").value_or(kDeleteRetentionMs);
     if (is_continued && restarts_ == 0 && is_compacted(topic_) && !saving_.has_failed &&
         may_lack_deletions(saved_, at_.ports.clock.wall_now(), kept_ms)) {
         at_.observer.noted(place_ + " is saved whole: it was compacted, and its last backup is " +

@@ -1,7 +1,6 @@
 #include "backup/source.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "client/admin.h"
@@ -166,23 +165,8 @@ Task<Result<bool>> has_batch(client::Cluster& cluster, std::string topic, std::i
                             is_compacted);
 }
 
-std::string setting_of(const transfer::TopicDefinition& topic, std::string_view name) {
-    for (const transfer::Settings* const settings : {&topic.settings, &topic.inherited}) {
-        if (const auto found = settings->find(name); found != settings->end()) return found->second;
-    }
-    return {};
-}
-
-std::optional<std::int64_t> number_of(const transfer::TopicDefinition& topic,
-                                      std::string_view name) {
-    const std::string text = setting_of(topic, name);
-    std::int64_t number = 0;
-    const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
-    return read.ec == std::errc() ? std::optional(number) : std::nullopt;
-}
-
 bool is_compacted(const transfer::TopicDefinition& topic) {
-    return setting_of(topic, "cleanup.policy").contains("compact");
+    return transfer::setting_of(topic, "cleanup.policy").contains("compact");
 }
 
 }  // namespace dlog::backup

@@ -61,10 +61,6 @@ struct Ranges {
                                                  std::int32_t partition, BatchMark saved,
                                                  bool is_compacted, TopicId id = {});
 
-/// The topic's own value of a setting, or that of its brokers; empty if there is neither.
-[[nodiscard]] std::string setting_of(const transfer::TopicDefinition& topic, std::string_view name);
-[[nodiscard]] std::optional<std::int64_t> number_of(const transfer::TopicDefinition& topic,
-                                                    std::string_view name);
 [[nodiscard]] bool is_compacted(const transfer::TopicDefinition& topic);
 
 }  // namespace dlog::backup

@@ -1,7 +1,6 @@
 #include "mirror/mirror.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <string_view>
 #include <utility>
@@ -13,7 +12,6 @@
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "transfer/cluster_state.h"
-#include "transfer/described.h"
 #include "transfer/keyrings.h"
 
 namespace dlog::mirror {
@@ -35,16 +33,6 @@ bool is_to_copy(Relation relation) {
 bool is_transient_setup_error(const Error& error) {
     return error.is_retriable() || error.code == protocol::ErrorCode::kTopicAlreadyExists ||
            error.code == protocol::ErrorCode::kPolicyViolation;
-}
-
-/// Returns 0 if the source does not report the setting, so that every gap is checked.
-std::int64_t tombstone_retention_ms(const transfer::TopicDefinition& topic) {
-    constexpr std::string_view kName = "delete.retention.ms";
-    const std::string_view text = transfer::value_in(
-        topic.settings.contains(kName) ? topic.settings : topic.inherited, kName);
-    std::int64_t ms = 0;
-    std::from_chars(text.data(), text.data() + text.size(), ms);
-    return ms;
 }
 
 }  // namespace
@@ -223,7 +211,9 @@ port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefini
                                          .is_verified = definition.is_verified()}));
         sites_.ports().spawn.spawn(PartitionCopy::run(copies_.enter(), topic->partitions.back()));
     }
-    const std::int64_t retention_ms = tombstone_retention_ms(definition);
+    // Every gap is checked if the source does not report the setting.
+    const std::int64_t retention_ms =
+        transfer::number_of(definition, "delete.retention.ms").value_or(0);
     for (const auto& copy : topic->partitions) copy->set_tombstone_retention_ms(retention_ms);
     co_return Result<void>();
 }

@@ -1,6 +1,7 @@
 #include "transfer/topics.h"
 
 #include <algorithm>
+#include <charconv>
 #include <set>
 #include <utility>
 
@@ -179,6 +180,20 @@ Task<Result<std::string>> source_of(client::Cluster& cluster, std::string topic,
     DLOG_CO_TRY_ASSIGN(const Described described,
                        co_await describe_topic(cluster, std::move(topic), deadline));
     co_return std::string(value_in(described.own, client::kMirrorSourceSetting));
+}
+
+std::string setting_of(const TopicDefinition& topic, std::string_view name) {
+    for (const Settings* const settings : {&topic.settings, &topic.inherited}) {
+        if (const auto found = settings->find(name); found != settings->end()) return found->second;
+    }
+    return {};
+}
+
+std::optional<std::int64_t> number_of(const TopicDefinition& topic, std::string_view name) {
+    const std::string text = setting_of(topic, name);
+    std::int64_t number = 0;
+    const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
+    return read.ec == std::errc() ? std::optional(number) : std::nullopt;
 }
 
 }  // namespace dlog::transfer

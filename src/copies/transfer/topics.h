@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -116,5 +117,10 @@ struct Promoted {
 /// Returns when the leaders take producers. It is safe to repeat.
 [[nodiscard]] port::Task<Result<Promoted>> promote(client::Cluster& cluster, std::string topic,
                                                    Instant deadline);
+
+/// The topic's own value of a setting, or that of its brokers; empty if there is neither.
+[[nodiscard]] std::string setting_of(const TopicDefinition& topic, std::string_view name);
+[[nodiscard]] std::optional<std::int64_t> number_of(const TopicDefinition& topic,
+                                                    std::string_view name);
 
 }  // namespace dlog::transfer
