@@ -16,8 +16,8 @@
 #include "duck/postgres_sql.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "duck/table_expressions.h"
 #include "live/definition.h"
-#include "schema/foreign_sql.h"
 #include "schema/live.h"
 
 namespace dlog::duck {
@@ -27,8 +27,7 @@ using duckdb::ExpressionClass;
 using duckdb::ParsedExpression;
 
 duckdb::unique_ptr<duckdb::SQLStatement> parse_stored(const PostgresSql& sql) {
-    if (!schema::is_quick_to_parse(sql.for_parser()))
-        raise({.sqlstate = "54001", .message = "the expression is nested too deeply"});
+    check_parse_cost(sql.for_parser());
     duckdb::Parser parser;
     parse_with_free_words(parser, sql.for_parser());
     if (parser.statements.size() != 1) refuse("stored SQL must be one statement");

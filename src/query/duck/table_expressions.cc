@@ -155,8 +155,7 @@ class Judge {
 
 duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context,
                                                   std::string_view sql, bool is_default) {
-    if (!schema::is_quick_to_parse(sql))
-        raise({.sqlstate = "54001", .message = "the expression is nested too deeply"});
+    check_parse_cost(sql);
     // The text later stands within statements, so it must not close a bracket that it finds open.
     // The parser sees to that, since it gets the text without any.
     duckdb::Parser parser(context.GetParserOptions());
@@ -197,6 +196,11 @@ bool has_side_effects(const duckdb::CatalogEntry& entry, const std::string& name
 }
 
 }  // namespace
+
+void check_parse_cost(std::string_view sql) {
+    if (!schema::is_quick_to_parse(sql))
+        raise({.sqlstate = "54001", .message = "the expression is nested too deeply"});
+}
 
 void forbid_side_effects(duckdb::Binder& binder, const std::string& subject) {
     binder.SetCatalogLookupCallback(

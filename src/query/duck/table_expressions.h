@@ -15,6 +15,9 @@ namespace dlog::duck {
 /// random numbers and the values of sequences. Needs a transaction.
 void check_table_expression(duckdb::ClientContext& context, std::string_view sql, bool is_default);
 
+/// Throws 54001 unless `schema::is_quick_to_parse` accepts the stored SQL.
+void check_parse_cost(std::string_view sql);
+
 /// Makes the binder and its future children throw 42501 when they resolve a function that may have
 /// side effects. `subject` names the SQL in the error message.
 void forbid_side_effects(duckdb::Binder& binder, const std::string& subject);
