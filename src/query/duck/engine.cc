@@ -140,6 +140,33 @@ class DuckEngine : public engine::Engine {
         return {database, views->find(topic_id, version)};
     }
 
+    static void install_functions(duckdb::DatabaseInstance& database) {
+        remove_other_functions(database);
+        add_client_functions(database);
+        add_postgres_types(database);
+        add_pg_catalog(database);
+        add_session_functions(database);
+        add_role_functions(database);
+        reserve_server_names(database);
+        add_scan_function(database);
+        add_builtins(database);
+        add_document_functions(database);
+        add_cypher_functions(database);
+        add_changes_function(database);
+        add_view_function(database);
+        add_tail_function(database);
+        add_index_scan_function(database);
+        add_import_function(database);
+        add_offered_function(database);
+        add_sequence_functions(database);
+        add_row_function(database);
+        add_lock_functions(database);
+        add_sparql_functions(database);
+        add_sparql_function(database);
+        watch_functions(database);
+        add_window_functions(database);
+    }
+
     static std::shared_ptr<duckdb::DuckDB> open(const engine::Options& options) {
         duckdb::DBConfig config;
         config.allocator = limit_value_memory(options.memory_bytes);
@@ -169,30 +196,7 @@ class DuckEngine : public engine::Engine {
         auto database =
             std::make_shared<duckdb::DuckDB>("dlog:" + std::string(LogCatalog::kDatabase), &config);
         encrypt_spill_files(*database->instance);
-        remove_other_functions(*database->instance);
-        add_client_functions(*database->instance);
-        add_postgres_types(*database->instance);
-        add_pg_catalog(*database->instance);
-        add_session_functions(*database->instance);
-        add_role_functions(*database->instance);
-        reserve_server_names(*database->instance);
-        add_scan_function(*database->instance);
-        add_builtins(*database->instance);
-        add_document_functions(*database->instance);
-        add_cypher_functions(*database->instance);
-        add_changes_function(*database->instance);
-        add_view_function(*database->instance);
-        add_tail_function(*database->instance);
-        add_index_scan_function(*database->instance);
-        add_import_function(*database->instance);
-        add_offered_function(*database->instance);
-        add_sequence_functions(*database->instance);
-        add_row_function(*database->instance);
-        add_lock_functions(*database->instance);
-        add_sparql_functions(*database->instance);
-        add_sparql_function(*database->instance);
-        watch_functions(*database->instance);
-        add_window_functions(*database->instance);
+        install_functions(*database->instance);
         duckdb::DBConfig::GetConfig(*database->instance)
             .AddExtensionOption("default_transaction_read_only", "as in PostgreSQL",
                                 duckdb::LogicalType::BOOLEAN, duckdb::Value::BOOLEAN(false));
