@@ -390,6 +390,7 @@ TEST_CASE("a request that comes slowly may take its time until others wait for i
 Task<void> announce_large_request(Wire& wire) {
     const std::uint8_t one_mebibyte[] = {0, 0x10, 0, 0};
     CHECK(co_await send_bytes(wire, Buffer::copy_of(one_mebibyte)));
+    // The connection stays open until the test ends. The clock is simulated.
     co_await port::sleep_for(wire.ports.clock, seconds(600));
 }
 

@@ -1,8 +1,7 @@
 /// DuckDB's physical_asof_join.cpp has two defects:
 /// 1. It checks only the first condition for NULL. A new first key separates all rows with a NULL.
 /// 2. It finds the end of each equality key within a sort key, which works only for non-NULL
-/// strings
-///    and fixed-width values. All other keys become strings.
+///    strings and fixed-width values. All other keys become strings.
 /// The rewrite runs after the optimizer, which therefore still sees the plain columns.
 #include "duck/asof_joins.h"
 

@@ -15,7 +15,7 @@ class PostgresSql {
     /// Throws if the text has a malformed token.
     explicit PostgresSql(const std::string& text);
 
-    /// What DuckDB's parser has to read. It is as long as the normalized text.
+    /// Returns the input for DuckDB's parser, which has the length of the normalized text.
     [[nodiscard]] const std::string& for_parser() const { return spelt_ ? *spelt_ : text_; }
     /// Changes what the parser has made of `for_parser`. Throws.
     void translate(duckdb::SQLStatement& statement) const;

@@ -208,7 +208,7 @@ BatchStage reject_batch(ProducePart& part, record::Error error) {
 /// The inputs of a validation. It has no reference to the partition, so any thread can run it.
 struct Validation {
     codec::Decompressor& decompressor;
-    /// What is left of kLoopBudgetBytes, or SIZE_MAX in the compute pool.
+    /// The remaining bytes of kLoopBudgetBytes. The compute pool passes SIZE_MAX.
     std::size_t& budget;
     storage::HashKey key_secret;
     bool reads_keys = false;
