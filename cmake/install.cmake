@@ -5,7 +5,7 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
 set(DLOG_CLIENT_ROOMS base schema codec record protocol pattern access digest proof leaves sasl port
-    reactor tls sparql telemetry hashing tablefile files client mapped sdk blake3)
+    reactor tls unicode sparql telemetry hashing tablefile files client mapped sdk blake3)
 list(TRANSFORM DLOG_CLIENT_ROOMS REPLACE "(.+)" "$<TARGET_OBJECTS:dlog_\\1>" OUTPUT_VARIABLE client_objects)
 add_library(dlog_client_archive STATIC ${client_objects})
 set_target_properties(dlog_client_archive PROPERTIES
@@ -13,7 +13,8 @@ set_target_properties(dlog_client_archive PROPERTIES
 target_include_directories(dlog_client_archive INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_compile_features(dlog_client_archive INTERFACE cxx_std_23)
 find_package(Threads REQUIRED)
-target_link_libraries(dlog_client_archive INTERFACE isal z lz4 zstd snappy -l:libre2.a ssl crypto idn Threads::Threads)
+target_link_libraries(dlog_client_archive INTERFACE isal z lz4 zstd snappy -l:libre2.a
+    ssl crypto idn unistring Threads::Threads)
 
 # ./run builds the program and no client: what is to be installed is built here.
 get_filename_component(folder ${CMAKE_BINARY_DIR} DIRECTORY)

@@ -18,6 +18,7 @@ dlog_room(codec LIBRARIES isal z lz4 zstd snappy)
 dlog_room(record)
 dlog_room(protocol MESSAGE_FILES 6 TEST_LIBRARIES dlog_protocol_cases)
 dlog_generate_message_cases(protocol GROUPS 4)
+dlog_room(unicode LIBRARIES unistring)
 dlog_room(pattern LIBRARIES -l:libre2.a) # static: the shared library keeps its hooks to itself
 dlog_room(digest LIBRARIES crypto TEST_LIBRARIES crypto)
 dlog_room(schema)

@@ -16,6 +16,7 @@
 #include "base/utf8.h"
 #include "pattern/search.h"
 #include "promql/text.h"
+#include "unicode/text.h"
 
 namespace dlog::alerting {
 
@@ -111,15 +112,9 @@ Result<Value> humanize_percentage(Arguments arguments) {
     return four_digits(number * 100) + '%';
 }
 
-Result<Value> title(Arguments arguments) {
-    std::string text = text_of(arguments[0]);
-    bool is_in_word = false;
-    for (char& c : text) {
-        if (!is_in_word) c = upper_ascii(c);
-        const bool joins = is_in_word && (c == '\'' || c == '.');
-        is_in_word = is_word_character(c) || static_cast<std::uint8_t>(c) >= 0x80 || joins;
-    }
-    return text;
+template <std::string (*kConvert)(std::string_view)>
+Result<Value> convert_case(Arguments arguments) {
+    return kConvert(text_of(arguments[0]));
 }
 
 Result<Value> strip_port(Arguments arguments) {
@@ -265,9 +260,9 @@ constexpr Function kFunctions[] = {
     {"printf", 1, kMany, print_formatted},
     {"reReplaceAll", 3, 3, replace_all, kPatternSteps},
     {"stripPort", 1, 1, strip_port},
-    {"title", 1, 1, title},
-    {"toLower", 1, 1, [](Arguments one) -> Result<Value> { return lower_ascii(text_of(one[0])); }},
-    {"toUpper", 1, 1, [](Arguments one) -> Result<Value> { return upper_ascii(text_of(one[0])); }},
+    {"title", 1, 1, convert_case<unicode::capitalize_words>},
+    {"toLower", 1, 1, convert_case<unicode::to_simple_lower>},
+    {"toUpper", 1, 1, convert_case<unicode::to_simple_upper>},
     {"urlQueryEscape", 1, 1, escape},
     {"urlquery", 1, 1, escape},
 };

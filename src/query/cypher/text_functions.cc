@@ -3,11 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/ascii.h"
 #include "base/result.h"
-#include "base/trim.h"
 #include "base/utf8.h"
 #include "cypher/operators.h"
+#include "unicode/text.h"
 
 namespace dlog::cypher {
 
@@ -104,29 +103,27 @@ Result<Value> split(Arguments all, const Environment& /*environment*/) {
 
 Result<Value> to_lower(Arguments all, const Environment& /*environment*/) {
     DLOG_TRY(check(all, 1));
-    return Value(lower_ascii(all[0].text()));
+    return Value(unicode::to_lower(all[0].text()));
 }
 
 Result<Value> to_upper(Arguments all, const Environment& /*environment*/) {
     DLOG_TRY(check(all, 1));
-    return Value(upper_ascii(all[0].text()));
+    return Value(unicode::to_upper(all[0].text()));
 }
 
 Result<Value> trim(Arguments all, const Environment& /*environment*/) {
     DLOG_TRY(check(all, 1));
-    return Value(dlog::trim(all[0].text(), kBlanks));
+    return Value(unicode::trim_left(unicode::trim_right(all[0].text())));
 }
 
 Result<Value> trim_left(Arguments all, const Environment& /*environment*/) {
     DLOG_TRY(check(all, 1));
-    const std::string_view text = all[0].text();
-    return Value(text.substr(std::min(text.find_first_not_of(kBlanks), text.size())));
+    return Value(unicode::trim_left(all[0].text()));
 }
 
 Result<Value> trim_right(Arguments all, const Environment& /*environment*/) {
     DLOG_TRY(check(all, 1));
-    const std::string_view text = all[0].text();
-    return Value(text.substr(0, text.find_last_not_of(kBlanks) + 1));
+    return Value(unicode::trim_right(all[0].text()));
 }
 
 }  // namespace dlog::cypher

@@ -1,4 +1,4 @@
-/// Functions of strings, which count characters and not bytes. Only ASCII has capitals here.
+/// Functions of strings, which count characters and not bytes.
 #pragma once
 
 #include <span>

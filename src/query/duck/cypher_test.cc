@@ -264,6 +264,12 @@ TEST_CASE("paths of any length and shortest paths are found, and there is an end
     CHECK(graph("MATCH (:N {i: 1})-[:R*]->(b) RETURN count(b)").contains("follows too many paths"));
 }
 
+TEST_CASE("case conversion and trimming cover all of Unicode") {
+    Social graph;
+    CHECK(graph("RETURN toUpper('grüß'), toLower('ÉЖ'), trim('\u2003a\u3000')") ==
+          "\"GRÜSS\"|\"éж\"|\"a\"\n");
+}
+
 TEST_CASE("=~ matches whole strings, in SQL and where a query changes the graph") {
     Social graph;
     CHECK(graph("MATCH (u:User) WHERE u.name =~ '(?i)a.*' RETURN u.name") == "\"Ada\"\n");

@@ -1,15 +1,7 @@
-/// Which characters SPARQL has where, and letters beyond ASCII in their other case.
+/// Which characters SPARQL has where.
 #pragma once
 
-#include <string>
-#include <string_view>
-
 namespace dlog::sparql {
-
-/// Changes the letters of the Latin, Greek, Cyrillic, Armenian and Deseret scripts. Others stay as
-/// they are.
-[[nodiscard]] std::string to_upper(std::string_view text);
-[[nodiscard]] std::string to_lower(std::string_view text);
 
 constexpr bool is_digit(char c) {
     return c >= '0' && c <= '9';

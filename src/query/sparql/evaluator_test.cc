@@ -88,7 +88,7 @@ TEST_CASE("a cast takes any spelling of a time") {
 }
 
 TEST_CASE("texts keep their language") {
-    CHECK(value_of("UCASE(\"straße é ж\"@DE)") == "\"STRAßE É Ж\"@de");
+    CHECK(value_of("UCASE(\"straße é ж\"@DE)") == "\"STRASSE É Ж\"@de");
     CHECK(value_of("SUBSTR(\"aé漢z\", 2, 2)") == "\"é漢\"");
     CHECK(value_of("CONCAT(\"a\"@en, \"b\"@en)") == "\"ab\"@en");
     CHECK(value_of("CONCAT(\"a\"@en, \"b\")") == "\"ab\"");

@@ -13,6 +13,7 @@
 #include "sparql/evaluator.h"
 #include "sparql/moment.h"
 #include "sparql/term.h"
+#include "unicode/text.h"
 
 namespace dlog::sparql {
 
@@ -141,9 +142,9 @@ Value change_text(Function function, const Value& value) {
         case Function::kStrLen:
             return integer_value(static_cast<std::int64_t>(count_characters(text)));
         case Function::kUcase:
-            return text_like(value, to_upper(text));
+            return text_like(value, unicode::to_upper(text));
         case Function::kLcase:
-            return text_like(value, to_lower(text));
+            return text_like(value, unicode::to_lower(text));
         case Function::kEncodeForUri:
             return text_value(encode_for_uri(text));
         default:
