@@ -2,7 +2,11 @@
 
 #include <re2/re2.h>
 
+#include <algorithm>
+#include <charconv>
 #include <vector>
+
+#include "base/ascii.h"
 
 namespace dlog::pattern {
 
@@ -35,6 +39,39 @@ bool Search::find(std::string_view text, std::size_t from,
         return false;
     for (std::size_t i = 0; i < found.size(); ++i) found[i] = {groups[i].data(), groups[i].size()};
     return true;
+}
+
+std::vector<Search::Piece> Search::parse_replacement(std::string_view rest) const {
+    const auto& names = expression_->NamedCapturingGroups();
+    const auto is_in_name = [](char c) {
+        return c == '_' || (c >= '0' && c <= '9') ||
+               (lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z');
+    };
+    std::vector<Piece> pieces;
+    for (std::size_t dollar = rest.find('$'); dollar != std::string_view::npos;
+         dollar = rest.find('$')) {
+        pieces.push_back({rest.substr(0, dollar)});
+        rest.remove_prefix(dollar + 1);
+        const std::size_t brace = rest.starts_with('{') ? 1 : 0;
+        const std::string_view name(rest.begin() + brace,
+                                    std::find_if_not(rest.begin() + brace, rest.end(), is_in_name));
+        if (name.empty() || (brace == 1 && !rest.substr(1 + name.size()).starts_with('}'))) {
+            pieces.push_back({"$"});
+            if (rest.starts_with('$')) rest.remove_prefix(1);
+            continue;
+        }
+        rest.remove_prefix(name.size() + 2 * brace);
+        std::size_t number = 0;
+        const auto read = std::from_chars(name.begin(), name.end(), number);
+        if (read.ptr != name.end() || read.ec != std::errc()) {
+            const auto found = names.find(std::string(name));
+            if (found == names.end()) continue;
+            number = static_cast<std::size_t>(found->second);
+        }
+        if (number <= group_count()) pieces.push_back({.group = number});
+    }
+    pieces.push_back({rest});
+    return pieces;
 }
 
 }  // namespace dlog::pattern

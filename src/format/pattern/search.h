@@ -4,9 +4,11 @@
 #include <cstddef>
 #include <expected>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace re2 {
 class RE2;
@@ -30,6 +32,16 @@ class Search {
     /// room. The data of a group that took no part is null.
     [[nodiscard]] bool find(std::string_view text, std::size_t from,
                             std::span<std::string_view> found) const;
+
+    /// A part of a replacement: literal text, or a group of the match.
+    struct Piece {
+        std::string_view text = {};
+        std::optional<std::size_t> group = {};
+    };
+    /// Parses a replacement as Go's Regexp.Expand does: `$1`, `${1}`, `$name`, `${name}` and `$$`.
+    /// A group that does not exist is omitted, and any other `$` is literal. The pieces view
+    /// `rest`.
+    [[nodiscard]] std::vector<Piece> parse_replacement(std::string_view rest) const;
 
   private:
     std::shared_ptr<const re2::RE2> expression_;

@@ -190,31 +190,18 @@ Result<Value> match(Arguments arguments) {
     return search.find(text_of(arguments[1]), 0, {&found, 1});
 }
 
-/// `$1` and `${1}` stand for a group, `$$` for a dollar. As in Go, `$1x` names no group.
-void append_replacement(std::string& to, std::string_view rest,
+void append_replacement(std::string& to, std::span<const pattern::Search::Piece> pieces,
                         std::span<const std::string_view> groups) {
-    while (!rest.empty() && to.size() <= kTextBytesMax) {
-        const bool has_braces = rest.starts_with("${");
-        const std::string_view tail = rest.substr(has_braces ? 2 : 1);
-        const std::string_view name(tail.begin(),
-                                    std::ranges::find_if_not(tail, is_word_character));
-        const bool is_closed = !has_braces || tail.substr(name.size()).starts_with('}');
-        if (rest[0] != '$' || name.empty() || !is_closed) {
-            to += rest[0];
-            rest.remove_prefix(rest.starts_with("$$") ? 2 : 1);
-            continue;
-        }
-        std::size_t group = SIZE_MAX;
-        const char* const end = name.data() + name.size();
-        const bool is_number = std::from_chars(name.data(), end, group).ptr == end;
-        if (is_number && group < groups.size()) to += groups[group];
-        rest = tail.substr(name.size() + (has_braces ? 1 : 0));
+    for (const auto& piece : pieces) {
+        if (to.size() > kTextBytesMax) return;
+        to += piece.group ? groups[*piece.group] : piece.text;
     }
 }
 
 Result<Value> replace_all(Arguments arguments) {
     DLOG_TRY_ASSIGN(const auto search, pattern::Search::make(text_of(arguments[0]), false));
     const std::string replacement = text_of(arguments[1]);
+    const auto pieces = search.parse_replacement(replacement);
     const std::string text = text_of(arguments[2]);
     std::vector<std::string_view> groups(search.group_count() + 1);
     std::string result;
@@ -226,7 +213,7 @@ Result<Value> replace_all(Arguments arguments) {
         const std::size_t end = begin + groups[0].size();
         result.append(text, copied, begin - copied);
         // An empty match right behind another match does not count.
-        if (end > copied || begin == 0) append_replacement(result, replacement, groups);
+        if (end > copied || begin == 0) append_replacement(result, pieces, groups);
         copied = end;
         from = std::max(end, from + 1);
         while (from < text.size() && !begins_character(text[from])) ++from;

@@ -22,6 +22,7 @@
 #include "logql/metrics.h"
 #include "logql/parser.h"
 #include "logql/values.h"
+#include "promql/text.h"
 
 namespace dlog::logql {
 
@@ -132,8 +133,8 @@ std::string query_result(std::string_view type, std::string result) {
 
 std::string point_json(std::int64_t time_ns, double value) {
     const std::int64_t time_ms = time_ns / 1'000'000;
-    return '[' + number_text(static_cast<double>(time_ms) / 1e3) + ",\"" + number_text(value) +
-           "\"]";
+    return '[' + promql::plain_text(static_cast<double>(time_ms) / 1e3) + ",\"" +
+           promql::plain_text(value) + "\"]";
 }
 
 std::string sample_json(const Labels& labels, std::int64_t time_ns, double value) {

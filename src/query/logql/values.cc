@@ -65,13 +65,4 @@ double compute(Operator sign, double left, double right) {
     }
 }
 
-std::string number_text(double number) {
-    if (std::isnan(number)) return "NaN";
-    if (std::isinf(number)) return number > 0 ? "+Inf" : "-Inf";
-    char text[400];  // The least double has 324 digits behind the point.
-    const auto written = std::to_chars(text, text + sizeof text, number, std::chars_format::fixed);
-    DLOG_ASSERT(written.ec == std::errc());
-    return {text, written.ptr};
-}
-
 }  // namespace dlog::logql

@@ -15,7 +15,4 @@ namespace dlog::logql {
 /// A comparison gives 1 or 0. Not for `and`, `or` and `unless`.
 [[nodiscard]] double compute(Operator sign, double left, double right);
 
-/// "0.25", "+Inf" or "NaN", never with an exponent.
-[[nodiscard]] std::string number_text(double number);
-
 }  // namespace dlog::logql

@@ -1,76 +1,14 @@
 // The functions that make labels.
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <set>
 #include <span>
 
-#include "base/ascii.h"
 #include "base/result.h"
 #include "promql/operations.h"
 
 namespace dlog::promql {
 namespace {
-
-/// The names of a pattern's groups by their numbers. Most are empty.
-std::vector<std::string_view> group_names(std::string_view pattern) {
-    std::vector<std::string_view> names(1);
-    bool is_in_class = false;
-    for (std::size_t i = 0; i < pattern.size(); ++i) {
-        const std::string_view rest = pattern.substr(i);
-        if (rest[0] == '\\') {
-            ++i;
-        } else if (rest[0] == '[' || rest[0] == ']') {
-            is_in_class = rest[0] == '[';
-        } else if (!is_in_class && rest.starts_with("(?P<")) {
-            names.push_back(rest.substr(4, rest.find('>') - 4));
-        } else if (!is_in_class && rest[0] == '(' && !rest.starts_with("(?")) {
-            names.emplace_back();
-        }
-    }
-    return names;
-}
-
-/// A part of a replacement: a text, or a group of the match.
-struct Piece {
-    std::string_view text = {};
-    std::optional<std::size_t> group = {};
-};
-
-/// Reads a replacement as Go's Regexp.Expand does: `$1`, `${1}`, `$name` and `$$`. A group that
-/// does not exist is empty, and a `$` before anything else stands for itself.
-std::vector<Piece> pieces_of(std::string_view rest, std::string_view pattern) {
-    const std::vector<std::string_view> names = group_names(pattern);
-    const auto is_in_name = [](char c) {
-        return c == '_' || (c >= '0' && c <= '9') ||
-               (lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z');
-    };
-    std::vector<Piece> pieces;
-    for (std::size_t dollar = rest.find('$'); dollar != std::string_view::npos;
-         dollar = rest.find('$')) {
-        pieces.push_back({rest.substr(0, dollar)});
-        rest.remove_prefix(dollar + 1);
-        const std::size_t brace = rest.starts_with('{') ? 1 : 0;
-        const std::string_view name(rest.begin() + brace,
-                                    std::find_if_not(rest.begin() + brace, rest.end(), is_in_name));
-        if (name.empty() || (brace == 1 && !rest.substr(1 + name.size()).starts_with('}'))) {
-            pieces.push_back({"$"});
-            if (rest.starts_with('$')) rest.remove_prefix(1);
-            continue;
-        }
-        rest.remove_prefix(name.size() + 2 * brace);
-        std::size_t number = 0;
-        const auto read = std::from_chars(name.begin(), name.end(), number);
-        if (read.ptr != name.end() || read.ec != std::errc()) {
-            const auto found = std::ranges::find(names, name);
-            if (found == names.end()) continue;
-            number = static_cast<std::size_t>(found - names.begin());
-        }
-        pieces.push_back({.group = number});
-    }
-    pieces.push_back({rest});
-    return pieces;
-}
 
 /// Nested calls can double a label each, so its memory is counted as it grows.
 Result<void> append_counted(Context& context, std::string& to, std::string_view text) {
@@ -90,7 +28,7 @@ Result<Rows> label_replace(const Operation& operation) {
         return execution_error("invalid regular expression in label_replace(): " + pattern);
     if (!is_label_name(target))
         return execution_error("invalid destination label name in label_replace(): " + target);
-    const std::vector<Piece> pieces = pieces_of(arguments[2].text, pattern);
+    const auto pieces = search->parse_replacement(arguments[2].text);
     std::vector<std::string_view> groups(search->group_count() + 1);
     Rows rows = std::move(operation.operands[0]);
     for (Row& row : rows) {
@@ -99,10 +37,9 @@ Result<Rows> label_replace(const Operation& operation) {
         if (!search->find(source, 0, groups)) continue;
         DLOG_TRY(operation.context.hold(target.size()));
         std::string value;
-        for (const Piece& piece : pieces) {
-            const bool is_group = piece.group && *piece.group < groups.size();
+        for (const auto& piece : pieces) {
             DLOG_TRY(append_counted(operation.context, value,
-                                    is_group ? groups[*piece.group] : piece.text));
+                                    piece.group ? groups[*piece.group] : piece.text));
         }
         row.labels = row.labels.with(target, value);
     }
