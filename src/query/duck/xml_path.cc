@@ -56,7 +56,7 @@ std::size_t XmlPathFinder::find(std::string_view xml) {
                           .message = std::string("the document is no XML: ") + read.description(),
                           .hint = "TRY(xpath(...)) is NULL for such documents."},
                          xml, static_cast<std::size_t>(read.offset));
-    evaluator_.begin(xml.size());
+    evaluator_.begin(xml);
     found_ = evaluator_.evaluate(path_, {.node = xpath::Node(document_)});
     const auto* const nodes = std::get_if<xpath::Nodes>(&found_);
     return nodes == nullptr ? 1 : nodes->size();

@@ -26,7 +26,7 @@ class Evaluator {
     };
     Value evaluate(const Expression& expression, const Place& place);
     /// To be called before each document, with its size.
-    void begin(std::size_t bytes) { steps_.begin(bytes); }
+    void begin(std::string_view xml) { steps_.begin(xml); }
     std::string text_of(const Value& value);
 
   private:

@@ -64,6 +64,18 @@ bool matches(const Step& step, const pugi::xml_node& node) {
     }
 }
 
+bool has_default_namespace(pugi::xml_node element, Steps& steps) {
+    if (!steps.may_have_namespaces()) return false;
+    for (; element; element = element.parent()) {
+        steps.count();
+        for (const pugi::xml_attribute& attribute : element.attributes()) {
+            steps.count();
+            if (std::string_view(attribute.name()) == "xmlns") return *attribute.value() != '\0';
+        }
+    }
+    return false;
+}
+
 /// Walks along the axes of one node.
 class Walker {
   public:
@@ -72,7 +84,10 @@ class Walker {
 
     void add(const pugi::xml_node& node) {
         steps_.count();
-        if (node && matches(step_, node)) found_.emplace_back(node);
+        if (!node || !matches(step_, node)) return;
+        // §2.3: a name without a prefix matches only elements in no namespace.
+        if (step_.test == Test::kName && has_default_namespace(node, steps_)) return;
+        found_.emplace_back(node);
     }
     void add_attributes(const pugi::xml_node& node) {
         for (const pugi::xml_attribute& attribute : node.attributes()) {

@@ -24,11 +24,14 @@ class Steps {
     void count() {
         if (++count_ % kBetweenChecks == 0) check();
     }
-    /// For the next document, which has so many bytes.
-    void begin(std::size_t bytes) {
+    /// Starts the count for the next document.
+    void begin(std::string_view xml) {
         count_ = 0;
-        most_ = kLeast + kPerByte * bytes;
+        most_ = kLeast + kPerByte * xml.size();
+        may_have_namespaces_ = xml.contains("xmlns");
     }
+    /// If false, no steps are needed to look for namespace declarations.
+    [[nodiscard]] bool may_have_namespaces() const { return may_have_namespaces_; }
 
   private:
     static constexpr std::uint32_t kBetweenChecks = 4096;
@@ -41,6 +44,7 @@ class Steps {
     duckdb::ClientContext& context_;
     std::size_t count_ = 0;
     std::size_t most_ = kLeast;
+    bool may_have_namespaces_ = false;
 };
 
 /// In the document's order, each node once.

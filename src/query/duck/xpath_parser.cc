@@ -386,6 +386,8 @@ class Parser {
         } else {
             at_ = start;
         }
+        if (step.axis == Axis::kNamespace)
+            return fail("another axis: namespace:: is not supported, but namespace-uri() is");
         if (auto test = parse_test(step); !test) return std::unexpected(std::move(test).error());
         while (take("[")) {
             auto predicate = parse_expression();
@@ -416,6 +418,11 @@ class Parser {
         // No blank may stand around this colon.
         const std::string_view rest = text_.substr(at_);
         if (!rest.starts_with(':') || rest.starts_with("::")) return {};
+        // §2.3: the caller binds prefixes, not the document. Only `xml` is always bound.
+        if (name != "xml")
+            return fail(
+                "a name without a namespace prefix; write *[local-name() = 'NAME' and "
+                "namespace-uri() = 'URI']");
         ++at_;
         if (rest.substr(1).starts_with('*')) {
             ++at_;

@@ -46,7 +46,7 @@ class Maker {
     std::string one_of(std::initializer_list<const char*> choices) {
         return choices.begin()[below(static_cast<int>(choices.size()))];
     }
-    std::string name() { return one_of({"a", "b", "c", "n:b"}); }
+    std::string name() { return one_of({"a", "b", "c", "xml:b"}); }
 
     std::string content(int depth) {
         std::string text;
@@ -76,7 +76,7 @@ class Maker {
             one_of({"", "", "", "", "@", "descendant::", "descendant-or-self::", "ancestor::",
                     "ancestor-or-self::", "following::", "preceding::", "following-sibling::",
                     "preceding-sibling::", "parent::", "self::"});
-        text += one_of({"a", "b", "c", "*", "*", "node()", "text()", "comment()", "n:b", "n:*",
+        text += one_of({"a", "b", "c", "*", "*", "node()", "text()", "comment()", "xml:b", "xml:*",
                         "processing-instruction()", "id"});
         if (text == "node()" && below(3) == 0) return one_of({".", ".."});
         if (depth > 0 && below(3) == 0) text += "[" + condition(depth - 1) + "]";

@@ -17,7 +17,7 @@ enum class Axis : std::uint8_t {
     kDescendantOrSelf,
     kFollowing,
     kFollowingSibling,
-    kNamespace,  ///< selects nothing: prefixes are part of names
+    kNamespace,  ///< rejected by the parser
     kParent,
     kPreceding,
     kPrecedingSibling,
