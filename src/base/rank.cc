@@ -4,6 +4,7 @@
 #include <bit>
 #include <charconv>
 #include <cmath>
+#include <limits>
 #include <string>
 
 #include "base/trim.h"
@@ -34,11 +35,22 @@ Rank rank_of_header(std::string_view header) {
 }
 
 /// Clients often write decimals in quotes, so those count too.
-Rank rank_of_number(std::string_view text) {
+std::string_view unquoted_number(std::string_view text) {
     text = trim(text);
     if (text.size() >= 2 && text.front() == '"' && text.back() == '"') {
         text = text.substr(1, text.size() - 2);
     }
+    return text;
+}
+
+/// "-0.0120e5" -> "12"
+std::string significant_digits(std::string_view number) {
+    std::string digits(number.substr(0, number.find_first_of("eE")));
+    std::erase(digits, '.');
+    return std::string(trim(digits, "-0"));
+}
+
+Rank rank_of_number(std::string_view text) {
     const auto number = text.empty() ? std::nullopt : whole_text_as<double>(text);
     if (!number || !std::isfinite(*number)) return kLowestRank;
     // The bits of IEEE 754 ascend with the magnitude. Both zeros get one rank.
@@ -77,6 +89,10 @@ std::string_view find_member(std::string_view json, std::string_view name) {
     return {};
 }
 
+std::string_view ranked_number(const CompactionStrategy& strategy, std::string_view value) {
+    return unquoted_number(strategy.source.empty() ? value : find_member(value, strategy.source));
+}
+
 }  // namespace
 
 std::optional<CompactionStrategy> parse_strategy(std::string_view name, std::string_view header,
@@ -103,11 +119,29 @@ Rank rank_of(const CompactionStrategy& strategy, const RankInput& record) {
         case StrategyKind::kHeader:
             return rank_of_header(record.header);
         case StrategyKind::kValue:
-            return rank_of_number(strategy.source.empty()
-                                      ? *record.value
-                                      : find_member(*record.value, strategy.source));
+            return rank_of_number(ranked_number(strategy, *record.value));
     }
     return kLowestRank;
+}
+
+bool is_rank_rounded(const CompactionStrategy& strategy, std::string_view value) {
+    using Limits = std::numeric_limits<double>;
+    if (strategy.kind != StrategyKind::kValue) return false;
+    const std::string_view text = ranked_number(strategy, value);
+    if (std::ssize(text) <= Limits::digits10) return false;
+    const auto number = whole_text_as<double>(text);
+    if (!number || !std::isfinite(*number)) return false;
+    const std::string digits = significant_digits(text);
+    const auto prints_alike = [&](auto... precision) {
+        char printed[32];
+        const auto written = std::to_chars(printed, std::end(printed), *number,
+                                           std::chars_format::scientific, precision...);
+        return significant_digits({printed, written.ptr}) == digits;
+    };
+    // Programs print a double with the fewest digits, or with %.17g. From 2^53 on, these two forms
+    // can be different integers.
+    return !prints_alike() &&
+           !(std::fabs(*number) < 0x1p53 && prints_alike(Limits::max_digits10 - 1));
 }
 
 }  // namespace dlog

@@ -36,6 +36,10 @@ struct RankInput {
 /// Defined for all bytes.
 [[nodiscard]] Rank rank_of(const CompactionStrategy& strategy, const RankInput& record);
 
+/// Returns true if the strategy is `value` and a double cannot hold all digits of the value's
+/// number, so that a smaller number could get the same rank.
+[[nodiscard]] bool is_rank_rounded(const CompactionStrategy& strategy, std::string_view value);
+
 [[nodiscard]] constexpr Rank rank_of_integer(std::int64_t number) {
     return static_cast<Rank>(number) ^ (Rank{1} << 63);
 }

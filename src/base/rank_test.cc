@@ -36,6 +36,20 @@ TEST_CASE("values rank as their numbers, and above all that is no number") {
     }
 }
 
+TEST_CASE("a rank is rounded if its number has more digits than a double") {
+    const CompactionStrategy strategy{CompactionStrategy::Kind::kValue};
+    for (const char* exact :
+         {"9007199254740992", "0.30000000000000004", "0.10000000000000001",
+          "-12.500000000000000000", "0.00000000000000000", "this is not a number"}) {
+        CHECK_FALSE(is_rank_rounded(strategy, exact));
+    }
+    for (const char* rounded :
+         {"9007199254740993", "\"1800000000123456789\"", "99999999999999.99"}) {
+        CHECK(is_rank_rounded(strategy, rounded));
+        CHECK_FALSE(is_rank_rounded({}, rounded));
+    }
+}
+
 TEST_CASE("only a member at the top of an object gives a value its rank") {
     constexpr std::string_view kJson = R"({"a":{"n":1},"b":["x","n"],"c":"n","d\"":0, "n" : 7 })";
     CHECK(of_value(kJson, "n") == of_value("7"));

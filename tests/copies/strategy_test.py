@@ -165,3 +165,10 @@ def test_a_migration_does_not_take_the_ranks_from_rows(node):
         sql.execute("ALTER TABLE seen ADD COLUMN more INT")
         with pytest.raises(psycopg.errors.FeatureNotSupported, match="ranks"):
             sql.execute("ALTER TABLE seen RENAME COLUMN n TO m")
+
+
+def test_a_number_that_would_be_ranked_inexactly_is_rejected(node):
+    create(node, "exact", "compaction.strategy=value")
+    produce = ("produce", "exact", "--key-separator", "=")
+    assert "more digits than a double" in dlog(*produce, at=node, code=1, input=f"a={2**53 + 1}\n")
+    dlog(*produce, at=node, input=f"a={2**53}\n")

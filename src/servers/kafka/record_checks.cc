@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/key_partition.h"
+#include "base/rank.h"
 #include "kafka/internal_topics.h"
 #include "node/errors.h"
 #include "record/expectation.h"
@@ -33,7 +34,8 @@ RecordChecks::RecordChecks(const node::TopicView& topic, std::int32_t partition,
 }
 
 bool RecordChecks::are_needed() const {
-    return topic_.is_internal || topic_.value_rules || have_keys();
+    return topic_.is_internal || topic_.value_rules || have_keys() ||
+           topic_.config.compaction_strategy.kind == CompactionStrategy::Kind::kValue;
 }
 
 void RecordChecks::seen(std::int32_t index, const record::Record& record) {
@@ -48,6 +50,13 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
         if (!misfit) misfit = rules->find_key_misfit(as_text(record.key.value_or(ByteView())));
         if (!misfit && is_key_placed_ && record.key) misfit = find_misplaced(*record.key);
         if (misfit) errors_.add(index, *std::move(misfit));
+    }
+    if (record.value &&
+        is_rank_rounded(topic_.config.compaction_strategy, as_text(*record.value))) {
+        errors_.add(
+            index,
+            "compaction.strategy=value compares numbers as doubles, and this number has more "
+            "digits than a double: round it to 15 digits, or use compaction.strategy=header");
     }
     if (!secret_) return;
     keys_->add(index, record, *secret_);
