@@ -8,10 +8,12 @@
 #include "base/joined.h"
 #include "client/admin.h"
 #include "client/coordinator.h"
+#include "client/copies.h"
 #include "client/delete_records.h"
 #include "mirror/rejoin.h"
 #include "mirror/testing_sites.h"
 #include "protocol/messages/join_group.h"
+#include "record/builder.h"
 
 namespace dlog::mirror::testing {
 
@@ -279,6 +281,27 @@ TEST_CASE("mirrors in opposite directions copy each topic one way, and mix none"
     CHECK(two.read(two.east, "e").committed == Values{"a", "b"});
     CHECK(two.read(two.west, "both").committed == Values{"west"});
     CHECK(problems_of(two.status_of(forth)).starts_with("both: the target has a topic"));
+}
+
+TEST_CASE("an encrypted copy rejects plaintext values, and accepts tombstones") {
+    TwoSites two;
+    two.create(two.west, "t", 1, {{"encryption", "per-key"}, {"mirror.source", "s"}});
+    const auto append = [&](std::optional<ByteView> value) {
+        record::BatchBuilder batch{record::BatchSpec()};
+        batch.append(Timestamp{1'000}, as_bytes("key"), value);
+        client::Cluster& west = *two.west.client;
+        return two.run(client::append_copy(west,
+                                           {.topic = "t",
+                                            .source = "s",
+                                            .from = Offset{0},
+                                            .to = Offset{1},
+                                            .batches = batch.build().value()},
+                                           west.default_deadline()));
+    };
+    const auto rejected = append(as_bytes("secret"));
+    REQUIRE_FALSE(rejected);
+    CHECK(rejected.error().text().contains("not encrypted"));
+    CHECK(append(std::nullopt));
 }
 
 TEST_CASE("a full disk at the target is told of, and the mirror goes on when there is room") {

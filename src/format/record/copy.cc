@@ -30,11 +30,13 @@ Result<void> check_copied_header(const BatchHeader& header) {
 }
 
 /// Returns the bytes of the keys, values and headers.
-Result<std::size_t> check_records(ByteView batch, ReaderScratch& scratch) {
+Result<std::size_t> check_records(ByteView batch, ReaderScratch& scratch,
+                                  RecordObserver* observer) {
     DLOG_TRY_ASSIGN(BatchReader reader, BatchReader::open(batch, scratch));
     const BatchHeader& header = reader.header();
     std::size_t size_bytes = 0;
     std::int64_t next_delta = 0;
+    std::int32_t index = 0;
     for (Record record;;) {
         DLOG_TRY_ASSIGN(const bool has_record, reader.next(record));
         if (!has_record) return size_bytes;
@@ -46,6 +48,7 @@ Result<std::size_t> check_records(ByteView batch, ReaderScratch& scratch) {
             return unexpected(Error::kBadOffsets);
         }
         next_delta = delta + 1;
+        if (observer != nullptr) observer->seen(index++, record);
         size_bytes += kRecordBytesMin + record.key.value_or(ByteView()).size() +
                       record.value.value_or(ByteView()).size() + record.headers.bytes().size();
     }
@@ -64,14 +67,16 @@ void fill(BatchRun& run, Offset from, Offset to) {
 
 }  // namespace
 
-Result<std::size_t> validate_for_copy(ByteView batch, ReaderScratch& scratch) {
+Result<std::size_t> validate_for_copy(ByteView batch, ReaderScratch& scratch,
+                                      RecordObserver* observer) {
     DLOG_TRY_ASSIGN(const BatchHeader header, read_batch_header(batch));
     if (header.size_bytes() > kBatchBytesMost) return unexpected(Error::kTooLarge);
     if (header.size_bytes() > batch.size()) return unexpected(Error::kTruncated);
     if (header.size_bytes() < batch.size()) return unexpected(Error::kBadLength);
     DLOG_TRY(verify_crc(batch));
     DLOG_TRY(check_copied_header(header));
-    DLOG_TRY_ASSIGN(const std::size_t size_bytes, check_records(batch, scratch));
+    DLOG_TRY_ASSIGN(const std::size_t size_bytes,
+                    check_records(batch, scratch, header.is_control() ? nullptr : observer));
     if (header.record_count == 0) return size_bytes;
     if (header.is_control()) DLOG_TRY(read_end_marker(batch));
     if (!codec::is_readable_by_java(header.compression(), batch.subspan(kBatchHeaderSize))) {

@@ -11,6 +11,7 @@
 #include "record/error.h"
 #include "record/reader.h"
 #include "record/run.h"
+#include "record/validate.h"
 
 namespace dlog::record {
 
@@ -19,8 +20,9 @@ inline constexpr std::int64_t kCopiedOffsetsMost = std::int64_t{1} << 38;
 
 /// Checks one whole batch of another log. Unlike a producer's batch it may be a transaction's
 /// marker, have the type LogAppendTime, or be what compaction has left. Returns the size of its
-/// records, decompressed.
-[[nodiscard]] Result<std::size_t> validate_for_copy(ByteView batch, ReaderScratch& scratch);
+/// records, decompressed. The observer sees all records except transaction markers.
+[[nodiscard]] Result<std::size_t> validate_for_copy(ByteView batch, ReaderScratch& scratch,
+                                                    RecordObserver* observer = nullptr);
 
 /// Splits `bytes` into batches that cover exactly [from, to): empty batches fill the gaps that
 /// compaction or retention has left. It reads headers only. A first batch without records may begin

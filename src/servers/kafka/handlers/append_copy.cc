@@ -19,6 +19,7 @@
 #include "port/clock.h"
 #include "protocol/messages/append_copy.h"
 #include "record/copy.h"
+#include "sealing/sealed_value.h"
 
 namespace dlog::kafka {
 
@@ -98,16 +99,26 @@ std::size_t limit_new_segments(std::vector<CopyPart>& parts) {
     return static_cast<std::size_t>(total);
 }
 
+/// In an encrypted topic, a plaintext value would stop consumers and survive `dlog forget`.
+struct PlaintextDetector final : record::RecordObserver {
+    void seen(std::int32_t /*index*/, const record::Record& record) override {
+        is_found = is_found ||
+                   (record.value && !(record.key && sealing::read_sealed_value(*record.value)));
+    }
+    bool is_found = false;
+};
+
 /// Validates on the loop if the batch is small when decompressed, or else in the compute pool.
 port::Task<record::Result<std::size_t>> validate_copied(node::Core* owner, const Request* request,
-                                                        ByteView batch) {
+                                                        ByteView batch,
+                                                        PlaintextDetector* plaintext) {
     // Copies are decoded record by record, which is slower than a producer's validation.
     constexpr std::size_t kOnLoopBytes = kLoopBudgetBytes / 4;
     record::Result<std::size_t> size;
     if (batch.size() <= kOnLoopBytes) {
         const std::size_t usual =
             std::exchange(owner->scratch.decompressed_bytes_max, kOnLoopBytes);
-        size = record::validate_for_copy(batch, owner->scratch);
+        size = record::validate_for_copy(batch, owner->scratch, plaintext);
         owner->scratch.decompressed_bytes_max = usual;
         if (size || size.error() != record::Error::kBomb) co_return size;
     }
@@ -115,13 +126,14 @@ port::Task<record::Result<std::size_t>> validate_copied(node::Core* owner, const
         co_await owner->part<Gateway>().compute_slots().take(1, request->caller->principal.name);
     co_await owner->ports.spawn.offload([&] {
         record::ReaderScratch scratch;
-        size = record::validate_for_copy(batch, scratch);
+        size = record::validate_for_copy(batch, scratch, plaintext);
     });
     co_return size;
 }
 
 port::Task<record::Result<record::BatchRun>> read_batches(
-    node::Core* owner, Request* request, const AppendCopyRequest::CopyPartition* asked) {
+    node::Core* owner, Request* request, const AppendCopyRequest::CopyPartition* asked,
+    PlaintextDetector* plaintext) {
     if (asked->start > asked->to) co_return unexpected(record::Error::kBadOffsets);
     Buffer bytes =
         asked->records.size() > 0 ? request->frame.bytes.slice_of(asked->records.view()) : Buffer();
@@ -131,7 +143,7 @@ port::Task<record::Result<record::BatchRun>> read_batches(
     std::size_t turn_bytes = 0;
     for (const record::RunBatch& batch : run) {
         DLOG_CO_TRY_ASSIGN(const std::size_t size_bytes,
-                           co_await validate_copied(owner, request, batch.bytes.view()));
+                           co_await validate_copied(owner, request, batch.bytes.view(), plaintext));
         turn_bytes += std::max(size_bytes, batch.bytes.size());
         if (turn_bytes < kTurnBytes) continue;
         turn_bytes = 0;
@@ -154,7 +166,8 @@ void count(node::Core& owner, TopicId topic, const record::BatchRun& run) {
 port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Request* request) {
     const bool only_asks = part->asked->from < 0;
     record::Result<record::BatchRun> run;
-    if (!only_asks) run = co_await read_batches(owner, request, part->asked);
+    PlaintextDetector plaintext;
+    if (!only_asks) run = co_await read_batches(owner, request, part->asked, &plaintext);
     if (!run) {
         co_return reject_copy(*part, node::error_code_of(run.error()),
                               record::error_text(run.error()));
@@ -166,6 +179,11 @@ port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Reques
     if (log == nullptr || topic == nullptr) {
         part->answer->error_code = owner->missing_error(part->topic_id);
         co_return;
+    }
+    if (topic->config.encrypts_values && plaintext.is_found) {
+        co_return reject_copy(*part, ErrorCode::kInvalidRecord,
+                              "The topic has encryption=per-key, but a copied value is not "
+                              "encrypted. Copy the batches as the source stores them.");
     }
     const bool is_due = !only_asks && log->log_end_offset() == Offset(part->asked->from);
     if (!is_due) run->clear();
