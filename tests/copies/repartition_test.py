@@ -218,3 +218,28 @@ def test_a_topic_that_is_no_copy_is_left_alone(node):
     assert "no offsets" in dlog(*copy, "begun", "-p", 2, at=node, code=1)
     dlog("topic", "delete", "begun", at=node)
     assert "copied 1 record " in dlog(*copy, "begun", "-p", 3, at=node)
+
+
+def test_the_copy_rejects_other_writers_until_it_takes_over(node):
+    create(node, "busy", SCHEMA)
+    words = ("topic", "repartition", "busy", "early", "-p", 2)
+    dlog(*words, "--no-takeover", at=node)
+    assert send(node, "early", b"7", "{}").code() == confluent_kafka.KafkaError.POLICY_VIOLATION
+    with connect(node) as session:
+        with pytest.raises(psycopg.errors.ReadOnlySqlTransaction):
+            session.execute("INSERT INTO early VALUES (1, 1)")
+        dlog(*words, at=node)
+        session.execute("INSERT INTO early VALUES (1, 1)")
+
+
+@pytest.mark.parametrize("retention_ms", [-1, 86_400_000])
+def test_the_copy_stops_if_the_old_table_is_truncated(node, retention_ms):
+    old = f"emptied{abs(retention_ms)}"
+    words = ("topic", "repartition", old, f"{old}_copy", "-p", 2)
+    with connect(node) as session:
+        session.execute(f"CREATE TABLE {old} (n INT) WITH (retention.ms = {retention_ms})")
+        session.execute(f"INSERT INTO {old} VALUES (1)")
+        dlog(*words, "--no-takeover", at=node)
+        session.execute(f"TRUNCATE {old}")
+        assert "was truncated" in dlog(*words, at=node, code=1)
+        session.execute(f"INSERT INTO {old} VALUES (2)")

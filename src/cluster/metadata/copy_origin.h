@@ -12,6 +12,8 @@
 namespace dlog::metadata {
 
 inline constexpr std::string_view kMirrorOriginSetting = "mirror.origin";
+/// The only transactional id that may write to a copy that is being filled.
+inline constexpr std::string_view kMirrorWriterSetting = "mirror.writer";
 
 struct CopyOrigin {
     std::string cluster_id;

@@ -41,8 +41,11 @@ inline constexpr std::int16_t kStrategiesLevel = 9;
 /// Adds SCRAM credentials that also accept the SASLprep form of their password.
 inline constexpr std::int16_t kSaslprepLevel = 10;
 
+/// Adds mirror.writer.
+inline constexpr std::int16_t kMirrorWriterLevel = 11;
+
 /// The highest feature level that this program understands.
-inline constexpr std::int16_t kLatestFeatureLevel = kSaslprepLevel;
+inline constexpr std::int16_t kLatestFeatureLevel = kMirrorWriterLevel;
 
 /// Kafka's feature that tells clients how to use transactions. It follows the cluster's level.
 inline constexpr std::string_view kTransactionFeatureName = "transaction.version";

@@ -27,6 +27,7 @@ constexpr NewSetting kNewSettings[] = {
     {"compaction.strategy", kStrategiesLevel},
     {"compaction.strategy.field", kStrategiesLevel},
     {"compaction.strategy.header", kStrategiesLevel},
+    {"mirror.writer", kMirrorWriterLevel},
 };
 
 }  // namespace

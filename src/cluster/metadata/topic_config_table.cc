@@ -204,6 +204,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "Names the log of which this topic is a copy. While it is set, producers are "
                     "refused. dlog mirror and dlog backup restore set and remove it."},
      .synonyms = {}},
+    {.definition = {"mirror.writer", kString, "",
+                    "While it is set, only the producer with this transactional id may write. dlog "
+                    "topic repartition sets and removes it."},
+     .synonyms = {}},
     {.definition =
          {"model", kString, "log",
           "What SQL takes the records for. log: each is a row. table: the newest of each "

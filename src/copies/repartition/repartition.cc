@@ -129,15 +129,10 @@ Task<Result<Topics>> prepare(client::Cluster* cluster, const Plan* plan) {
     co_return Topics{std::move(source), id, fence_for(id), !fenced.empty()};
 }
 
-/// The name of the group that holds the progress, and of the transactional id.
-std::string name_of(const Plan& plan) {
-    return "dlog-repartition-" + plan.to;
-}
-
 client::ProducerConfig producer_config(const Plan& plan, const transfer::TopicDefinition& source) {
     client::ProducerConfig config{.compression = codec::Compression::kLz4,
                                   .may_create_topics = false,
-                                  .transactional_id = name_of(plan)};
+                                  .transactional_id = writer_of(plan.to)};
     for (const transfer::Settings* settings : {&source.settings, &source.inherited}) {
         // Half of it leaves room for a batch that compression makes larger.
         if (const auto most = metadata::parse_integer(value_in(*settings, "max.message.bytes"))) {
@@ -180,6 +175,7 @@ class Copier final : client::DeliveryListener {
     Task<Result<void>> copy_all() {
         DLOG_CO_TRY(co_await producer_.transactions().initialize(cluster_.default_deadline()));
         DLOG_CO_TRY(co_await resume());
+        DLOG_CO_TRY(co_await check_starts());
         DLOG_CO_TRY(co_await follow_settings());
         // If the writers are faster than the copy, waiting only leaves more for the end.
         for (std::int64_t before = INT64_MAX;;) {
@@ -209,7 +205,7 @@ class Copier final : client::DeliveryListener {
                               kBeginAgain);
         }
         topics_.source = std::move(source);
-        auto changes = changes_to_follow(topics_.source, copy.own);
+        auto changes = changes_to_follow(topics_.source, plan_.to, copy.own);
         if (changes.empty()) co_return {};
         const client::ConfigTarget target{.name = plan_.to};
         co_return co_await client::alter_settings(cluster_, target, std::move(changes), false,
@@ -218,8 +214,10 @@ class Copier final : client::DeliveryListener {
 
     Task<Result<void>> take_over() {
         DLOG_CO_TRY(co_await follow_settings());
+        DLOG_CO_TRY(co_await check_starts());
         const std::vector fences(1, mirror::Fence{plan_.from, topics_.fence});
         DLOG_CO_TRY(co_await mirror::fence_topics(cluster_, fences));
+        DLOG_CO_TRY(co_await check_starts());
         DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadCommitted));
         DLOG_CO_TRY_ASSIGN(const Offsets written,
                            co_await list_ends(client::Isolation::kReadUncommitted));
@@ -245,6 +243,23 @@ class Copier final : client::DeliveryListener {
         }
     }
 
+    /// The copy cannot follow a truncation, because its partitions mix the old ones.
+    Task<Result<void>> check_starts() {
+        DLOG_CO_TRY_ASSIGN(Offsets starts, co_await list_starts());
+        for (std::size_t i = 0; i < starts.size(); ++i) {
+            if (!is_truncated(topics_.source, starts_[i], starts[i], sources_[i].position()))
+                continue;
+            co_return refused(plan_.from + " was truncated during the copy, and " + plan_.to +
+                              " would keep the deleted records" + kBeginAgain);
+        }
+        starts_ = std::move(starts);
+        co_return {};
+    }
+
+    Task<Result<Offsets>> list_starts() {
+        return list_all(&cluster_, plan_.from, topics_.source.partition_count,
+                        client::kEarliestOffset, client::Isolation::kReadUncommitted);
+    }
     Task<Result<Offsets>> list_ends(client::Isolation isolation) {
         return list_all(&cluster_, plan_.from, topics_.source.partition_count,
                         client::kLatestOffset, isolation);
@@ -255,24 +270,26 @@ class Copier final : client::DeliveryListener {
     }
 
     /// Finds where to go on. The offsets name the new topic's id, since a topic that is deleted
-    /// and made again begins anew.
+    /// and made again begins anew. The id is followed by the old partition's start offset.
     Task<Result<void>> resume() {
         const Instant deadline = cluster_.default_deadline();
-        DLOG_CO_TRY_ASSIGN(
-            const Offsets starts,
-            co_await list_all(&cluster_, plan_.from, topics_.source.partition_count,
-                              client::kEarliestOffset, client::Isolation::kReadUncommitted));
-        DLOG_CO_TRY_ASSIGN(auto saved, co_await client::committed_offsets(cluster_, name_of(plan_),
-                                                                          deadline, true));
+        DLOG_CO_TRY_ASSIGN(starts_, co_await list_starts());
+        DLOG_CO_TRY_ASSIGN(auto saved, co_await client::committed_offsets(
+                                           cluster_, writer_of(plan_.to), deadline, true));
         std::erase_if(saved, [&](const client::CommittedOffset& one) {
-            return one.topic != plan_.from || one.metadata != target_id_text();
+            return one.topic != plan_.from || !one.metadata.starts_with(target_id_text());
         });
-        if (saved.size() == starts.size()) {
+        if (saved.size() == starts_.size()) {
             std::ranges::sort(saved, {}, &client::CommittedOffset::partition);
             for (const client::CommittedOffset& one : saved) {
-                if (one.offset < starts.at(sources_.size())) {
+                Offset& start = starts_.at(sources_.size());
+                if (one.offset < start) {
                     co_return refused(plan_.from + " has deleted records that " + plan_.to +
                                       " lacks" + kBeginAgain);
+                }
+                // Earlier versions stored only the id.
+                if (const auto at = one.metadata.find(' '); at != std::string::npos) {
+                    start.value = metadata::parse_integer(one.metadata.substr(at + 1)).value_or(0);
                 }
                 sources_.emplace_back(cluster_, plan_.from, one.partition, one.offset);
             }
@@ -283,7 +300,7 @@ class Copier final : client::DeliveryListener {
         if (std::ranges::any_of(written, [](Offset end) { return end.value > 0; })) {
             co_return refused("no offsets say how far " + plan_.to + " is copied" + kBeginAgain);
         }
-        for (const Offset start : starts) {
+        for (const Offset start : starts_) {
             sources_.emplace_back(cluster_, plan_.from, static_cast<std::int32_t>(sources_.size()),
                                   start);
         }
@@ -308,6 +325,7 @@ class Copier final : client::DeliveryListener {
 
     Task<Result<void>> copy_to_ends() {
         while (behind() > 0) {
+            DLOG_CO_TRY(co_await check_starts());
             DLOG_CO_TRY(producer_.transactions().begin());
             DLOG_CO_TRY(co_await send_some());
             DLOG_CO_TRY(co_await commit());
@@ -369,11 +387,12 @@ class Copier final : client::DeliveryListener {
     Task<Result<void>> commit() {
         std::vector<client::CommittedOffset> offsets;
         for (const Source& source : sources_) {
-            offsets.push_back(
-                {plan_.from, source.partition(), source.position(), target_id_text()});
+            const Offset start = starts_.at(offsets.size());
+            offsets.push_back({plan_.from, source.partition(), source.position(),
+                               target_id_text() + ' ' + std::to_string(start.value)});
         }
         client::Transactions& transactions = producer_.transactions();
-        DLOG_CO_TRY(co_await transactions.send_offsets(name_of(plan_), {}, std::move(offsets),
+        DLOG_CO_TRY(co_await transactions.send_offsets(writer_of(plan_.to), {}, std::move(offsets),
                                                        cluster_.default_deadline()));
         co_return co_await transactions.commit(cluster_.default_deadline());
     }
@@ -384,8 +403,9 @@ class Copier final : client::DeliveryListener {
     const Observer observer_;
     const Router router_;
     client::Producer producer_;
-    /// By partition, as are `ends_`.
+    /// By partition, as are `starts_` and `ends_`.
     std::deque<Source> sources_;
+    Offsets starts_;
     Offsets ends_;
     std::vector<record::RecordHeader> headers_;
     Copied copied_;

@@ -37,10 +37,11 @@ bool has_primary_key(const transfer::Settings& settings) {
 }
 
 transfer::Settings settings_during_copy(const transfer::TopicDefinition& source,
-                                        std::string_view origin) {
+                                        const std::string& name, std::string_view origin) {
     transfer::Settings settings = source.settings;
     for (const auto& [setting, value] : kHeldBack) settings[setting] = value;
     settings[std::string(metadata::kMirrorOriginSetting)] = origin;
+    settings[std::string(metadata::kMirrorWriterSetting)] = writer_of(name);
     return settings;
 }
 
@@ -62,9 +63,21 @@ std::string fault_of_source(const transfer::TopicDefinition& source) {
     return {};
 }
 
+std::string writer_of(const std::string& target) {
+    return "dlog-repartition-" + target;
+}
+
+bool is_truncated(const transfer::TopicDefinition& source, Offset old_start, Offset start,
+                  Offset copied_end) {
+    const bool has_retention = value_in(source.settings, "cleanup.policy") != "compact" &&
+                               (transfer::number_of(source, "retention.ms") >= 0 ||
+                                transfer::number_of(source, "retention.bytes") >= 0);
+    return start > old_start && (!has_retention || start >= copied_end);
+}
+
 client::NewTopic target_of(const transfer::TopicDefinition& source, std::string name,
                            std::int32_t partition_count, const std::string& origin) {
-    const transfer::Settings settings = settings_during_copy(source, origin);
+    const transfer::Settings settings = settings_during_copy(source, name, origin);
     return {.name = std::move(name),
             .partition_count = partition_count,
             .replication_factor = source.replication_factor,
@@ -78,9 +91,10 @@ std::string fault_of_copy(const transfer::TopicDefinition& source, const transfe
 }
 
 std::vector<client::SettingChange> changes_to_follow(const transfer::TopicDefinition& source,
+                                                     const std::string& target,
                                                      const transfer::Settings& copy) {
     const transfer::Settings wanted =
-        settings_during_copy(source, value_in(copy, metadata::kMirrorOriginSetting));
+        settings_during_copy(source, target, value_in(copy, metadata::kMirrorOriginSetting));
     std::vector<client::SettingChange> changes;
     for (const auto& [name, value] : wanted) {
         const auto present = copy.find(name);
@@ -94,6 +108,7 @@ std::vector<client::SettingChange> changes_to_follow(const transfer::TopicDefini
 
 std::vector<client::SettingChange> last_changes(const transfer::TopicDefinition& source) {
     std::vector<client::SettingChange> changes;
+    changes.push_back({std::string(metadata::kMirrorWriterSetting), std::nullopt});
     for (const auto& held : kHeldBack) {
         const auto own = source.settings.find(held.first);
         changes.push_back({held.first, std::nullopt});

@@ -15,6 +15,14 @@ namespace dlog::repartition {
 /// Says why a copy of the topic's records would not be the same topic; empty if it would be.
 [[nodiscard]] std::string fault_of_source(const transfer::TopicDefinition& source);
 
+/// The copy's transactional id, and the name of the group that holds its progress.
+[[nodiscard]] std::string writer_of(const std::string& target);
+
+/// Returns true if a partition's start offset has moved, and retention is not the likely cause: the
+/// topic has none, or all records before `copied_end` are gone at once.
+[[nodiscard]] bool is_truncated(const transfer::TopicDefinition& source, Offset old_start,
+                                Offset start, Offset copied_end);
+
 /// The new topic while it is filled: it takes old timestamps, and records that fit no schema.
 /// `origin` is its `mirror.origin`.
 [[nodiscard]] client::NewTopic target_of(const transfer::TopicDefinition& source, std::string name,
@@ -24,7 +32,8 @@ namespace dlog::repartition {
                                         const transfer::Settings& copy);
 /// Turns the settings `copy` into those that `target_of` would choose now.
 [[nodiscard]] std::vector<client::SettingChange> changes_to_follow(
-    const transfer::TopicDefinition& source, const transfer::Settings& copy);
+    const transfer::TopicDefinition& source, const std::string& target,
+    const transfer::Settings& copy);
 /// Gives the new topic the settings that `target_of` has held back.
 [[nodiscard]] std::vector<client::SettingChange> last_changes(
     const transfer::TopicDefinition& source);

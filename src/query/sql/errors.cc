@@ -4,6 +4,7 @@
 
 #include "client/copies.h"
 #include "client/producer.h"
+#include "metadata/copy_origin.h"
 #include "record/expectation.h"
 
 namespace dlog::sql {
@@ -70,6 +71,10 @@ engine::Error engine_error(const client::Error& error) {
         return {.sqlstate = "25006",  // read_only_sql_transaction, as on PostgreSQL's standby
                 .message = error.text(),
                 .hint = "A mirror, a restore or `dlog topic repartition` has set mirror.source."};
+    }
+    if (error.code == ErrorCode::kPolicyViolation &&
+        error.text().contains(metadata::kMirrorWriterSetting)) {
+        return {.sqlstate = "25006", .message = error.text()};
     }
     return {.sqlstate = std::string(sqlstate_of(error)), .message = error.text()};
 }

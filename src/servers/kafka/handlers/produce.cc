@@ -28,6 +28,7 @@
 #include "kafka/sealed_values.h"
 #include "kafka/topic_traffic.h"
 #include "kafka/transactional_id.h"
+#include "metadata/copy_origin.h"
 #include "node/core.h"
 #include "node/errors.h"
 #include "protocol/messages/produce.h"
@@ -632,6 +633,12 @@ port::Task<void> produce_elsewhere(node::Core* home, node::Core* owner, ProduceW
     work->core_done.notify_all();
 }
 
+bool accepts_writer(const node::TopicView& topic, std::string_view transactional_id) {
+    const metadata::ConfigMap& configs = topic.topic->configs;
+    const auto writer = configs.find(metadata::kMirrorWriterSetting);
+    return writer == configs.end() || writer->second.empty() || writer->second == transactional_id;
+}
+
 /// Finds the partition and takes its batch, or answers at once.
 void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
               const protocol::Records& records, ProduceResult& answer) {
@@ -645,6 +652,11 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
     if (!work.may_write_live && is_live(*topic)) {
         return reject_produce(answer, ErrorCode::kInvalidTopicException,
                               std::string(kLiveTopicText));
+    }
+    if (!accepts_writer(*topic, work.transactional_id)) {
+        return reject_produce(answer, ErrorCode::kPolicyViolation,
+                              "The topic is read-only until dlog topic repartition has taken over "
+                              "and removed its mirror.writer.");
     }
     if (work.acks != kAcksAll && work.acks != kAcksLeader && work.acks != kAcksNone) {
         return reject_produce(answer, ErrorCode::kInvalidRequiredAcks);
@@ -750,6 +762,7 @@ const node::TopicView* find_inner_topic(const node::Core& home, const node::Inne
     if (home.view == nullptr || home.stopping.is_raised()) return nullptr;
     const node::TopicView* const topic = home.view->find(wanted.topic);
     if (topic == nullptr || topic->is_internal || !topic->has(wanted.partition)) return nullptr;
+    if (!accepts_writer(*topic, "")) return nullptr;
     const Authority authority{home.view->state().rules(), home.config.access, wanted.caller};
     const bool is_free = may(authority, access::Operation::kWrite, access::ResourceType::kTopic,
                              topic->topic->name) &&
