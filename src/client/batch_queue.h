@@ -56,6 +56,7 @@ void number_batch(MutableBytes batch, const ProducerIdentity& identity, std::int
 /// The batches that wait to be sent or sent again, in order. The last may still take records.
 struct BatchQueue {
     std::string topic;
+    TopicId topic_id = {};  ///< Zero unless the topic is pinned.
     std::int32_t partition = 0;
     std::deque<PendingBatchPtr> waiting;
     std::uint32_t in_flight = 0;

@@ -34,6 +34,10 @@ void delete_topic(TwoSites& two, Site& site, std::string topic) {
                 .has_value());
 }
 
+Place place_at(TwoSites& two, Site& site) {
+    return {"t", two.run(site.client->shape_of("t", site.client->default_deadline())).value()->id};
+}
+
 std::string setting_of(TwoSites& two, Site& site, std::string topic, std::string name) {
     const auto all = two.run(
         client::describe_settings(*site.client, {.name = topic}, site.client->default_deadline()));
@@ -302,6 +306,19 @@ TEST_CASE("an encrypted copy rejects plaintext values, and accepts tombstones") 
     REQUIRE_FALSE(rejected);
     CHECK(rejected.error().text().contains("not encrypted"));
     CHECK(append(std::nullopt));
+}
+
+TEST_CASE("a producer that pins a topic does not write to a later topic of that name") {
+    TwoSites two;
+    two.create(two.east, "t");
+    Application& application = two.add_application(two.east);
+    application.producer.pin_topic("t", place_at(two, two.east).id);
+    two.run(application.send("t", 0, {"a"}));
+    delete_topic(two, two.east, "t");
+    two.create(two.east, "t");
+    two.run(application.send("t", 0, {"b"}));
+    CHECK(application.acknowledged == Values{"a"});
+    CHECK(two.read(two.east, "t").committed.empty());
 }
 
 TEST_CASE("a full disk at the target is told of, and the mirror goes on when there is room") {

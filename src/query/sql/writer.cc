@@ -20,6 +20,7 @@
 #include "client/producer.h"
 #include "client/transaction_admin.h"
 #include "client/transactions.h"
+#include "metadata/copy_origin.h"
 #include "node/reserve.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -238,6 +239,11 @@ class TopicWriter::Sender final : public client::DeliveryListener {
                                           const std::vector<std::int32_t>* partitions) {
         const EndAtInterrupt watch(client_);
         note_tables(*message, written_);
+        for (const auto& topic : message->topics) {
+            const auto id = metadata::parse_topic_id_hex(topic.id);
+            if (!id) co_return std::unexpected(no_such_topic(topic.name));
+            producer_.pin_topic(topic.name, *id);
+        }
         RecordReader reader(*message);
         for (std::size_t i = 0; i < message->records.size(); ++i) {
             const client::ProducerRecord wanted = reader.read(i, partitions->at(i));
