@@ -12,6 +12,7 @@
 #include "client/delete_records.h"
 #include "mirror/rejoin.h"
 #include "mirror/testing_sites.h"
+#include "mirror/tombstones.h"
 #include "protocol/messages/join_group.h"
 #include "record/builder.h"
 
@@ -36,6 +37,12 @@ void delete_topic(TwoSites& two, Site& site, std::string topic) {
 
 Place place_at(TwoSites& two, Site& site) {
     return {"t", two.run(site.client->shape_of("t", site.client->default_deadline())).value()->id};
+}
+
+Task<void> find_missed(Sites* sites, Place source, Place copy, bool* has_missed) {
+    TombstoneCheck check(*sites, /*keys_max=*/1);
+    const auto finding = co_await check.run(source, copy);
+    *has_missed = finding.value().has_missed;
 }
 
 std::string setting_of(TwoSites& two, Site& site, std::string topic, std::string name) {
@@ -91,9 +98,15 @@ TEST_CASE("a selection matches whole names, and keeps a table with its companion
 }
 
 TEST_CASE("a mirror continues after compaction, unless it has missed a tombstone") {
+    bool is_ranked = false;
+    SUBCASE("the key is gone") {}
+    SUBCASE("the key has a new record that loses against the deleted one") {
+        is_ranked = true;
+    }
     TwoSites two;
     two.create(two.east, "t", 1,
                {{"cleanup.policy", "compact"},
+                {"compaction.strategy", is_ranked ? "first" : "offset"},
                 {"delete.retention.ms", "500"},
                 {"segment.ms", "100"},
                 {"min.cleanable.dirty.ratio", "0"}});
@@ -103,9 +116,19 @@ TEST_CASE("a mirror continues after compaction, unless it has missed a tombstone
             two.world.run_for(seconds(20));
         }
     };
-    REQUIRE(two.write(two.east, "t", {"a", "b"}));
+    const auto has_missed_in_passes = [&] {
+        const Place source = place_at(two, two.east);
+        const Place copy = place_at(two, two.west);
+        bool has_missed = false;
+        REQUIRE(two.run_process(two.east, two.west, [&](Sites& sites) {
+            return find_missed(&sites, source, copy, &has_missed);
+        }));
+        return has_missed;
+    };
+    REQUIRE(two.write(two.east, "t", {"a", "b", "c", "d", "e", "f", "g", "h"}));
     CHECK(problems_of(two.mirror_once(two.east, two.west)) == "");
     compact();
+    CHECK_FALSE(has_missed_in_passes());
     CHECK(problems_of(two.read_status(two.east, two.west)) == "");
     CHECK(problems_of(two.mirror_once(two.east, two.west)) == "");
 
@@ -114,7 +137,9 @@ TEST_CASE("a mirror continues after compaction, unless it has missed a tombstone
     REQUIRE(
         two.run(application.producer.send({.topic = "t", .partition = 0, .key = as_bytes(key)})));
     two.run(application.producer.flush());
+    if (is_ranked) REQUIRE(two.write(two.east, "t", {"a"}));
     compact();
+    CHECK(has_missed_in_passes());
     for (int run = 0; run < 2; ++run) {
         CHECK(problems_of(two.read_status(two.east, two.west)).contains("tombstones"));
         CHECK(problems_of(two.mirror_once(two.east, two.west)).contains("tombstones"));

@@ -21,8 +21,6 @@ constexpr Duration kQuietFailure = seconds(3);
 /// The pause after a failure that will not pass by itself.
 constexpr Duration kLongPause = seconds(10);
 constexpr Duration kEmptyPause = milliseconds(200);
-/// The pause between two tombstone checks is this many times as long as the last one took.
-constexpr std::int64_t kCheckPauseFactor = 10;
 
 /// A node may take a moment to learn that the topic is a copy.
 bool is_transient_copy_error(const Error& error) {
@@ -149,8 +147,8 @@ port::Task<Result<void>> PartitionCopy::check(Range source) {
 }
 
 /// Runs before the page is appended, so that the next mirror meets the same gap and stops too.
-/// A check reads both logs. So a long catch-up checks at the first gap, at intervals, and before
-/// its last page.
+/// A check reads both logs. So after the first gap, the next check waits until the last gap
+/// that the first has seen: if this mirror is killed meanwhile, the next one meets that gap.
 port::Task<Result<void>> PartitionCopy::check_tombstones(const Page* page, Instant requested_at) {
     if (copy_.start == copy_.end) {
         complete_at_ = requested_at;
@@ -161,17 +159,15 @@ port::Task<Result<void>> PartitionCopy::check_tombstones(const Page* page, Insta
         complete_at_ && (now() - *complete_at_).ms() < tombstone_retention_ms_ / 2;
     if (!is_recent && has_gaps(*page, copy_.end)) has_unchecked_gaps_ = true;
     const bool is_last = page->next >= (link_.is_once ? *goal_ : page->stable_end);
-    const Instant began = now();
-    if (!has_unchecked_gaps_ || (!is_last && began < next_tombstone_check_))
-        co_return Result<void>();
-    DLOG_CO_TRY_ASSIGN(const bool has_missed,
-                       co_await link_.tombstones.has_missed(config_.source, config_.target));
-    if (has_missed) {
+    if (!has_unchecked_gaps_ || (!is_last && page->next <= last_gap_)) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(const auto finding,
+                       co_await link_.tombstones.run(config_.source, config_.target));
+    if (finding.has_missed) {
         stale_end_ = copy_.end;
         co_return transfer::refused(std::string(kMissedTombstones));
     }
     has_unchecked_gaps_ = false;
-    next_tombstone_check_ = now() + (now() - began) * kCheckPauseFactor;
+    last_gap_ = finding.last_gap;
     co_return Result<void>();
 }
 

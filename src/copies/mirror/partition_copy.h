@@ -105,7 +105,8 @@ class PartitionCopy {
     std::int64_t tombstone_retention_ms_ = 0;
     /// At this time the copy was empty or had all stable records, so it lacked no tombstone.
     std::optional<Instant> complete_at_;
-    Instant next_tombstone_check_ = {};
+    /// The source has a gap at or after this offset.
+    Offset last_gap_ = kNoOffset;
     /// The copy's end when a missed tombstone was found.
     Offset stale_end_ = kNoOffset;
     bool has_unchecked_gaps_ = false;

@@ -43,7 +43,9 @@ port::Task<Result<bool>> lacks_tombstones(Readers* readers, const LogView* copy,
     if (end <= std::max(copy->range.start, source->range.start)) co_return false;
     DLOG_CO_TRY_ASSIGN(const Page page, at_source(co_await read_on(source, end)));
     if (!has_gaps(page, end)) co_return false;
-    co_return co_await readers->tombstones.has_missed(source->place, copy->place);
+    DLOG_CO_TRY_ASSIGN(const auto finding,
+                       co_await readers->tombstones.run(source->place, copy->place));
+    co_return finding.has_missed;
 }
 
 port::Task<Result<void>> inspect_partition(Readers* readers, const TopicPair* pair,

@@ -11,8 +11,10 @@
 #include "base/result.h"
 #include "client/committed.h"
 #include "client/partition_text.h"
+#include "client/strategy.h"
 #include "mirror/comparison.h"
 #include "port/spawn.h"
+#include "record/rank.h"
 #include "record/reader.h"
 
 namespace dlog::mirror {
@@ -20,9 +22,22 @@ namespace dlog::mirror {
 namespace {
 
 /// The live keys and open transactions of the copy that were not yet found at the source.
+/// It holds the keys of one range of hashes, and halves that range whenever they are too many.
 class Unmatched {
   public:
     enum class Log : std::uint8_t { kCopy, kSource };
+
+    Unmatched(CompactionStrategy strategy, std::size_t keys_max)
+        : strategy_(std::move(strategy)), keys_max_(keys_max) {}
+
+    /// Starts again with the next range of hashes. Returns false if there is none.
+    bool next_range() {
+        if (last_hash_ == SIZE_MAX) return false;
+        first_hash_ = std::exchange(last_hash_, SIZE_MAX) + 1;
+        keys_.clear();
+        transactions_.clear();
+        return true;
+    }
 
     /// Takes all pages of the copy in order, and then those of the source.
     record::Result<void> take(const Page& page, Log log) {
@@ -36,15 +51,20 @@ class Unmatched {
         return {};
     }
 
-    [[nodiscard]] bool is_empty() const { return keys_.empty() && transactions_.empty(); }
-
     /// Records before the source's `start` do not count: the mirror deletes them in the copy too.
     [[nodiscard]] bool has_any_from(Offset start) const {
-        const auto counts = [&](const auto& entry) { return entry.second >= start; };
-        return std::ranges::any_of(keys_, counts) || std::ranges::any_of(transactions_, counts);
+        return std::ranges::any_of(keys_,
+                                   [&](const auto& key) { return key.second.offset >= start; }) ||
+               std::ranges::any_of(transactions_,
+                                   [&](const auto& open) { return open.second >= start; });
     }
 
   private:
+    struct Winner {
+        Offset offset;
+        Rank rank = kLowestRank;
+    };
+
     void take_transactional(const record::BatchHeader& header, Log log) {
         if (!header.is_control()) {
             if (log == Log::kCopy && header.record_count > 0)
@@ -61,38 +81,71 @@ class Unmatched {
         for (record::Record record;;) {
             DLOG_TRY_ASSIGN(const bool has_record, reader.next(record));
             if (!has_record) return {};
-            if (!record.key) continue;
-            const std::size_t hash = std::hash<std::string_view>()(as_text(*record.key));
-            if (log == Log::kCopy && record.value) {
-                keys_[hash] = record.offset;
-            } else {
-                keys_.erase(hash);
-            }
+            if (record.key) take_key(record, log);
         }
     }
 
-    /// Both map to the last offset in the copy.
-    std::unordered_map<std::size_t, Offset> keys_;
+    void take_key(const record::Record& record, Log log) {
+        const std::size_t hash = std::hash<std::string_view>()(as_text(*record.key));
+        if (hash < first_hash_ || hash > last_hash_) return;
+        const Rank rank = record::rank_of(strategy_, record);
+        if (const auto held = keys_.find(hash); held != keys_.end()) {
+            if (!replaces_winner(!record.value, rank, held->second.rank)) return;
+            keys_.erase(held);
+        }
+        if (log == Log::kCopy && record.value) keys_[hash] = {record.offset, rank};
+        while (keys_.size() > keys_max_) {
+            last_hash_ = first_hash_ + (last_hash_ - first_hash_) / 2;
+            std::erase_if(keys_, [&](const auto& key) { return key.first > last_hash_; });
+        }
+    }
+
+    const CompactionStrategy strategy_;
+    const std::size_t keys_max_;
+    std::size_t first_hash_ = 0;
+    std::size_t last_hash_ = SIZE_MAX;
+    std::unordered_map<std::size_t, Winner> keys_;
+    /// The last offset of each in the copy.
     std::map<ProducerId, Offset> transactions_;
     record::ReaderScratch scratch_;
 };
 
-/// Returns the log start offset at the end of the scan.
-port::Task<Result<Offset>> scan_keys(Reader* reader, Place place, Unmatched::Log which,
-                                     Unmatched* unmatched) {
-    DLOG_CO_TRY_ASSIGN(LogView log, co_await view_of(*reader, place));
+using Finding = TombstoneCheck::Finding;
+
+/// The finding has a meaning only for the source.
+port::Task<Result<Finding>> scan_keys(LogView log, Unmatched::Log which, Unmatched* unmatched) {
+    DLOG_CO_TRY_ASSIGN(log.range, co_await log.reader->range_of(log.place));
+    Offset last_gap = kNoOffset;
     for (Offset next = log.range.start; next < log.range.end;) {
-        if (which == Unmatched::Log::kSource && unmatched->is_empty()) break;
         DLOG_CO_TRY_ASSIGN(const Page page, co_await read_on(&log, next));
         if (const auto taken = unmatched->take(page, which); !taken) {
-            co_return unexpected(client::unreadable(place.topic, place.partition, taken.error()));
+            co_return unexpected(
+                client::unreadable(log.place.topic, log.place.partition, taken.error()));
         }
-        // The scan follows the end: compaction may replace a record by one that is written
-        // meanwhile.
-        log.range = page.log;
+        if (has_gaps(page, next)) {
+            last_gap = next;
+            // Compaction may have replaced a record by one that was written during the scan.
+            log.range.end = page.log.end;
+        }
+        log.range.start = page.log.start;
         next = std::max(page.next, page.log.start);
     }
-    co_return log.range.start;
+    co_return Finding{unmatched->has_any_from(log.range.start), last_gap};
+}
+
+port::Task<Result<Finding>> match_keys(LogView source, LogView copy, std::size_t keys_max) {
+    client::Cluster& cluster = source.reader->cluster();
+    DLOG_CO_TRY_ASSIGN(auto strategy,
+                       at_source(co_await client::describe_strategy(cluster, source.place.topic,
+                                                                    cluster.default_deadline())));
+    Unmatched unmatched(std::move(strategy), keys_max);
+    while (true) {
+        DLOG_CO_TRY(at_target(co_await scan_keys(copy, Unmatched::Log::kCopy, &unmatched)));
+        DLOG_CO_TRY_ASSIGN(
+            const Finding finding,
+            at_source(co_await scan_keys(source, Unmatched::Log::kSource, &unmatched)));
+        if (finding.has_missed || !unmatched.next_range()) co_return finding;
+    }
 }
 
 }  // namespace
@@ -107,26 +160,21 @@ bool has_gaps(const Page& page, Offset from) {
     return record_count < page.next.since(first);
 }
 
-port::Task<Result<bool>> TombstoneCheck::has_missed(Place source, Place copy) {
+port::Task<Result<Finding>> TombstoneCheck::run(Place source, Place copy) {
     while (is_busy_) co_await finished_.wait();
     is_busy_ = true;
     // The callers' readers could block forever: waiting callers hold pages of their memory budget.
     Reader copy_reader(sites_.target);
     Reader source_reader(sites_.source);
-    Unmatched unmatched;
-    auto start =
-        at_target(co_await scan_keys(&copy_reader, copy, Unmatched::Log::kCopy, &unmatched));
-    if (start)
-        start = at_source(
-            co_await scan_keys(&source_reader, source, Unmatched::Log::kSource, &unmatched));
+    auto finding = co_await match_keys({&source_reader, std::move(source), {}},
+                                       {&copy_reader, std::move(copy), {}}, keys_max_);
     co_await copy_reader.close();
     co_await source_reader.close();
     // A reader may have resumed this coroutine, and has to return before it is destroyed.
     co_await port::yield(sites_.ports().spawn);
     is_busy_ = false;
     finished_.notify_all();
-    if (!start) co_return unexpected(std::move(start).error());
-    co_return unmatched.has_any_from(*start);
+    co_return finding;
 }
 
 }  // namespace dlog::mirror

@@ -2,6 +2,7 @@
 /// copied (KIP-534). A copy that continued without them would keep deleted keys.
 #pragma once
 
+#include <cstddef>
 #include <string_view>
 
 #include "base/ids.h"
@@ -20,17 +21,26 @@ inline constexpr std::string_view kMissedTombstones =
 /// Returns true if compaction has removed records from a page that was read at `from`.
 [[nodiscard]] bool has_gaps(const Page& page, Offset from);
 
-/// Compaction keeps a record of every key that is not deleted. So a tombstone was missed if a key
-/// has a value in the copy and no record at the source. The check reads both logs and keeps a hash
-/// of each key in memory, so it handles one partition at a time. Belongs to one core.
+/// Compaction keeps the winner of every key that is not deleted. So a tombstone was missed if a key
+/// has a value in the copy, and the source has neither that record nor one that replaces it. The
+/// check handles one partition at a time. Belongs to one core.
 class TombstoneCheck {
   public:
-    explicit TombstoneCheck(Sites& sites) : sites_(sites) {}
+    struct Finding {
+        bool has_missed = false;
+        /// The first offset of the source's last page with gaps, if it has one.
+        Offset last_gap = kNoOffset;
+    };
 
-    [[nodiscard]] port::Task<Result<bool>> has_missed(Place source, Place copy);
+    /// It reads both logs once for each share of at most `keys_max` keys, of about 60 bytes each.
+    explicit TombstoneCheck(Sites& sites, std::size_t keys_max = 1 << 21)
+        : sites_(sites), keys_max_(keys_max) {}
+
+    [[nodiscard]] port::Task<Result<Finding>> run(Place source, Place copy);
 
   private:
     Sites& sites_;
+    const std::size_t keys_max_;
     bool is_busy_ = false;
     port::Notifier finished_;
 };
