@@ -160,8 +160,18 @@ std::string KeyReader::select(std::string_view condition, std::optional<Timestam
                 in_quotes(kWrongPartitionError, '\'') + ")";
         return "SELECT _key AS k, dlog_row(r, _rest) AS v, " + place + from + " ORDER BY k";
     }
-    return "SELECT * FROM (SELECT DISTINCT ON (_key) _key AS k, _value AS v, " + place + from +
-           " ORDER BY _key, _offset DESC) WHERE v IS NOT NULL ORDER BY k";
+    const std::string newest = "SELECT DISTINCT ON (_key, _partition) _key AS k, _value AS v, " +
+                               place + from + " ORDER BY _key, _partition, _offset DESC";
+    // Offsets do not order the records of different partitions. Only an earlier tombstone in
+    // another partition leaves no doubt about a key's value.
+    const std::string compared =
+        "SELECT *, count(v) OVER w > 1 OR max(ms) FILTER (WHERE v IS NULL) OVER w >= ms AS "
+        "is_split FROM (" +
+        newest + ") WINDOW w AS (PARTITION BY k)";
+    return "SELECT k, CASE WHEN is_split THEN error('the key ' || k || ' has records in several "
+           "partitions: run dlog topic repartition, and give all producers one partitioner') ELSE "
+           "v END AS v, o, ms FROM (" +
+           compared + ") AS entries WHERE entries.v IS NOT NULL ORDER BY k";
 }
 
 }  // namespace dlog::client

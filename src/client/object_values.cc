@@ -3,14 +3,83 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/key_partition.h"
 #include "base/rank.h"
 #include "base/result.h"
 #include "client/admin.h"
+#include "client/fetcher.h"
 #include "client/strategy.h"
+#include "port/clock.h"
+#include "record/reader.h"
 #include "schema/columns.h"
 #include "schema/value_rules.h"
 
 namespace dlog::client {
+
+namespace {
+
+constexpr std::size_t kSampledPartitionsMax = 16;
+constexpr Duration kSampleTimeout = seconds(5);
+
+std::unexpected<Error> reject_key_write(std::string_view topic, const std::string& reason) {
+    return unexpected(Error{.kind = ErrorKind::kBadRequest,
+                            .detail = "topic " + std::string(topic) + ' ' + reason});
+}
+
+/// Tombstones do not count, since they are the way to remove a misplaced key.
+bool ends_with_misplaced_key(const Fetched& fetched, std::int32_t partition_count) {
+    record::ReaderScratch scratch;
+    bool is_misplaced = false;
+    for (const ByteView batch : fetched.batches) {
+        auto reader = record::BatchReader::open(batch, scratch);
+        if (!reader || reader->header().is_control()) continue;
+        for (record::Record one; reader->next(one).value_or(false);) {
+            is_misplaced = one.key && one.value &&
+                           partition_for_key(*one.key, partition_count) != fetched.partition;
+        }
+    }
+    return is_misplaced;
+}
+
+/// Samples the last record of some partitions.
+port::Task<Result<bool>> has_misplaced_keys(Cluster* cluster, std::string topic, Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(const TopicInfoPtr info, co_await cluster->shape_of(topic, deadline));
+    const auto count = static_cast<std::int32_t>(info->partitions.size());
+    if (count == 1) co_return false;
+    std::vector<std::int32_t> partitions;
+    for (std::int32_t i = 0; i < count && partitions.size() < kSampledPartitionsMax; ++i) {
+        if (info->partitions[static_cast<std::size_t>(i)].leader.value >= 0)
+            partitions.push_back(i);
+    }
+    DLOG_CO_TRY_ASSIGN(const auto ends,
+                       co_await list_offsets(*cluster, topic, partitions, kLatestOffset, deadline));
+    Fetcher fetcher(*cluster, {.wait_max = {}});
+    for (const ListedOffset& end : ends) {
+        // The last offset may be a transaction marker.
+        if (end.offset > Offset{0})
+            fetcher.assign(topic, end.partition, std::max(end.offset - 2, Offset{0}));
+    }
+    bool is_found = false;
+    while (!is_found && fetcher.has_work() && cluster->ports().clock.now() < deadline) {
+        const auto polled = co_await fetcher.poll(deadline);
+        if (!polled) break;
+        for (const Fetched& fetched : *polled) {
+            is_found = is_found || ends_with_misplaced_key(fetched, count);
+            fetcher.unassign(topic, fetched.partition);
+        }
+    }
+    co_await fetcher.close();
+    co_return is_found;
+}
+
+bool can_violate(const schema::Constraint& constraint, bool is_erase) {
+    using enum schema::ConstraintKind;
+    const schema::ConstraintKind kind = constraint.kind;
+    if (is_erase) return kind == kReferencedBy;
+    return kind == kCheck || kind == kForeignKey || kind == kUnique || constraint.is_unique;
+}
+
+}  // namespace
 
 port::Task<Result<KeyedValues>> describe_values(Cluster& cluster, std::string topic,
                                                 Instant deadline) {
@@ -36,16 +105,45 @@ port::Task<Result<KeyedValues>> describe_values(Cluster& cluster, std::string to
         .are_objects = !value_of(schema::kSetting).empty() && value_of("model") != "document",
         .may_expire = policy.contains("delete") && !policy.contains("compact") &&
                       (is_limited("retention.ms") || is_limited("retention.bytes")),
-        .is_ranked = parse_strategy(value_of(kStrategySetting), "", "") != CompactionStrategy()};
+        .is_ranked = parse_strategy(value_of(kStrategySetting), "", "") != CompactionStrategy(),
+        .columns = schema::parse_columns(value_of(schema::kSetting))
+                       .value_or(std::vector<schema::Column>()),
+        .constraints = schema::parse_constraints(value_of(schema::kConstraintsSetting))
+                           .value_or(std::vector<schema::Constraint>())};
 }
 
-Result<void> check_object(std::string_view topic, std::string_view value) {
+port::Task<Result<KeyedValues>> describe_for_write(Cluster& cluster, std::string topic,
+                                                   Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(KeyedValues values, co_await describe_values(cluster, topic, deadline));
+    if (schema::has_key(values.columns)) co_return values;
+    deadline = std::min(deadline, cluster.ports().clock.now() + kSampleTimeout);
+    // A write needs neither the privilege to read nor the other partitions, so errors are ignored.
+    const auto is_mixed = co_await has_misplaced_keys(&cluster, topic, deadline);
+    if (!is_mixed.value_or(false)) co_return values;
+    co_return reject_key_write(topic,
+                               "has keys that another partitioner than Java's has placed, so this "
+                               "write could miss the key's value: run `dlog topic repartition`, "
+                               "and give librdkafka partitioner=murmur2_random");
+}
+
+Result<void> check_key_write(std::string_view topic, const KeyedValues& values,
+                             std::optional<std::string_view> value, bool expects_absence) {
+    for (const schema::Constraint& constraint : values.constraints) {
+        if (!can_violate(constraint, !value)) continue;
+        return reject_key_write(topic, "has the constraint " + constraint.name +
+                                           ", which only SQL checks: use INSERT, UPDATE or DELETE");
+    }
+    if (!value) return {};
+    // A record for an absent key has no rival.
+    if (values.is_ranked && !expects_absence) return unexpected(ranked_put_error(topic));
+    if (!values.are_objects) return {};
     // Without columns, all that these rules ask for is an object.
-    const auto misfit = schema::ValueRules::of({}).value().find_misfit(value);
-    if (!misfit) return {};
-    return unexpected(
-        Error{.kind = ErrorKind::kBadRequest,
-              .detail = "topic " + std::string(topic) + " has columns, and " + *misfit});
+    if (const auto misfit = schema::ValueRules::of({}).value().find_misfit(*value)) {
+        return reject_key_write(topic, "has columns, and " + *misfit);
+    }
+    const schema::Column* const column = schema::find_null_violation(values.columns, *value);
+    if (column == nullptr) return {};
+    return reject_key_write(topic, "needs a value for its NOT NULL column " + column->name);
 }
 
 }  // namespace dlog::client

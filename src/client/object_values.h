@@ -1,13 +1,17 @@
 /// Tells from a topic's settings how the values of its keys are stored.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/time.h"
 #include "client/cluster.h"
 #include "client/error.h"
 #include "port/task.h"
+#include "schema/columns.h"
+#include "schema/constraints.h"
 
 namespace dlog::client {
 
@@ -19,13 +23,24 @@ struct KeyedValues {
     bool may_expire = false;
     /// The topic has a compaction strategy under which a new record can lose.
     bool is_ranked = false;
+    std::vector<schema::Column> columns = {};
+    std::vector<schema::Constraint> constraints = {};
 };
 
 /// Asks for the topic's settings. If the writer may not read them, only `is_ranked` is known.
 [[nodiscard]] port::Task<Result<KeyedValues>> describe_values(Cluster& cluster, std::string topic,
                                                               Instant deadline);
 
-/// Fails with kBadRequest if the value is no JSON object.
-[[nodiscard]] Result<void> check_object(std::string_view topic, std::string_view value);
+/// Like `describe_values`, before a put or an erase. Unless the topic has a PRIMARY KEY, it fails
+/// with kBadRequest if the newest records show that other producers partition keys differently.
+[[nodiscard]] port::Task<Result<KeyedValues>> describe_for_write(Cluster& cluster,
+                                                                 std::string topic,
+                                                                 Instant deadline);
+
+/// Fails with kBadRequest if the value does not fit the topic, could lose against an earlier one,
+/// or needs a constraint check that only SQL makes. Without a value, the key is erased.
+[[nodiscard]] Result<void> check_key_write(std::string_view topic, const KeyedValues& values,
+                                           std::optional<std::string_view> value,
+                                           bool expects_absence);
 
 }  // namespace dlog::client

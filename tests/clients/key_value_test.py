@@ -137,3 +137,32 @@ def test_a_key_is_watched(store, table):
 def test_what_is_wrong_is_said(store):
     assert "missing" in store.run("kv", "get", "missing", "a").stderr
     assert store.run("kv", "get", "plain", "a", "--at", "never").returncode == 2
+
+
+def test_keys_that_another_partitioner_has_placed_are_errors(store):
+    def write_elsewhere(value: str) -> None:
+        columns = "(_partition, _key, _value)"
+        store("sql", "-c", f"INSERT INTO mixed {columns} VALUES ({1 - partition}, 'a', {value})")
+
+    store("topic", "create", "mixed", "--partitions", "2", "--config", "cleanup.policy=compact")
+    store("kv", "put", "mixed", "a", "1")
+    partition = int(store("sql", "--format", "csv", "-c", "SELECT _partition FROM mixed").split()[1])
+    write_elsewhere("'2'")
+    for command, *words in [("get", "a"), ("scan",), ("put", "a", "3"), ("erase", "a")]:
+        failed = store.run("kv", command, "mixed", *words)
+        assert failed.returncode == 1 and "dlog topic repartition" in failed.stderr, command
+    write_elsewhere("NULL")
+    assert "several partitions" in store.run("kv", "get", "mixed", "a").stderr
+    store("kv", "put", "mixed", "a", "4")
+    assert store("kv", "get", "mixed", "a") == "4\n"
+
+
+def test_a_write_violates_no_constraint(store):
+    store("sql", "-c", "CREATE TABLE teams (id INT PRIMARY KEY, name TEXT NOT NULL)")
+    for value in ("{}", '{"name":null}'):
+        assert "NOT NULL column name" in store.run("kv", "put", "teams", "1", value).stderr
+    for number, constraint in enumerate(["CHECK (n > 0)", "UNIQUE", "REFERENCES teams"]):
+        store("sql", "-c", f"CREATE TABLE bound{number} (id INT PRIMARY KEY, n INT {constraint})")
+        assert "only SQL checks" in store.run("kv", "put", f"bound{number}", "1", '{"n":0}').stderr
+    store("kv", "put", "teams", "1", '{"name":"red"}')
+    assert "only SQL checks" in store.run("kv", "erase", "teams", "1").stderr

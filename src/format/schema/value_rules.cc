@@ -261,4 +261,14 @@ std::optional<std::string> ValueRules::find_key_misfit(std::string_view key) con
     return misfit;
 }
 
+const Column* find_null_violation(const std::vector<Column>& columns, std::string_view object) {
+    if (std::ranges::none_of(columns, &Column::is_required)) return nullptr;
+    const auto members = nlohmann::json::parse(object, nullptr, /*allow_exceptions=*/false);
+    for (const Column& column : columns) {
+        const auto member = members.find(column.name);
+        if (column.is_required && (member == members.end() || member->is_null())) return &column;
+    }
+    return nullptr;
+}
+
 }  // namespace dlog::schema

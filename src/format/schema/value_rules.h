@@ -39,4 +39,8 @@ class ValueRules {
     std::vector<TypedColumn> key_;
 };
 
+/// Returns the first NOT NULL column that is absent or null in a JSON object, or null.
+[[nodiscard]] const Column* find_null_violation(const std::vector<Column>& columns,
+                                                std::string_view object);
+
 }  // namespace dlog::schema

@@ -75,22 +75,18 @@ struct TableCore {
         });
     }
 
-    Result<void> check(std::string_view value, bool expects_absence) {
+    Result<void> check(std::optional<std::string_view> value, bool expects_absence) {
         const std::lock_guard lock(asking);
         if (!stored) {
             const auto values =
                 core->call<client::KeyedValues>([&](client::Cluster& cluster, Instant deadline) {
-                    return client::describe_values(cluster, topic, deadline);
+                    return client::describe_for_write(cluster, topic, deadline);
                 });
             // The write gets the broker's refusal too, with a better message.
             if (!values && values.error().kind == ErrorKind::kBroker) return {};
             DLOG_TRY_ASSIGN(stored, values);
         }
-        if (stored->is_ranked && !expects_absence) {
-            return std::unexpected(public_error(client::ranked_put_error(topic)));
-        }
-        if (!stored->are_objects) return {};
-        const auto fits = client::check_object(topic, value);
+        const auto fits = client::check_key_write(topic, *stored, value, expects_absence);
         if (!fits) return std::unexpected(public_error(fits.error()));
         return {};
     }
@@ -227,11 +223,13 @@ Result<std::int64_t> Table::put_if(std::string_view key, std::string_view value,
 }
 
 Result<void> Table::erase(std::string_view key) {
+    DLOG_TRY(core_->check(std::nullopt, false));
     DLOG_TRY(core_->write(key, nullptr, std::nullopt));
     return {};
 }
 
 Result<void> Table::erase_if(std::string_view key, std::int64_t version) {
+    DLOG_TRY(core_->check(std::nullopt, false));
     DLOG_TRY(core_->write(key, nullptr, version));
     return {};
 }

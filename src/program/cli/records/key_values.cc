@@ -107,33 +107,28 @@ struct KeyWrite {
     bool is_json = false;
 };
 
-/// Refuses a value that does not fit the topic, and warns if the topic will not keep it.
+/// Rejects a write that does not fit the topic, and warns if the topic will not keep it.
 port::Task<client::Result<void>> check_value(Session* session, const KeyWrite* change) {
     const auto values =
-        co_await client::describe_values(session->cluster, change->topic, session->deadline());
+        co_await client::describe_for_write(session->cluster, change->topic, session->deadline());
     // The broker's own refusal is no obstacle: the write gets it too, with a better message.
     if (!values && values.error().kind == client::ErrorKind::kBroker) co_return {};
     if (!values) co_return unexpected(values.error());
-    // A record for an absent key has no rival.
-    if (values->is_ranked && change->expected != std::to_string(kNoOffset.value)) {
-        co_return unexpected(client::ranked_put_error(change->topic));
-    }
-    if (values->may_expire) {
+    DLOG_CO_TRY(client::check_key_write(change->topic, *values, change->value,
+                                        change->expected == std::to_string(kNoOffset.value)));
+    if (change->value && values->may_expire) {
         static_cast<void>(
             tell(kOk, change->topic +
                           " is not compacted: its retention deletes the newest values too\n  `dlog "
                           "topic alter " +
                           change->topic + " --config cleanup.policy=compact` keeps them"));
     }
-    if (values->are_objects) co_return client::check_object(change->topic, *change->value);
     co_return {};
 }
 
 port::Task<int> write_key(Session& session, KeyWrite change) {
-    if (change.value) {
-        const auto checked = co_await check_value(&session, &change);
-        if (!checked) co_return tell(checked.error());
-    }
+    const auto checked = co_await check_value(&session, &change);
+    if (!checked) co_return tell(checked.error());
     client::ProducerConfig config{.delivery_timeout = session.timeout};
     config.may_create_topics = false;
     std::vector<record::RecordHeader> headers;
