@@ -91,8 +91,8 @@ def test_nobody_takes_the_rows_of_a_continuous_query_by_a_name_in_other_capitals
         root.execute('CREATE TABLE "EVE_OUT" (n INT)')
         root.execute("CREATE CONTINUOUS QUERY forward INTO eve_out AS FROM salaries")
         root.execute("REFRESH CONTINUOUS QUERY forward")
-        eve.execute("CREATE TABLE eve_out (n INT)")
         root.execute('DROP TABLE "EVE_OUT"')
+        eve.execute("CREATE TABLE eve_out (n INT)")
         root.execute("INSERT INTO salaries VALUES (0)")
         eventually(lambda: described(users.node, "forward")["state"], equals="broken")
         assert eve.execute("FROM eve_out").fetchall() == []

@@ -20,11 +20,11 @@
 #include "metadata/keyed_partitions.h"
 #include "metadata/new_settings.h"
 #include "metadata/nodes.h"
+#include "metadata/relation_names.h"
 #include "metadata/roles.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
-#include "metadata/view_names.h"
 #include "schema/live.h"
 
 namespace dlog::metadata {
@@ -243,8 +243,9 @@ class ConfigAlteration {
                 fault_of_keyed_partitions(state_, topic->configs, *next, topic->partitions.size());
         }
         if (!reason.empty()) return refuse(ErrorCode::kInvalidConfig, std::move(reason));
-        if (is_view(*next) && !is_view(topic->configs)) {
-            if (auto check = ViewNames(state_).check(topic->name, *next); !check) {
+        // Tables of earlier versions may have such names. They must not become views.
+        if (is_relation(*next) && (next->contains("view") || !is_relation(topic->configs))) {
+            if (auto check = RelationNames(state_).check(topic->name, *next); !check) {
                 return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
             }
         }

@@ -15,10 +15,10 @@
 #include "metadata/new_settings.h"
 #include "metadata/nodes.h"
 #include "metadata/placement.h"
+#include "metadata/relation_names.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
-#include "metadata/view_names.h"
 
 namespace dlog::metadata {
 
@@ -327,7 +327,7 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
     for (const NewTopic& topic : request.topics) ++times_named[topic.name];
     const bool is_too_large = exceeds_request_limit(request, defaults);
     AcceptedNames accepted;
-    ViewNames view_names(state);
+    RelationNames relation_names(state);
     Placer placer(state, defaults.scatter_width);
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
         const NewTopic& topic = request.topics[i];
@@ -350,11 +350,11 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
             continue;
         }
         auto& [created, assignments] = *checked;
-        if (auto check = view_names.check(topic.name, created.configs); !check) {
+        if (auto check = relation_names.check(topic.name, created.configs); !check) {
             add_refusal(ErrorCode::kInvalidTopicException, std::move(check.error()));
             continue;
         }
-        view_names.add(topic.name, created.configs);
+        relation_names.add(topic.name, created.configs);
         accepted.add(topic.name);
         if (!request.validate_only) {
             created.id = ids[i];

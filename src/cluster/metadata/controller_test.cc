@@ -151,11 +151,18 @@ TEST_CASE("a request that names a topic twice, or two that collide, refuses them
     CHECK(collide.reply[1].second.error().code == ErrorCode::kInvalidTopicException);
 }
 
-TEST_CASE("no view has the name of another topic in other capitals") {
+TEST_CASE("no table or view has the name of another topic in another case") {
     State state;
     start_node(state);
-    const auto view = [](std::string name) {
-        return NewTopic{.name = std::move(name), .configs = {{"view", "SELECT 1"}}};
+    NewTopic relation;
+    SUBCASE("a view") {
+        relation.configs = {{"view", "SELECT 1"}};
+    }
+    SUBCASE("a table") {
+        relation.configs = {{"schema", "n INT"}};
+    }
+    const auto view = [&](std::string name) {
+        return NewTopic{.name = std::move(name), .configs = relation.configs};
     };
     apply_all(state, create(state, {{.name = "Orders"}, view("Report")}).records);
     const auto made = create(state, {view("orders"),

@@ -1,5 +1,5 @@
-/// SQL does not tell capitals from small letters, and topics do. A view must not answer for a table
-/// whose name differs from its own in nothing else, so no two such topics exist.
+/// Names are case-insensitive in SQL, and case-sensitive in Kafka. So that no topic receives the
+/// statements for a table or view, no other topic has its name in another case.
 #pragma once
 
 #include <expected>
@@ -13,13 +13,13 @@
 
 namespace dlog::metadata {
 
-/// Whether SQL gets the topic's rows by a query: it is a stored or a live view.
-[[nodiscard]] bool is_view(const ConfigMap& topic);
+/// Returns true for a view, and for a topic with declared columns.
+[[nodiscard]] bool is_relation(const ConfigMap& topic);
 
 /// Judges the names of one request. `state` outlives it.
-class ViewNames {
+class RelationNames {
   public:
-    explicit ViewNames(const State& state) : state_(state) {}
+    explicit RelationNames(const State& state) : state_(state) {}
 
     /// Returns the reason in words if a topic with these settings may not have the name.
     [[nodiscard]] std::expected<void, std::string> check(std::string_view name,
@@ -28,11 +28,13 @@ class ViewNames {
     void add(std::string_view name, const ConfigMap& configs);
 
   private:
-    [[nodiscard]] std::set<std::string>& views();
+    [[nodiscard]] std::set<std::string>& relations();
+    [[nodiscard]] const std::multiset<std::string>& topics();
 
     const State& state_;
-    // Both are in small letters.
-    std::optional<std::set<std::string>> views_;
+    // All are in lower case.
+    std::optional<std::multiset<std::string>> topics_;
+    std::optional<std::set<std::string>> relations_;
     std::set<std::string> added_;
 };
 

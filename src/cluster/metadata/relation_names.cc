@@ -1,0 +1,52 @@
+#include "metadata/relation_names.h"
+
+#include "base/ascii.h"
+#include "schema/columns.h"
+#include "schema/live.h"
+
+namespace dlog::metadata {
+
+bool is_relation(const ConfigMap& topic) {
+    const auto is_set = [&](std::string_view name) {
+        const auto found = topic.find(name);
+        return found != topic.end() && !found->second.empty();
+    };
+    return is_set("view") || is_set(schema::kSetting) || topic.contains(schema::kLiveQuerySetting);
+}
+
+std::set<std::string>& RelationNames::relations() {
+    if (relations_) return *relations_;
+    relations_.emplace();
+    for (const auto& [name, topic] : state_.topics()) {
+        if (!topic->configs.empty() && is_relation(topic->configs))
+            relations_->insert(lower_ascii(name));
+    }
+    return *relations_;
+}
+
+const std::multiset<std::string>& RelationNames::topics() {
+    if (topics_) return *topics_;
+    topics_.emplace();
+    for (const auto& [name, topic] : state_.topics()) topics_->insert(lower_ascii(name));
+    return *topics_;
+}
+
+std::expected<void, std::string> RelationNames::check(std::string_view name,
+                                                      const ConfigMap& configs) {
+    const std::string small = lower_ascii(name);
+    const std::size_t own_count = state_.topics().find(name) != state_.topics().end() ? 1 : 0;
+    const bool has_twin = is_relation(configs)
+                              ? added_.contains(small) || topics().count(small) > own_count
+                              : relations().contains(small);
+    if (!has_twin) return {};
+    return std::unexpected("The name '" + std::string(name) +
+                           "' differs only in capitals from that of another topic, and one of the "
+                           "two is a table or view: SQL could not tell them apart.");
+}
+
+void RelationNames::add(std::string_view name, const ConfigMap& configs) {
+    added_.insert(lower_ascii(name));
+    if (is_relation(configs)) relations().insert(lower_ascii(name));
+}
+
+}  // namespace dlog::metadata
