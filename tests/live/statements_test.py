@@ -248,6 +248,36 @@ def test_an_idle_partition_stops_nobody_and_late_records_are_kept_aside(node, sq
     assert view not in dlog(node, "topic", "list").stdout
 
 
+def test_a_window_that_closed_without_a_row_stays_closed_after_a_restart(tmp_path):
+    views = ("final", "changes")
+
+    def write(at: str, n: int) -> None:
+        with connect(node) as sql:
+            sql.execute(f"INSERT INTO beats VALUES ('2026-01-01 {at}', {n})")
+            for view in views:
+                sql.execute(f"REFRESH MATERIALIZED VIEW v_{view}; REFRESH MATERIALIZED VIEW sum_{view}")
+
+    with Node(tmp_path) as node:
+        with connect(node) as sql:
+            sql.execute("CREATE TABLE beats (t TIMESTAMP, n INT) WITH (partitions = 1)")
+            for view in views:
+                sql.execute(
+                    f"CREATE MATERIALIZED VIEW v_{view} AS SELECT sum(n) AS n FROM beats {BY_MINUTE} "
+                    f"HAVING sum(n) > 0 EMIT {view} WITHIN INTERVAL '1' SECOND"
+                )
+                sql.execute(f"CREATE MATERIALIZED VIEW sum_{view} AS SELECT count(*), sum(n) FROM v_{view}")
+        write("10:05:00", 0)
+        write("10:00:00", 1)
+        node.kill()
+        node.start()
+        write("10:06:00", 2)
+        write("10:09:00", 0)
+        with connect(node) as sql:
+            for view in views:
+                assert listed(sql, f"FROM sum_{view}") == [(1, 2)]
+                assert listed(sql, f'SELECT source_offset FROM "v_{view}.late"') == [(1,)]
+
+
 @pytest.mark.parametrize("is_selected", [True, False])
 def test_a_future_time_does_not_make_later_records_late(sql, is_selected):
     log, view = f"pings_{is_selected:d}", f"ping_counts_{is_selected:d}"

@@ -137,6 +137,9 @@ class TopicStore final : public LiveStore {
     bool commit(const std::string& progress) {
         if (plan_.is_continuous())
             write_own({NewRecord{.topic = view_, .key = "progress", .value = progress}});
+        // Late records must stay late after a restart. If no row carries the progress, a tombstone
+        // does, for a key that no row has.
+        if (has_records() && !last_) write_own({NewRecord{.topic = view_, .key = "progress"}});
         const bool has_own = last_.has_value();
         if (has_own) {
             last_->headers.emplace_back(schema::kProgressHeader, progress);
@@ -292,7 +295,11 @@ void KeptView::check_plan() {
 void KeptView::follow_view(const engine::OffsetRange& range) {
     if (memory_->end == range.end) return;
     refused_since_ms_.reset();
-    const bool has_deletions = !plan_->is_continuous() && !plan_->definition.is_final;
+    // Windows over logs can repeat a refresh that only deleted rows, and must not open again.
+    const bool can_repeat = plan_->definition.closes_windows() &&
+                            std::ranges::none_of(plan_->inputs, &engine::Topic::is_keyed);
+    const bool has_deletions =
+        !plan_->is_continuous() && !plan_->definition.is_final && !can_repeat;
     const std::string text = read_progress(session_.log(), view_, range, has_deletions);
     if (text.empty() || text != memory_->written)
         memory_->progress = live::parse_progress(text).value_or(live::Progress());
