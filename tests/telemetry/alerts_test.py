@@ -99,6 +99,21 @@ def test_alerts_outlive_a_restart(tmp_path):
             assert not hook.heard("resolved", room="attic")
 
 
+def test_a_resolution_that_waits_in_the_queue_outlives_a_crash(tmp_path):
+    with Webhook() as hook:
+        settings = {"alerts-rules": write_rules(tmp_path / "rules.yml", HOT), "alerts-webhook": hook.url}
+        with Node(tmp_path / "node", settings) as node:
+            set_gauge(node, "heat", 70, room="attic")
+            hook.wait_for("firing", room="attic")
+            hook.statuses = [503] * 1000
+            set_gauge(node, "heat", 20, room="attic")
+            eventually(lambda: not states(node) and not query(node.http_port, "ALERTS"), "it is resolved")
+            node.kill()
+            hook.statuses = []
+            node.start()
+            hook.wait_for("resolved", room="attic")
+
+
 def test_alerts_are_restored_after_half_an_hour_but_not_older_ones(tmp_path):
     with Node(tmp_path / "node") as node:
         began = int(time.time()) - 3000

@@ -58,6 +58,20 @@ std::optional<std::size_t> likeness(const Rule& rule, const Labels& alert) {
 
 using ByName = std::multimap<std::string_view, RuleState*>;
 
+/// Replaces the states of the alerting rules with copies that the caller may change.
+ByName copy_alert_states(RuleSet& rules) {
+    ByName by_name;
+    for (GroupState& group : rules) {
+        for (auto& entry : group.rules) {
+            if (!entry.state->rule().is_alert) continue;
+            const auto copy = std::make_shared<RuleState>(*entry.state);
+            by_name.emplace(copy->rule().name, copy.get());
+            entry.state = copy;
+        }
+    }
+    return by_name;
+}
+
 RuleState* owner_of(const ByName& rules, const Labels& alert) {
     RuleState* best = nullptr;
     std::optional<std::size_t> most;
@@ -104,15 +118,7 @@ std::optional<Timestamp> restore_time(const Vector& last_seen, Timestamp now) {
 
 RuleSet restored(RuleSet rules, const Vector& active_at, const Vector& seen_at, Timestamp now,
                  const Externals& externals) {
-    ByName by_name;
-    for (GroupState& group : rules) {
-        for (auto& entry : group.rules) {
-            if (!entry.state->rule().is_alert) continue;
-            const auto copy = std::make_shared<RuleState>(*entry.state);
-            by_name.emplace(copy->rule().name, copy.get());
-            entry.state = copy;
-        }
-    }
+    const ByName by_name = copy_alert_states(rules);
     std::map<Labels, Timestamp> beginnings;
     for (Element one : active_at) {
         one.labels.erase(kNameLabel);
@@ -130,6 +136,18 @@ RuleSet restored(RuleSet rules, const Vector& active_at, const Vector& seen_at, 
         if (owner->alerts().size() == kAlertsMax) continue;
         const AlertState state = fires ? AlertState::kFiring : AlertState::kPending;
         owner->restore(now, {one.labels, state, beginning->second, *seen}, externals);
+    }
+    return rules;
+}
+
+RuleSet with_fired(RuleSet rules, const Vector& fired, Timestamp now, const Externals& externals) {
+    const ByName by_name = copy_alert_states(rules);
+    for (Element one : fired) {
+        one.labels.erase(kNameLabel);
+        const auto active_at = time_of(one.value);
+        RuleState* const owner = owner_of(by_name, one.labels);
+        if (active_at && owner != nullptr)
+            owner->restore_fired(now, one.labels, *active_at, externals);
     }
     return rules;
 }

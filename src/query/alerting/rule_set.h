@@ -54,4 +54,13 @@ inline constexpr std::string_view kSeenAtQuery = "timestamp(ALERTS)";
 [[nodiscard]] RuleSet restored(RuleSet rules, const Vector& active_at, const Vector& seen_at,
                                Timestamp now, const Externals& externals);
 
+/// Finds the alerts that have fired in the last hour, with the times at which they became active.
+inline constexpr std::string_view kFiredQuery =
+    "last_over_time(ALERTS_FOR_STATE[1h]) and ignoring (alertstate) "
+    "last_over_time(ALERTS{alertstate='firing'}[1h])";
+
+/// Passes each alert in the result of kFiredQuery to `RuleState::restore_fired`.
+[[nodiscard]] RuleSet with_fired(RuleSet rules, const Vector& fired, Timestamp now,
+                                 const Externals& externals);
+
 }  // namespace dlog::alerting

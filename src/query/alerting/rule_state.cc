@@ -120,6 +120,19 @@ void RuleState::restore(Timestamp now, const SavedAlert& saved, const Externals&
     alerts_[labels] = std::move(alert);
 }
 
+void RuleState::restore_fired(Timestamp now, const Labels& labels, Timestamp active_at,
+                              const Externals& externals) {
+    if (fired_earlier_.size() == kAlertsMax) return;
+    const TemplateData data{labels, std::numeric_limits<double>::quiet_NaN(), externals.labels,
+                            externals.url};
+    fired_earlier_[labels] = {
+        .state = AlertState::kInactive,
+        .annotations = expanded(rule().annotations, data),
+        .active_at = active_at,
+        .fired_at = std::min(Timestamp{active_at.ms + rule().pending_for.ms()}, now),
+        .resolved_at = now};
+}
+
 Result<void> RuleState::record(Vector result, Effects& effects) {
     if (group_->limit > 0 && result.size() > group_->limit) {
         return over_limit(group_->limit, result.size(), "series");
@@ -240,6 +253,7 @@ void RuleState::notify(Timestamp now, const Externals& externals, Effects& effec
     bool has_resolved = false;
     for (auto& [labels, alert] : alerts_) {
         if (alert.fired_at == kNoTimestamp) continue;
+        fired_earlier_.erase(labels);
         const bool is_news = alert.sent_at == kNoTimestamp;
         if (is_news || has_lasted(alert.sent_at, now, kResendInterval)) {
             alert.sent_at = now;
@@ -249,6 +263,11 @@ void RuleState::notify(Timestamp now, const Externals& externals, Effects& effec
         if (fires) firing.insert(labels);
         if (fires || is_news) for_webhooks.push_back(notice_of(labels, alert));
         has_resolved = has_resolved || (!fires && is_news);
+    }
+    // Alertmanager needs none of these: it resolves an alert that is not repeated.
+    for (const auto& [labels, alert] : std::exchange(fired_earlier_, {})) {
+        for_webhooks.push_back(notice_of(labels, alert));
+        has_resolved = true;
     }
     if (has_resolved || firing != told_ || has_lasted(told_at_, now, kRepeatInterval)) {
         effects.for_webhooks = std::move(for_webhooks);

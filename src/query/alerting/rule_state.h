@@ -98,6 +98,10 @@ class RuleState {
     [[nodiscard]] Effects retire(Timestamp now, const Externals& externals);
     /// Takes over an alert from an earlier evaluator. Its value is NaN until the query returns it.
     void restore(Timestamp now, const SavedAlert& saved, const Externals& externals);
+    /// Takes over an alert that has fired earlier. Unless it fires in the next step, that step
+    /// reports it as resolved, because the earlier evaluator may not have delivered that.
+    void restore_fired(Timestamp now, const Labels& labels, Timestamp active_at,
+                       const Externals& externals);
 
     [[nodiscard]] const Group& group() const { return *group_; }
     [[nodiscard]] const Rule& rule() const { return group_->rules[index_]; }
@@ -123,6 +127,8 @@ class RuleState {
     GroupPtr group_;
     std::size_t index_;
     Alerts alerts_;
+    /// From `restore_fired`, until the next step.
+    Alerts fired_earlier_;
     /// The series that got a value last. Those that get none next time are marked as stale.
     std::set<Labels> written_;
     /// The alerts that webhooks know as firing, and when they were told.

@@ -116,12 +116,12 @@ Task<void> Evaluator::begin(Signal halted) {
         if (!co_await halted->pause_for(ports_.clock, kRestorePause)) co_return;
     }
     for (int attempt = 1; !knows_alerts_; ++attempt) {
-        const Result<void> restored = co_await restore(halted);
+        Result<void> restored = co_await restore(halted);
+        if (restored) restored = co_await restore_fired(halted);
         if (restored) break;
         if (halted->is_raised()) co_return;
         if (attempt == kRestoreAttempts) {
-            ports_.log.warn("earlier alerts cannot be restored, so all begin anew",
-                            {{"reason", restored.error()}});
+            ports_.log.warn("earlier alerts cannot be restored", {{"reason", restored.error()}});
             break;
         }
         if (!co_await halted->pause_for(ports_.clock, kRestorePause)) co_return;
@@ -148,6 +148,17 @@ Task<Result<void>> Evaluator::restore(Signal halted) {
         rules =
             alerting::restored(std::move(rules), active_at, seen_at, later, settings_.externals);
     });
+    rules_ = std::move(rules);
+    co_return {};
+}
+
+Task<Result<void>> Evaluator::restore_fired(Signal halted) {
+    const Timestamp now = ports_.clock.wall_now();
+    DLOG_CO_TRY_ASSIGN(const Vector fired,
+                       co_await query(std::string(alerting::kFiredQuery), now, halted));
+    alerting::RuleSet rules = rules_;
+    co_await ports_.spawn.offload(
+        [&] { rules = alerting::with_fired(std::move(rules), fired, now, settings_.externals); });
     rules_ = std::move(rules);
     co_return {};
 }

@@ -56,6 +56,7 @@ class Evaluator {
 
     [[nodiscard]] port::Task<void> begin(Signal halted);
     [[nodiscard]] port::Task<alerting::Result<void>> restore(Signal halted);
+    [[nodiscard]] port::Task<alerting::Result<void>> restore_fired(Signal halted);
     [[nodiscard]] port::Task<void> run_group(std::size_t group, Signal halted);
     [[nodiscard]] port::Task<void> evaluate(alerting::GroupState::Entry* entry, Timestamp now,
                                             Signal halted);
