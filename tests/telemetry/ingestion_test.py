@@ -225,6 +225,21 @@ def test_tail_sampling_keeps_whole_traces_even_if_the_node_is_killed(tmp_path):
 
 
 @pytest.mark.full
+def test_tail_sampling_does_not_copy_a_span_again_after_a_crash(tmp_path):
+    copied, pending = (spans({"name": name, "status": {"code": 2}}) for name in ("copied", "pending"))
+    with Node(tmp_path) as node:
+        # A crash between the copy and the deletion leaves a span in both topics.
+        for bodies, wait_ms in [([copied], "600000"), ([copied, pending], "100")]:
+            for body in bodies:
+                assert post(node, "/v1/traces", body)[0] == 200
+            node.kill()
+            node.settings = SAMPLING | {"telemetry-traces-wait-ms": wait_ms}
+            node.start()
+        eventually(lambda: count(node, "span_name = 'pending'"), equals=1)
+        assert count(node) == 2
+
+
+@pytest.mark.full
 def test_a_traces_spans_meet_from_several_nodes_while_each_is_killed_in_turn(tmp_path):
     with NodeCluster(
         tmp_path, settings=SAMPLING | {"telemetry-traces-wait-ms": "3000"}, steady_leaders=False

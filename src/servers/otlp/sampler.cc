@@ -24,31 +24,46 @@ namespace {
 
 constexpr std::string_view kTopic = metadata::kPendingSpansTopicName;
 constexpr Duration kLookInterval = milliseconds(500);
+/// The most spans that are copied between two deletions.
+constexpr std::int64_t kPieceSpansMax = 1 << 14;
+/// The margin is for spans that were written to `dlog_traces` directly.
+constexpr std::int64_t kRecentSpans = 4 * kPieceSpansMax;
 
-/// Calls `take` for each span of the piece that lies below `end`.
+/// Calls `take` for each record with a value that lies below `end`.
 template <class Take>
-void for_each_span(const client::Fetched& piece, Offset end, Take take) {
+void for_each_value(const client::Fetched& piece, Offset end, Take take) {
     record::ReaderScratch scratch;
     for (const ByteView batch : piece.batches) {
         // The leader has validated each batch, and the fetcher has checked its CRC.
         auto reader = record::BatchReader::open(batch, scratch);
         for (record::Record span; reader && reader->next(span).value_or(false);) {
-            const bool is_span =
-                span.value && span.key && span.key->size() == telemetry::kTraceIdBytes;
-            if (is_span && span.offset >= piece.from && span.offset < end) take(span);
+            if (span.value && span.offset >= piece.from && span.offset < end) take(span);
         }
     }
+}
+
+template <class Take>
+void for_each_span(const client::Fetched& piece, Offset end, Take take) {
+    for_each_value(piece, end, [&](const record::Record& span) {
+        if (span.key && span.key->size() == telemetry::kTraceIdBytes) take(span);
+    });
+}
+
+std::size_t span_hash(const record::Record& span) {
+    return std::hash<std::string_view>()(as_text(*span.value));
 }
 
 bool keeps_its_trace(const record::Record& span) {
     return span.headers.count() > 0;
 }
 
-port::Task<client::Result<Offset>> find_offset(client::Cluster* cluster, Timestamp time) {
-    const std::vector<std::int32_t> partitions = {0};
+port::Task<client::Result<Offset>> find_offset(client::Cluster* cluster, Timestamp time,
+                                               std::string_view topic = kTopic,
+                                               std::int32_t partition = 0) {
+    const std::vector<std::int32_t> partitions = {partition};
     DLOG_CO_TRY_ASSIGN(const auto offsets,
-                       co_await client::list_offsets(*cluster, std::string(kTopic), partitions,
-                                                     time, cluster->default_deadline()));
+                       co_await client::list_offsets(*cluster, std::string(topic), partitions, time,
+                                                     cluster->default_deadline()));
     co_return offsets.at(0).offset;
 }
 
@@ -90,25 +105,55 @@ port::Task<client::Result<void>> Sampler::follow(Term* term) {
     DLOG_CO_TRY_ASSIGN(term->decided,
                        co_await find_offset(&term->cluster, client::kEarliestOffset));
     term->marked = term->decided;
+    DLOG_CO_TRY(co_await find_copied(term));
     while (leads()) {
         const Instant seen = clock.now();
         DLOG_CO_TRY_ASSIGN(const Offset end,
                            co_await find_offset(&term->cluster, client::kLatestOffset));
-        DLOG_CO_TRY(co_await pass(term, std::exchange(term->marked, end), end, &Sampler::mark));
+        DLOG_CO_TRY(co_await pass(term, {kTopic, 0, std::exchange(term->marked, end), end},
+                                  &Sampler::mark));
         if (const auto due = term->sampling.reach(end, seen)) {
-            DLOG_CO_TRY(
-                co_await pass(term, std::exchange(term->decided, *due), *due, &Sampler::decide));
+            DLOG_CO_TRY(co_await pass(term, {kTopic, 0, std::exchange(term->decided, *due), *due},
+                                      &Sampler::decide));
             term->sampling.forget(seen);
+            term->copied = {};
         }
         (void)co_await core_.stopping.pause_for(clock, kLookInterval);
     }
     co_return {};
 }
 
-port::Task<client::Result<void>> Sampler::pass(Term* term, Offset from, Offset end, Step step) {
+port::Task<client::Result<void>> Sampler::find_copied(Term* term) {
+    client::Cluster* const cluster = &term->cluster;
+    const std::string_view topic = telemetry::topic_of(telemetry::Table::kTraces);
+    DLOG_CO_TRY_ASSIGN(const Offset pending, co_await find_offset(cluster, client::kLatestOffset));
+    const node::TopicView* const traces = leads() ? core_.view->find(topic) : nullptr;
+    if (pending == term->decided || traces == nullptr) co_return {};
+    for (std::int32_t i = 0, count = traces->partition_count(); i < count; ++i) {
+        DLOG_CO_TRY_ASSIGN(const Offset start,
+                           co_await find_offset(cluster, client::kEarliestOffset, topic, i));
+        DLOG_CO_TRY_ASSIGN(const Offset end,
+                           co_await find_offset(cluster, client::kLatestOffset, topic, i));
+        const Range recent{topic, i, std::max(start, end - kRecentSpans), end};
+        DLOG_CO_TRY(co_await pass(term, recent, &Sampler::note_copied));
+    }
+    co_return {};
+}
+
+port::Task<client::Result<void>> Sampler::note_copied(Term* term, const client::Fetched* piece,
+                                                      Offset end) {
+    co_await core_.ports.spawn.offload([&] {
+        for_each_value(*piece, end,
+                       [&](const record::Record& span) { term->copied.insert(span_hash(span)); });
+    });
+    co_return {};
+}
+
+port::Task<client::Result<void>> Sampler::pass(Term* term, Range range, Step step) {
+    auto [topic, partition, from, end] = range;
     if (from >= end) co_return {};
     client::Fetcher fetcher(term->cluster, {});
-    fetcher.assign(std::string(kTopic), 0, from);
+    fetcher.assign(std::string(topic), partition, from);
     client::Result<void> done;
     while (done && from < end && leads()) {
         auto pieces = co_await fetcher.poll(term->cluster.default_deadline());
@@ -118,7 +163,8 @@ port::Task<client::Result<void>> Sampler::pass(Term* term, Offset from, Offset e
         if (piece.error) {
             done = unexpected(*piece.error);
         } else {
-            from = std::min(piece.next_offset, end);
+            from = std::min({piece.next_offset, end, from + kPieceSpansMax});
+            if (from < piece.next_offset) fetcher.seek(piece.topic, partition, from);
             done = co_await (this->*step)(term, &piece, from);
         }
     }
@@ -147,6 +193,7 @@ port::Task<client::Result<void>> Sampler::decide(Term* term, const client::Fetch
     co_await core_.ports.spawn.offload([&] {
         telemetry::Rows rows(telemetry::Table::kTraces);
         for_each_span(*piece, end, [&](const record::Record& span) {
+            if (!term->copied.empty() && term->copied.contains(span_hash(span))) return;
             const bool stays = keeps_its_trace(span) || term->sampling.keeps(as_text(*span.key));
             ++(stays && rows.add(span.timestamp, as_text(*span.value)) ? kept : discarded);
         });

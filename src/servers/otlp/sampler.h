@@ -1,7 +1,11 @@
 /// Tail sampling: copies the pending spans that stay to `dlog_traces`.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
+#include <string_view>
+#include <unordered_set>
 #include <vector>
 
 #include "base/ids.h"
@@ -19,7 +23,7 @@ namespace dlog::otlp {
 /// Belongs to one core. It works on the node that leads the topic of pending spans, so all spans of
 /// a trace meet here, whichever nodes they were sent to. It deletes spans after it has decided on
 /// them: the start of that log is its only lasting state. After a crash between the copy and the
-/// deletion, some spans are copied twice.
+/// deletion, it recognizes the copied spans at the end of `dlog_traces`.
 class Sampler {
   public:
     Sampler(node::Core& core, Store& store, Counts& counts, telemetry::SamplingConfig config)
@@ -36,6 +40,14 @@ class Sampler {
         telemetry::Sampling sampling;
         Offset marked = kNoOffset;   ///< The first pass has read up to here.
         Offset decided = kNoOffset;  ///< The second pass has read up to here.
+        /// Hashes of the spans that the previous term may have copied without deleting them.
+        std::unordered_set<std::size_t> copied = {};
+    };
+    struct Range {
+        std::string_view topic;
+        std::int32_t partition = 0;
+        Offset from;
+        Offset end;
     };
     using Step = port::Task<client::Result<void>> (Sampler::*)(Term*, const client::Fetched*,
                                                                Offset end);
@@ -45,9 +57,12 @@ class Sampler {
     port::Task<void> run(port::Gate::Hold hold);
     /// Returns when this node does not lead any longer.
     [[nodiscard]] port::Task<client::Result<void>> follow(Term* term);
-    /// Reads the log from `from` to `end`, and calls `step` for each piece.
-    [[nodiscard]] port::Task<client::Result<void>> pass(Term* term, Offset from, Offset end,
-                                                        Step step);
+    [[nodiscard]] port::Task<client::Result<void>> find_copied(Term* term);
+    /// Reads the range, and calls `step` for each piece.
+    [[nodiscard]] port::Task<client::Result<void>> pass(Term* term, Range range, Step step);
+    [[nodiscard]] port::Task<client::Result<void>> note_copied(Term* term,
+                                                               const client::Fetched* piece,
+                                                               Offset end);
     [[nodiscard]] port::Task<client::Result<void>> mark(Term* term, const client::Fetched* piece,
                                                         Offset end);
     [[nodiscard]] port::Task<client::Result<void>> decide(Term* term, const client::Fetched* piece,
