@@ -103,6 +103,9 @@ def test_a_new_cluster_gets_everything_back(tmp_path):
         dlog(old, "sql", "-c", "INSERT INTO users VALUES (1, 'a'), (2, 'b')")
         assert "--no-secrets" in dlog(old, "backup", "create", tmp_path / "refused", code=1)
         first = backup(owner(old), "create", saved)
+        backup(old, "create", tmp_path / "public", "--no-secrets")
+        assert "(without users)" in dlog(None, "backup", "list", tmp_path / "public")
+        assert "users" not in dlog(None, "backup", "list", saved)
         dlog(old, "forget", "private", "--key", "bob")
         assert backup(owner(old), "create", saved)["new_bytes"] < first["new_bytes"]
         questions = [["user", "list"], ["quota", "list"], ["sql", "-c", "SELECT * FROM users ORDER BY id"]]

@@ -18,6 +18,7 @@
 #include "cli/table.h"
 #include "cli/text.h"
 #include "reactor/reactor.h"
+#include "transfer/cluster_state.h"
 
 namespace dlog::cli {
 
@@ -45,6 +46,15 @@ int run_alone(const Invocation& invocation, BackupBody body) {
 
 // --- list
 
+/// Only the state file tells: a backup with other secrets can lack the users too.
+Task<std::string> users_note(Destination at, const Manifest* manifest) {
+    if (!manifest->state || manifest->scope.starts_with("topics")) co_return "";
+    const auto text = co_await backup::read_small(at, *manifest->state);
+    if (!text) co_return " (users unreadable)";
+    const auto state = transfer::parse_cluster_state(as_text(text->view()));
+    co_return state && state->credentials ? "" : " (without users)";
+}
+
 Task<BackupResult> list_all(Destination at) {
     DLOG_CO_TRY_ASSIGN(std::vector<Listed> all, co_await backup::list_backups(at));
     if (all.empty()) DLOG_CO_TRY(co_await backup::list_finished(at));
@@ -58,10 +68,11 @@ Task<BackupResult> list_all(Destination at) {
             continue;
         }
         const BackupTotals totals = totals_of(*manifest);
+        const std::string users = co_await users_note(at, &*manifest);
         rows.push_back({listed.id, std::to_string(manifest->topics.size()),
                         std::to_string(totals.record_count), size_text(totals.size_bytes),
                         size_text(totals.own_bytes),
-                        manifest->scope + (listed.is_finished ? "" : " (unfinished)") +
+                        manifest->scope + users + (listed.is_finished ? "" : " (unfinished)") +
                             (manifest->incomplete.empty() ? "" : " (incomplete)")});
         values.push_back(summary_json(*manifest, listed.is_finished));
     }

@@ -130,6 +130,8 @@ std::string risk_text(const std::vector<mirror::CopyAtRisk>& copies) {
            "  Records behind these ends will be missing, though the source has acknowledged them.\n"
            "  Open transactions are aborted, so one that the source has committed may be here in "
            "part.\n"
+           "  Sequences may repeat values: advance them with setval. Continuous queries may repeat "
+           "or miss rows.\n"
            "  Groups may read some records again. If the source answers, leave out --force, and "
            "nothing is lost.";
 }
