@@ -97,7 +97,8 @@ def test_slow_views_do_not_keep_their_owner_from_dropping_them():
 
 def test_a_dump_has_views_behind_what_they_read():
     with Node() as node, connect(node) as sql:
-        sql.execute("CREATE TABLE z (n INT)")
+        sql.execute("CREATE TABLE z (n INT) WITH (partitions = 2)")
+        sql.execute("CREATE VIEW zz (renamed) AS SELECT n FROM z")
         sql.execute("CREATE MATERIALIZED VIEW m AS SELECT n, count(*) FROM z GROUP BY n")
         sql.execute("CREATE MATERIALIZED VIEW a AS SELECT max(n) FROM m")
         sql.execute("CREATE CONTINUOUS QUERY q INTO y AS FROM z")
@@ -107,7 +108,8 @@ def test_a_dump_has_views_behind_what_they_read():
             text=True,
             timeout=PATIENCE_S,
         )
-        assert re.findall(r"FROM (public\.\w+)", dump.stdout) == ["public.z", "public.m"], dump.stderr
+        assert re.findall(r"FROM (public\.\w+)", dump.stdout) == ["public.z", "public.m", "public.z"], dump.stderr
+        assert re.search('omits the partitions.* table "z"', dump.stderr)
         assert "public.q" not in dump.stdout
         assert (
             dlog(node, "sql", "--format", "csv", "-c", "\\d", "-c", "\\d a").stdout

@@ -142,6 +142,14 @@ TEST_CASE("a temporary table has DuckDB's own indexes") {
     CHECK(shop.sql("SELECT count(*) FROM duckdb_indexes()") == "0\n");
 }
 
+TEST_CASE("an index definition quotes keywords") {
+    Shop shop;
+    REQUIRE(shop.sql(R"(CREATE TABLE "user" (id INT PRIMARY KEY, "order" INT))") == "");
+    REQUIRE(shop.sql(R"(CREATE INDEX "group" ON "user" ("order"))") == "");
+    CHECK(shop.sql("SELECT indexdef FROM pg_indexes WHERE indexname = 'group'")
+              .starts_with(R"(CREATE INDEX "group" ON public."user" USING btree ("order"))"));
+}
+
 TEST_CASE("Cypher makes and drops an index of a property") {
     Shop shop;
     REQUIRE(shop.sql("CREATE GRAPH g") == "");

@@ -282,6 +282,23 @@ void TransactionBlock::roll_back_to(std::size_t depth) {
 
 // ---- LOCK TABLE
 
+namespace {
+
+/// A dump has no topic settings, because PostgreSQL could not load them. pg_dump locks each table
+/// that it dumps, and prints the server's notices.
+void warn_of_incomplete_dump(engine::Client* client, const engine::Topic& table) {
+    if (table.partition_count == 1 && !table.strategy.is_ranked() && table.secrecy.empty()) return;
+    if (client == nullptr || client->setting("application_name") != "pg_dump") return;
+    client->notice(
+        {.sqlstate = "01000",
+         .message =
+             "the dump omits the partitions, compaction strategy and encryption of table \"" +
+             table.name + '"',
+         .hint = "dlog backup saves a table with its settings."});
+}
+
+}  // namespace
+
 /// Nobody waits for such a lock. The tables stay as they are for this transaction, and a mode that
 /// excludes writers makes its COMMIT fail if others have written to them.
 void TransactionBlock::lock_tables(const TransactionCommand& command) {
@@ -299,6 +316,7 @@ void TransactionBlock::lock_tables(const TransactionCommand& command) {
         }
         for (const engine::TopicPtr& topic : topics) transaction.will_read(topic);
         for (const engine::TopicPtr& topic : topics) {
+            warn_of_incomplete_dump(session_.state().client, *topic);
             transaction.snapshot(topic);
             if (command.excludes_writers)
                 transaction.checks().lock_table(topic, transaction.staged().step());
