@@ -43,7 +43,7 @@ include(cmake/rooms.cmake)
 add_subdirectory(src)
 include(cmake/install.cmake)
 foreach(folder tests/sim bench/load bench/floor bench/kafka bench/client bench/models bench/proofs bench/scale
-        bench/hashing)
+        bench/hashing bench/turns)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})
     endif()
