@@ -21,6 +21,7 @@
 #include "base/assert.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
+#include "duck/key_set.h"
 #include "duck/keyed_rows.h"
 #include "duck/keyed_scan.h"
 #include "duck/row_records.h"
@@ -50,13 +51,15 @@ class MergedRows {
 
     void clear() { keys_.clear(); }
     /// `stray` is as in `RowChange`.
-    void add(const std::string& key, std::optional<std::int32_t> stray = {}) {
-        if (!keys_[stray].insert(key).second) reject_second_change(is_upsert_);
+    void add(ClientContext& context, const std::string& key,
+             std::optional<std::int32_t> stray = {}) {
+        if (!keys_.try_emplace(stray, context).first->second.insert(key))
+            reject_second_change(is_upsert_);
     }
 
   private:
     const bool is_upsert_;
-    std::map<std::optional<std::int32_t>, std::unordered_set<std::string>> keys_;
+    std::map<std::optional<std::int32_t>, CountedKeySet> keys_;
 };
 
 using RowIds = std::array<idx_t, KeyedTable::kRowIds>;
@@ -168,7 +171,7 @@ class RowWriter {
         if (layout_.action == Action::kDelete) {
             for (idx_t row = 0; row < chunk.size(); ++row) {
                 const RowChange& old = state.removed.emplace_back(deletion_of(context, chunk, row));
-                if (layout_.merged) layout_.merged->add(old.key, old.stray);
+                if (layout_.merged) layout_.merged->add(context, old.key, old.stray);
             }
             return;
         }
@@ -254,7 +257,7 @@ class RowWriter {
             value = with_rest(context, state, row, std::move(value),
                               rest.IsNull() ? "" : rest.ToString());
         RowChange old = deletion_of(context, chunk, row);
-        if (layout_.merged) layout_.merged->add(old.key, old.stray);
+        if (layout_.merged) layout_.merged->add(context, old.key, old.stray);
         if (!key && (old.stray || decode(context, state, {.key = old.key}).error().empty()))
             state.keys.refuse_null(state.rows, row);
         if (!old.stray && (!key || *key == old.key)) {

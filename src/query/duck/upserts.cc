@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <memory>
 #include <mutex>
-#include <unordered_set>
 #include <utility>
 
 #include <duckdb/function/create_sort_key.hpp>
@@ -19,6 +18,7 @@
 #include <duckdb/planner/operator/logical_window.hpp>
 
 #include "duck/errors.h"
+#include "duck/key_set.h"
 #include "duck/plan_expressions.h"
 #include "duck/vectors.h"
 
@@ -72,8 +72,8 @@ void keep_source_order(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::Logica
 /// so starts with none. Thread-safe.
 class ClaimedKeys {
   public:
-    ClaimedKeys(UniqueKeys keys, ConflictClause clause)
-        : keys_(std::move(keys)), clause_(std::move(clause)) {}
+    ClaimedKeys(duckdb::ClientContext& context, UniqueKeys keys, ConflictClause clause)
+        : keys_(std::move(keys)), clause_(std::move(clause)), claimed_(context) {}
 
     /// `input` has the columns of one key after another. Sets `result` to whether all keys of a row
     /// were free; only then does the row claim them. Except for DO NOTHING, a conflict throws.
@@ -83,7 +83,8 @@ class ClaimedKeys {
         for (idx_t row = 0; row < input.size(); ++row) {
             const bool is_free = std::ranges::none_of(
                 rows[row], [&](const std::string& key) { return claimed_.contains(key); });
-            if (is_free) claimed_.insert(rows[row].begin(), rows[row].end());
+            if (is_free)
+                for (const std::string& key : rows[row]) claimed_.insert(key);
             if (!is_free && clause_.action != OnConflictAction::NOTHING)
                 reject_second_change(clause_.is_upsert());
             duckdb::FlatVector::GetData<bool>(result)[row] = is_free;
@@ -122,7 +123,7 @@ class ClaimedKeys {
     const UniqueKeys keys_;
     const ConflictClause clause_;
     std::mutex mutex_;
-    std::unordered_set<std::string> claimed_;
+    CountedKeySet claimed_;
 };
 
 /// Restricts the action to the rows that pass its own condition, and then claim their keys.
@@ -173,7 +174,7 @@ void claim_inserted_keys(duckdb::ClientContext& context, duckdb::BoundMergeIntoA
             columns.push_back(value->Copy());
             duckdb::ExpressionBinder::PushCollation(context, columns.back(), value->return_type);
         }
-    require_claim(insert, std::make_shared<ClaimedKeys>(keys, clause), std::move(columns));
+    require_claim(insert, std::make_shared<ClaimedKeys>(context, keys, clause), std::move(columns));
 }
 
 }  // namespace
@@ -206,7 +207,8 @@ void handle_repeated_keys(duckdb::Binder& binder, duckdb::LogicalMergeInto& merg
         if (i == 0 && source != nullptr && clause.action == OnConflictAction::NOTHING)
             keep_source_order(binder, *source, join);
     }
-    const auto changed = std::make_shared<ClaimedKeys>(UniqueKeys(1, {idx_t{0}}), clause);
+    const auto changed =
+        std::make_shared<ClaimedKeys>(binder.context, UniqueKeys(1, {idx_t{0}}), clause);
     for (auto& [match, actions] : merge.actions)
         for (auto& action : actions) {
             const MergeActionType type = action->action_type;

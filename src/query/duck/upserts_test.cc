@@ -48,5 +48,18 @@ TEST_CASE("EXECUTE of an upsert rejects a repeated key, and forgets the keys of 
     CHECK(sql("EXECUTE p(2)") == "");
 }
 
+TEST_CASE("the keys of an upsert count against the memory limit until it ends") {
+    const auto engine = open_engine({.memory_bytes = 64 << 20, .threads = 1}).value();
+    TestingSession sql(std::make_shared<TestingLog>(), *engine);
+    REQUIRE(sql("CREATE TABLE t (id TEXT PRIMARY KEY, n INT)") == "");
+    const auto upsert = [&](int rows) {
+        return sql("INSERT OR REPLACE INTO t SELECT repeat('x', 1000) || range, 1 FROM range(" +
+                   std::to_string(rows) + ")");
+    };
+    const std::string error = upsert(70'000);
+    CHECK_MESSAGE((error.starts_with("53200") && error.contains("reserve")), error);
+    CHECK(upsert(2'000) == "");
+}
+
 }  // namespace
 }  // namespace dlog::engine
