@@ -70,6 +70,60 @@ Refusal undecided() {
     return {ErrorCode::kRequestTimedOut, "The change was not committed in time; it may still be."};
 }
 
+/// The batch of a change; empty if it has no records.
+std::expected<Buffer, Refusal> encode_change(const metadata::State& state,
+                                             const std::vector<Record>& records, Timestamp now,
+                                             std::int64_t log_bytes, std::int64_t snapshot_max) {
+    if (records.empty()) return Buffer();
+    record::BatchBuilder builder(record::BatchSpec{});
+    for (const Record& one : records) {
+        const auto bytes = metadata::encode_record(one);
+        if (!bytes)
+            return std::unexpected(Refusal{ErrorCode::kInvalidRequest, bytes.error().text()});
+        builder.append(now, std::nullopt, bytes->view());
+    }
+    auto batch = builder.build();
+    if (!batch) {
+        return std::unexpected(
+            Refusal{ErrorCode::kInvalidRequest, std::string(record::error_text(batch.error()))});
+    }
+    // The log contains the whole state, so the state need not be measured while the log is small.
+    if (log_bytes + std::ssize(*batch) > metadata::tenant_bytes_max(snapshot_max)) {
+        if (auto fits = metadata::check_growth(state, records, snapshot_max); !fits) {
+            return std::unexpected(Refusal{ErrorCode::kPolicyViolation, std::move(fits.error())});
+        }
+    }
+    return *std::move(batch);
+}
+
+/// Roughly the number of things that a request, or a part of it, changes.
+template <class Part>
+std::size_t change_count(const Part& part) {
+    std::size_t count = 1;
+    [[maybe_unused]] const auto add = [&count](const auto& list) {
+        for (const auto& one : list) count += change_count(one);
+    };
+    if constexpr (requires { part.topics; }) add(part.topics);
+    if constexpr (requires { part.partitions.size(); }) add(part.partitions);
+    if constexpr (requires { part.configs; }) add(part.configs);
+    if constexpr (requires { part.resources; }) add(part.resources);
+    if constexpr (requires { part.changes; }) add(part.changes);
+    if constexpr (requires { part.creations; }) add(part.creations);
+    if constexpr (requires { part.filters; }) add(part.filters);
+    if constexpr (requires { part.alterations; }) add(part.alterations);
+    if constexpr (requires { part.operations; }) add(part.operations);
+    if constexpr (requires { part.upsertions; }) add(part.upsertions);
+    if constexpr (requires { part.deletions; }) add(part.deletions);
+    return count;
+}
+
+/// Other changes are decided on the loop, so that a busy compute pool does not delay them.
+template <class Request>
+bool is_large_change(const Request& request) {
+    constexpr std::size_t kOnLoopMax = 64;
+    return change_count(request) > kOnLoopMax;
+}
+
 }  // namespace
 
 port::Task<std::expected<void, std::string>> Controller::open() {
@@ -164,7 +218,8 @@ port::Task<std::expected<void, std::string>> Controller::catch_up() {
     if (next < log_->log_start_offset()) log_fold_.skip();
     auto replayed = co_await node::replay_log(
         core_, log_, &next,
-        [this](const record::BatchHeader&, const record::Record& one) { return fold(one); });
+        [this](const record::BatchHeader&, const record::Record& one) { return fold(one); },
+        nullptr, &is_skimming_);
     // Folded records count even if the rest could not be read.
     const bool may_publish = next >= publishes_from_ && log_fold_.is_whole();
     if (may_publish && (view_ == nullptr || has_news_)) co_await publish();
@@ -181,6 +236,7 @@ std::expected<void, std::string> Controller::fold(const record::Record& one) {
     if (!known) return std::unexpected(known.error().text());
     const auto folded = log_fold_.fold(*known, one.offset, bytes.size());
     for (const metadata::TopicPtr& topic : folded.deleted) note_deleted(*topic);
+    is_skimming_ = !folded.is_news && log_fold_.is_whole();
     // Only the controller looks at producer ids.
     const bool is_for_all = !std::holds_alternative<metadata::ProducerIdsRecord>(*known);
     has_news_ = has_news_ || (folded.is_news && is_for_all);
@@ -205,10 +261,11 @@ bool Controller::is_snapshot_due() const {
 /// goes.
 port::Task<void> Controller::take_snapshot(Controller* self) {
     const port::Gate::Hold hold = self->following_.enter();
-    const auto [reply, outcome] = co_await self->decide_and_commit([self] {
-        return metadata::Decision<Refusal>{.records = metadata::snapshot_records(self->state()),
+    const auto decide = [](const metadata::State& state, const metadata::Defaults&) {
+        return metadata::Decision<Refusal>{.records = metadata::snapshot_records(state),
                                            .reply = {}};
-    });
+    };
+    const auto [reply, outcome] = co_await self->decide_and_commit(decide, true);
     LogSink& log = self->core_.ports.log;
     if (outcome) {
         const Offset start = self->log_fold_.snapshot_at();
@@ -316,35 +373,40 @@ port::Task<partition::Result<void>> Controller::await_commit(partition::Admitted
     }
 }
 
-port::Task<Controller::Outcome> Controller::commit(std::vector<Record> records, Instant deadline) {
-    if (is_closing_ || !log_->leadership().is_here) co_return std::unexpected(not_controller());
-    if (!knows_all()) co_return std::unexpected(undecided());
-    if (records.empty()) co_return Outcome{};
-    const Timestamp now = core_.ports.clock.wall_now();
-    record::BatchBuilder builder(record::BatchSpec{});
-    for (const Record& one : records) {
-        const auto bytes = metadata::encode_record(one);
-        if (!bytes) {
-            co_return std::unexpected(Refusal{ErrorCode::kInvalidRequest, bytes.error().text()});
-        }
-        builder.append(now, std::nullopt, bytes->view());
-    }
-    auto batch = builder.build();
-    if (!batch) {
-        co_return std::unexpected(
-            Refusal{ErrorCode::kInvalidRequest, std::string(record::error_text(batch.error()))});
-    }
+Controller::Outcome Controller::check_leadership() const {
+    if (is_closing_ || !log_->leadership().is_here) return std::unexpected(not_controller());
+    if (!knows_all()) return std::unexpected(undecided());
+    return {};
+}
+
+port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large,
+                                                   Instant deadline) {
+    port::Clock& clock = core_.ports.clock;
     // A snapshot is one batch, and without snapshots the log grows forever.
     const auto snapshot_max =
         std::min<std::int64_t>(core_.config.metadata_segment_bytes, record::kBatchBytesMost);
-    // The log contains the whole state, so the state need not be measured while the log is small.
-    if (std::cmp_greater(log_->status().size_bytes + batch->size(),
-                         metadata::tenant_bytes_max(snapshot_max))) {
-        if (auto fits = metadata::check_growth(state(), records, snapshot_max); !fits) {
-            co_return std::unexpected(
-                Refusal{ErrorCode::kPolicyViolation, std::move(fits.error())});
-        }
+    const Outcome could_decide = check_leadership();
+    const auto log_bytes = could_decide ? static_cast<std::int64_t>(log_->status().size_bytes) : 0;
+    const Timestamp now = clock.wall_now();
+    const Offset decided_at = folded_;
+    std::expected<Buffer, Refusal> batch;
+    const auto prepare = [&](const metadata::State& known) {
+        batch = encode_change(known, decide(known), now, log_bytes, snapshot_max);
+    };
+    if (is_large || log_bytes > metadata::tenant_bytes_max(snapshot_max)) {
+        const metadata::Image image = log_fold_.image();
+        const Instant start = clock.now();
+        co_await core_.ports.spawn.offload([&] { prepare(*image); });
+        deadline = deadline + (clock.now() - start);
+    } else {
+        prepare(state());
     }
+    if (!could_decide) co_return could_decide;
+    DLOG_CO_TRY(check_leadership());
+    // Another node has led in between.
+    if (folded_ != decided_at) co_return std::unexpected(not_controller());
+    if (!batch) co_return std::unexpected(std::move(batch).error());
+    if (batch->empty()) co_return Outcome{};
     const auto refuse = [](partition::Error error) {
         if (error == partition::Error::kNotLeader) return std::unexpected(not_controller());
         if (error == partition::Error::kTimedOut) return std::unexpected(undecided());
@@ -373,14 +435,24 @@ metadata::Defaults Controller::defaults() const {
 }
 
 template <class Decide>
-auto Controller::decide_and_commit(Decide decide)
-    -> port::Task<std::pair<decltype(decide().reply), Outcome>> {
+auto Controller::decide_and_commit(Decide decide, bool is_large)
+    -> port::Task<std::pair<decltype(decide(state(), defaults()).reply), Outcome>> {
     const Instant deadline = core_.ports.clock.now() + kChangePatience;
     co_await begin_change(deadline);
-    auto decision = decide();
-    Outcome outcome = co_await commit(std::move(decision.records), deadline);
+    // The settings refer to the view. Nodes register before there is one.
+    const node::ViewPtr view = view_;
+    const metadata::ConfigMap none;
+    const metadata::Defaults settings =
+        view == nullptr ? metadata::Defaults{.broker = none} : defaults();
+    std::optional<decltype(decide(state(), settings).reply)> reply;
+    const auto records_of = [&](const metadata::State& known) {
+        auto decision = decide(known, settings);
+        reply.emplace(std::move(decision.reply));
+        return std::move(decision.records);
+    };
+    Outcome outcome = co_await commit(records_of, is_large, deadline);
     end_change();
-    co_return std::pair{std::move(decision.reply), std::move(outcome)};
+    co_return std::pair{*std::move(reply), std::move(outcome)};
 }
 
 namespace {
@@ -429,7 +501,9 @@ port::Task<Controller::ReplyTo<Request>> Controller::change(Request request) {
         if (state().secret().empty())
             request.new_secret = as_text(random_bytes<32>(core_.ports.entropy));
     }
-    co_return told(co_await decide_and_commit([&] { return metadata::decide(state(), request); }));
+    co_return told(co_await decide_and_commit(
+        [&](const auto& known, const auto&) { return metadata::decide(known, request); },
+        is_large_change(request)));
 }
 
 port::Task<metadata::CreateTopicsReply> Controller::change(metadata::CreateTopics request) {
@@ -438,12 +512,18 @@ port::Task<metadata::CreateTopicsReply> Controller::change(metadata::CreateTopic
         ids.push_back(random_topic_id(core_.ports.entropy));
     }
     co_return told(co_await decide_and_commit(
-        [&] { return metadata::decide(state(), request, defaults(), ids); }));
+        [&](const auto& known, const auto& settings) {
+            return metadata::decide(known, request, settings, ids);
+        },
+        is_large_change(request)));
 }
 
 port::Task<metadata::CreatePartitionsReply> Controller::change(metadata::CreatePartitions request) {
-    co_return told(
-        co_await decide_and_commit([&] { return metadata::decide(state(), request, defaults()); }));
+    co_return told(co_await decide_and_commit(
+        [&](const auto& known, const auto& settings) {
+            return metadata::decide(known, request, settings);
+        },
+        is_large_change(request)));
 }
 
 port::Task<metadata::AlterConfigsReply> Controller::change(metadata::AlterConfigs request) {
@@ -451,14 +531,16 @@ port::Task<metadata::AlterConfigsReply> Controller::change(metadata::AlterConfig
                                       .at_start = core_.config.settings,
                                       .settings = node::broker_settings(),
                                       .is_clustered = core_.shared.cluster != nullptr};
-    co_return told(
-        co_await decide_and_commit([&] { return metadata::decide(state(), request, rules); }));
+    co_return told(co_await decide_and_commit(
+        [&](const auto& known, const auto&) { return metadata::decide(known, request, rules); },
+        is_large_change(request)));
 }
 
 port::Task<std::expected<metadata::ProducerIdBlock, ErrorCode>> Controller::allocate_producer_ids(
     metadata::AllocateProducerIds request) {
-    auto [block, outcome] =
-        co_await decide_and_commit([&] { return metadata::decide(state(), request); });
+    auto [block, outcome] = co_await decide_and_commit(
+        [&](const auto& known, const auto&) { return metadata::decide(known, request); },
+        is_large_change(request));
     if (!outcome) co_return std::unexpected(outcome.error().code);
     co_return block;
 }

@@ -102,16 +102,19 @@ class Controller {
     /// One change at a time: waits for its turn, and until this leader knows all.
     [[nodiscard]] port::Task<void> begin_change(Instant deadline);
     void end_change();
-    /// Makes `records` durable and waits until they are folded in and known to every core.
-    /// kRequestTimedOut when the others do not let that happen by the deadline: then it may still.
-    [[nodiscard]] port::Task<Outcome> commit(std::vector<metadata::Record> records,
-                                             Instant deadline);
+    /// Fails unless this node leads and knows all.
+    [[nodiscard]] Outcome check_leadership() const;
+    using Decider = std::function<std::vector<metadata::Record>(const metadata::State&)>;
+    /// Makes the records of `decide` durable and waits until they are folded in and known to every
+    /// core. kRequestTimedOut when the others do not let that happen by the deadline: then it may
+    /// still. If the change is large, `decide` runs in the compute pool.
+    [[nodiscard]] port::Task<Outcome> commit(Decider decide, bool is_large, Instant deadline);
     [[nodiscard]] port::Task<partition::Result<void>> await_commit(partition::Admitted change,
                                                                    Instant deadline);
-    /// `decide` looks at the state when its turn has come.
+    /// Calls `decide(state, defaults)` when its turn has come, on any thread.
     template <class Decide>
-    [[nodiscard]] auto decide_and_commit(Decide decide)
-        -> port::Task<std::pair<decltype(decide().reply), Outcome>>;
+    [[nodiscard]] auto decide_and_commit(Decide decide, bool is_large = false)
+        -> port::Task<std::pair<decltype(decide(state(), defaults()).reply), Outcome>>;
 
     node::Core& core_;
     metadata::LogFold log_fold_;
@@ -123,6 +126,8 @@ class Controller {
     /// No state before this offset is published.
     Offset publishes_from_;
     bool has_news_ = false;  ///< for all cores
+    /// The last record changed nothing, as in a snapshot of a state that this node has already.
+    bool is_skimming_ = false;
     bool has_published_ = false;
     port::Notifier has_folded_;
     port::Gate following_;

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "node/core.h"
 #include "port/disk.h"
+#include "port/turn.h"
 #include "storage/segment.h"
 
 namespace dlog::node {
@@ -47,41 +48,50 @@ port::Task<std::expected<Buffer, std::string>> gather(Core& core, partition::Rea
 
 namespace {
 
-std::expected<void, std::string> fold_batch(ByteView batch, record::ReaderScratch& scratch,
-                                            const RecordFolder& fold, PassedOver* passed_over) {
-    auto reader = record::BatchReader::open(batch, scratch);
-    if (!reader) return std::unexpected(std::string(record::error_text(reader.error())));
+struct Replay {
+    const port::Ports& ports;
+    const RecordFolder& fold;
+    PassedOver* passed_over;
+    const bool* may_yield;
+    /// Not the core's own scratch: a replay waits while others use that.
+    record::ReaderScratch scratch = {};
+};
+
+port::Task<std::expected<void, std::string>> fold_batch(ByteView batch, Replay* replay) {
+    auto reader = record::BatchReader::open(batch, replay->scratch);
+    if (!reader) co_return std::unexpected(std::string(record::error_text(reader.error())));
     record::Record one;
     while (true) {
         const auto has_record = reader->next(one);
         if (!has_record) {
-            return std::unexpected(std::string(record::error_text(has_record.error())));
+            co_return std::unexpected(std::string(record::error_text(has_record.error())));
         }
-        if (!*has_record) return {};
-        const auto folded = fold(reader->header(), one);
+        if (!*has_record) co_return {};
+        const auto folded = replay->fold(reader->header(), one);
+        if (replay->may_yield != nullptr && *replay->may_yield)
+            co_await port::yield_if_due(replay->ports);
         if (folded) continue;
-        if (passed_over == nullptr) {
-            return std::unexpected("the record at offset " + std::to_string(one.offset.value) +
-                                   " is not of this version of dlog: " + folded.error());
+        if (replay->passed_over == nullptr) {
+            co_return std::unexpected("the record at offset " + std::to_string(one.offset.value) +
+                                      " is not of this version of dlog: " + folded.error());
         }
-        passed_over->add(one.offset, folded.error());
+        replay->passed_over->add(one.offset, folded.error());
     }
 }
 
 /// Folds the whole batches of `bytes`; returns the offset after the last one.
-std::expected<Offset, std::string> fold_batches(ByteView bytes, record::ReaderScratch& scratch,
-                                                const RecordFolder& fold, PassedOver* passed_over) {
+port::Task<std::expected<Offset, std::string>> fold_batches(ByteView bytes, Replay* replay) {
     Offset next = kNoOffset;
     record::BatchSplitter batches(bytes);
     while (true) {
         auto batch = batches.next();
         if (!batch || !*batch) break;  // The last batch may be cut short: the next read has it.
-        const auto folded = fold_batch((*batch)->bytes, scratch, fold, passed_over);
-        if (!folded && passed_over == nullptr) return std::unexpected(folded.error());
-        if (!folded) passed_over->add((*batch)->header.base_offset, folded.error());
+        const auto folded = co_await fold_batch((*batch)->bytes, replay);
+        if (!folded && replay->passed_over == nullptr) co_return std::unexpected(folded.error());
+        if (!folded) replay->passed_over->add((*batch)->header.base_offset, folded.error());
         next = (*batch)->header.next_offset();
     }
-    return next;
+    co_return next;
 }
 
 /// Where the damage ends that a read from `from` has met; `from` when none is known.
@@ -103,9 +113,9 @@ void PassedOver::add(Offset at, std::string_view why) {
 
 port::Task<std::expected<void, std::string>> replay_log(Core& core, partition::PartitionPtr log,
                                                         Offset* next, RecordFolder fold,
-                                                        PassedOver* passed_over) {
-    // Not the core's own scratch: this waits while others use that.
-    record::ReaderScratch scratch;
+                                                        PassedOver* passed_over,
+                                                        const bool* may_yield) {
+    Replay replay{core.ports, fold, passed_over, may_yield};
     *next = std::max(*next, log->log_start_offset());
     while (*next < log->high_watermark()) {
         const partition::ReadRequest request{
@@ -125,8 +135,7 @@ port::Task<std::expected<void, std::string>> replay_log(Core& core, partition::P
         }
         auto bytes = co_await gather(core, **std::move(read));
         if (!bytes) co_return std::unexpected("it cannot be read: " + bytes.error());
-        DLOG_CO_TRY_ASSIGN(const Offset after,
-                           fold_batches(bytes->view(), scratch, fold, passed_over));
+        DLOG_CO_TRY_ASSIGN(const Offset after, co_await fold_batches(bytes->view(), &replay));
         if (after <= *next) {
             co_return std::unexpected("it does not go on at offset " + std::to_string(next->value));
         }

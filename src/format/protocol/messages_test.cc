@@ -312,6 +312,32 @@ TEST_CASE("a lying count is refused before anything is reserved") {
     CHECK(request.error() == Error{.fault = Fault::kBadLength, .position = 12});
 }
 
+TEST_CASE("the element limit counts a long name for each partition of its own topic") {
+    ProduceRequest request;
+    request.topic_data.resize(2);
+    for (auto& topic : request.topic_data) topic.partition_data.resize(10);
+    request.topic_data[0].name = std::string(3 * Reader::kElementBytes, 'x');
+    Writer writer;
+    REQUIRE(request.encode(writer, 9).has_value());
+    const auto fault_at = [&](std::size_t limit) {
+        Reader reader(writer.view());
+        reader.limit_elements(limit);
+        (void)ProduceRequest::decode(reader, 9);
+        return reader.error().fault;
+    };
+    constexpr std::size_t kCount = 2 + 3 + 4 * 10 + 10;
+    CHECK(fault_at(kCount) == Fault::kNone);
+    CHECK(fault_at(kCount - 1) == Fault::kTooManyElements);
+}
+
+TEST_CASE("unknown tagged fields count against the element limit") {
+    const std::uint8_t two_fields[] = {2, 0, 0, 1, 0};
+    Reader reader(two_fields);
+    reader.limit_elements(1);
+    reader.skip_tags();
+    CHECK(reader.error().fault == Fault::kTooManyElements);
+}
+
 TEST_CASE("decoding stops at the memory limit") {
     MetadataRequest request;
     request.topics.emplace().resize(1000);

@@ -94,6 +94,11 @@ ByteView Reader::take(bool compact, bool is_string, bool may_be_null, bool& is_n
         fail(Fault::kTruncated);
         return {};
     }
+    if (const std::size_t weight = static_cast<std::size_t>(size) / kElementBytes;
+        is_string && weight > 0) {
+        if (!charge_elements(weight)) return {};
+        element_weight_ += weight;
+    }
     is_null = false;
     const ByteView result(at_, static_cast<std::size_t>(size));
     at_ += size;
@@ -150,7 +155,16 @@ std::int64_t Reader::count(bool compact, bool may_be_null, std::size_t wire_size
         return -1;
     }
     memory_left_ -= static_cast<std::size_t>(size) * memory_each;
-    return size;
+    return charge_elements(static_cast<std::size_t>(size) * element_weight_) ? size : -1;
+}
+
+bool Reader::charge_elements(std::size_t count) {
+    if (count > elements_left_) {
+        fail(Fault::kTooManyElements);
+        return false;
+    }
+    elements_left_ -= count;
+    return true;
 }
 
 bool Reader::struct_is_there(bool may_be_null) {
@@ -180,7 +194,7 @@ bool TaggedFields::next() {
         return false;
     }
     if (!is_consumed) reader_.fail(Fault::kBadTag);
-    if (left_ == 0 || !reader_.ok()) return false;
+    if (left_ == 0 || !reader_.ok() || !reader_.charge_elements(1)) return false;
     --left_;
     std::uint32_t size = 0;
     reader_.unsigned_varint(tag_);

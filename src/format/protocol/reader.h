@@ -29,6 +29,12 @@ class Reader {
           end_(frame.data() + frame.size()),
           memory_left_(memory_limit) {}
 
+    /// Bounds the work that a message can cause. Each array element and tagged field counts once,
+    /// and so do each kElementBytes of a string. The strings of a struct count again for each
+    /// element of its arrays, because handlers copy a topic's name for each of its partitions.
+    void limit_elements(std::size_t count) { elements_left_ = count; }
+    static constexpr std::size_t kElementBytes = 256;
+
     [[nodiscard]] bool ok() const { return error_.fault == Fault::kNone; }
     [[nodiscard]] const Error& error() const { return error_; }
     [[nodiscard]] std::size_t position() const { return static_cast<std::size_t>(at_ - begin_); }
@@ -112,13 +118,16 @@ class Reader {
     [[nodiscard]] std::int64_t length(bool compact, bool is_string);
     [[nodiscard]] ByteView take(bool compact, bool is_string, bool may_be_null, bool& is_null);
     [[nodiscard]] bool struct_is_there(bool may_be_null);
+    bool charge_elements(std::size_t count);
 
     template <class T>
     void each(std::vector<T>& out, std::int64_t size, std::int16_t version, Decode<T> decode) {
         // Not resize, whose code for moving elements would be compiled for every struct.
         out = std::vector<T>(static_cast<std::size_t>(size > 0 ? size : 0));
+        const std::size_t weight = element_weight_;
         for (T& element : out) {
             decode(*this, version, element);
+            element_weight_ = weight;
             if (!ok()) return;
         }
     }
@@ -131,7 +140,9 @@ class Reader {
         if (size <= 0) return size == 0;
         for (T& element : out) {
             if constexpr (kIsString) {
+                const std::size_t weight = element_weight_;
                 string(element, compact);
+                element_weight_ = weight;
                 if (!ok()) break;
             } else {
                 read(element);
@@ -144,6 +155,8 @@ class Reader {
     const std::uint8_t* at_;
     const std::uint8_t* end_;
     std::size_t memory_left_;
+    std::size_t elements_left_ = SIZE_MAX;
+    std::size_t element_weight_ = 1;
     Error error_;
 };
 

@@ -20,6 +20,8 @@ std::string_view fault_name(Fault fault) {
             return "a tagged field has the wrong size";
         case Fault::kTooMuchMemory:
             return "the message would take too much memory";
+        case Fault::kTooManyElements:
+            return "the message has too many elements; split it into smaller ones";
         case Fault::kTrailingBytes:
             return "bytes are left over after the message";
         case Fault::kUnsupportedVersion:

@@ -69,6 +69,7 @@ enum class Fault : std::uint8_t {
     kUnexpectedNull,      ///< Null where this version of the message allows none.
     kBadTag,              ///< A tagged field's size differs from what the field takes.
     kTooMuchMemory,       ///< The decoded message would exceed the Reader's memory limit.
+    kTooManyElements,     ///< See `Reader::limit_elements`.
     kTrailingBytes,       ///< Bytes after the end of the message.
     kUnsupportedVersion,  ///< The schema has no such version.
     kFieldNotInVersion,   ///< To encode: a field is set that this version cannot carry.

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "partition/decoding.h"
 #include "partition/log_reader.h"
 #include "partition/services.h"
 #include "port/clock.h"
@@ -84,6 +85,8 @@ void LogKeys::forget() {
 std::unique_ptr<const storage::BatchKeys> LogKeys::read(ByteView batch) {
     if (!is_ready()) return nullptr;
     record::ReaderScratch scratch;
+    // The keys are then forgotten, and read in the compute pool when they are needed again.
+    if (!is_cheap_to_decode(batch, scratch)) return nullptr;
     auto keys = storage::read_keys(batch, secret(), scratch, log_.config().strategy);
     if (!keys) return nullptr;
     return std::make_unique<const storage::BatchKeys>(*std::move(keys));
@@ -148,7 +151,7 @@ Task<Result<void>> LogKeys::walk_piece(Walk* walk) {
     if (!bytes && from < log_.log_start_offset()) co_return Result<void>();
     if (!bytes) co_return unexpected(bytes.error());
     record::BatchSplitter batches(bytes->view());
-    if (bytes->size() <= kAtOnceBytes) {
+    if (bytes->size() <= kAtOnceBytes && is_cheap_to_decode(bytes->view(), walk->scratch)) {
         while (walk->step(batches)) {
         }
     } else {

@@ -6,10 +6,12 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "partition/decoding.h"
 #include "partition/partition_state.h"
 #include "partition/segment_reader.h"
 #include "partition/services.h"
 #include "port/clock.h"
+#include "port/turn.h"
 #include "record/batch.h"
 #include "record/reader.h"
 #include "storage/file_fetch.h"
@@ -30,6 +32,23 @@ constexpr Duration kMendPatience = seconds(10);
 /// that gets nothing to read many times in a row takes its limits for too small (librdkafka).
 bool is_without_records(const ReadResult& result) {
     return result.size_bytes == record::kBatchHeaderSize;
+}
+
+/// The first record from offset `first` on whose timestamp is at least `time`.
+Result<std::optional<TimestampOffset>> find_time_in(ByteView batch, Timestamp time, Offset first,
+                                                    record::ReaderScratch& scratch) {
+    auto reader = record::BatchReader::open(batch, scratch);
+    if (!reader) return unexpected(Error::kCorrupt);
+    record::Record record;
+    while (true) {
+        const auto more = reader->next(record);
+        if (!more) return unexpected(Error::kCorrupt);
+        if (!*more) return std::nullopt;
+        if (record.timestamp < time || record.offset < first) continue;
+        return TimestampOffset{.offset = record.offset,
+                               .timestamp = record.timestamp,
+                               .leader_epoch = reader->header().leader_epoch};
+    }
 }
 
 }  // namespace
@@ -195,20 +214,17 @@ Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan) {
             if (!item || !item->has_value()) break;
             from = (*item)->header.next_offset();
             if ((*item)->header.max_timestamp < scan.time) continue;
-            auto reader = record::BatchReader::open((*item)->bytes, scratch);
-            if (!reader) co_return unexpected(Error::kCorrupt);
-            record::Record record;
-            while (true) {
-                const auto more = reader->next(record);
-                if (!more) co_return unexpected(Error::kCorrupt);
-                if (!*more) break;
-                if (record.timestamp < scan.time || record.offset < scan.from) continue;
-                // The start may have moved since.
-                if (record.offset < log_.log_start_offset()) continue;
-                co_return TimestampOffset{.offset = record.offset,
-                                          .timestamp = record.timestamp,
-                                          .leader_epoch = (*item)->header.leader_epoch};
-            }
+            co_await port::yield_if_due(services_.ports);
+            // The start may have moved since.
+            const Offset first = std::max(scan.from, log_.log_start_offset());
+            const ByteView batch = (*item)->bytes;
+            Result<std::optional<TimestampOffset>> found;
+            co_await run_decoder(&services_.ports.spawn, &scratch, batch,
+                                 [&](record::ReaderScratch& own) {
+                                     found = find_time_in(batch, scan.time, first, own);
+                                 });
+            if (!found) co_return unexpected(found.error());
+            if (*found) co_return **found;
         }
     }
     co_return unexpected(Error::kClosed);

@@ -206,6 +206,10 @@ bool Partition::has_transactions() const {
     return log_.producers().has_transactions();
 }
 
+bool Partition::knows_producer(ProducerId producer) const {
+    return log_.producers().states().contains(producer);
+}
+
 std::vector<ProducerStatus> Partition::producers() const {
     std::vector<ProducerStatus> producers;
     for (const auto& [id, state] : log_.producers().states()) {
@@ -245,8 +249,8 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
     }
     if (may_be_behind_gap(batch.view())) return unexpected(Error::kNotLeader);
     std::unique_ptr<const storage::BatchKeys> own_keys;
-    // The keys that a writer has read have no ranks.
-    if (keys == nullptr || log_.config().strategy.is_ranked()) {
+    if (keys == nullptr ||
+        (log_.config().strategy.is_ranked() && keys->ranks.size() != keys->written.size())) {
         own_keys = parts_->keys.read(batch.view());
         keys = own_keys.get();
     }

@@ -96,6 +96,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// Waits until this replica alone has it as safe as it keeps anything (acks=1).
     [[nodiscard]] port::Task<Result<void>> stored(Admitted admitted);
 
+    /// If not, the producer's next batch may have any sequence number (KAFKA-5793).
+    [[nodiscard]] bool knows_producer(ProducerId producer) const;
+
     // Conditional records (docs/conditional-records.md): the leader judges what a batch expects
     // right before it appends it.
 

@@ -10,8 +10,10 @@
 #include "ledger/other_trees.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
+#include "partition/decoding.h"
 #include "partition/shard.h"
 #include "port/clock.h"
+#include "port/turn.h"
 #include "record/reader.h"
 #include "replicas/owner.h"
 
@@ -210,7 +212,12 @@ Task<Result<void>> Ledger::grow() {
         const std::uint64_t missing = wanted_->size() - tree_.size();
         leaves->resize(std::min<std::uint64_t>(leaves->size(), missing));
     }
-    DLOG_CO_TRY(co_await add(*std::move(leaves)));
+    for (std::span<const proof::Hash> rest(*leaves); !rest.empty();) {
+        const auto step = rest.first(std::min(rest.size(), kTurnLeaves));
+        rest = rest.subspan(step.size());
+        co_await port::yield_if_due(core_.ports);
+        DLOG_CO_TRY(co_await add({step.begin(), step.end()}));
+    }
     if (wanted_ && tree_.size() == wanted_->size()) end_anew();
     if (!offered_.is_empty() && offered_.end() <= next_offset()) offered_ = {};
     grown_.notify_all();
@@ -240,12 +247,22 @@ Task<Result<leaves::BatchLeaves>> Ledger::read_next() {
     const auto bytes =
         co_await log_->read_records({.from = next, .max_bytes = kTurnBytes, .at_least_one = true});
     if (!bytes) co_return unexpected(std::string(partition::error_name(bytes.error())));
-    // The core's own scratch serves: nothing waits here.
-    if (!offered_.is_empty()) {
-        co_return leaves::hash_with_deleted(bytes->view(), next, offered_, resources_.hasher,
-                                            core_.scratch);
-    }
-    co_return leaves::hash_records(hashing_, bytes->view(), next, resources_.hasher, core_.scratch);
+    co_return co_await hash(*bytes, next, offered_);
+}
+
+Task<Result<leaves::BatchLeaves>> Ledger::hash(Buffer batches, Offset first,
+                                               leaves::DeletedLeaves deleted) {
+    // One request can wake the ledgers of many partitions.
+    co_await port::await_short_turn(&core_.ports);
+    Result<leaves::BatchLeaves> found;
+    const auto decode = [&](record::ReaderScratch& scratch) {
+        proof::LeafHasher hasher;
+        found = deleted.is_empty()
+                    ? leaves::hash_records(hashing_, batches.view(), first, hasher, scratch)
+                    : leaves::hash_with_deleted(batches.view(), first, deleted, hasher, scratch);
+    };
+    co_await partition::run_decoder(&core_.ports.spawn, &core_.scratch, batches.view(), decode);
+    co_return found;
 }
 
 Task<Result<void>> Ledger::add(std::vector<proof::Hash> leaves) {

@@ -31,12 +31,13 @@ namespace dlog::ledger {
 
 /// The bytes that are hashed in one turn of the core's loop, half a millisecond of it.
 inline constexpr std::size_t kTurnBytes = 256 << 10;
+/// The leaves that are added or compared in one turn. One batch can have millions.
+inline constexpr std::size_t kTurnLeaves = 32'768;
 
 /// The objects that the ledgers of one core share. It outlives them.
 struct LedgerResources {
     explicit LedgerResources(const port::Ports& ports);
 
-    proof::LeafHasher hasher;
     partition::OpenFiles files;
     /// A ledger that reads its log needs a permit: thousands at once would fill the memory.
     Semaphore permits;
@@ -139,6 +140,8 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     [[nodiscard]] port::Task<Result<void>> grow();
     [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> next_leaves();
     [[nodiscard]] port::Task<Result<leaves::BatchLeaves>> read_next();
+    [[nodiscard]] port::Task<Result<leaves::BatchLeaves>> hash(Buffer batches, Offset first,
+                                                               leaves::DeletedLeaves deleted);
     [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> find_deleted(Offset end);
     [[nodiscard]] port::Task<Result<void>> add(std::vector<proof::Hash> leaves);
     void begin_anew();

@@ -320,5 +320,23 @@ TEST_CASE("a tree goes on once the disk takes writes again") {
     CHECK_MESSAGE(harness.notes.error.empty(), harness.notes.error);
 }
 
+TEST_CASE("a batch with many records is hashed in the compute pool, to the same tree") {
+    LedgerHarness test;
+    test.world.options().core.offload = {seconds(5), seconds(5)};
+    constexpr std::int64_t kCount = 2 * kTurnLeaves + 1;
+    record::BatchBuilder builder({.compression = codec::Compression::kZstd});
+    for (std::int64_t i = 0; i < kCount; ++i) builder.append(Timestamp{1'000}, {}, as_bytes("v"));
+    const Buffer batch = *builder.build();
+    proof::LeafHasher hasher;
+    record::ReaderScratch scratch;
+    proof::Frontier expected(proof::Hashing::kBlake3);
+    expected.append(leaves::hash_batches(batch.view(), Offset(0), hasher, scratch)->leaves);
+    test.program().core.shard.set_config(kOrders, PartitionId(0), {.retention_ms = -1});
+    REQUIRE(test.program().partition->append(batch, Timestamp{1'000}).has_value());
+    test.world.run_for(seconds(4));
+    CHECK(test.program().ledger()->head().size == 0);
+    CHECK(test.head_at(kCount).root == expected.root());
+}
+
 }  // namespace
 }  // namespace dlog::ledger

@@ -13,6 +13,7 @@
 #include "metadata/records.h"
 #include "node/core.h"
 #include "node/log_replay.h"
+#include "partition/decoding.h"
 #include "proof/receipt.h"
 #include "record/reader.h"
 #include "replicas/owner.h"
@@ -93,7 +94,11 @@ Result<Leaf> leaf_at(ByteView batches, const Place& place, record::ReaderScratch
     const proof::RecordFields fields =
         leaves::fields_of(record, reader->header().is_control(), headers);
     const bool with_value = record.value.value_or(ByteView()).size() <= kValueBytesMax;
-    return Leaf{.encoding = proof::encode_leaf(fields, with_value), .hash = proof::leaf_of(fields)};
+    Leaf leaf{.encoding = proof::encode_leaf(fields, with_value), .hash = proof::leaf_of(fields)};
+    // A receipt has it in base64.
+    if (leaf.encoding.size() <= proof::kReceiptBytesMax / 4 * 3) return leaf;
+    return unexpected("the key and headers of the record at offset " +
+                      std::to_string(offset.value) + " are too large for a receipt");
 }
 
 /// The proof that the checkpoint has this very record.
@@ -138,7 +143,11 @@ Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger, Offse
     DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await node::gather(core, *std::move(read)));
     const Place place{
         .partition = log.key(), .offset = offset, .aborted = aborted, .is_stable = is_stable};
-    DLOG_CO_TRY_ASSIGN(Leaf leaf, leaf_at(bytes.view(), place, core.scratch));
+    Result<Leaf> found;
+    co_await partition::run_decoder(
+        &core.ports.spawn, &core.scratch, bytes.view(),
+        [&](record::ReaderScratch& scratch) { found = leaf_at(bytes.view(), place, scratch); });
+    DLOG_CO_TRY_ASSIGN(Leaf leaf, std::move(found));
     DLOG_CO_TRY_ASSIGN(const SignedHeadPtr signed_head,
                        co_await make_checkpoint(core, ledger, index + 1, deadline));
     auto proof = co_await prove_leaf(ledger, index, leaf.hash, signed_head->head);

@@ -10,6 +10,7 @@
 #include "ledger/other_trees.h"
 #include "node/core.h"
 #include "port/clock.h"
+#include "port/turn.h"
 
 namespace dlog::ledger {
 
@@ -137,10 +138,16 @@ Task<void> Ledger::review() {
         co_return;
     }
     review_at_ = resources_.reviews.spend(clock.now(), bytes->size());
-    auto found =
-        leaves::hash_records(hashing_, bytes->view(), from, resources_.hasher, core_.scratch);
+    const auto found = co_await hash(*bytes, from, {});
     if (!found) co_return note_changed(from);
-    if (!found->leaves.empty()) co_return co_await check_leaves(std::move(found->leaves));
+    for (std::span rest(found->leaves); !rest.empty();) {
+        const auto step = rest.first(std::min(rest.size(), kTurnLeaves));
+        rest = rest.subspan(step.size());
+        const Offset step_end = reviewed_to_ + std::ssize(step);
+        co_await check_leaves({step.begin(), step.end()});
+        if (rest.empty() || reviewed_to_ != step_end) co_return;
+        co_await port::yield_if_due(core_.ports);
+    }
     // Only hashes are left of what was deleted.
     const Offset end(static_cast<std::int64_t>(tree_.size()));
     reviewed_to_ = found->gap_end > from ? found->gap_end : end;

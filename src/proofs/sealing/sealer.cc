@@ -58,6 +58,14 @@ Sealer::Sealer(std::shared_ptr<const Keyring> keyring) : keyring_(std::move(keyr
     DLOG_ASSERT(keyring_ != nullptr && !keyring_->is_empty());
 }
 
+std::unique_ptr<Sealer> Sealer::lend() {
+    return spare_ != nullptr ? std::move(spare_) : std::make_unique<Sealer>(keyring_);
+}
+
+void Sealer::take_back(std::unique_ptr<Sealer> lent) {
+    if (lent->keyring_ == keyring_) spare_ = std::move(lent);
+}
+
 void Sealer::find_keys(std::span<const Record> records) {
     if (keys_.size() >= kKeysMost) keys_.clear();
     std::set<std::string_view> unknown;

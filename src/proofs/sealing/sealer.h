@@ -48,6 +48,12 @@ class Sealer {
     [[nodiscard]] std::expected<std::vector<Buffer>, Unreadable> open(
         ByteView batches, record::ReaderScratch& scratch);
 
+    [[nodiscard]] const std::shared_ptr<const Keyring>& keyring() const { return keyring_; }
+    /// Returns a sealer with the same keyring for another thread.
+    [[nodiscard]] std::unique_ptr<Sealer> lend();
+    /// Keeps it for the next loan, with the keys that it has found, unless its keyring is outdated.
+    void take_back(std::unique_ptr<Sealer> lent);
+
   private:
     using Opened = std::expected<std::optional<ByteView>, Unreadable::Reason>;
     /// Finds the keys that are not remembered, all at once.
@@ -63,6 +69,7 @@ class Sealer {
     digest::Cipher cipher_;
     /// The newest key of each record key.
     std::unordered_map<std::string, NamedKey> keys_;
+    std::unique_ptr<Sealer> spare_;
 };
 
 }  // namespace dlog::sealing

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "access/principal.h"
+
 namespace dlog::guard {
 
 namespace {
@@ -14,6 +16,11 @@ bool fits(std::size_t bytes, std::size_t used, std::size_t most) {
 
 }  // namespace
 
+std::string share_of(const access::Caller& caller) {
+    const access::Principal& user = caller.principal;
+    return user.is_anonymous() ? user.name + '@' + caller.host : user.name;
+}
+
 bool MemoryBudget::has_room(std::size_t bytes, const std::optional<std::string>& user) const {
     const auto own = user ? used_by_.find(*user) : used_by_.end();
     return fits(bytes, used_, bytes_max_) &&
@@ -24,9 +31,21 @@ port::Task<MemoryBudget::Hold> MemoryBudget::take(std::size_t bytes,
                                                   std::optional<std::string> user) {
     while (!is_closed_ && !has_room(bytes, user)) co_await freed_.wait();
     if (is_closed_) co_return Hold{};
+    co_return charge(bytes, std::move(user));
+}
+
+port::Task<std::optional<MemoryBudget::Hold>> MemoryBudget::take_until(
+    port::Clock* clock, Instant deadline, std::size_t bytes, std::optional<std::string> user) {
+    while (!is_closed_ && !has_room(bytes, user)) {
+        if (!co_await freed_.wait_until(*clock, deadline)) co_return std::nullopt;
+    }
+    co_return co_await take(bytes, std::move(user));
+}
+
+MemoryBudget::Hold MemoryBudget::charge(std::size_t bytes, std::optional<std::string> user) {
     used_ += bytes;
     if (user) used_by_[*user] += bytes;
-    co_return Hold(this, bytes, std::move(user));
+    return Hold(this, bytes, std::move(user));
 }
 
 void MemoryBudget::close() {

@@ -11,7 +11,15 @@
 #include "port/sync.h"
 #include "port/task.h"
 
+namespace dlog::access {
+struct Caller;
+}
+
 namespace dlog::guard {
+
+/// The `user` of a caller in a budget. Without authentication, only the address tells clients
+/// apart.
+[[nodiscard]] std::string share_of(const access::Caller& caller);
 
 /// Belongs to one core. A request waits here until there is room; one that is larger than the whole
 /// budget waits until it is alone.
@@ -50,13 +58,19 @@ class MemoryBudget {
     /// an eighth of the budget together, or wait for each other: a size that is only announced then
     /// holds up no other user.
     [[nodiscard]] port::Task<Hold> take(std::size_t bytes, std::optional<std::string> user = {});
+    /// Like `take`, but returns nothing if there was no room by the deadline.
+    [[nodiscard]] port::Task<std::optional<Hold>> take_until(port::Clock* clock, Instant deadline,
+                                                             std::size_t bytes,
+                                                             std::optional<std::string> user);
+    /// Counts memory that is in use already, even beyond the budget.
+    [[nodiscard]] Hold charge(std::size_t bytes, std::optional<std::string> user);
+    [[nodiscard]] bool has_room(std::size_t bytes, const std::optional<std::string>& user) const;
     /// No request waits any longer.
     void close();
     [[nodiscard]] std::size_t used() const { return used_; }
     [[nodiscard]] bool has_waiters() const { return freed_.has_waiters(); }
 
   private:
-    [[nodiscard]] bool has_room(std::size_t bytes, const std::optional<std::string>& user) const;
     void give_back(std::size_t bytes, const std::optional<std::string>& user);
 
     std::size_t bytes_max_;

@@ -18,6 +18,7 @@
 #include "node/peer_address.h"
 #include "port/ports.h"
 #include "port/spawn.h"
+#include "port/turn.h"
 #include "protocol/reader.h"
 
 namespace dlog::kafka {
@@ -48,12 +49,6 @@ port::OutPart cut_front(port::OutPart& part, std::size_t size) {
     return front;
 }
 
-/// Without authentication, only the address tells clients apart.
-std::string memory_share_of(const access::Caller& caller) {
-    const access::Principal& user = caller.principal;
-    return user.is_anonymous() ? user.name + '@' + caller.host : user.name;
-}
-
 bool is_of_sign_in(std::int16_t api_key) {
     const auto key = static_cast<protocol::ApiKey>(api_key);
     return key == protocol::ApiKey::kSaslHandshake || key == protocol::ApiKey::kSaslAuthenticate ||
@@ -82,9 +77,22 @@ Response broken_request(std::string why) {
     return {.parts = {}, .broken = std::move(why)};
 }
 
+void ReplyTo::charge_memory() {
+    if (memory_) return;
+    ++connection_->charged_in_flight_;
+    memory_ =
+        connection_->gateway_.guard().budget.charge(request_bytes_, connection_->reader_.user());
+}
+
+bool ReplyTo::is_disconnected() const {
+    return connection_->is_closing_;
+}
+
 void ReplyTo::send(Response response) {
     DLOG_ASSERT(connection_ != nullptr);
     ClientConnection& connection = *std::exchange(connection_, nullptr);
+    if (memory_) --connection.charged_in_flight_;
+    memory_.reset();
     --connection.produce_in_flight_;
     connection.produce_bytes_in_flight_ -= request_bytes_;
     connection.fill_slot(sequence_, std::move(response));
@@ -111,7 +119,7 @@ ClientConnection::ClientConnection(Gateway& gateway, Arrival arrival)
     }
     if (tracer_ != nullptr) reader_.time_by(core_.ports.clock);
     // An internal client writes for an SQL or HTTP request that may hold the user's whole share.
-    if (listener_ != &inner_listener()) reader_.charge_to(memory_share_of(caller_));
+    if (listener_ != &inner_listener()) reader_.charge_to(guard::share_of(caller_));
     reader_.begin_with(std::move(arrival.unread));
     if (arrival.fetch_session != nullptr) {
         fetch_session_id_ = arrival.fetch_session->id();
@@ -191,7 +199,7 @@ port::Task<void> ClientConnection::serve() {
         ++moves_;
         frame_time_ = {};
         // One read can bring many requests that are small but expensive.
-        if (request->received - core_.ports.clock.now() > kLoopTurnMax) {
+        if (request->received - core_.ports.clock.now() > port::kLoopTurnMax) {
             co_await port::yield(core_.ports.spawn);
         }
         if (request->api->pipelined == nullptr) {
@@ -273,6 +281,9 @@ port::Task<bool> ClientConnection::may_go_on() {
 }
 
 bool ClientConnection::has_window() const {
+    // Small frames are read without the budget, so they wait for it here.
+    if (charged_in_flight_ > 0 && !gateway_.guard().budget.has_room(1, reader_.user()))
+        return false;
     return slots_.size() < core_.config.produce_in_flight_max &&
            (produce_in_flight_ == 0 ||
             produce_bytes_in_flight_ < core_.config.produce_in_flight_bytes_max);
@@ -316,6 +327,7 @@ std::optional<Request> ClientConnection::parse(Frame frame) {
         return std::nullopt;
     }
     protocol::Reader rest(reader.rest().subspan(id_bytes));
+    rest.limit_elements(kRequestElementsBase);
     if (request.api->is_flexible(request.version)) rest.skip_tags();
     if (!rest.ok()) {
         close_because("the request's header is broken", &request);

@@ -2,6 +2,7 @@
 /// order of the requests.
 #pragma once
 
+#include <atomic>
 #include <coroutine>
 #include <cstdint>
 #include <deque>
@@ -45,12 +46,17 @@ class ReplyTo {
     ReplyTo(ReplyTo&&) = default;
 
     void send(Response response);
+    /// Counts the request against the core's request memory until `send`.
+    void charge_memory();
+    /// May be called on any core before `send`.
+    [[nodiscard]] bool is_disconnected() const;
 
   private:
     ClientConnection* connection_;
     std::uint64_t sequence_;
     std::size_t request_bytes_;
     port::Gate::Hold hold_;
+    std::optional<guard::MemoryBudget::Hold> memory_;
 };
 
 /// A connection on its way to a core, with what it takes along: from the listener, or from a core
@@ -165,11 +171,13 @@ class ClientConnection {
     std::uint64_t first_sequence_ = 0;  // of slots_.front()
     std::size_t produce_in_flight_ = 0;
     std::size_t produce_bytes_in_flight_ = 0;
+    /// The requests in flight that have called `charge_memory`.
+    std::size_t charged_in_flight_ = 0;
     port::Gate gate_;
     /// Signalled when a response was filled in or written, and at the close.
     port::Notifier changed_;
     std::coroutine_handle<> writer_;
-    bool is_closing_ = false;
+    std::atomic<bool> is_closing_ = false;
     /// The last response is on its way.
     bool is_ending_ = false;
     bool begins_sql_ = false;

@@ -1,9 +1,11 @@
 #include "kafka/fetch_session.h"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
 #include "base/assert.h"
+#include "metadata/topic_name.h"
 
 namespace dlog::kafka {
 
@@ -87,8 +89,16 @@ std::expected<FetchSessionPtr, ErrorCode> FetchSessionCache::resume(FetchSession
     if (session->uses_topic_ids_ != request.uses_topic_ids) {
         return std::unexpected(ErrorCode::kFetchSessionTopicIdError);
     }
+    const bool has_long_name = std::ranges::any_of(request.items, [](const FetchItem& item) {
+        return item.key.topic.size() > metadata::kTopicNameLengthMax;
+    });
     session->update(std::move(request.items));
     session->forget(request.forgotten);
+    // Many requests must not add up to more work than one may cause. The client sends a full fetch.
+    if (has_long_name || session->items_.size() > request.items_max) {
+        drop(session->id_);
+        return std::unexpected(ErrorCode::kFetchSessionIdNotFound);
+    }
     session->is_incremental_ = true;
     session->next_epoch_ = epoch_after(session->next_epoch_);
     session->last_used_ = now;

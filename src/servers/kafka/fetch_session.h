@@ -89,6 +89,8 @@ struct FetchSessionRequest {
     bool uses_topic_ids = false;
     std::vector<FetchItem> items;
     std::vector<FetchKey> forgotten;
+    /// A session that grows beyond this many partitions is evicted.
+    std::size_t items_max = SIZE_MAX;
 };
 
 /// The sessions of one core, at most `slots`. When all slots are taken a new client gets one only

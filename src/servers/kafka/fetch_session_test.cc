@@ -151,5 +151,14 @@ TEST_CASE("with all slots taken a client works without a session until one has b
           ErrorCode::kFetchSessionIdNotFound);
 }
 
+TEST_CASE("a session that grows beyond its limit is evicted") {
+    FetchSessionCache cache(10);
+    CHECK(cache.end(**cache.begin(full({item(1, 0), item(1, 1)}), kStart, 77)) == 77);
+    FetchSessionRequest growing = next(77, 1, {item(1, 2)});
+    growing.items_max = 2;
+    CHECK_FALSE(cache.begin(growing, kStart, 0).has_value());
+    CHECK(cache.size() == 0);
+}
+
 }  // namespace
 }  // namespace dlog::kafka

@@ -53,6 +53,7 @@ class FrameReader {
 
     /// From now on large frames count against this user's share of the budget.
     void charge_to(std::string user) { user_ = std::move(user); }
+    [[nodiscard]] const std::optional<std::string>& user() const { return user_; }
     /// From now on frames tell when they have arrived.
     void time_by(const port::Clock& clock) { clock_ = &clock; }
     /// Bytes that another reader of the same stream has read and not handed out; comes first.

@@ -2,13 +2,16 @@
 #pragma once
 
 #include <cstddef>
-
-#include "base/time.h"
+#include <cstdint>
 
 namespace dlog::kafka {
 
-/// When a turn of the loop has taken this long, the next request or partition yields first.
-inline constexpr Duration kLoopTurnMax = milliseconds(10);
+/// The elements that any request may have (`protocol::Reader::limit_elements`).
+inline constexpr std::size_t kRequestElementsBase = 32'768;
+
+/// The records of a batch that is encrypted or conditional. An uncompressed batch of 1 MiB has
+/// fewer.
+inline constexpr std::int32_t kKeyedBatchRecordsMax = 131'072;
 
 /// The decompressed bytes that a request may validate on one loop, which takes up to about 30 ms.
 /// The rest goes to the compute pool. Slower work counts each byte several times. The unit is not

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <expected>
+#include <memory>
+#include <string>
 #include <vector>
 
 #include "base/buffer.h"
@@ -11,10 +13,15 @@
 #include "port/net.h"
 #include "port/task.h"
 #include "protocol/error_code.h"
+#include "record/batch.h"
 #include "record/error.h"
 
 namespace dlog::node {
 struct Core;
+}
+
+namespace dlog::sealing {
+class Keyring;
 }
 
 namespace dlog::kafka {
@@ -27,14 +34,33 @@ namespace dlog::kafka {
 [[nodiscard]] port::Task<bool> learn_value_keys(node::Core* owner,
                                                 partition::PartitionPtr partition);
 
+/// How much encrypting or decrypting a batch counts against kLoopBudgetBytes.
+[[nodiscard]] std::size_t sealing_cost(const record::BatchHeader& header,
+                                       std::size_t records_bytes);
+
+struct SealedBatch {
+    record::Result<Buffer> batch;
+    std::shared_ptr<const sealing::Keyring> keyring;
+};
+
 /// Encrypts the values of a checked batch. The keys are known.
-[[nodiscard]] record::Result<void> seal_values(node::Core& owner,
-                                               const partition::Partition& partition,
-                                               Buffer& batch);
+[[nodiscard]] SealedBatch seal_values(node::Core& owner, const partition::Partition& partition,
+                                      ByteView batch);
+/// Like `seal_values`. The caller holds a compute slot.
+[[nodiscard]] port::Task<SealedBatch> seal_in_pool(node::Core* owner,
+                                                   const partition::Partition* partition,
+                                                   ByteView batch);
+/// False if a key may have been retired since the batch was sealed. It must not be appended then.
+[[nodiscard]] bool has_current_keys(const node::Core& owner, const partition::Partition& partition,
+                                    const SealedBatch& sealed);
+
+/// A fetch reads at most this much of an encrypted partition, or one batch.
+inline constexpr std::size_t kOpenedBytesMax = 8 << 20;
 
 using Records = std::vector<port::OutPart>;
 /// Decrypts what was read from the partition. A value whose key was forgotten is null.
+/// Expensive batches take a compute slot of `user`.
 [[nodiscard]] port::Task<std::expected<Records, protocol::ErrorCode>> open_values(
-    node::Core* owner, partition::PartitionPtr partition, Records records);
+    node::Core* owner, partition::PartitionPtr partition, Records records, std::string user);
 
 }  // namespace dlog::kafka

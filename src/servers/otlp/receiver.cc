@@ -10,6 +10,7 @@
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
+#include "port/turn.h"
 
 namespace dlog::otlp {
 
@@ -100,8 +101,8 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
             http::say(403, caller->principal.text() + " may not write to " + topic + '.'));
     }
     const Instant deadline = core_.ports.clock.now() + kQueueMost;
-    const auto turn = co_await requests_.take(1, caller->principal.name);
-    guard::MemoryBudget::Hold decoder = co_await decoders_.take(1, caller->principal.name);
+    const auto turn = co_await requests_.take(1, guard::share_of(*caller));
+    guard::MemoryBudget::Hold decoder = co_await decoders_.take(1, guard::share_of(*caller));
     // The request before has resumed this one, and a long queue must not grow the stack.
     co_await port::yield(core_.ports.spawn);
     if (core_.stopping.is_raised() || gone->is_raised() || core_.ports.clock.now() > deadline) {
@@ -178,11 +179,17 @@ port::Task<void> Receiver::write_metadata(access::Caller caller,
         described_.clear();
         described_until_ = now + kDescribedFor;
     }
-    std::erase_if(metadata, [this](const telemetry::MetricInfo& info) {
-        if (described_.size() == kDescribedMax && !described_.contains(info.name)) return true;
+    // No more than this can be new; senders repeat the rest.
+    std::vector<telemetry::MetricInfo> changed;
+    for (telemetry::MetricInfo& received : metadata) {
+        if (changed.size() == kDescribedMax) break;
+        co_await port::yield_if_due(core_.ports);
+        telemetry::MetricInfo info = std::move(received);
+        if (described_.size() == kDescribedMax && !described_.contains(info.name)) continue;
         const std::size_t hash = hash_of(info);
-        return std::exchange(described_[info.name], hash) == hash;
-    });
+        if (std::exchange(described_[info.name], hash) != hash) changed.push_back(std::move(info));
+    }
+    metadata = std::move(changed);
     if (metadata.empty()) co_return;
     std::vector<Buffer> batches;
     co_await core_.ports.spawn.offload([&] {

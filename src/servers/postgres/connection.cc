@@ -37,7 +37,7 @@ ClientConnection::ClientConnection(guard::CoreGuard& guard, Client client, sql::
     : guard_(guard),
       core_(guard.core),
       connection_(std::move(client.connection)),
-      user_(client.caller.principal.name),
+      user_(guard::share_of(client.caller)),
       ends_(client.ends),
       session_(session),
       interrupter_(core_.ports.clock, session) {

@@ -21,7 +21,6 @@ namespace dlog::web {
 namespace {
 
 constexpr std::size_t kFormBytesMax = 1 << 20;
-constexpr std::size_t kParametersMax = 10'000;
 /// As Prometheus' --query.timeout.
 constexpr Duration kTimeLimit = seconds(120);
 
@@ -54,8 +53,7 @@ port::Task<http::Response> handle_api(sql::Service* service, const port::Ports* 
     api::Request asked{.path = path, .now = home->clock.wall_now()};
     const std::string* const type = request.head.header("content-type");
     if (type != nullptr && type->starts_with("application/x-www-form-urlencoded")) {
-        const auto count = static_cast<std::size_t>(std::ranges::count(request.body, '&'));
-        auto form = count < kParametersMax ? http::parse_parameters(request.body) : std::nullopt;
+        auto form = http::parse_parameters(request.body);
         if (!form) co_return response_of(path, api::refusal(path, 400, "the form cannot be read"));
         asked.parameters = *std::move(form);
     }

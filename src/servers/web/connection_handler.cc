@@ -102,7 +102,7 @@ port::Task<void> ConnectionHandler::make_room(const http::RequestHead* head) {
     const std::uint64_t most = route_->body_bytes_max;
     const std::uint64_t size = head->is_chunked ? most : std::min(head->body_bytes, most);
     if (size <= kSmallBodyBytes) co_return;
-    body_ = co_await gateway_.guard().budget.take(size, caller_.principal.name);
+    body_ = co_await gateway_.guard().budget.take(size, guard::share_of(caller_));
 }
 
 port::Task<Response> ConnectionHandler::answer(http::Request request) {

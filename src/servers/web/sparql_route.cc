@@ -14,6 +14,7 @@
 #include "sparql/parser.h"
 #include "sparql/results.h"
 #include "web/answer_stream.h"
+#include "web/large_text.h"
 #include "wire/frames.h"
 
 namespace dlog::web {
@@ -171,14 +172,14 @@ std::expected<Form, Response> form_of(const Question& question, const http::Requ
 }
 
 port::Task<Response> answer_query(sql::Service* service, port::Spawn* home, http::Request request,
-                                  access::Caller caller, Question question) {
+                                  access::Caller caller, Question question, std::string statement) {
     // A long text takes longer to parse than the core's loop may stand still.
     std::expected<Form, Response> form;
     co_await home->offload([&] { form = form_of(question, request.head); });
     if (!form) co_return std::move(form).error();
     auto rows = co_await run_statement(
         service, home, std::move(caller),
-        wire::HttpStatement{.text = statement_for(question), .format = std::move(form->format)},
+        wire::HttpStatement{.text = std::move(statement), .format = std::move(form->format)},
         std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
     Response response{.content_type = std::string(form->content_type)};
@@ -187,10 +188,10 @@ port::Task<Response> answer_query(sql::Service* service, port::Spawn* home, http
 }
 
 port::Task<Response> answer_update(sql::Service* service, port::Spawn* home, http::Request request,
-                                   access::Caller caller, Question question) {
+                                   access::Caller caller, std::string statement) {
     auto done = co_await run_statement(
         service, home, std::move(caller),
-        wire::HttpStatement{.text = statement_for(question), .format = wire::NoRows()},
+        wire::HttpStatement{.text = std::move(statement), .format = wire::NoRows()},
         std::move(request.gone));
     if (!done) co_return std::move(done).error();
     const auto changed = (*done)->changed_rows();
@@ -201,11 +202,19 @@ port::Task<Response> answer_update(sql::Service* service, port::Spawn* home, htt
 
 port::Task<Response> handle_sparql(sql::Service* service, port::Spawn* home, http::Request request,
                                    access::Caller caller) {
-    auto question = read_question(request);
+    std::expected<Question, Response> question;
+    std::string statement;
+    co_await work_on_text(home, request.body.size(), [&] {
+        question = read_question(request);
+        if (question) statement = statement_for(*question);
+    });
     if (!question) co_return std::move(question).error();
-    const auto respond = question->is_update ? answer_update : answer_query;
-    co_return co_await respond(service, home, std::move(request), std::move(caller),
-                               *std::move(question));
+    if (question->is_update) {
+        co_return co_await answer_update(service, home, std::move(request), std::move(caller),
+                                         std::move(statement));
+    }
+    co_return co_await answer_query(service, home, std::move(request), std::move(caller),
+                                    *std::move(question), std::move(statement));
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "port/clock.h"
 #include "web/answer_stream.h"
 #include "web/json_answer.h"
+#include "web/large_text.h"
 #include "wire/frames.h"
 
 namespace dlog::web {
@@ -65,8 +66,11 @@ port::Task<http::Response> answer_cypher(sql::Service* service, const port::Port
     if (graph == nullptr) {
         co_return http::say(400, "name the graph, as in /v1/cypher?graph=social");
     }
-    request.body = "CALL cypher(" + in_quotes(*graph, '\'') + ", " + in_quotes(request.body, '\'') +
-                   ", " + in_quotes(parameters == nullptr ? "{}" : *parameters, '\'') + ')';
+    co_await work_on_text(&home->spawn, request.body.size(), [&] {
+        request.body = "CALL cypher(" + in_quotes(*graph, '\'') + ", " +
+                       in_quotes(request.body, '\'') + ", " +
+                       in_quotes(parameters == nullptr ? "{}" : *parameters, '\'') + ')';
+    });
     co_return co_await handle_sql(service, home, std::move(request), std::move(caller));
 }
 

@@ -111,9 +111,12 @@ const std::string* RequestHead::parameter(std::string_view name) const {
 std::optional<std::vector<std::pair<std::string, std::string>>> parse_parameters(
     std::string_view text) {
     std::vector<std::pair<std::string, std::string>> parameters;
+    constexpr std::size_t kParametersMax = 10'000;
+    std::size_t count = 0;
     while (!text.empty()) {
         const std::string_view one = text.substr(0, text.find('&'));
         text.remove_prefix(std::min(text.size(), one.size() + 1));
+        if (++count > kParametersMax) return std::nullopt;
         if (one.empty()) continue;
         const std::size_t equals = one.find('=');
         auto name = decode_percent(one.substr(0, equals), true);

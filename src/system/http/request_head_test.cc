@@ -64,5 +64,12 @@ TEST_CASE("a request whose end two readers could see at different places is refu
     CHECK(parse(post + "Content-Length: 12\r\n\r\n").body_bytes == 12);
 }
 
+TEST_CASE("a form has at most 10,000 parameters") {
+    std::string form;
+    for (int i = 0; i < 10'000; ++i) form += "a=b&";
+    CHECK(parse_parameters(form).has_value());
+    CHECK_FALSE(parse_parameters(form + "a=b").has_value());
+}
+
 }  // namespace
 }  // namespace dlog::http

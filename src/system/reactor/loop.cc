@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "base/log.h"
+#include "port/turn.h"
 
 namespace dlog::reactor {
 
@@ -219,7 +220,10 @@ void Loop::turn() {
     flush_outboxes();
     run_ready();
     run_line();
+    const Instant began = clock_.now();
     clock_.refresh();
+    // Otherwise a coroutine that has yielded would continue before any socket is read.
+    if (clock_.now() - began > port::kLoopTurnMax) polls_skipped_ = kPollsSkippedMax;
     clock_.fire_due();
     flush_outboxes();
     flush_io();

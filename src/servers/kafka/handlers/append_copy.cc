@@ -123,7 +123,7 @@ port::Task<record::Result<std::size_t>> validate_copied(node::Core* owner, const
         if (size || size.error() != record::Error::kBomb) co_return size;
     }
     const auto slot =
-        co_await owner->part<Gateway>().compute_slots().take(1, request->caller->principal.name);
+        co_await owner->part<Gateway>().compute_slots().take(1, guard::share_of(*request->caller));
     co_await owner->ports.spawn.offload([&] {
         record::ReaderScratch scratch;
         size = record::validate_for_copy(batch, scratch, plaintext);

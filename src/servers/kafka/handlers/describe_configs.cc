@@ -23,6 +23,7 @@
 #include "metadata/topic_name.h"
 #include "node/broker_config.h"
 #include "node/core.h"
+#include "port/turn.h"
 #include "protocol/messages/describe_configs.h"
 
 namespace dlog::kafka {
@@ -316,6 +317,7 @@ port::Task<Response> handle_describe_configs(Request request) {
     });
     DescribeConfigsResponse response;
     for (const auto& asked : body->resources) {
+        co_await port::yield_if_due(request.core->ports);
         ConfigsResult& answer = response.results.emplace_back();
         answer.error_message = std::nullopt;
         answer.resource_type = asked.resource_type;
@@ -350,7 +352,8 @@ port::Task<Response> handle_describe_configs(Request request) {
                     "Only topics (2), brokers (4) and groups (32) have a configuration here.");
         }
     }
-    co_return respond(request, response);
+    co_return co_await respond_with_settings(&core.ports.spawn, &request, std::move(response),
+                                             body->resources.size());
 }
 
 }  // namespace dlog::kafka

@@ -26,6 +26,7 @@
 #include "node/errors.h"
 #include "node/fetch_wait.h"
 #include "port/entropy.h"
+#include "port/turn.h"
 #include "protocol/copy_client.h"
 #include "protocol/messages/fetch.h"
 #include "replicas/call_body.h"
@@ -108,6 +109,7 @@ struct Pass {
     bool may_read_followers = false;
     std::string_view rack;  // the client's
     bool must_answer = false;
+    const access::Caller* caller = nullptr;
 };
 
 FetchSessionRequest session_request(FetchRequest& body, bool uses_topic_ids) {
@@ -202,8 +204,10 @@ bool check_range(const Partition& partition, FetchPart& part, Offset offset, Iso
 }
 
 /// Puts the values that clients wrote in the place of those that are stored.
-port::Task<void> decrypt(node::Core* owner, FetchPart* part, partition::PartitionPtr partition) {
-    auto opened = co_await open_values(owner, std::move(partition), std::move(part->records));
+port::Task<void> decrypt(node::Core* owner, FetchPart* part, partition::PartitionPtr partition,
+                         const access::Caller* caller) {
+    auto opened = co_await open_values(owner, std::move(partition), std::move(part->records),
+                                       guard::share_of(*caller));
     part->records.clear();
     part->records_bytes = 0;
     if (!opened) {
@@ -242,6 +246,7 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     const std::size_t left = pass.bytes_max - std::min(pass.bytes, pass.bytes_max);
     partition::ReadRequest request{.from = from, .isolation = pass.isolation};
     request.max_bytes = std::min(left, static_cast<std::size_t>(std::max(0, part.item->max_bytes)));
+    if (part.is_encrypted) request.max_bytes = std::min(request.max_bytes, kOpenedBytesMax);
     request.at_least_one = pass.bytes == 0;
     const bool is_at_end = from >= partition->readable_to(pass.isolation);
     if (is_at_end || (request.max_bytes == 0 && !request.at_least_one)) {
@@ -263,7 +268,7 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     part.records = std::move((*read)->parts);
     part.aborted = std::move((*read)->aborted);
     if (part.is_encrypted && part.records_bytes > 0) {
-        co_await decrypt(&owner, &part, partition);
+        co_await decrypt(&owner, &part, partition, pass.caller);
     }
     pass.bytes += part.records_bytes;
 }
@@ -297,6 +302,7 @@ port::Task<Pass> read_all(node::Core& home, std::span<FetchPart* const> route, P
             here = owner;
             pass.bytes = 0;
         }
+        co_await port::yield_if_due(here->ports);
         co_await read_part(*here, *part, pass);
         if (part->is_urgent()) pass.must_answer = true;
     }
@@ -466,8 +472,10 @@ port::Task<Response> handle_fetch(Request request) {
     if (!body) co_return undecodable(request, body.error());
     request.frame = {};
     const bool uses_topic_ids = request.version >= kFirstVersionWithTopicIds;
-    auto session = request.gateway->sessions().begin(session_request(*body, uses_topic_ids), begin,
-                                                     core.ports.entropy.next());
+    FetchSessionRequest wanted = session_request(*body, uses_topic_ids);
+    wanted.items_max = request_elements_max(core);
+    auto session =
+        request.gateway->sessions().begin(std::move(wanted), begin, core.ports.entropy.next());
     if (!session) {
         FetchResponse refusal;
         refusal.error_code = session.error();
@@ -491,7 +499,8 @@ port::Task<Response> handle_fetch(Request request) {
                                       {.bytes_max = bytes_max,
                                        .isolation = isolation,
                                        .may_read_followers = may_read_followers,
-                                       .rack = rack});
+                                       .rack = rack,
+                                       .caller = request.caller});
         if (!rack.empty() && !co_await do_nearer_answer(core, parts)) {
             rack = {};  // Then this node serves the client itself.
             continue;
@@ -507,6 +516,7 @@ port::Task<Response> handle_fetch(Request request) {
     for (FetchPart& part : parts) {
         if (part.is_settling) part.error = ErrorCode::kNotLeaderOrFollower;
     }
+    co_await port::yield_if_due(core.ports);
     co_return fetch_response(request, **session, parts, isolation);
 }
 

@@ -13,6 +13,7 @@
 #include "kafka/permission.h"
 #include "node/core.h"
 #include "port/spawn.h"
+#include "port/turn.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/delete_groups.h"
 #include "protocol/messages/describe_groups.h"
@@ -40,6 +41,7 @@ port::Task<Response> handle_describe_groups(Request request) {
     protocol::DescribeGroupsResponse response;
     Backing backing;
     for (const std::string& group_id : body->groups) {
+        co_await port::yield_if_due(request.core->ports);
         coordinators::GroupAnswer reply = co_await ask_about_group(
             request, group_id, coordination::Describe{.group_id = group_id});
         Described group;
@@ -91,6 +93,7 @@ port::Task<Response> handle_consumer_group_describe(Request request) {
     keep_distinct(body->group_ids, std::identity());
     protocol::ConsumerGroupDescribeResponse response;
     for (const std::string& group_id : body->group_ids) {
+        co_await port::yield_if_due(request.core->ports);
         coordinators::GroupAnswer reply = co_await ask_about_group(
             request, group_id, coordination::ConsumerDescribe{.group_id = group_id});
         Described group;
@@ -126,6 +129,7 @@ port::Task<Response> handle_list_groups(Request request) {
         co_await port::hop(home.ports.spawn, owner->id());
         auto& groups = owner->part<coordinators::Groups>();
         for (const PartitionId partition : groups.partitions()) {
+            co_await port::yield_if_due(owner->ports);
             const coordinators::GroupAnswer reply =
                 co_await groups.ask(partition, coordination::List{.request = *body});
             if (!reply) {
@@ -149,6 +153,7 @@ port::Task<Response> handle_delete_groups(Request request) {
     if (!body) co_return undecodable(request, body.error());
     protocol::DeleteGroupsResponse response;
     for (const std::string& group_id : body->groups_names) {
+        co_await port::yield_if_due(request.core->ports);
         const coordinators::GroupAnswer reply =
             co_await ask_about_group(request, group_id, coordination::Delete{.group_id = group_id});
         if (reply) {

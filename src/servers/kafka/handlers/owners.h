@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "kafka/loop_budget.h"
 #include "kafka/permission.h"
 #include "node/core.h"
 #include "port/task.h"
+#include "port/turn.h"
 #include "protocol/error_code.h"
 
 namespace dlog::kafka {
@@ -129,9 +129,7 @@ port::Task<void> visit_owners(node::Core* home, std::vector<Part>* parts, Visit 
         node::Core* const owner = &home->other(part.owner);
         co_await port::hop(here->ports.spawn, part.owner);
         here = owner;
-        const port::Clock& clock = owner->ports.clock;
-        if (clock.exact_now() - clock.now() > kLoopTurnMax)
-            co_await port::yield(owner->ports.spawn);
+        co_await port::yield_if_due(owner->ports);
         co_await visit(owner, &part);
     }
     co_await port::hop(here->ports.spawn, home->id());

@@ -15,6 +15,7 @@
 #include "kafka/client_throttle.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
+#include "kafka/handlers/produce_batch.h"
 #include "kafka/handlers/produce_trace.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/inner_produce.h"
@@ -23,19 +24,16 @@
 #include "kafka/loop_budget.h"
 #include "kafka/partition_leaders.h"
 #include "kafka/permission.h"
-#include "kafka/record_checks.h"
-#include "kafka/record_rules.h"
 #include "kafka/sealed_values.h"
 #include "kafka/topic_traffic.h"
 #include "kafka/transactional_id.h"
 #include "metadata/copy_origin.h"
 #include "node/core.h"
 #include "node/errors.h"
+#include "port/turn.h"
 #include "protocol/messages/produce.h"
 #include "record/batch.h"
 #include "record/builder.h"
-#include "record/recompressor.h"
-#include "record/validate.h"
 
 namespace dlog::kafka {
 
@@ -44,10 +42,6 @@ namespace {
 using protocol::ErrorCode;
 using protocol::ProduceRequest;
 using protocol::ProduceResponse;
-
-constexpr std::int16_t kAcksAll = -1;
-constexpr std::int16_t kAcksLeader = 1;
-constexpr std::int16_t kAcksNone = 0;
 
 constexpr std::int16_t kFirstProduceVersionWithLeaderHint = 10;
 // KIP-890: clients know TRANSACTION_ABORTABLE, and later on no longer add partitions themselves.
@@ -61,303 +55,18 @@ constexpr Duration kKeysPatience = seconds(10);
 /// A call waits so long for its commit. Then a client takes over, which a stop of the node can end.
 constexpr Duration kInnerPatience = seconds(1);
 
+/// Kafka appends a batch even if its request has a timeout of 0.
+constexpr Duration kQueuePatienceMin = seconds(5);
+
 /// `client::is_disk_full` recognizes this message.
 constexpr const char* kDiskFullText = "the node's disk is full";
 
-/// How many times a byte counts against kLoopBudgetBytes if each record is decoded and checked.
-constexpr std::size_t kRecordCheckWeight = 8;
-/// Other jobs of the compute pool, such as password hashing, run between steps of this size.
-constexpr std::size_t kCompressionStepBytes = 64 << 10;
-
-/// The next step of a batch on its way to the log.
-enum class BatchStage : std::uint8_t { kValidate, kRecompress, kAppend, kRejected };
-
-/// A batch that waits for what has to be known before it is appended.
-struct Waiting {
-    bool is_done = false;
-    port::Notifier done;
-};
-
-/// One partition of the request on its way: what to append, and where its answer goes.
-struct ProducePart {
-    TopicId topic_id;
-    const node::TopicView* topic = nullptr;  // kept alive by ProduceWork::view
-    std::int32_t partition = 0;
-    std::uint32_t order = 0;  // in the request
-    Buffer batch;
-    BatchStage stage = BatchStage::kValidate;
-    /// Decompressed; known after the validation.
-    std::size_t records_bytes = 0;
-    std::int32_t record_count = 0;
-    /// The time spent in the compute pool.
-    Duration offloaded;
-    coordination::transaction::Producer producer;
-    bool is_transactional = false;
-    /// Null while nobody writes to the partition conditionally.
-    std::unique_ptr<storage::BatchKeys> keys;
-    std::unique_ptr<Waiting> waiting;
-    ProduceResult* answer = nullptr;
-    partition::PartitionPtr appended_to;
-    partition::Admitted admitted;
-    /// It expected what is not so as of `admitted`, and was not appended.
-    bool is_unmet = false;
-    LeaderHint leader;
-    /// Null if the batch is not measured.
-    std::unique_ptr<AppendWatch> watch;
-
-    [[nodiscard]] bool is_conditional() const { return keys != nullptr && !keys->expected.empty(); }
-};
-
-/// A request while it is worked on; lives in the frame of its handler on the connection's core.
-struct ProduceWork {
-    node::ViewPtr view;
-    std::string_view user;
-    /// Stands in for the producer id of batches that have none. Below kNoProducer.
-    ProducerId connection_id{-2};
-    std::int16_t version = 0;
-    std::int16_t acks = 0;
-    bool may_write_internal = false;
-    bool may_write_live = true;
-    /// If not, a batch that would wait before its append gets a retriable error.
-    bool may_wait = true;
-    std::string transactional_id;
-    bool may_use_transactional_id = false;
-    Instant deadline = kNever;       // of the answer
-    std::vector<ProducePart> parts;  // grouped by owner
-    std::uint32_t cores_left = 0;
-    port::Notifier core_done;
-};
-
-void reject_produce(ProduceResult& answer, ErrorCode code, std::string message = {}) {
-    answer.error_code = code;
-    answer.base_offset = -1;
-    answer.log_append_time_ms = -1;
-    answer.record_errors.clear();
-    answer.error_message.reset();
-    if (!message.empty()) answer.error_message = std::move(message);
-}
-
-void reject_produce(ProduceResult& answer, partition::Error error) {
+void reject_append(ProduceResult& answer, partition::Error error) {
     if (error == partition::Error::kReadOnly) {
         return reject_produce(answer, node::error_code_of(error), std::string(error_name(error)));
     }
     const bool is_full = error == partition::Error::kStorageFull;
     reject_produce(answer, node::error_code_of(error), is_full ? kDiskFullText : "");
-}
-
-std::optional<codec::Compression> target_codec(metadata::CompressionType type) {
-    switch (type) {
-        case metadata::CompressionType::kProducer:
-            return std::nullopt;
-        case metadata::CompressionType::kUncompressed:
-            return codec::Compression::kNone;
-        case metadata::CompressionType::kGzip:
-            return codec::Compression::kGzip;
-        case metadata::CompressionType::kSnappy:
-            return codec::Compression::kSnappy;
-        case metadata::CompressionType::kLz4:
-            return codec::Compression::kLz4;
-        case metadata::CompressionType::kZstd:
-            return codec::Compression::kZstd;
-    }
-    DLOG_UNREACHABLE();
-}
-
-std::optional<int> level_of(const metadata::TopicConfig& config, codec::Compression codec) {
-    switch (codec) {
-        case codec::Compression::kGzip:
-            if (config.compression_gzip_level < 0) return std::nullopt;
-            return config.compression_gzip_level;
-        case codec::Compression::kLz4:
-            return config.compression_lz4_level;
-        case codec::Compression::kZstd:
-            return config.compression_zstd_level;
-        case codec::Compression::kNone:
-        case codec::Compression::kSnappy:
-            return std::nullopt;
-    }
-    DLOG_UNREACHABLE();
-}
-
-/// How many times a byte counts against kLoopBudgetBytes if it is compressed for this topic.
-std::size_t compression_weight(const metadata::TopicConfig& config, codec::Compression target) {
-    constexpr std::size_t kFast = 8;
-    constexpr std::size_t kSlow = 256;
-    // High levels take microseconds for a byte of crafted input, so they never run on the loop.
-    constexpr std::size_t kUnbounded = kLoopBudgetBytes;
-    switch (target) {
-        case codec::Compression::kNone:
-        case codec::Compression::kSnappy:
-            return kFast;
-        case codec::Compression::kGzip:
-            return config.compression_gzip_level <= 6 ? kSlow : kUnbounded;
-        case codec::Compression::kLz4:
-            // Kafka's default level selects the fast mode.
-            return config.compression_lz4_level == 9 ? kFast : kUnbounded;
-        case codec::Compression::kZstd:
-            return config.compression_zstd_level <= 3 ? kFast : kUnbounded;
-    }
-    DLOG_UNREACHABLE();
-}
-
-BatchStage reject_batch(ProducePart& part, record::Error error) {
-    reject_produce(*part.answer, node::error_code_of(error),
-                   std::string(record::error_text(error)));
-    return BatchStage::kRejected;
-}
-
-/// The inputs of a validation. It has no reference to the partition, so any thread can run it.
-struct Validation {
-    codec::Decompressor& decompressor;
-    /// The remaining bytes of kLoopBudgetBytes. The compute pool passes SIZE_MAX.
-    std::size_t& budget;
-    storage::HashKey key_secret;
-    bool reads_keys = false;
-    Timestamp now;
-};
-
-/// Walks the batch, and lists rejected records in the response. Returns nothing if the budget does
-/// not suffice.
-std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& part,
-                                                                  const Validation& validation) {
-    RecordChecks checks(
-        *part.topic, part.partition, part.batch.size(),
-        validation.reads_keys ? std::optional(validation.key_secret) : std::nullopt);
-    const bool is_observed = checks.are_needed();
-    std::size_t& budget = validation.budget;
-    const std::size_t affordable = is_observed ? budget / kRecordCheckWeight : budget;
-    if (part.batch.size() > affordable) return std::nullopt;
-    record::ProduceLimits limits = part.topic->limits;
-    const bool is_capped = affordable < limits.decompressed_bytes_max;
-    if (is_capped) limits.decompressed_bytes_max = affordable;
-    auto checked = record::validate_for_produce(part.batch.view(), limits, validation.decompressor,
-                                                is_observed ? &checks : nullptr);
-    if (!checked) {
-        // The failure may have come with the last byte.
-        budget = 0;
-        if (is_capped && checked.error() == record::Error::kBomb) return std::nullopt;
-        return checked;
-    }
-    DLOG_ASSERT(checked->records_bytes <= affordable, checked->records_bytes, affordable);
-    const std::size_t walked_bytes = std::max(checked->records_bytes, part.batch.size());
-    budget -= walked_bytes * (is_observed ? kRecordCheckWeight : 1);
-    part.keys = checks.take_keys(checked->header);
-    if (!checks.errors().is_empty())
-        checks.errors().refuse(ErrorCode::kInvalidRecord, *part.answer);
-    return checked;
-}
-
-/// Checks one batch as Kafka's LogValidator does. Returns kValidate if the budget does not suffice.
-BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation validation) {
-    const auto size = record::read_batch_size(part.batch.view());
-    if (size && *size < part.batch.size()) {
-        reject_produce(*part.answer, ErrorCode::kInvalidRecord,
-                       "A partition of a produce request has exactly one record batch.");
-        return BatchStage::kRejected;
-    }
-    auto walked = check_records(part, validation);
-    // The first conditional batch of a partition is walked twice.
-    if (walked && *walked && (*walked)->is_conditional && !validation.reads_keys) {
-        validation.reads_keys = true;
-        walked = check_records(part, validation);
-    }
-    if (!walked) return BatchStage::kValidate;
-    if (!*walked) return reject_batch(part, walked->error());
-    const record::CheckedBatch& checked = **walked;
-    part.records_bytes = checked.records_bytes;
-    part.record_count = checked.header.record_count;
-    part.producer = {.id = checked.header.producer_id, .epoch = checked.header.producer_epoch};
-    part.is_transactional = checked.header.is_transactional();
-    if (part.is_transactional && !work.may_use_transactional_id) {
-        reject_produce(*part.answer, ErrorCode::kTransactionalIdAuthorizationFailed);
-        return BatchStage::kRejected;
-    }
-    const metadata::TopicConfig& config = part.topic->config;
-    if (const RecordRules rules(config, validation.now); !rules.are_kept_by(checked)) {
-        const std::size_t cost = checked.records_bytes * kRecordCheckWeight;
-        if (cost > validation.budget) return BatchStage::kValidate;
-        validation.budget -= cost;
-        refuse_records(rules, part.batch.view(), part.topic->limits, validation.decompressor,
-                       *part.answer);
-    }
-    if (part.answer->error_code != ErrorCode::kNone) return BatchStage::kRejected;
-    if (config.message_timestamp_type == metadata::TimestampType::kCreateTime &&
-        checked.max_timestamp != checked.header.max_timestamp) {
-        record::set_max_timestamp(part.batch.mutable_view(), checked.max_timestamp);
-    }
-    const auto target = target_codec(config.compression_type);
-    return target && *target != checked.header.compression() ? BatchStage::kRecompress
-                                                             : BatchStage::kAppend;
-}
-
-BatchStage take_recompressed(ProducePart& part, record::Result<Buffer> batch) {
-    if (!batch) return reject_batch(part, batch.error());
-    if (batch->size() > record::kBatchBytesMost)
-        return reject_batch(part, record::Error::kTooLarge);
-    part.batch = *std::move(batch);
-    return BatchStage::kAppend;
-}
-
-/// Validates and recompresses the batch as far as `budget` allows.
-void prepare_on_loop(node::Core& owner, ProducePart& part, const ProduceWork& work,
-                     partition::Partition& partition, Timestamp now, std::size_t& budget) {
-    part.stage = validate_batch(
-        part, work,
-        {owner.scratch.decompressor, budget, partition.key_secret(), partition.knows_keys(), now});
-    if (part.stage == BatchStage::kValidate) {
-        // The batch has to keep its place among those of its producer.
-        const auto header = record::read_batch_header(part.batch.view());
-        part.producer.id = header ? header->producer_id : kNoProducer;
-    }
-    if (part.stage != BatchStage::kRecompress) return;
-    const metadata::TopicConfig& config = part.topic->config;
-    const codec::Compression target = *target_codec(config.compression_type);
-    // A codec's set-up takes time even for a tiny batch.
-    constexpr std::size_t kSetUpBytes = 1024;
-    const std::size_t cost =
-        (part.records_bytes + kSetUpBytes) * compression_weight(config, target);
-    if (cost > budget) return;
-    budget -= cost;
-    part.stage = take_recompressed(
-        part,
-        record::recompress(part.batch.view(), target, level_of(config, target), owner.scratch));
-}
-
-/// Does the rest of `prepare_on_loop` in the compute pool. It leaves the batch unfinished if the
-/// node stops or the partition closes.
-port::Task<void> prepare_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
-                                 partition::Partition* partition) {
-    const auto slot =
-        co_await owner->part<Gateway>().compute_slots().take(1, std::string(work->user));
-    const auto is_due = [&](BatchStage stage) {
-        return part->stage == stage && !owner->stopping.is_raised() && !partition->is_closed();
-    };
-    port::Spawn& spawn = owner->ports.spawn;
-    const Instant start = owner->ports.clock.exact_now();
-    record::ReaderScratch scratch;
-    if (is_due(BatchStage::kValidate)) {
-        std::size_t unlimited = SIZE_MAX;
-        const Validation validation{scratch.decompressor, unlimited, partition->key_secret(),
-                                    partition->knows_keys(), owner->ports.clock.wall_now()};
-        co_await spawn.offload([&] { part->stage = validate_batch(*part, *work, validation); });
-    }
-    record::Recompressor recompressor;
-    bool is_started = false;
-    const auto step = [&]() -> record::Result<Buffer> {
-        const metadata::TopicConfig& config = part->topic->config;
-        const codec::Compression target = *target_codec(config.compression_type);
-        if (!std::exchange(is_started, true)) {
-            DLOG_TRY(
-                recompressor.start(part->batch.view(), target, level_of(config, target), scratch));
-        }
-        return recompressor.step(kCompressionStepBytes);
-    };
-    while (is_due(BatchStage::kRecompress)) {
-        record::Result<Buffer> batch;
-        co_await spawn.offload([&] { batch = step(); });
-        if (!batch || !batch->empty()) part->stage = take_recompressed(*part, std::move(batch));
-    }
-    part->offloaded = owner->ports.clock.exact_now() - start;
 }
 
 /// False when the batch expects what is not so. That is answered once the log that says so is as
@@ -376,10 +85,10 @@ bool meets_expectations(node::Core& owner, ProducePart& part,
         reject_produce(*part.answer, ErrorCode::kNotLeaderOrFollower);
         return false;
     }
-    const auto unmet = partition->judge(part.batch.view(), *part.keys);
-    if (unmet.empty()) return true;
-    refuse_unmet(unmet, part.batch.view(), owner.scratch, *part.answer);
-    part.is_unmet = true;
+    part.unmet = partition->judge(part.batch.view(), *part.keys);
+    if (part.unmet.empty()) return true;
+    // `report_conflicts` adds the details.
+    reject_produce(*part.answer, ErrorCode::kInvalidRecord);
     part.admitted = partition->whole_log();
     part.appended_to = partition;
     return false;
@@ -393,12 +102,15 @@ bool seal(node::Core& owner, ProducePart& part, const partition::Partition& part
         reject_produce(*part.answer, ErrorCode::kNotLeaderOrFollower);
         return false;
     }
-    const auto sealed = seal_values(owner, partition, part.batch);
-    if (!sealed) {
-        reject_produce(*part.answer, node::error_code_of(sealed.error()),
-                       std::string(record::error_text(sealed.error())));
+    if (part.may_seal_on_loop) part.sealed = seal_values(owner, partition, part.batch.view());
+    DLOG_ASSERT(has_current_keys(owner, partition, part.sealed));
+    auto sealed = std::exchange(part.sealed, {}).batch;
+    if (sealed) {
+        part.batch = *std::move(sealed);
+    } else {
+        part.stage = reject_batch(part, sealed.error());
     }
-    return sealed.has_value();
+    return part.stage == BatchStage::kAppend;
 }
 
 /// No other append comes between the look at the keys and this one.
@@ -418,7 +130,7 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     auto admitted = partition->append(std::move(part.batch), now, part.keys.get());
     if (!admitted) {
         ++owner.metrics.produce_errors;
-        return reject_produce(answer, admitted.error());
+        return reject_append(answer, admitted.error());
     }
     // A batch that is sent again lies before the end, and is not counted twice.
     const std::int64_t records = std::max<std::int64_t>(0, admitted->next_offset.since(end_before));
@@ -479,6 +191,12 @@ bool lacks_value_keys(node::Core& owner, const ProducePart& part,
     return part.topic->config.encrypts_values && !knows_value_keys(owner, partition);
 }
 
+bool needs_pool_to_seal(const node::Core& owner, const ProducePart& part,
+                        const partition::Partition& partition) {
+    return part.topic->config.encrypts_values && !part.may_seal_on_loop &&
+           !has_current_keys(owner, partition, part.sealed);
+}
+
 /// True also for a batch whose producer has an earlier one that waits.
 bool has_to_wait(node::Core& owner, const ProducePart& part, const ProduceWork& work,
                  const partition::Partition& partition) {
@@ -486,7 +204,7 @@ bool has_to_wait(node::Core& owner, const ProducePart& part, const ProduceWork& 
     const bool has_line =
         owner.part<coordinators::Transactions>().joins().has_line(join_key(part, work));
     return has_line || lacks_keys(part, partition) || lacks_value_keys(owner, part, partition) ||
-           has_to_join(part, partition);
+           needs_pool_to_seal(owner, part, partition) || has_to_join(part, partition);
 }
 
 /// False when the batch is refused.
@@ -516,6 +234,31 @@ port::Task<bool> join(node::Core* owner, ProducePart* part, const ProduceWork* w
     co_return code == ErrorCode::kNone;
 }
 
+/// Waits for all that the append of a validated batch needs. False when the batch is rejected.
+port::Task<bool> get_ready(node::Core* owner, ProducePart* part, const ProduceWork* work,
+                           partition::PartitionPtr partition) {
+    // The keyring can change during any of these waits. The batch is then encrypted again.
+    do {
+        if (lacks_keys(*part, *partition) && !co_await learn_keys(owner, part, partition.get()))
+            co_return false;
+        if (lacks_value_keys(*owner, *part, *partition) &&
+            !co_await learn_value_keys(owner, partition)) {
+            // Retriable, and no reason for clients to look for another leader.
+            reject_produce(*part->answer, ErrorCode::kNotEnoughReplicas,
+                           "Most nodes have to agree on the topic's keys before it is written to.");
+            co_return false;
+        }
+        if (needs_pool_to_seal(*owner, *part, *partition) &&
+            !co_await encrypt_in_pool(owner, part, work, partition.get()))
+            co_return false;
+        // Many batches can become ready at once.
+        co_await port::await_short_turn(&owner->ports);
+        // Last: the transaction may end while something else is waited for.
+        if (has_to_join(*part, *partition) && !co_await join(owner, part, work)) co_return false;
+    } while (needs_pool_to_seal(*owner, *part, *partition));
+    co_return true;
+}
+
 /// Takes its place before it first waits, so that batches of one producer stay in order.
 port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const ProduceWork* work,
                                 partition::PartitionPtr partition) {
@@ -523,6 +266,7 @@ port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const Prod
         coordinators::Joins::Place place(owner->part<coordinators::Transactions>().joins(),
                                          join_key(*part, *work));
         co_await place.turn();
+        co_await port::yield_if_due(owner->ports);
         if (part->stage != BatchStage::kAppend) {
             co_await prepare_in_pool(owner, part, work, partition.get());
         }
@@ -531,22 +275,7 @@ port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const Prod
         if (!is_ready && part->stage != BatchStage::kRejected) {
             reject_produce(*part->answer, ErrorCode::kNotLeaderOrFollower);
         }
-        if (is_ready && lacks_keys(*part, *partition)) {
-            is_ready = co_await learn_keys(owner, part, partition.get());
-        }
-        if (is_ready && lacks_value_keys(*owner, *part, *partition)) {
-            is_ready = co_await learn_value_keys(owner, partition);
-            // Retriable, and no reason for clients to look for another leader.
-            if (!is_ready) {
-                reject_produce(
-                    *part->answer, ErrorCode::kNotEnoughReplicas,
-                    "Most nodes have to agree on the topic's keys before it is written to.");
-            }
-        }
-        // Last: the transaction may end while something else is waited for.
-        if (is_ready && has_to_join(*part, *partition)) {
-            is_ready = co_await join(owner, part, work);
-        }
+        if (is_ready) is_ready = co_await get_ready(owner, part, work, partition);
         if (is_ready) {
             write_part(*owner, *part, std::move(partition), owner->ports.clock.wall_now());
         } else {
@@ -576,6 +305,12 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
         ++owner.metrics.produce_errors;
         return;
     }
+    if (part.stage == BatchStage::kAppend && part.topic->config.encrypts_values) {
+        const std::size_t cost =
+            sealing_cost(*record::read_batch_header(part.batch.view()), part.records_bytes);
+        part.may_seal_on_loop = cost <= budget;
+        if (part.may_seal_on_loop) budget -= cost;
+    }
     if (!has_to_wait(owner, part, work, *partition))
         return write_part(owner, part, std::move(partition), now);
     if (!work.may_wait) return reject_produce(answer, ErrorCode::kRequestTimedOut);
@@ -592,26 +327,27 @@ void append_parts(node::Core& owner, std::span<ProducePart> parts, const Produce
         check_and_write(owner, part, work, now, budget);
         if (part.watch == nullptr) continue;
         // The compute pool may be writing the response of a batch that waits.
-        const bool is_waiting = part.waiting != nullptr && !part.waiting->is_done;
-        part.watch->tried(is_waiting ? ErrorCode::kNone : part.answer->error_code);
+        part.watch->tried(part.is_waiting() ? ErrorCode::kNone : part.answer->error_code);
     }
 }
 
 /// Waits on the owner's core until the appends of `parts` are as safe as the client asks for: on
 /// this replica, or on as many as the topic says.
-port::Task<void> await_safe(std::span<ProducePart> parts, std::int16_t acks, Instant deadline) {
+port::Task<void> await_safe(node::Core* owner, std::span<ProducePart> parts,
+                            const ProduceWork* work) {
     for (ProducePart& part : parts) {
         if (part.waiting != nullptr) {
             while (!part.waiting->is_done) co_await part.waiting->done.wait();
         }
         if (part.appended_to == nullptr) continue;
-        const auto safe = acks == kAcksAll
-                              ? co_await part.appended_to->committed(part.admitted, deadline)
+        if (!part.unmet.empty()) co_await report_conflicts(owner, &part, work);
+        const auto safe = work->acks == kAcksAll
+                              ? co_await part.appended_to->committed(part.admitted, work->deadline)
                               : co_await part.appended_to->stored(part.admitted);
         if (!safe) {
             part.leader = {};  // it has another leader by now
-            reject_produce(*part.answer, safe.error());
-        } else if (part.is_unmet && !part.appended_to->may_serve_reads()) {
+            reject_append(*part.answer, safe.error());
+        } else if (!part.unmet.empty() && !part.appended_to->may_serve_reads()) {
             // Without a lease this node may have lost the partition to a leader whose log differs.
             reject_produce(*part.answer, ErrorCode::kNotLeaderOrFollower);
         }
@@ -627,7 +363,12 @@ port::Task<void> produce_elsewhere(node::Core* home, node::Core* owner, ProduceW
                                    std::span<ProducePart> parts) {
     co_await port::hop(home->ports.spawn, owner->id());
     append_parts(*owner, parts, *work);
-    co_await await_safe(parts, work->acks, work->deadline);
+    if (std::ranges::any_of(parts, &ProducePart::is_waiting)) {
+        co_await port::hop(owner->ports.spawn, home->id());
+        work->reply->charge_memory();
+        co_await port::hop(home->ports.spawn, owner->id());
+    }
+    co_await await_safe(owner, parts, work);
     co_await port::hop(owner->ports.spawn, home->id());
     --work->cores_left;
     work->core_done.notify_all();
@@ -718,10 +459,6 @@ void watch_parts(const Request& request, ProduceWork& work) {
     }
 }
 
-bool may_be_recompressed(const ProducePart& part) {
-    return target_codec(part.topic->config.compression_type).has_value();
-}
-
 /// Starts every core's share; returns this core's own.
 std::span<ProducePart> start_parts(node::Core& home, ProduceWork& work, Affinity& affinity) {
     const std::span<ProducePart> all = work.parts;
@@ -787,8 +524,8 @@ port::Task<node::InnerAppended> append_inner(node::Core* owner, ProducePart* par
     using Outcome = node::InnerAppended::Outcome;
     const ProduceResult& answer = *part->answer;
     append_parts(*owner, std::span(part, 1), *work);
-    const partition::PartitionPtr written = part->is_unmet ? nullptr : part->appended_to;
-    co_await await_safe(std::span(part, 1), work->acks, work->deadline);
+    const partition::PartitionPtr written = part->unmet.empty() ? part->appended_to : nullptr;
+    co_await await_safe(owner, std::span(part, 1), work);
     if (answer.error_code != ErrorCode::kNone) {
         // No other replica can have the batch, or take over the partition.
         const bool is_final = answer.error_message == kDiskFullText &&
@@ -828,6 +565,7 @@ port::Task<node::InnerAppended> produce_inner(node::Core* home, node::InnerAppen
     part.answer = &answer;
     ProduceWork work;
     work.view = home->view;
+    work.caller = &wanted->caller;
     work.acks = kAcksAll;
     work.may_wait = false;
     work.deadline = home->ports.clock.now() + kInnerPatience;
@@ -849,7 +587,9 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     }
     ProduceWork work;
     work.view = core.view;
-    work.user = request.caller->principal.name;
+    work.caller = request.caller;
+    work.reply = &reply;
+    work.frame_bytes = request.frame.bytes.size();
     work.connection_id.value -=
         static_cast<std::int64_t>(std::hash<std::string_view>()(request.peer) >> 2U);
     work.version = request.version;
@@ -865,16 +605,17 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     if (work.acks == kAcksAll) {
         work.deadline = core.ports.clock.now() + milliseconds(std::max(0, body->timeout_ms));
     }
+    work.queue_deadline =
+        core.ports.clock.now() + std::max(milliseconds(body->timeout_ms), kQueuePatienceMin);
     ProduceResponse response;
     plan_produce(work, *body, request, response);
     if (request.trace != nullptr) watch_parts(request, work);
     const std::span<ProducePart> own = start_parts(core, work, *request.affinity);
     const Instant arrived = request.frame.arrived;
-    const std::size_t frame_bytes = request.frame.bytes.size();
-    // Recompression can take long, so such a request keeps its share of the request memory.
-    // Otherwise the batches hold what is left of the frame's block, and the rest is free.
-    if (std::ranges::none_of(work.parts, may_be_recompressed)) request.frame = {};
-    co_await await_safe(own, work.acks, work.deadline);
+    if (std::ranges::any_of(own, &ProducePart::is_waiting)) reply.charge_memory();
+    // The batches hold what is left of the frame's block; the rest of it is free from here on.
+    request.frame = {};
+    co_await await_safe(&core, own, &work);
     while (work.cores_left > 0) co_await work.core_done.wait();
     for (const ProducePart& part : work.parts) {
         request.quota->busy = request.quota->busy + part.offloaded;
@@ -886,7 +627,7 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
                         &response.node_endpoints);
         }
     }
-    if (request.trace != nullptr) note_outcome(request, response, arrived, frame_bytes);
+    if (request.trace != nullptr) note_outcome(request, response, arrived, work.frame_bytes);
     reply.send(work.acks == kAcksNone ? answer_without_acks(response) : respond(request, response));
 }
 

@@ -1,6 +1,8 @@
 #include "kafka/handlers/respond.h"
 
 #include "kafka/api_table.h"
+#include "kafka/loop_budget.h"
+#include "node/core.h"
 
 namespace dlog::kafka {
 
@@ -13,6 +15,13 @@ std::string protocol_error_text(const Request& request, std::string_view what,
 }
 
 }  // namespace
+
+std::size_t request_elements_max(const node::Core& core) {
+    // A reassignment has an element for the partition, and usually three for its replicas.
+    constexpr std::size_t kPerPartition = 4;
+    const std::size_t partitions = core.view == nullptr ? 0 : core.view->state().partition_count();
+    return kRequestElementsBase + kPerPartition * partitions;
+}
 
 Response undecodable(const Request& request, const protocol::Error& error) {
     return broken_request(protocol_error_text(request, "cannot be read", error));

@@ -8,6 +8,7 @@
 #include "kafka/audited.h"
 #include "kafka/client_throttle.h"
 #include "kafka/request.h"
+#include "port/spawn.h"
 #include "protocol/frame.h"
 #include "protocol/reader.h"
 #include "protocol/writer.h"
@@ -17,9 +18,13 @@ namespace dlog::kafka {
 /// The memory that one request may take once decoded.
 inline constexpr std::size_t kDecodedBytesMax = std::size_t{64} << 20;
 
+/// The limit grows with the cluster, so that a request can always name all partitions.
+[[nodiscard]] std::size_t request_elements_max(const node::Core& core);
+
 template <class Message>
 [[nodiscard]] protocol::Result<Message> decode_request(const Request& request) {
     protocol::Reader reader(request.body, kDecodedBytesMax);
+    reader.limit_elements(request_elements_max(*request.core));
     return protocol::decode_body<Message>(reader, request.version);
 }
 
@@ -27,13 +32,9 @@ template <class Message>
 [[nodiscard]] Response undecodable(const Request& request, const protocol::Error& error);
 [[nodiscard]] Response unencodable(const Request& request, const protocol::Error& error);
 
-/// Says in `message` how long the client is throttled, where the message has a place for it.
+/// May run on any thread.
 template <class Message>
-[[nodiscard]] Response respond(const Request& request, Message& message) {
-    if constexpr (requires { message.throttle_time_ms; }) {
-        message.throttle_time_ms = throttle_ms(request);
-    }
-    if (request.trail != nullptr) request.trail->outcome = first_error_of(message);
+[[nodiscard]] Response encode_response(const Request& request, const Message& message) {
     protocol::Writer writer;
     const auto encoded =
         protocol::encode_response_frame(writer, request.version, request.correlation_id, message);
@@ -41,6 +42,35 @@ template <class Message>
     Response response;
     response.parts.emplace_back(writer.take());
     return response;
+}
+
+/// Says in `message` how long the client is throttled, where the message has a place for it.
+template <class Message>
+void complete_response(const Request& request, Message& message) {
+    if constexpr (requires { message.throttle_time_ms; }) {
+        message.throttle_time_ms = throttle_ms(request);
+    }
+    if (request.trail != nullptr) request.trail->outcome = first_error_of(message);
+}
+
+template <class Message>
+[[nodiscard]] Response respond(const Request& request, Message& message) {
+    complete_response(request, message);
+    return encode_response(request, message);
+}
+
+/// Like `respond`, for a message that lists all settings of `count` resources. If these are many,
+/// the compute pool encodes and frees it.
+template <class Message>
+[[nodiscard]] port::Task<Response> respond_with_settings(port::Spawn* spawn, const Request* request,
+                                                         Message message, std::size_t count) {
+    constexpr std::size_t kOnLoopMax = 256;
+    if (count <= kOnLoopMax) co_return respond(*request, message);
+    complete_response(*request, message);
+    Response response;
+    co_await spawn->offload(
+        [&] { response = encode_response(*request, std::exchange(message, {})); });
+    co_return response;
 }
 
 /// Refuses the whole request, where its response has a place for that.

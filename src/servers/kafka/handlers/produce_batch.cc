@@ -1,0 +1,358 @@
+#include "kafka/handlers/produce_batch.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "kafka/gateway.h"
+#include "kafka/loop_budget.h"
+#include "kafka/record_checks.h"
+#include "node/core.h"
+#include "node/errors.h"
+#include "port/turn.h"
+#include "record/batch.h"
+#include "record/builder.h"
+#include "record/recompressor.h"
+#include "record/validate.h"
+
+namespace dlog::kafka {
+
+namespace {
+
+using protocol::ErrorCode;
+
+/// How many times a byte counts against kLoopBudgetBytes if each record is decoded and checked.
+constexpr std::size_t kRecordCheckWeight = 8;
+/// Other jobs of the compute pool, such as password hashing, run between steps of this size.
+constexpr std::size_t kCompressionStepBytes = 64 << 10;
+
+std::optional<codec::Compression> target_codec(metadata::CompressionType type) {
+    switch (type) {
+        case metadata::CompressionType::kProducer:
+            return std::nullopt;
+        case metadata::CompressionType::kUncompressed:
+            return codec::Compression::kNone;
+        case metadata::CompressionType::kGzip:
+            return codec::Compression::kGzip;
+        case metadata::CompressionType::kSnappy:
+            return codec::Compression::kSnappy;
+        case metadata::CompressionType::kLz4:
+            return codec::Compression::kLz4;
+        case metadata::CompressionType::kZstd:
+            return codec::Compression::kZstd;
+    }
+    DLOG_UNREACHABLE();
+}
+
+std::optional<int> level_of(const metadata::TopicConfig& config, codec::Compression codec) {
+    switch (codec) {
+        case codec::Compression::kGzip:
+            if (config.compression_gzip_level < 0) return std::nullopt;
+            return config.compression_gzip_level;
+        case codec::Compression::kLz4:
+            return config.compression_lz4_level;
+        case codec::Compression::kZstd:
+            return config.compression_zstd_level;
+        case codec::Compression::kNone:
+        case codec::Compression::kSnappy:
+            return std::nullopt;
+    }
+    DLOG_UNREACHABLE();
+}
+
+/// How many times a byte counts against kLoopBudgetBytes if it is compressed for this topic.
+std::size_t compression_weight(const metadata::TopicConfig& config, codec::Compression target) {
+    constexpr std::size_t kFast = 8;
+    constexpr std::size_t kSlow = 256;
+    // High levels take microseconds for a byte of crafted input, so they never run on the loop.
+    constexpr std::size_t kUnbounded = kLoopBudgetBytes;
+    switch (target) {
+        case codec::Compression::kNone:
+        case codec::Compression::kSnappy:
+            return kFast;
+        case codec::Compression::kGzip:
+            return config.compression_gzip_level <= 6 ? kSlow : kUnbounded;
+        case codec::Compression::kLz4:
+            // Kafka's default level selects the fast mode.
+            return config.compression_lz4_level == 9 ? kFast : kUnbounded;
+        case codec::Compression::kZstd:
+            return config.compression_zstd_level <= 3 ? kFast : kUnbounded;
+    }
+    DLOG_UNREACHABLE();
+}
+
+/// The inputs of a validation. It has no reference to the partition, so any thread can run it.
+struct Validation {
+    record::ReaderScratch& scratch;
+    /// The remaining bytes of kLoopBudgetBytes. The compute pool passes SIZE_MAX.
+    std::size_t& budget;
+    storage::HashKey key_secret;
+    bool reads_keys = false;
+    Timestamp now;
+};
+
+/// Walks the batch, and lists rejected records in the response. Returns nothing if the budget does
+/// not suffice.
+std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& part,
+                                                                  const Validation& validation) {
+    RecordChecks checks(
+        *part.topic, part.partition, part.batch.size(),
+        validation.reads_keys ? std::optional(validation.key_secret) : std::nullopt);
+    const bool is_observed = checks.are_needed();
+    std::size_t& budget = validation.budget;
+    const std::size_t affordable = is_observed ? budget / kRecordCheckWeight : budget;
+    if (part.batch.size() > affordable) return std::nullopt;
+    record::ProduceLimits limits = part.topic->limits;
+    const bool is_capped = affordable < limits.decompressed_bytes_max;
+    if (is_capped) limits.decompressed_bytes_max = affordable;
+    auto checked =
+        record::validate_for_produce(part.batch.view(), limits, validation.scratch.decompressor,
+                                     is_observed ? &checks : nullptr);
+    if (!checked) {
+        // The failure may have come with the last byte.
+        budget = 0;
+        if (is_capped && checked.error() == record::Error::kBomb) return std::nullopt;
+        return checked;
+    }
+    DLOG_ASSERT(checked->records_bytes <= affordable, checked->records_bytes, affordable);
+    const std::size_t walked_bytes = std::max(checked->records_bytes, part.batch.size());
+    budget -= walked_bytes * (is_observed ? kRecordCheckWeight : 1);
+    part.keys = checks.take_keys(checked->header);
+    if (!checks.errors().is_empty())
+        checks.errors().refuse(ErrorCode::kInvalidRecord, *part.answer);
+    return checked;
+}
+
+/// Bounds the record errors of the whole response. Without the list, a client fails the batch.
+void limit_record_errors(ProducePart& part, const ProduceWork& work) {
+    constexpr std::size_t kListedMax = 65'536;
+    auto& errors = part.answer->record_errors;
+    if (errors.size() > 1 && errors.size() * work.frame_bytes > kListedMax * part.batch.size()) {
+        errors.clear();
+        errors.shrink_to_fit();
+    }
+}
+
+/// Completes the keys of a validated batch. Returns kAppend if the batch may go on.
+BatchStage finish_keys(ProducePart& part, const Validation& validation) {
+    if (part.record_count > kKeyedBatchRecordsMax) {
+        const bool is_allowed = !part.is_conditional() && !part.topic->config.encrypts_values;
+        // The partition forgets its keys, and reads them in the compute pool when it needs them.
+        part.keys.reset();
+        if (is_allowed) return BatchStage::kAppend;
+        reject_produce(*part.answer, ErrorCode::kMessageTooLarge,
+                       "An encrypted or conditional batch may have " +
+                           std::to_string(kKeyedBatchRecordsMax) +
+                           " records. Send smaller batches.");
+        return BatchStage::kRejected;
+    }
+    const CompactionStrategy& strategy = part.topic->log_config.strategy;
+    if (part.keys == nullptr || !strategy.is_ranked()) return BatchStage::kAppend;
+    const std::size_t cost = part.records_bytes * kRecordCheckWeight;
+    if (cost > validation.budget) return BatchStage::kValidate;
+    validation.budget -= cost;
+    auto ranked =
+        storage::read_keys(part.batch.view(), validation.key_secret, validation.scratch, strategy);
+    if (ranked) part.keys->ranks = std::move(ranked->ranks);
+    return BatchStage::kAppend;
+}
+
+/// Checks one batch as Kafka's LogValidator does. Returns kValidate if the budget does not suffice.
+BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation validation) {
+    const auto size = record::read_batch_size(part.batch.view());
+    if (size && *size < part.batch.size()) {
+        reject_produce(*part.answer, ErrorCode::kInvalidRecord,
+                       "A partition of a produce request has exactly one record batch.");
+        return BatchStage::kRejected;
+    }
+    auto walked = check_records(part, validation);
+    // The first conditional batch of a partition is walked twice.
+    if (walked && *walked && (*walked)->is_conditional && !validation.reads_keys) {
+        validation.reads_keys = true;
+        walked = check_records(part, validation);
+    }
+    if (!walked) return BatchStage::kValidate;
+    if (!*walked) return reject_batch(part, walked->error());
+    const record::CheckedBatch& checked = **walked;
+    part.records_bytes = checked.records_bytes;
+    part.record_count = checked.header.record_count;
+    part.producer = {.id = checked.header.producer_id, .epoch = checked.header.producer_epoch};
+    part.is_transactional = checked.header.is_transactional();
+    if (part.is_transactional && !work.may_use_transactional_id) {
+        reject_produce(*part.answer, ErrorCode::kTransactionalIdAuthorizationFailed);
+        return BatchStage::kRejected;
+    }
+    const metadata::TopicConfig& config = part.topic->config;
+    if (const RecordRules rules(config, validation.now); !rules.are_kept_by(checked)) {
+        const std::size_t cost = checked.records_bytes * kRecordCheckWeight;
+        if (cost > validation.budget) return BatchStage::kValidate;
+        validation.budget -= cost;
+        refuse_records(rules, part.batch.view(), part.topic->limits,
+                       validation.scratch.decompressor, *part.answer);
+    }
+    limit_record_errors(part, work);
+    if (part.answer->error_code != ErrorCode::kNone) return BatchStage::kRejected;
+    if (config.message_timestamp_type == metadata::TimestampType::kCreateTime &&
+        checked.max_timestamp != checked.header.max_timestamp) {
+        record::set_max_timestamp(part.batch.mutable_view(), checked.max_timestamp);
+    }
+    if (const auto stage = finish_keys(part, validation); stage != BatchStage::kAppend)
+        return stage;
+    const auto target = target_codec(config.compression_type);
+    return target && *target != checked.header.compression() ? BatchStage::kRecompress
+                                                             : BatchStage::kAppend;
+}
+
+BatchStage take_recompressed(ProducePart& part, record::Result<Buffer> batch) {
+    if (!batch) return reject_batch(part, batch.error());
+    if (batch->size() > record::kBatchBytesMost)
+        return reject_batch(part, record::Error::kTooLarge);
+    part.batch = *std::move(batch);
+    return BatchStage::kAppend;
+}
+
+/// Nobody would retry a batch without acknowledgements. And the partition takes any sequence from a
+/// producer that it does not know, so the next batch would overtake a dropped one.
+bool may_drop(const ProducePart& part, const ProduceWork& work,
+              const partition::Partition& partition) {
+    return work.acks != kAcksNone &&
+           (part.producer.id.value < 0 || partition.knows_producer(part.producer.id));
+}
+
+bool is_wanted(const node::Core& owner, const ProducePart& part, const ProduceWork& work,
+               const partition::Partition& partition) {
+    if (owner.stopping.is_raised() || partition.is_closed()) return false;
+    return !work.reply->is_disconnected() || !may_drop(part, work, partition);
+}
+
+/// Rejects the batch and returns nothing if the request times out first.
+port::Task<std::optional<guard::MemoryBudget::Hold>> take_slot(
+    node::Core* owner, ProducePart* part, const ProduceWork* work,
+    const partition::Partition* partition) {
+    port::Clock& clock = owner->ports.clock;
+    const Instant deadline = may_drop(*part, *work, *partition) ? work->queue_deadline : kNever;
+    // The work on a batch is finished once it has begun, or else no retry might ever succeed.
+    const Instant limit = part->offloaded.ns > 0 ? kNever : deadline;
+    if (clock.now() < limit) {
+        auto slot = co_await owner->part<Gateway>().compute_slots().take_until(
+            &clock, limit, 1, guard::share_of(*work->caller));
+        if (slot) co_return slot;
+    }
+    reject_produce(*part->answer, ErrorCode::kRequestTimedOut,
+                   "The batch timed out in the queue of the compute pool, and was not written.");
+    part->stage = BatchStage::kRejected;
+    co_return std::nullopt;
+}
+
+}  // namespace
+
+void reject_produce(ProduceResult& answer, ErrorCode code, std::string message) {
+    answer.error_code = code;
+    answer.base_offset = -1;
+    answer.log_append_time_ms = -1;
+    answer.record_errors.clear();
+    answer.error_message.reset();
+    if (!message.empty()) answer.error_message = std::move(message);
+}
+
+BatchStage reject_batch(ProducePart& part, record::Error error) {
+    reject_produce(*part.answer, node::error_code_of(error),
+                   std::string(record::error_text(error)));
+    return BatchStage::kRejected;
+}
+
+void prepare_on_loop(node::Core& owner, ProducePart& part, const ProduceWork& work,
+                     partition::Partition& partition, Timestamp now, std::size_t& budget) {
+    part.stage = validate_batch(
+        part, work, {owner.scratch, budget, partition.key_secret(), partition.knows_keys(), now});
+    if (part.stage == BatchStage::kValidate) {
+        // The batch has to keep its place among those of its producer.
+        const auto header = record::read_batch_header(part.batch.view());
+        part.producer.id = header ? header->producer_id : kNoProducer;
+    }
+    if (part.stage != BatchStage::kRecompress) return;
+    const metadata::TopicConfig& config = part.topic->config;
+    const codec::Compression target = *target_codec(config.compression_type);
+    // A codec's set-up takes time even for a tiny batch.
+    constexpr std::size_t kSetUpBytes = 1024;
+    const std::size_t cost =
+        (part.records_bytes + kSetUpBytes) * compression_weight(config, target);
+    if (cost > budget) return;
+    budget -= cost;
+    part.stage = take_recompressed(
+        part,
+        record::recompress(part.batch.view(), target, level_of(config, target), owner.scratch));
+}
+
+port::Task<void> prepare_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
+                                 partition::Partition* partition) {
+    const auto slot = co_await take_slot(owner, part, work, partition);
+    if (!slot) co_return;
+    const auto is_due = [&](BatchStage stage) {
+        return part->stage == stage && is_wanted(*owner, *part, *work, *partition);
+    };
+    port::Spawn& spawn = owner->ports.spawn;
+    const Instant start = owner->ports.clock.exact_now();
+    record::ReaderScratch scratch;
+    if (is_due(BatchStage::kValidate)) {
+        std::size_t unlimited = SIZE_MAX;
+        const Validation validation{scratch, unlimited, partition->key_secret(),
+                                    partition->knows_keys(), owner->ports.clock.wall_now()};
+        co_await spawn.offload([&] { part->stage = validate_batch(*part, *work, validation); });
+    }
+    record::Recompressor recompressor;
+    bool is_started = false;
+    const auto step = [&]() -> record::Result<Buffer> {
+        const metadata::TopicConfig& config = part->topic->config;
+        const codec::Compression target = *target_codec(config.compression_type);
+        if (!std::exchange(is_started, true)) {
+            DLOG_TRY(
+                recompressor.start(part->batch.view(), target, level_of(config, target), scratch));
+        }
+        return recompressor.step(kCompressionStepBytes);
+    };
+    while (is_due(BatchStage::kRecompress)) {
+        record::Result<Buffer> batch;
+        co_await spawn.offload([&] { batch = step(); });
+        if (!batch || !batch->empty()) part->stage = take_recompressed(*part, std::move(batch));
+    }
+    part->offloaded = owner->ports.clock.exact_now() - start;
+}
+
+port::Task<bool> encrypt_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
+                                 const partition::Partition* partition) {
+    const auto slot = co_await take_slot(owner, part, work, partition);
+    if (!slot) co_return false;
+    if (!is_wanted(*owner, *part, *work, *partition)) {
+        reject_produce(*part->answer, ErrorCode::kNotLeaderOrFollower);
+        co_return false;
+    }
+    if (!knows_value_keys(*owner, *partition)) co_return true;
+    const Instant start = owner->ports.clock.exact_now();
+    part->sealed = co_await seal_in_pool(owner, partition, part->batch.view());
+    part->offloaded = part->offloaded + (owner->ports.clock.exact_now() - start);
+    co_return true;
+}
+
+port::Task<void> report_conflicts(node::Core* owner, ProducePart* part, const ProduceWork* work) {
+    constexpr std::size_t kMessageBytes = 64;
+    const auto write = [&](record::ReaderScratch& scratch) {
+        refuse_unmet(part->unmet, part->batch.view(), scratch, *part->answer);
+        limit_record_errors(*part, *work);
+    };
+    co_await port::yield_if_due(owner->ports);
+    const std::size_t bytes = part->records_bytes + part->unmet.size() * kMessageBytes;
+    if (bytes * kRecordCheckWeight <= kLoopBudgetBytes) co_return write(owner->scratch);
+    const auto slot =
+        co_await owner->part<Gateway>().compute_slots().take(1, guard::share_of(*work->caller));
+    const Instant start = owner->ports.clock.exact_now();
+    co_await owner->ports.spawn.offload([&] {
+        record::ReaderScratch scratch;
+        write(scratch);
+    });
+    part->offloaded = part->offloaded + (owner->ports.clock.exact_now() - start);
+}
+
+}  // namespace dlog::kafka

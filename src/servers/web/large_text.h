@@ -1,0 +1,21 @@
+/// Work on the text of a request, such as decoding or quoting it.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <utility>
+
+#include "port/spawn.h"
+#include "port/task.h"
+
+namespace dlog::web {
+
+/// Runs `work` in the compute pool if the text is large, and at once otherwise.
+[[nodiscard]] inline port::Task<void> work_on_text(port::Spawn* spawn, std::size_t size_bytes,
+                                                   std::move_only_function<void()> work) {
+    constexpr std::size_t kOnLoopBytes = 256 << 10;
+    if (size_bytes <= kOnLoopBytes) co_return work();
+    co_await spawn->offload(std::move(work));
+}
+
+}  // namespace dlog::web
