@@ -125,6 +125,23 @@ std::optional<OpenTransaction> open_of(const std::string& topic, std::int32_t pa
                            .last_written_at = Timestamp{producer.last_timestamp}};
 }
 
+Result<void> add_open(const protocol::DescribeProducersResponse& response,
+                      std::vector<OpenTransaction>& open) {
+    for (const auto& topic : response.topics) {
+        for (const auto& partition : topic.partitions) {
+            if (partition.error_code != ErrorCode::kNone) {
+                return unexpected(broker_error(
+                    partition.error_code, partition_text(topic.name, partition.partition_index)));
+            }
+            for (const auto& producer : partition.active_producers) {
+                const auto one = open_of(topic.name, partition.partition_index, producer);
+                if (one) open.push_back(*one);
+            }
+        }
+    }
+    return {};
+}
+
 }  // namespace
 
 port::Task<Result<std::vector<OpenTransaction>>> open_transactions(Cluster& cluster,
@@ -141,19 +158,7 @@ port::Task<Result<std::vector<OpenTransaction>>> open_transactions(Cluster& clus
         DLOG_CO_TRY_ASSIGN(const ConnectionPtr connection, co_await cluster.connection_to(leader));
         DLOG_CO_TRY_ASSIGN(const auto answer,
                            co_await connection->call(std::move(request), {.deadline = deadline}));
-        for (const auto& answered : answer->topics) {
-            for (const auto& partition : answered.partitions) {
-                if (partition.error_code != ErrorCode::kNone) {
-                    co_return unexpected(
-                        broker_error(partition.error_code,
-                                     partition_text(answered.name, partition.partition_index)));
-                }
-                for (const auto& producer : partition.active_producers) {
-                    const auto one = open_of(answered.name, partition.partition_index, producer);
-                    if (one) open.push_back(*one);
-                }
-            }
-        }
+        DLOG_CO_TRY(add_open(*answer, open));
     }
     std::ranges::sort(open, {}, [](const OpenTransaction& one) {
         return std::tuple(std::string_view(one.topic), one.partition, one.start);

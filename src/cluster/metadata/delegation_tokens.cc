@@ -157,7 +157,7 @@ Decision<TokenReply> decide(const State& state, const ExpireToken& request) {
     if (!may_change(request.claim, token)) return refuse_stranger();
     if (request.period_ms < 0) {
         token.expires = request.now;
-        return {.records = {Record(token_removal(id))}, .reply = {std::move(token), {}}};
+        return {.records = {Record(token_removal(id))}, .reply = {token, {}}};
     }
     if (!token.is_good(request.now)) return refuse_expired();
     token.expires = after(request.now, request.period_ms, token.ends);

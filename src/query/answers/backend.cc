@@ -600,7 +600,7 @@ Backend::Done Backend::send_row(wire::Output& output, const Portal& portal) {
         output.text(chunk.columns[0].at<std::string_view>(row));
     } else if (copy != nullptr && !copy->is_binary) {
         written =
-            write_copy_row(output, columns, chunk, row, *copy, client_.style(), copy_scratch_);
+            write_copy_row(output, columns, {chunk, row}, *copy, client_.style(), copy_scratch_);
     } else {
         // Drivers expect the header in the message of the first row.
         if (copy != nullptr && portal.rows->position() == 0) output.text(kBinaryCopyHead);

@@ -92,18 +92,17 @@ void write_copy_header(wire::Output& output, std::span<const engine::Column> col
 }
 
 engine::Result<void> write_copy_row(wire::Output& output, std::span<const engine::Column> columns,
-                                    const engine::Chunk& chunk, std::size_t row,
-                                    const CopyFormat& format, const forms::Style& style,
-                                    wire::Output& scratch) {
+                                    CopyRow row, const CopyFormat& format,
+                                    const forms::Style& style, wire::Output& scratch) {
     const forms::Encoding encoding = format.encoding.value_or(style.encoding);
     for (std::size_t at = 0; at < columns.size(); ++at) {
         if (at > 0) output.byte(static_cast<std::uint8_t>(format.delimiter));
-        const engine::Values& values = chunk.columns[at];
-        if (values.is_null_at(row)) {
+        const engine::Values& values = row.chunk.columns[at];
+        if (values.is_null_at(row.index)) {
             output.text(format.null);
             continue;
         }
-        append_text(scratch, columns[at], values, row, style);
+        append_text(scratch, columns[at], values, row.index, style);
         if (needs_conversion(encoding)) {
             DLOG_TRY_ASSIGN(const std::string text,
                             from_utf8(encoding, as_text(scratch.take().view())));

@@ -18,12 +18,15 @@ namespace dlog::answers {
 /// The names of the columns as a line.
 void write_copy_header(wire::Output& output, std::span<const engine::Column> columns,
                        const CopyFormat& format, const forms::Style& style);
+struct CopyRow {
+    const engine::Chunk& chunk;
+    std::size_t index;
+};
 /// Writes a line, without the message around it. `scratch` is empty before and after. If it fails,
 /// a part of the line may have been written.
 [[nodiscard]] engine::Result<void> write_copy_row(wire::Output& output,
                                                   std::span<const engine::Column> columns,
-                                                  const engine::Chunk& chunk, std::size_t row,
-                                                  const CopyFormat& format,
+                                                  CopyRow row, const CopyFormat& format,
                                                   const forms::Style& style, wire::Output& scratch);
 
 /// Takes apart what the client sends, in whatever pieces it comes.

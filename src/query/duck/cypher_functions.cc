@@ -306,7 +306,7 @@ void add_cypher_table_function(duckdb::ClientContext& context) {
     for (const std::size_t count : {2, 3}) {
         duckdb::vector<LogicalType> arguments(count, LogicalType::VARCHAR);
         if (count == 3) arguments[2] = LogicalType::ANY;
-        duckdb::TableFunction function(std::move(arguments), nullptr, nullptr);
+        duckdb::TableFunction function(arguments, nullptr, nullptr);
         function.bind_replace = replace_call;
         function.named_parameters["params"] = LogicalType::ANY;
         function.named_parameters["at"] = LogicalType::TIMESTAMP_TZ;

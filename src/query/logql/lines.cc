@@ -361,7 +361,7 @@ Result<std::map<Labels, StreamSize>> read_streams(api::Source& source,
         " GROUP BY service, resource";
     std::map<Labels, StreamSize> streams;
     std::size_t bytes = 0;
-    DLOG_TRY(api::read_rows(source, sql, [&](const Chunk& chunk) -> Result<void> {
+    const auto add = [&](const Chunk& chunk) -> Result<void> {
         for (std::size_t row = 0; row < chunk.row_count; ++row) {
             DLOG_TRY(api::check_cancelled(source));
             Stream stream = stream_of(text_at(chunk, 0, row), text_at(chunk, 1, row), selector);
@@ -375,7 +375,8 @@ Result<std::map<Labels, StreamSize>> read_streams(api::Source& source,
                 "there are too many streams: add label matchers, or ask for a shorter time"));
         }
         return {};
-    }));
+    };
+    DLOG_TRY(api::read_rows(source, sql, add));
     return streams;
 }
 

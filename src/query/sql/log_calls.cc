@@ -67,13 +67,13 @@ port::Task<void> LogCalls::answer_alone(LogCalls* self, FromEngine question) {
     const std::int64_t call = question.address.call;
     const std::size_t size = question.bytes.size() + question.payload.size();
     self->link_.hold(size);
-    co_await std::visit([&](const auto& message) { return self->answer(call, message); },
+    co_await std::visit([&](auto& message) { return self->answer(call, std::move(message)); },
                         question.message);
     self->link_.release(size);
 }
 
 template <class Message>
-port::Task<void> LogCalls::answer(std::int64_t call, const Message& /*no question*/) {
+port::Task<void> LogCalls::answer(std::int64_t call, Message /*no question*/) {
     fail(call, nonsense());
     co_return;
 }
@@ -94,31 +94,31 @@ void LogCalls::tell_done(std::int64_t call, const engine::Result<void>& result) 
     fail(call, result.error());
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::ListTopics& /*question*/) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::ListTopics /*question*/) {
     tell(call, log_.list_topics());
     co_return;
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindTopic& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::FindTopic question) {
     tell(call, log_.find_topic(question.name));
     co_return;
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::MayKnow& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::MayKnow question) {
     channel::Truth truth;
     truth.is_true = log_.may_know(question.name);
     tell(call, truth);
     co_return;
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindRanges& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::FindRanges question) {
     const auto ranges = co_await log_.find_ranges(question);
     if (!ranges) co_return fail(call, ranges.error());
     tell(call, channel::to_message(*ranges));
     for (const std::string& topic : question.topics) on_ranges_(topic, question.partition);
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindOffsets& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::FindOffsets question) {
     auto offsets = co_await log_.find_offsets(question.topic, question.timestamp_ms);
     if (!offsets) co_return fail(call, offsets.error());
     channel::OffsetList list;
@@ -126,7 +126,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindOffsets&
     tell(call, std::move(list));
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::CheckMark& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::CheckMark question) {
     const auto has = co_await log_.still_has(question.topic, question.partition,
                                              {.end = question.end, .epoch = question.epoch});
     if (!has) co_return fail(call, has.error());
@@ -135,7 +135,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::CheckMark& q
     tell(call, truth);
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::ReadOn& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::ReadOn question) {
     if (const auto allowed = log_.check_read(question.topic); !allowed) {
         co_return fail(call, allowed.error());
     }
@@ -184,12 +184,12 @@ port::Task<std::vector<Buffer>> LogCalls::show(std::vector<Buffer> batches,
     co_return std::vector<Buffer>();
 }
 
-port::Task<void> LogCalls::answer(std::int64_t /*call*/, const channel::EndRead& question) {
+port::Task<void> LogCalls::answer(std::int64_t /*call*/, channel::EndRead question) {
     const auto found = readers_.extract(question.cursor);
     if (!found.empty()) co_await found.mapped()->close();
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::CheckWrite& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::CheckWrite question) {
     tell_done(call, log_.check_write(question.topic));
     co_return;
 }
@@ -208,7 +208,7 @@ engine::Result<void> LogCalls::check_write(const channel::WriteRecords& question
     return {};
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::WriteRecords& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::WriteRecords question) {
     if (!writers_.contains(question.writer)) {
         if (writers_.size() >= kWritersMost) co_return fail(call, nonsense());
         writers_.emplace(question.writer, std::make_shared<Used<TopicWriter>>(
@@ -234,7 +234,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::WriteRecords
     used->is_busy = false;
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::EndWrite& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::EndWrite question) {
     const auto found = writers_.find(question.writer);
     if (found == writers_.end() || found->second->is_busy) co_return fail(call, nonsense());
     const std::shared_ptr<Used<TopicWriter>> used = found->second;
@@ -244,24 +244,24 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::EndWrite& qu
     tell(call, channel::Done());
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::CreateTopic& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::CreateTopic question) {
     tell_done(call, co_await log_.create(question));
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::DropTopic& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::DropTopic question) {
     if (question.is_check) co_return tell_done(call, log_.check_drop(question.name));
     tell_done(call, co_await log_.drop(question.name));
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::AlterTopic& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::AlterTopic question) {
     tell_done(call, co_await log_.alter(question.topic, changes_in(question), question.is_check));
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::TruncateTopic& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::TruncateTopic question) {
     tell_done(call, co_await log_.truncate(question));
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindCopy& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::FindCopy question) {
     const bool may_have =
         log_.check_read(question.topic) && is_there(core_, question.topic, question.topic_id);
     if (!may_have || copies_.size() >= kCopiesMost || copies_.contains(question.copy)) {
@@ -283,7 +283,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::FindCopy& qu
     tell(call, truth);
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, const channel::ReadCopy& question) {
+port::Task<void> LogCalls::answer(std::int64_t call, channel::ReadCopy question) {
     const auto found = copies_.find(question.copy);
     if (found == copies_.end() || found->second->is_busy) co_return fail(call, nonsense());
     const std::shared_ptr<Used<TableCopy>> used = found->second;
@@ -298,7 +298,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, const channel::ReadCopy& qu
     tell(call, message, std::move(payload));
 }
 
-port::Task<void> LogCalls::answer(std::int64_t /*call*/, const channel::EndCopy& question) {
+port::Task<void> LogCalls::answer(std::int64_t /*call*/, channel::EndCopy question) {
     copies_.erase(question.copy);
     co_return;
 }

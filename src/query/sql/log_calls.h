@@ -68,28 +68,28 @@ class LogCalls {
 
     static port::Task<void> answer_alone(LogCalls* self, FromEngine question);
 
-    port::Task<void> answer(std::int64_t call, const channel::ListTopics& question);
-    port::Task<void> answer(std::int64_t call, const channel::FindTopic& question);
-    port::Task<void> answer(std::int64_t call, const channel::MayKnow& question);
-    port::Task<void> answer(std::int64_t call, const channel::FindRanges& question);
-    port::Task<void> answer(std::int64_t call, const channel::FindOffsets& question);
-    port::Task<void> answer(std::int64_t call, const channel::CheckMark& question);
-    port::Task<void> answer(std::int64_t call, const channel::ReadOn& question);
-    port::Task<void> answer(std::int64_t call, const channel::EndRead& question);
-    port::Task<void> answer(std::int64_t call, const channel::CheckWrite& question);
-    port::Task<void> answer(std::int64_t call, const channel::WriteRecords& question);
-    port::Task<void> answer(std::int64_t call, const channel::EndWrite& question);
-    port::Task<void> answer(std::int64_t call, const channel::CreateTopic& question);
-    port::Task<void> answer(std::int64_t call, const channel::DropTopic& question);
-    port::Task<void> answer(std::int64_t call, const channel::AlterTopic& question);
-    port::Task<void> answer(std::int64_t call, const channel::TruncateTopic& question);
-    port::Task<void> answer(std::int64_t call, const channel::FindCopy& question);
-    port::Task<void> answer(std::int64_t call, const channel::ReadCopy& question);
-    port::Task<void> answer(std::int64_t call, const channel::EndCopy& question);
+    port::Task<void> answer(std::int64_t call, channel::ListTopics question);
+    port::Task<void> answer(std::int64_t call, channel::FindTopic question);
+    port::Task<void> answer(std::int64_t call, channel::MayKnow question);
+    port::Task<void> answer(std::int64_t call, channel::FindRanges question);
+    port::Task<void> answer(std::int64_t call, channel::FindOffsets question);
+    port::Task<void> answer(std::int64_t call, channel::CheckMark question);
+    port::Task<void> answer(std::int64_t call, channel::ReadOn question);
+    port::Task<void> answer(std::int64_t call, channel::EndRead question);
+    port::Task<void> answer(std::int64_t call, channel::CheckWrite question);
+    port::Task<void> answer(std::int64_t call, channel::WriteRecords question);
+    port::Task<void> answer(std::int64_t call, channel::EndWrite question);
+    port::Task<void> answer(std::int64_t call, channel::CreateTopic question);
+    port::Task<void> answer(std::int64_t call, channel::DropTopic question);
+    port::Task<void> answer(std::int64_t call, channel::AlterTopic question);
+    port::Task<void> answer(std::int64_t call, channel::TruncateTopic question);
+    port::Task<void> answer(std::int64_t call, channel::FindCopy question);
+    port::Task<void> answer(std::int64_t call, channel::ReadCopy question);
+    port::Task<void> answer(std::int64_t call, channel::EndCopy question);
     port::Task<void> answer(std::int64_t call, channel::Charge question);
     /// For messages that ask nothing.
     template <class Message>
-    port::Task<void> answer(std::int64_t call, const Message& message);
+    port::Task<void> answer(std::int64_t call, Message message);
 
     /// Copies the batches into a slot, if they may lie there and there is room. Returns them as
     /// what the frame carries otherwise.

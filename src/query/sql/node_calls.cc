@@ -91,7 +91,7 @@ port::Task<void> NodeCalls::return_from_locks() {
     holds_locks_ = holds_locks;
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::TakeLock& question) {
+NodeCalls::Answer NodeCalls::answer(channel::TakeLock question) {
     LockRequest request{.process = info_.process,
                         .user = log_.rights().caller().principal.text(),
                         .lock = channel::lock_in(question),
@@ -105,7 +105,7 @@ NodeCalls::Answer NodeCalls::answer(const channel::TakeLock& question) {
     co_return truth(*is_taken);
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::ReleaseLock& question) {
+NodeCalls::Answer NodeCalls::answer(channel::ReleaseLock question) {
     co_await go_to_locks();
     const bool had_lock =
         co_await lane_.services().locks().release(info_.process, channel::lock_in(question), false);
@@ -113,27 +113,27 @@ NodeCalls::Answer NodeCalls::answer(const channel::ReleaseLock& question) {
     co_return truth(had_lock);
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::ReleaseLocks& question) {
+NodeCalls::Answer NodeCalls::answer(channel::ReleaseLocks question) {
     co_await go_to_locks();
     co_await lane_.services().locks().release_all(info_.process, question.is_for_transaction);
     co_await return_from_locks();
     co_return channel::Done();
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::ListLocks& /*question*/) {
+NodeCalls::Answer NodeCalls::answer(channel::ListLocks /*question*/) {
     co_await go_to_locks();
     const auto locks = lane_.services().locks().table().list(kListedLocksMost);
     co_await return_from_locks();
     co_return channel::to_message(locks);
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::ListSessions& question) {
+NodeCalls::Answer NodeCalls::answer(channel::ListSessions question) {
     if (question.is_only_own) co_return channel::to_message(std::span(&info_, 1));
     const auto sessions = co_await list_sessions(&lane_.services(), &lane_.core(), &log_.rights());
     co_return channel::to_message(sessions);
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::SignalSession& question) {
+NodeCalls::Answer NodeCalls::answer(channel::SignalSession question) {
     Signal signal{.process = question.process};
     if (question.is_termination) {
         signal.end = {.sqlstate = "57P01",
@@ -163,12 +163,12 @@ port::Task<engine::Result<void>> NodeCalls::provide_topic(engine::Result<void> a
     co_return provided;
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::PrepareToNotify& /*question*/) {
+NodeCalls::Answer NodeCalls::answer(channel::PrepareToNotify /*question*/) {
     DLOG_CO_TRY(co_await provide_topic(log_.check_write(engine::kNotificationsTopic)));
     co_return channel::Done();
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::SetListening& question) {
+NodeCalls::Answer NodeCalls::answer(channel::SetListening question) {
     Notifications& notifications = lane_.services().notifications(lane_.core().id());
     if (!question.is_on) {
         if (listener_ != nullptr) notifications.unlisten(listener_, question.name);
@@ -188,21 +188,21 @@ NodeCalls::Answer NodeCalls::answer(const channel::SetListening& question) {
     co_return channel::Done();
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::ListRoles& /*question*/) {
+NodeCalls::Answer NodeCalls::answer(channel::ListRoles /*question*/) {
     co_return channel::to_message(access_.roles());
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::ListGrants& /*question*/) {
+NodeCalls::Answer NodeCalls::answer(channel::ListGrants /*question*/) {
     DLOG_CO_TRY_ASSIGN(auto grants, access_.grants());
     co_return channel::to_message(engine::UserRights{.tables = std::move(grants)});
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::ListRights& question) {
+NodeCalls::Answer NodeCalls::answer(channel::ListRights question) {
     DLOG_CO_TRY_ASSIGN(const auto rights, access_.rights_of(question.role));
     co_return channel::to_message(rights);
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::StageAccess& question) {
+NodeCalls::Answer NodeCalls::answer(channel::StageAccess question) {
     DLOG_CO_TRY_ASSIGN(const auto warnings, access_.stage(question));
     channel::WarningList message;
     for (const engine::Error& one : warnings)
@@ -210,7 +210,7 @@ NodeCalls::Answer NodeCalls::answer(const channel::StageAccess& question) {
     co_return message;
 }
 
-NodeCalls::Answer NodeCalls::answer(const channel::CommitAccess& question) {
+NodeCalls::Answer NodeCalls::answer(channel::CommitAccess question) {
     is_committing_ = true;
     const engine::Result<void> done = co_await access_.commit(question.count);
     is_committing_ = false;

@@ -55,19 +55,19 @@ class NodeCalls {
 
     static port::Task<void> answer_alone(NodeCalls* self, FromEngine question);
 
-    Answer answer(const channel::TakeLock& question);
-    Answer answer(const channel::ReleaseLock& question);
-    Answer answer(const channel::ReleaseLocks& question);
-    Answer answer(const channel::ListLocks& question);
-    Answer answer(const channel::ListSessions& question);
-    Answer answer(const channel::SignalSession& question);
-    Answer answer(const channel::PrepareToNotify& question);
-    Answer answer(const channel::SetListening& question);
-    Answer answer(const channel::ListRoles& question);
-    Answer answer(const channel::ListGrants& question);
-    Answer answer(const channel::ListRights& question);
-    Answer answer(const channel::StageAccess& question);
-    Answer answer(const channel::CommitAccess& question);
+    Answer answer(channel::TakeLock question);
+    Answer answer(channel::ReleaseLock question);
+    Answer answer(channel::ReleaseLocks question);
+    Answer answer(channel::ListLocks question);
+    Answer answer(channel::ListSessions question);
+    Answer answer(channel::SignalSession question);
+    Answer answer(channel::PrepareToNotify question);
+    Answer answer(channel::SetListening question);
+    Answer answer(channel::ListRoles question);
+    Answer answer(channel::ListGrants question);
+    Answer answer(channel::ListRights question);
+    Answer answer(channel::StageAccess question);
+    Answer answer(channel::CommitAccess question);
 
     /// The session's coroutine goes to the core of the locks, and comes back.
     [[nodiscard]] port::Hop go_to_locks() const;

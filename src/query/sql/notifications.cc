@@ -160,17 +160,16 @@ Buffer Notifications::take(Listener& listener) {
 port::Task<void> Notifications::follow(std::shared_ptr<Follower> follower) {
     const port::Gate::Hold hold = core_.work.enter();
     while (!follower->client.is_ended()) {
-        if (const std::string id = topic_id(); !id.empty()) {
-            if (std::exchange(follower->topic_id, id) != id) {
-                // The topic was deleted and made again, so all of its records are new.
-                follower->client.cluster().forget_topic(topic_name());
-                follower->position = 0;
-                for (const ListenerPtr& listener : listeners_) {
-                    for (auto& [channel, first] : listener->channels) first = 0;
-                }
+        const std::string id = topic_id();
+        if (!id.empty() && std::exchange(follower->topic_id, id) != id) {
+            // The topic was deleted and made again, so all of its records are new.
+            follower->client.cluster().forget_topic(topic_name());
+            follower->position = 0;
+            for (const ListenerPtr& listener : listeners_) {
+                for (auto& [channel, first] : listener->channels) first = 0;
             }
-            co_await fetch(follower.get());
         }
+        if (!id.empty()) co_await fetch(follower.get());
         if (!follower->client.is_ended()) co_await port::sleep_for(core_.ports.clock, kRetryPause);
     }
     co_await follower->client.close();

@@ -54,8 +54,7 @@ port::Task<ledger::LedgerPtr> find_ledger(node::Core* owner, TopicId topic, Part
 }
 
 /// On the partition's core.
-port::Task<ProveRecordResponse> prove(node::Core& owner, TopicId topic,
-                                      const ProveRecordRequest& asked,
+port::Task<ProveRecordResponse> prove(node::Core& owner, TopicId topic, ProveRecordRequest asked,
                                       ledger::Result<std::string>* receipt) {
     ProveRecordResponse answer;
     const ledger::LedgerPtr ledger =
@@ -101,7 +100,7 @@ struct LeavesFound {
 
 /// On the partition's core.
 port::Task<ProveLeavesResponse> find_leaves(node::Core& owner, TopicId topic,
-                                            const ProveLeavesRequest& asked, LeavesFound* found) {
+                                            ProveLeavesRequest asked, LeavesFound* found) {
     ProveLeavesResponse answer;
     const ledger::LedgerPtr ledger =
         co_await find_ledger(&owner, topic, PartitionId(asked.partition), &answer);

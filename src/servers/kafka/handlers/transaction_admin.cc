@@ -32,6 +32,16 @@ namespace transaction = coordination::transaction;
 /// How long markers may take to be committed: Kafka's request.timeout.ms.
 constexpr Duration kMarkerPatience = seconds(30);
 
+void deny_markers(WriteTxnMarkersResponse& response) {
+    for (auto& marker : response.markers) {
+        for (auto& topic : marker.topics) {
+            for (auto& partition : topic.partitions) {
+                partition.error_code = ErrorCode::kClusterAuthorizationFailed;
+            }
+        }
+    }
+}
+
 }  // namespace
 
 port::Task<Response> handle_describe_transactions(Request request) {
@@ -152,13 +162,7 @@ port::Task<Response> handle_write_txn_markers(Request request) {
     if (!is_broker && !may_use_cluster(request)) {
         // The response has no place for an error of the request as a whole.
         (void)plan_markers(*request.core->view, *body, response);
-        for (auto& marker : response.markers) {
-            for (auto& topic : marker.topics) {
-                for (auto& partition : topic.partitions) {
-                    partition.error_code = ErrorCode::kClusterAuthorizationFailed;
-                }
-            }
-        }
+        deny_markers(response);
         co_return respond(request, response);
     }
     MarkerWork work = plan_markers(*request.core->view, *body, response);
