@@ -158,7 +158,7 @@ port::Task<Result<std::vector<OpenTransaction>>> open_transactions(Cluster& clus
         DLOG_CO_TRY_ASSIGN(const ConnectionPtr connection, co_await cluster.connection_to(leader));
         DLOG_CO_TRY_ASSIGN(const auto answer,
                            co_await connection->call(std::move(request), {.deadline = deadline}));
-        DLOG_CO_TRY(add_open(*answer, open));
+        DLOG_CO_TRY(add_open(answer.message, open));
     }
     std::ranges::sort(open, {}, [](const OpenTransaction& one) {
         return std::tuple(std::string_view(one.topic), one.partition, one.start);

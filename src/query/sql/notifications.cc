@@ -6,12 +6,15 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/log.h"
 #include "base/result.h"
 #include "base/utf8.h"
 #include "client/admin.h"
 #include "engine/node.h"
+#include "partition/decoding.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "port/turn.h"
 #include "sql/errors.h"
 #include "sql/topic_identity.h"
 #include "wire/output.h"
@@ -190,7 +193,10 @@ port::Task<void> Notifications::fetch(Follower* follower) {
             continue;
         }
         const client::Fetched& fetched = answers->front();
-        deliver(fetched);
+        for (const ByteView batch : fetched.batches) {
+            co_await port::yield_if_due(core_.ports);
+            if (!follower->client.is_ended()) deliver(batch, fetched.from);
+        }
         follower->position = std::max(fetched.next_offset, fetched.from).value;
         if (fetched.error) {
             // Retention has passed the position, or the log has lost its end.
@@ -203,15 +209,18 @@ port::Task<void> Notifications::fetch(Follower* follower) {
     co_await fetcher.close();
 }
 
-void Notifications::deliver(const client::Fetched& fetched) {
+void Notifications::deliver(ByteView batch, Offset from) {
     std::set<ListenerPtr> changed;
     record::ReaderScratch scratch;
-    for (const ByteView batch : fetched.batches) {
-        auto reader = record::BatchReader::open(batch, scratch);
-        // A batch that cannot be read has no notifications.
-        for (record::Record record; reader && reader->next(record).value_or(false);) {
-            if (record.offset >= fetched.from) deliver(record, changed);
-        }
+    // NOTIFY writes smaller batches, but a Kafka client can write to the topic too.
+    scratch.decompressed_bytes_max = partition::kDecodedOnLoopBytes;
+    auto reader = record::BatchReader::open(batch, scratch);
+    if (!reader) {
+        core_.ports.log.warn("skipped a batch of notifications",
+                             {{"reason", record::error_text(reader.error())}});
+    }
+    for (record::Record record; reader && reader->next(record).value_or(false);) {
+        if (record.offset >= from) deliver(record, changed);
     }
     for (const ListenerPtr& listener : changed) {
         // The session may end in the call, and let go of the function.

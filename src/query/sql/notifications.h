@@ -75,7 +75,7 @@ class Notifications {
     [[nodiscard]] port::Task<void> follow(std::shared_ptr<Follower> follower);
     /// Returns after an error, or when the topic is another one.
     [[nodiscard]] port::Task<void> fetch(Follower* follower);
-    void deliver(const client::Fetched& fetched);
+    void deliver(ByteView batch, Offset from);
     void deliver(const record::Record& record, std::set<ListenerPtr>& changed);
     void overflow(Listener& listener);
     /// Empty if there is no such topic.
