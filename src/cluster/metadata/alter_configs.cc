@@ -25,6 +25,7 @@
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
+#include "schema/authors.h"
 #include "schema/live.h"
 
 namespace dlog::metadata {
@@ -157,6 +158,7 @@ class ConfigAlteration {
     ConfigAlteration(const State& state, const AlterConfigs& request, const BrokerRules& rules)
         : state_(state),
           replaces_all_(request.replaces_all),
+          author_(request.author),
           rules_(rules),
           broker_(broker_configs(state, rules.node, rules.at_start)) {}
 
@@ -192,6 +194,17 @@ class ConfigAlteration {
         if (known == now.end() && given != next.end() && given->second.empty()) next.erase(given);
     }
 
+    /// Updates the settings that the cluster maintains itself.
+    std::expected<void, std::string> set_managed(const ConfigMap& now, ConfigMap& next) const {
+        std::erase_if(next, [](const auto& entry) {
+            return schema::is_empty_live_setting(entry.first, entry.second);
+        });
+        keep_origin(now, next);
+        // A tool that replaces all settings does not mean to take over the definitions.
+        if (replaces_all_) next[std::string(schema::kAuthorsSetting)] = "";
+        return record_authors(state_, author_, now, next);
+    }
+
     std::expected<void, Refusal> alter_topic(const AlteredResource& resource) {
         if (auto check = check_topic_name(resource.name); !check) {
             return refuse(ErrorCode::kInvalidTopicException, std::move(check.error()));
@@ -209,10 +222,9 @@ class ConfigAlteration {
         };
         auto next = changed(replaces_all_ ? ConfigMap() : topic->configs, resource, find);
         if (!next) return std::unexpected(std::move(next.error()));
-        std::erase_if(*next, [](const auto& entry) {
-            return schema::is_empty_live_setting(entry.first, entry.second);
-        });
-        keep_origin(topic->configs, *next);
+        if (auto check = set_managed(topic->configs, *next); !check) {
+            return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+        }
         if (auto check = check_topic_configs(*next, broker_.effective()); !check) {
             return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
@@ -406,6 +418,7 @@ class ConfigAlteration {
 
     const State& state_;
     const bool replaces_all_;
+    const Author& author_;
     const BrokerRules& rules_;
     BrokerConfigs broker_;
     std::vector<Record> records_;

@@ -48,6 +48,7 @@ struct AlterConfigs {
     /// (IncrementalAlterConfigs).
     bool replaces_all = false;
     bool validate_only = false;
+    Author author = {};
 };
 
 /// The node that decides: its settings, and the definition of each setting.

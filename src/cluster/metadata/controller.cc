@@ -221,11 +221,9 @@ std::string fault_of_configs(const State& state, const ConfigMap& configs,
     return {};
 }
 
-std::expected<std::pair<CreatedTopic, Assignments>, Refusal> check_topic(const State& state,
-                                                                         const NewTopic& topic,
-                                                                         const AcceptedNames& names,
-                                                                         const Defaults& defaults,
-                                                                         Placer& placer) {
+std::expected<std::pair<CreatedTopic, Assignments>, Refusal> check_topic(
+    const State& state, const NewTopic& topic, const Author& author, const AcceptedNames& names,
+    const Defaults& defaults, Placer& placer) {
     if (auto check = check_new_topic_name(state, topic.name); !check) {
         return std::unexpected(std::move(check.error()));
     }
@@ -237,6 +235,9 @@ std::expected<std::pair<CreatedTopic, Assignments>, Refusal> check_topic(const S
     if (!layout) return std::unexpected(std::move(layout.error()));
     auto configs = topic_configs(topic, defaults.broker);
     if (!configs) return std::unexpected(std::move(configs.error()));
+    if (auto check = record_authors(state, author, {}, *configs); !check) {
+        return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+    }
     if (auto check = check_replication(*configs, layout->factor, defaults.is_clustered); !check) {
         return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
@@ -344,7 +345,7 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
                                                          " partitions.");
             continue;
         }
-        auto checked = check_topic(state, topic, accepted, defaults, placer);
+        auto checked = check_topic(state, topic, request.author, accepted, defaults, placer);
         if (!checked) {
             add_refusal(checked.error().code, std::move(checked.error().message));
             continue;

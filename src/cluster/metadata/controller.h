@@ -12,6 +12,7 @@
 
 #include "base/ids.h"
 #include "consensus/quorum/configuration.h"
+#include "metadata/authors.h"
 #include "metadata/config_definition.h"
 #include "metadata/records.h"
 #include "protocol/error_code.h"
@@ -72,6 +73,7 @@ struct NewTopic {
 struct CreateTopics {
     std::vector<NewTopic> topics;
     bool validate_only = false;
+    Author author = {};
 };
 
 struct CreatedTopic {

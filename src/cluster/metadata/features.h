@@ -44,8 +44,13 @@ inline constexpr std::int16_t kSaslprepLevel = 10;
 /// Adds mirror.writer.
 inline constexpr std::int16_t kMirrorWriterLevel = 11;
 
+/// Adds constraint topics without hashes of encrypted values.
+inline constexpr std::int16_t kOpaqueConstraintsLevel = 10;
+/// Adds the topic setting sql.authors.
+inline constexpr std::int16_t kAuthorsLevel = 11;
+
 /// The highest feature level that this program understands.
-inline constexpr std::int16_t kLatestFeatureLevel = kMirrorWriterLevel;
+inline constexpr std::int16_t kLatestFeatureLevel = kAuthorsLevel;
 
 /// Kafka's feature that tells clients how to use transactions. It follows the cluster's level.
 inline constexpr std::string_view kTransactionFeatureName = "transaction.version";

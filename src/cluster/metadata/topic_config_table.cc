@@ -283,6 +283,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "Makes the topic a sequence of SQL's with these options, such as START 1 "
                     "INCREMENT 1. CREATE SEQUENCE and ALTER SEQUENCE change it."},
      .synonyms = {}},
+    {.definition = {"sql.authors", kString, "",
+                    "The users who wrote the view and the column defaults. The cluster sets it. "
+                    "Delete it to become their author."},
+     .synonyms = {}},
     {.definition = {"unclean.leader.election.enable", kBoolean, "false",
                     "Whether a partition that has been without a quorum for five seconds goes on "
                     "with the replicas that are left. Acknowledged records that these lack are "

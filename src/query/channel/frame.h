@@ -32,7 +32,7 @@ using ToNode =
                  EndCopy, FreeSlot, Returned, TableUsage, ColumnUsage, Charge, TakeLock,
                  ReleaseLock, ReleaseLocks, ListLocks, ListSessions, SignalSession, PrepareToNotify,
                  SetListening, ListRoles, ListGrants, ListRights, StageAccess, CommitAccess,
-                 ActivityList>;
+                 ActivityList, CheckPrivilege>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

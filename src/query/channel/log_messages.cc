@@ -96,7 +96,10 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->live = {.query = text_in(message.live_query),
                    .inputs = text_in(message.live_inputs),
                    .error = text_in(message.live_error),
-                   .is_own = message.is_own};
+                   .is_own = message.is_own,
+                   .owner = text_in(message.live_owner)};
+    topic->authors = text_in(message.authors);
+    topic->needs_hashed_claims = message.needs_hashed_claims;
     if (message.schema.empty()) return topic;
     if (const auto columns = schema::parse_columns(as_text(message.schema))) {
         for (const auto& [name, type, is_key, is_required, default_value] : *columns) {

@@ -51,6 +51,10 @@ class PinnedLog final : public engine::Log {
     engine::Result<std::vector<engine::TopicPtr>> topics() override;
     engine::Result<engine::TopicPtr> find(std::string_view name) override;
     engine::Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
+    engine::Result<bool> is_granted(std::string_view user, engine::Privilege privilege,
+                                    std::string_view topic) override {
+        return log_->is_granted(user, privilege, topic);
+    }
     engine::Result<std::vector<Ranges>> ranges(std::span<const engine::TopicPtr> topics) override;
     engine::Result<std::vector<std::int64_t>> first_at(const engine::TopicPtr& topic,
                                                        std::int64_t timestamp_ms) override;

@@ -41,6 +41,11 @@ Result<OffsetRange> Log::range_of(const TopicPtr& topic, std::int32_t partition)
     return all.at(0).at(static_cast<std::size_t>(partition));
 }
 
+Result<bool> Log::is_granted(std::string_view /*user*/, Privilege /*privilege*/,
+                             std::string_view /*topic*/) {
+    return true;
+}
+
 Result<void> Log::truncate(const TopicPtr& topic) {
     DLOG_TRY_ASSIGN(const auto seen, ranges({&topic, 1}));
     TopicEnds all{.topic = topic, .ends = {}};

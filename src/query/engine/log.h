@@ -47,6 +47,7 @@ struct Live {
     std::string error = {};
     /// The session's user is its owner.
     bool is_own = false;
+    std::string owner = {};
 
     bool operator==(const Live&) const = default;
 };
@@ -88,6 +89,9 @@ struct Topic {
     std::string origin_id = {};
     /// Decides which record of a key is its row.
     CompactionStrategy strategy = {};
+    std::string authors = {};  ///< the setting `sql.authors` (schema/authors.h)
+    /// The cluster may have nodes that write hashes of encrypted values to constraint topics.
+    bool needs_hashed_claims = false;
 
     /// The id by which live queries remember how far they have read the topic.
     [[nodiscard]] const std::string& first_id() const { return origin_id.empty() ? id : origin_id; }
@@ -217,6 +221,9 @@ struct TopicChange {
 
 class Node;
 
+/// `kSession` covers what a session sees besides topics: its catalog and its temporary objects.
+enum class Privilege : std::int8_t { kDescribe, kRead, kWrite, kAlter, kSession };
+
 /// The log as one user may see it: what the user may not read or write is refused here (42501),
 /// whatever the statement looks like. May be called from any thread; calls wait.
 class Log {
@@ -276,6 +283,9 @@ class Log {
 
     /// Whether the user may know if there is a topic of this name, whether there is one or not.
     [[nodiscard]] virtual Result<bool> may_know(std::string_view /*name*/) { return true; }
+    /// `user` is an author or an owner of stored SQL, or empty for the session's user.
+    [[nodiscard]] virtual Result<bool> is_granted(std::string_view user, Privilege privilege,
+                                                  std::string_view topic);
     /// Null if the log is not that of a node.
     [[nodiscard]] virtual Node* node() { return nullptr; }
 };

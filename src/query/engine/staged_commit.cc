@@ -59,6 +59,8 @@ std::optional<TopicChange> revert_of(const Topic& topic, const TopicChange& chan
     const auto known = known_settings(topic);
     TopicChange revert;
     if (change.fields) revert.fields = topic.fields;
+    // Otherwise this user would become the author of the restored definitions.
+    if (!topic.authors.empty()) revert.settings["sql.authors"] = topic.authors;
     for (const auto& [name, value] : change.settings) {
         if (!known.contains(name)) return std::nullopt;
         revert.settings[name] = known.at(name);

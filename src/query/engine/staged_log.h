@@ -70,6 +70,10 @@ class StagedLog final : public Log {
     Result<void> check_drop(const TopicPtr& topic) override;
     Result<void> check_alter(const TopicPtr& topic, TopicChange change) override;
     Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
+    Result<bool> is_granted(std::string_view user, Privilege privilege,
+                            std::string_view topic) override {
+        return log_->is_granted(user, privilege, topic);
+    }
     Node* node() override { return log_->node(); }
 
     /// The next `find` asks the log for the topic again, unless it is staged.

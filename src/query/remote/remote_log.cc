@@ -127,6 +127,16 @@ engine::Result<bool> RemoteLog::may_know(std::string_view name) {
     return told.message.is_true;
 }
 
+engine::Result<bool> RemoteLog::is_granted(std::string_view user, engine::Privilege privilege,
+                                           std::string_view topic) {
+    channel::CheckPrivilege request;
+    request.user = user;
+    request.privilege = static_cast<std::int8_t>(privilege);
+    request.topic = topic;
+    DLOG_TRY_ASSIGN(const auto response, ask<channel::Truth>(link_, session_, request));
+    return response.message.is_true;
+}
+
 bool RemoteLog::has_read(std::span<const engine::TopicPtr> topics) {
     const std::lock_guard lock(mutex_);
     return std::ranges::all_of(topics, [&](const engine::TopicPtr& topic) {

@@ -34,6 +34,8 @@ class RemoteLog final : public engine::Log {
     engine::Result<std::vector<engine::TopicPtr>> topics() override;
     engine::Result<engine::TopicPtr> find(std::string_view name) override;
     engine::Result<bool> may_know(std::string_view name) override;
+    engine::Result<bool> is_granted(std::string_view user, engine::Privilege privilege,
+                                    std::string_view topic) override;
     engine::Result<std::vector<std::vector<engine::OffsetRange>>> ranges(
         std::span<const engine::TopicPtr> topics) override;
     engine::Result<engine::OffsetRange> range_of(const engine::TopicPtr& topic,

@@ -111,6 +111,14 @@ port::Task<void> LogCalls::answer(std::int64_t call, channel::MayKnow question) 
     co_return;
 }
 
+port::Task<void> LogCalls::answer(std::int64_t call, channel::CheckPrivilege request) {
+    channel::Truth truth;
+    truth.is_true = log_.is_granted(request.user, static_cast<engine::Privilege>(request.privilege),
+                                    request.topic);
+    tell(call, truth);
+    co_return;
+}
+
 port::Task<void> LogCalls::answer(std::int64_t call, channel::FindRanges question) {
     const auto ranges = co_await log_.find_ranges(question);
     if (!ranges) co_return fail(call, ranges.error());

@@ -71,6 +71,7 @@ class LogCalls {
     port::Task<void> answer(std::int64_t call, channel::ListTopics question);
     port::Task<void> answer(std::int64_t call, channel::FindTopic question);
     port::Task<void> answer(std::int64_t call, channel::MayKnow question);
+    port::Task<void> answer(std::int64_t call, channel::CheckPrivilege request);
     port::Task<void> answer(std::int64_t call, channel::FindRanges question);
     port::Task<void> answer(std::int64_t call, channel::FindOffsets question);
     port::Task<void> answer(std::int64_t call, channel::CheckMark question);

@@ -22,9 +22,10 @@
 #include "metadata/client_quotas.h"
 #include "metadata/column_settings.h"
 #include "metadata/copy_origin.h"
+#include "metadata/features.h"
 #include "metadata/topic_config.h"
-#include "metadata/topic_name.h"
 #include "port/clock.h"
+#include "schema/authors.h"
 #include "schema/columns.h"
 #include "schema/comments.h"
 #include "schema/constraints.h"
@@ -74,13 +75,34 @@ bool NodeLog::may(Operation operation, std::string_view topic) const {
     const access::Rules& rules = core_.view->state().rules();
     const access::Policy& policy = core_.config.access;
     const access::Caller& caller = rights_.caller();
-    if (metadata::is_for_super_users(topic)) {
-        const access::Reason reason = rules.without_rules(policy, caller);
-        return operation != Operation::kWrite &&
-               (reason == access::Reason::kOwner || reason == access::Reason::kSuperUser);
-    }
     return rights_.may(operation, topic) &&
            rules.may(policy, caller, operation, ResourceType::kTopic, topic);
+}
+
+bool NodeLog::is_granted(std::string_view user, engine::Privilege privilege,
+                         std::string_view topic) const {
+    const auto caller = user.empty() ? rights_.caller() : access::parse_caller(user);
+    if (core_.view == nullptr || !caller) return false;
+    const auto allows = [&](Operation operation) {
+        return may(Operation::kDescribe, topic) &&
+               core_.view->state().rules().may(core_.config.access, *caller, operation,
+                                               ResourceType::kTopic, topic);
+    };
+    switch (privilege) {
+        case engine::Privilege::kDescribe:
+            return allows(Operation::kDescribe);
+        case engine::Privilege::kRead:
+            return allows(Operation::kRead);
+        case engine::Privilege::kWrite:
+            return allows(Operation::kWrite);
+        case engine::Privilege::kAlter:
+            return allows(Operation::kAlterConfigs);
+        case engine::Privilege::kSession: {
+            const Rights author(core_, *caller);
+            return author.may_at_cluster(Operation::kAlter) || author.oversees(rights_);
+        }
+    }
+    return false;
 }
 
 bool NodeLog::has_fetch_quota() const {
@@ -123,8 +145,12 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
     topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
     topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
+    topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
+    topic.needs_hashed_claims =
+        core_.view->state().feature_level() < metadata::kOpaqueConstraintsLevel;
     topic.live_query = as_bytes(setting_of(view, schema::kLiveQuerySetting));
     if (const auto owner = access::parse_caller(setting_of(view, schema::kLiveOwnerSetting))) {
+        topic.live_owner = as_bytes(setting_of(view, schema::kLiveOwnerSetting));
         topic.live_inputs = as_bytes(setting_of(view, schema::kLiveInputsSetting));
         topic.live_error = as_bytes(setting_of(view, schema::kLiveErrorSetting));
         topic.is_own = owner->principal == rights_.caller().principal &&

@@ -46,6 +46,9 @@ class NodeLog {
     [[nodiscard]] channel::TopicList find_topic(std::string_view name) const;
     /// Whether the user may know if there is a topic of this name.
     [[nodiscard]] bool may_know(std::string_view name) const;
+    /// As `engine::Log::is_granted`. False for topics that are hidden from the session.
+    [[nodiscard]] bool is_granted(std::string_view user, engine::Privilege privilege,
+                                  std::string_view topic) const;
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
     [[nodiscard]] const Rights& rights() const { return rights_; }
 

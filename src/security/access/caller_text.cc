@@ -16,7 +16,8 @@ constexpr std::string_view kOwner = "node-owner";
 
 std::string escaped(std::string_view name) {
     std::string text;
-    for (const char c : name) text += c == ' ' ? "%20" : c == '%' ? "%25" : std::string(1, c);
+    for (const char c : name)
+        text += c == ' ' ? "%20" : c == '%' ? "%25" : c == '\n' ? "%0A" : std::string(1, c);
     return text;
 }
 
@@ -24,8 +25,9 @@ std::string unescaped(std::string_view text) {
     std::string name;
     while (!text.empty()) {
         const bool is_space = text.starts_with("%20");
-        name += is_space ? ' ' : text[0];
-        text.remove_prefix(is_space || text.starts_with("%25") ? 3 : 1);
+        const bool is_newline = text.starts_with("%0A");
+        name += is_space ? ' ' : is_newline ? '\n' : text[0];
+        text.remove_prefix(is_space || is_newline || text.starts_with("%25") ? 3 : 1);
     }
     return name;
 }

@@ -9,7 +9,7 @@
 
 namespace dlog::access {
 
-/// `User:ann host=10.0.0.7 group=sales`. Spaces and percent signs in names are written as in URLs.
+/// `User:ann host=10.0.0.7 group=sales`. Spaces, newlines and percent signs are escaped as in URLs.
 [[nodiscard]] std::string caller_text(const Caller& caller);
 /// Returns nothing for a text that `caller_text` does not write.
 [[nodiscard]] std::optional<Caller> parse_caller(std::string_view text);

@@ -284,6 +284,22 @@ void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_vi
     });
 }
 
+namespace {
+
+/// Decides about the topics that no rule can open. Returns nothing for other resources.
+std::optional<bool> may_use_reserved(Reason reason, Operation operation, ResourceType type,
+                                     std::string_view name) {
+    if (type != ResourceType::kTopic || !name.starts_with("__")) return std::nullopt;
+    const bool is_super = reason == Reason::kOwner || reason == Reason::kSuperUser;
+    if (name == "__audit" || name == "__cluster_metadata")
+        return is_super && operation != Operation::kWrite && operation != Operation::kDelete;
+    if (name == "__pending_spans")
+        return operation == Operation::kWrite ? reason == Reason::kOwner : is_super;
+    return std::nullopt;
+}
+
+}  // namespace
+
 Reason Rules::without_rules(const Policy& policy, const Caller& caller) const {
     if (caller.is_owner) return Reason::kOwner;
     if (std::ranges::find(policy.super_users, caller.principal) != policy.super_users.end()) {
@@ -301,18 +317,22 @@ Rules::Grant Rules::grant_on(const Caller& caller, ResourceType type, std::strin
 
 bool Rules::may(const Policy& policy, const Caller& caller, Operation operation, ResourceType type,
                 std::string_view name) const {
-    if (without_rules(policy, caller) != Reason::kNoRule) return true;
+    const Reason reason = without_rules(policy, caller);
+    if (const auto fixed = may_use_reserved(reason, operation, type, name)) return *fixed;
+    if (reason != Reason::kNoRule) return true;
     const Grant grant = grant_on(caller, type, name);
     return !grant.denying(operation) && grant.allowing(operation);
 }
 
 std::int32_t Rules::authorized_operations(const Policy& policy, const Caller& caller,
                                           ResourceType type, std::string_view name) const {
-    const bool is_all = without_rules(policy, caller) != Reason::kNoRule;
+    const Reason reason = without_rules(policy, caller);
+    const bool is_all = reason != Reason::kNoRule;
     const Grant grant = is_all ? Grant() : grant_on(caller, type, name);
     std::int32_t bits = 0;
     for (const Operation operation : operations_on(type)) {
-        if (is_all || (!grant.denying(operation) && grant.allowing(operation))) {
+        const bool is_granted = is_all || (!grant.denying(operation) && grant.allowing(operation));
+        if (may_use_reserved(reason, operation, type, name).value_or(is_granted)) {
             bits |= bit(operation);
         }
     }
@@ -322,6 +342,7 @@ std::int32_t Rules::authorized_operations(const Policy& policy, const Caller& ca
 Verdict Rules::verdict(const Policy& policy, const Caller& caller, Operation operation,
                        ResourceType type, std::string_view name) const {
     const Reason reason = without_rules(policy, caller);
+    if (!may_use_reserved(reason, operation, type, name).value_or(true)) return {};
     if (reason != Reason::kNoRule) return {.is_allowed = true, .reason = reason};
     Verdict verdict;
     const auto weigh = [&](std::string_view principal, PatternType pattern_type,

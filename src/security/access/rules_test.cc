@@ -360,5 +360,26 @@ TEST_CASE("random filters list what matches them") {
     CHECK(found > 100);
 }
 
+TEST_CASE("no rule opens the nodes' own topics, whichever function decides") {
+    const Caller ann{.principal = *parse_principal("User:ann")};
+    const Policy as_super{.super_users = {ann.principal}};
+    Rules rules;
+    rules.add({.resource_type = kTopic,
+               .pattern_type = PatternType::kLiteral,
+               .resource_name = "*",
+               .principal = "User:ann",
+               .host = "*",
+               .operation = Operation::kAll,
+               .permission = Permission::kAllow});
+    REQUIRE(rules.may({}, ann, kRead, kTopic, "__other"));
+    for (const char* const topic : {"__audit", "__cluster_metadata", "__pending_spans"}) {
+        CHECK_FALSE(rules.may({}, ann, kRead, kTopic, topic));
+        CHECK_FALSE(rules.verdict({}, ann, kRead, kTopic, topic).is_allowed);
+        CHECK(rules.authorized_operations({}, ann, kTopic, topic) == 0);
+        CHECK(rules.may(as_super, ann, kRead, kTopic, topic));
+        CHECK_FALSE(rules.may(as_super, ann, Operation::kWrite, kTopic, topic));
+    }
+}
+
 }  // namespace
 }  // namespace dlog::access

@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "access/caller_text.h"
 #include "access/principal.h"
 #include "access/rules.h"
 #include "base/assert.h"
@@ -9,7 +10,6 @@
 #include "kafka/audited.h"
 #include "kafka/gateway.h"
 #include "kafka/transactional_id.h"
-#include "metadata/topic_name.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
@@ -22,21 +22,6 @@ namespace {
 
 const access::Rules& rules_of(const Request& request) {
     return request.core->view->state().rules();
-}
-
-Authority authority_of(const Request& request) {
-    return {rules_of(request), request.core->config.access, *request.caller};
-}
-
-bool has_super_authority(const Authority& authority) {
-    const access::Reason reason = authority.rules.without_rules(authority.policy, authority.caller);
-    return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
-}
-
-/// For the audit and the cluster's metadata. Only super users read them, whatever the rules say.
-bool may_use_nodes_log(const Authority& authority, Operation operation) {
-    return operation != Operation::kWrite && operation != Operation::kDelete &&
-           has_super_authority(authority);
 }
 
 /// For what a request names itself: a refusal is noted in the audit, and so is all that is changed.
@@ -62,26 +47,26 @@ bool demand(const Request& request, Operation operation, ResourceType type, std:
 
 }  // namespace
 
-bool may(const Authority& authority, Operation operation, ResourceType type,
-         std::string_view name) {
-    const bool is_nodes_own =
-        name == metadata::kAuditTopicName || name == metadata::kMetadataTopicName;
-    if (type == ResourceType::kTopic && is_nodes_own) {
-        return may_use_nodes_log(authority, operation);
-    }
-    if (type == ResourceType::kTopic && name == metadata::kPendingSpansTopicName) {
-        return operation == Operation::kWrite ? authority.caller.is_owner
-                                              : has_super_authority(authority);
-    }
-    return authority.rules.may(authority.policy, authority.caller, operation, type, name);
-}
-
 bool may(const Request& request, Operation operation, ResourceType type, std::string_view name) {
-    return may(authority_of(request), operation, type, name);
+    return rules_of(request).may(request.core->config.access, *request.caller, operation, type,
+                                 name);
 }
 
 bool is_super(const Request& request) {
-    return has_super_authority(authority_of(request));
+    const access::Reason reason =
+        rules_of(request).without_rules(request.core->config.access, *request.caller);
+    return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
+}
+
+metadata::Author author_of(const Request& request) {
+    // In an open cluster everybody is an administrator, and the first rule must not break all
+    // views.
+    const bool is_open =
+        rules_of(request).size() == 0 && request.core->config.access.is_open_without_rules;
+    return {.user = is_open ? "" : access::caller_text(*request.caller),
+            .may_add_others =
+                may(request, Operation::kDescribe, ResourceType::kCluster, access::kClusterName),
+            .is_super = is_super(request)};
 }
 
 bool may_use_topic(const Request& request, std::string_view name) {

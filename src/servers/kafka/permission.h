@@ -17,18 +17,11 @@
 
 namespace dlog::kafka {
 
-/// Everything that decides: rules, what the node's settings add to them, and the caller.
-struct Authority {
-    const access::Rules& rules;
-    const access::Policy& policy;
-    const access::Caller& caller;
-};
-[[nodiscard]] bool may(const Authority& authority, access::Operation operation,
-                       access::ResourceType type, std::string_view name);
 [[nodiscard]] bool may(const Request& request, access::Operation operation,
                        access::ResourceType type, std::string_view name);
 /// A super user, or the owner of the node's data folder.
 [[nodiscard]] bool is_super(const Request& request);
+[[nodiscard]] metadata::Author author_of(const Request& request);
 
 // Whether the client may do to a topic, a group or the cluster what the request's API does to it. A
 // refusal is noted in the audit.

@@ -33,7 +33,8 @@ port::Task<Response> handle(Request request, bool replaces_all) {
     auto body = decode_request<Body>(request);
     if (!body) co_return undecodable(request, body.error());
     metadata::AlterConfigs alteration{.replaces_all = replaces_all,
-                                      .validate_only = body->validate_only};
+                                      .validate_only = body->validate_only,
+                                      .author = author_of(request)};
     note_dry_run(request, body->validate_only);
     typename Body::Response response;
     std::erase_if(body->resources, [&](const auto& asked) {

@@ -500,9 +500,9 @@ const node::TopicView* find_inner_topic(const node::Core& home, const node::Inne
     const node::TopicView* const topic = home.view->find(wanted.topic);
     if (topic == nullptr || topic->is_internal || !topic->has(wanted.partition)) return nullptr;
     if (!accepts_writer(*topic, "")) return nullptr;
-    const Authority authority{home.view->state().rules(), home.config.access, wanted.caller};
-    const bool is_free = may(authority, access::Operation::kWrite, access::ResourceType::kTopic,
-                             topic->topic->name) &&
+    const access::Rules& rules = home.view->state().rules();
+    const bool is_free = rules.may(home.config.access, wanted.caller, access::Operation::kWrite,
+                                   access::ResourceType::kTopic, topic->topic->name) &&
                          !has_produce_quota(home, wanted.caller, wanted.client_id);
     return is_free ? topic : nullptr;
 }

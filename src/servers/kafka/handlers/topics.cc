@@ -193,7 +193,8 @@ port::Task<Response> handle_create_topics(Request request) {
     auto body = decode_request<CreateTopicsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     note_dry_run(request, body->validate_only);
-    metadata::CreateTopics creation{.validate_only = body->validate_only};
+    metadata::CreateTopics creation{.validate_only = body->validate_only,
+                                    .author = author_of(request)};
     metadata::CreateTopicsReply refused;
     for (auto& asked : body->topics) {
         co_await port::yield_if_due(request.core->ports);

@@ -1,0 +1,69 @@
+#include "metadata/authors.h"
+
+#include <doctest/doctest.h>
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "metadata/alter_configs.h"
+#include "metadata/testing_cluster.h"
+#include "schema/authors.h"
+
+namespace dlog::metadata {
+namespace {
+
+using schema::Authors;
+
+struct AuthoredTopic : TestCluster {
+    explicit AuthoredTopic(std::int16_t level = kAuthorsLevel) {
+        add_node(1, "", level);
+        REQUIRE(create("t", 1, 1).code == protocol::ErrorCode::kNone);
+        alter(bob, {{.name = "schema", .value = "a INT DEFAULT 1"}});
+    }
+    void alter(const Author& author, std::vector<ConfigChange> changes, bool replaces_all = false) {
+        const AlterConfigs request{.resources = {{.name = "t", .changes = std::move(changes)}},
+                                   .replaces_all = replaces_all,
+                                   .author = author};
+        const BrokerRules rules{.node = NodeId(1), .at_start = kNothingSetForTests};
+        REQUIRE(ask(request, rules).at(0).code == protocol::ErrorCode::kNone);
+    }
+    Authors authors_of(std::string_view sql) const {
+        return schema::AuthorList(state.topic("t")->configs.at("sql.authors")).of(sql);
+    }
+
+    const Author bob{.user = "User:bob"};
+    const Author root{.user = "User:root", .may_add_others = true, .is_super = true};
+};
+
+TEST_CASE_FIXTURE(AuthoredTopic, "a definition keeps its author until somebody takes it over") {
+    for (const bool replaces_all : {false, true}) {
+        alter(root, {{.name = "schema", .value = "b INT DEFAULT 2, c INT DEFAULT 1"}},
+              replaces_all);
+        CHECK(authors_of("1") == Authors{bob.user});
+        CHECK(authors_of("2") == Authors{root.user});
+    }
+    alter(bob, {{.name = "sql.authors", .operation = ConfigOperation::kDelete}});
+    CHECK(authors_of("2") == Authors{bob.user});
+}
+
+TEST_CASE_FIXTURE(AuthoredTopic,
+                  "only a super user can write a definition in another user's name") {
+    schema::AuthorList forged;
+    forged.add("FROM secret", {"User:ann"});
+    const std::vector<ConfigChange> changes = {{.name = "view", .value = "FROM secret"},
+                                               {.name = "sql.authors", .value = forged.text()}};
+    alter(bob, changes);
+    CHECK(authors_of("FROM secret") == Authors{bob.user});
+    alter({.user = bob.user, .may_add_others = true}, changes);
+    CHECK(authors_of("FROM secret") == Authors{"User:ann", bob.user});
+    alter(root, changes);
+    CHECK(authors_of("FROM secret") == Authors{"User:ann"});
+}
+
+TEST_CASE("authors are not recorded while a node may not know the setting") {
+    CHECK_FALSE(AuthoredTopic(kAuthorsLevel - 1).state.topic("t")->configs.contains("sql.authors"));
+}
+
+}  // namespace
+}  // namespace dlog::metadata
