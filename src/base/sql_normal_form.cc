@@ -10,6 +10,10 @@
 namespace dlog {
 namespace {
 
+bool is_ascii_byte(char byte) {
+    return static_cast<unsigned char>(byte) < 0x80;
+}
+
 bool has_unicode_space(std::string_view text) {
     for (std::size_t at = 0; at < text.size(); ++at)
         if (unicode_space_size(text.substr(at)) > 0) return true;
@@ -22,8 +26,16 @@ bool has_trailing_junk(const SqlToken& token, std::string_view rest) {
     if (token.kind == SqlToken::Kind::kParameter) return rest.starts_with('_');
     if (token.text[0] < '0' || token.text[0] > '9') return false;
     const char last = lower_ascii(token.text.back());
-    return token.text.contains('$') || (last == 'e' && rest.starts_with('\'')) ||
-           (last == 'u' && rest.starts_with('&'));
+    return token.text.contains('$') || !is_ascii_byte(last) ||
+           (last == 'e' && rest.starts_with('\'')) || (last == 'u' && rest.starts_with('&'));
+}
+
+/// After a syntax error DuckDB trims non-ASCII bytes from the end of each statement and parses it
+/// again, so it would read `DESCé` as DESC.
+bool is_trimmed_word(const SqlToken& token, SqlLexer rest) {
+    if (token.kind != SqlToken::Kind::kWord || is_ascii_byte(token.text.back())) return false;
+    const SqlToken next = rest.next();
+    return next.kind == SqlToken::Kind::kEnd || next.is_sign(';');
 }
 
 }  // namespace
@@ -52,6 +64,10 @@ std::expected<std::string, std::string> normalize_sql(std::string_view text) {
         if (token.kind == Kind::kEnd) return normal;
         if (has_trailing_junk(token, text))
             return std::unexpected("trailing junk after numeric literal or parameter");
+        if (is_trimmed_word(token, lexer)) {
+            normal += ' ' + in_quotes(token.value(), '"');
+            continue;
+        }
         const char first = lower_ascii(token.text[0]);
         const bool is_quoted = token.kind == Kind::kString || token.kind == Kind::kName;
         if (!is_quoted || (!has_spaces && first != 'e' && first != 'u')) {

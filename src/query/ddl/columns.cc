@@ -141,7 +141,7 @@ Done set_default(Database& database, engine::Field& field, std::string_view sql)
         return {};
     }
     field.default_value = sql;
-    DLOG_TRY(database.check_expression(sql, true));
+    DLOG_TRY(database.check_default(std::make_shared<engine::Topic>(), field));
     // Otherwise each INSERT that leaves the column out would fail.
     DLOG_TRY(database.ask("SELECT CAST((" + field.default_value + ") AS " +
                           parsed_type(database, field) + ")::VARCHAR" +

@@ -37,31 +37,15 @@ Done resolve_columns(Table& table, std::vector<std::string>& columns) {
     return {};
 }
 
-/// A table with one row of NULL and the columns of this one. It needs no rights.
-std::string empty_row(Database& database, const Table& table) {
-    std::string row;
-    for (const engine::Field& field : table.fields)
-        row += (row.empty() ? "(SELECT NULL::" : ", NULL::") + parsed_type(database, field) +
-               " AS " + quoted(field.name);
-    return row + ") AS " + quoted(table.name);
-}
-
 Done check_expressions(Database& database, const Table& table, const Constraint& constraint) {
-    std::string tests;
-    if (!constraint.condition.empty()) {
-        DLOG_TRY(database.check_expression(constraint.condition, false));
-        tests = " AND (" + constraint.condition + ')';
-    }
+    const auto row =
+        std::make_shared<engine::Topic>(engine::Topic{.name = table.name, .fields = table.fields});
+    if (!constraint.condition.empty())
+        DLOG_TRY(database.check_expression(row, constraint.condition));
     // Other indexes are never computed.
-    if (constraint.kind == ConstraintKind::kIndex && constraint.is_unique) {
-        for (const std::string& key : unique_keys(constraint)) {
-            DLOG_TRY(database.check_expression(key, false));
-            tests += " AND " + key + " IS NULL";
-        }
-    }
-    if (!tests.empty())
-        DLOG_TRY(
-            database.ask("SELECT '' FROM " + empty_row(database, table) + " WHERE false" + tests));
+    if (constraint.kind != ConstraintKind::kIndex || !constraint.is_unique) return {};
+    for (const std::string& key : unique_keys(constraint))
+        DLOG_TRY(database.check_expression(row, key));
     return {};
 }
 
@@ -255,19 +239,19 @@ Done add_constraint(Database& database, Table& table, Constraint constraint, boo
     DLOG_TRY(name_constraint(database, table, constraint));
     if (constraint.kind == ConstraintKind::kPrimaryKey)
         return add_key(table, std::move(constraint));
-    DLOG_TRY(check_expressions(database, table, constraint));
     if (constraint.kind == ConstraintKind::kForeignKey)
         DLOG_TRY(add_reference(database, table, constraint));
-    if (checks_rows) DLOG_TRY(check_rows(database, table, constraint));
+    DLOG_TRY(checks_rows ? check_rows(database, table, constraint)
+                         : check_expressions(database, table, constraint));
     if (constraint.is_unique) add_backing_index(table, constraint);
     table.constraints.push_back(std::move(constraint));
     return {};
 }
 
 Done check_rows(Database& database, const Table& table, const Constraint& constraint) {
-    if (table.topic == nullptr) return {};
     // A stored constraint may have been written as a topic setting, without any check.
     DLOG_TRY(check_expressions(database, table, constraint));
+    if (table.topic == nullptr) return {};
     if (constraint.is_unique) return check_unique_rows(database, table, constraint);
     if (constraint.kind == ConstraintKind::kForeignKey)
         return check_key_rows(database, table, constraint);
@@ -327,6 +311,7 @@ Done change_referring_keys(Database& database, Table& table, const KeyChange& ch
         const bool is_own = line.table == table.name;
         auto other = is_own ? Table{.name = ""} : load_table(database, line.table);
         if (!other && other.error().sqlstate == "42P01") continue;
+        if (!other && other.error().sqlstate == "42501") return Failure(hidden_reference());
         if (!other) return Failure(std::move(other).error());
         Table& referring = is_own ? table : *other;
         Constraint* const key = referring.find_constraint(line.name);

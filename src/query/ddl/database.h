@@ -33,6 +33,7 @@ class Database {
     [[nodiscard]] virtual Result<engine::TopicPtr> find(const std::string& name) = 0;
     /// The error for a name that `find` has not found: 42P01, or 42501.
     [[nodiscard]] virtual engine::Error missing(const std::string& name) = 0;
+    [[nodiscard]] virtual bool may_alter(const std::string& name) = 0;
     [[nodiscard]] virtual Done create(engine::NewTopic topic) = 0;
     [[nodiscard]] virtual Done alter(const engine::TopicPtr& topic, engine::TopicChange change) = 0;
     [[nodiscard]] virtual Done drop(const engine::TopicPtr& topic) = 0;
@@ -42,17 +43,25 @@ class Database {
     [[nodiscard]] virtual Result<std::optional<std::string>> ask(const std::string& sql) = 0;
     /// Runs a statement that writes rows, which are not held to the table's constraints.
     [[nodiscard]] virtual Done rewrite(const std::string& sql) = 0;
+    /// Inserts the query's rows into a keyed table, as `rewrite` does. After the table's columns
+    /// each row has a JSON object, whose undeclared members the new record keeps.
+    [[nodiscard]] virtual Done copy_rows(const std::string& table, const std::string& query) = 0;
     /// Deletes all rows of a table, whatever refers to them.
     [[nodiscard]] virtual Done empty(const std::string& table) = 0;
     /// The engine's spelling of a type. Fails with 42704 if it has none of this name.
     [[nodiscard]] virtual Result<std::string> type_name(std::string_view type) = 0;
     /// Other users compute a table's expressions with their own rights. Fails with 0A000 unless the
-    /// expression is safe for them. Only a default may differ from call to call.
-    [[nodiscard]] virtual Done check_expression(std::string_view sql, bool is_default) = 0;
+    /// check or index key is safe for them.
+    [[nodiscard]] virtual Done check_expression(const engine::TopicPtr& table,
+                                                const std::string& sql) = 0;
+    /// Like `check_expression`. Fails with 42501 if the default's author lacks a privilege.
+    [[nodiscard]] virtual Done check_default(const engine::TopicPtr& table,
+                                             const engine::Field& column) = 0;
     /// The numbers, from 0, of the tokens in a table's expression that refer to the column.
     [[nodiscard]] virtual Result<std::set<std::size_t>> column_tokens(
         std::string_view sql, const std::string& table, const std::string& column) = 0;
     /// Whether the query of a stored or live view names the table; or its column, if not empty.
+    /// False if the view's author may not read the table.
     [[nodiscard]] virtual bool view_refers_to(const engine::Topic& view, const std::string& table,
                                               const std::string& column) = 0;
     /// Fails unless the engine can serve the index. Spells its columns as the topic does.

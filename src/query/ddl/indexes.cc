@@ -169,6 +169,10 @@ Result<Table> table_of_index(Database& database, const std::string& index) {
         if (std::ranges::any_of(table_of(topic).index_names(), is_it))
             owners.push_back(topic->name);
     if (owners.empty()) return fail("42704", "index " + quoted(index) + " does not exist");
+    // An index of this name on another user's table must not block the statement.
+    const auto is_foreign = [&](const std::string& table) { return !database.may_alter(table); };
+    if (owners.size() > 1 && !std::ranges::all_of(owners, is_foreign))
+        std::erase_if(owners, is_foreign);
     if (owners.size() == 1) return load_table(database, owners[0]);
     return fail("42P09",
                 "both " + quoted(owners[0]) + " and " + quoted(owners[1]) + " have an index " +

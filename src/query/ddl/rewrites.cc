@@ -129,8 +129,6 @@ Done check_members_declared(Database& database, const Table& table, const engine
 
 /// Fails if SQL cannot copy the table's rows as they are.
 Done check_copy(Database& database, const Table& table, const std::string& change) {
-    for (const engine::Field& field : table.fields)
-        DLOG_TRY(check_members_declared(database, table, field));
     const bool is_keyed = table.topic->is_keyed();
     const std::string condition =
         is_keyed ? "_error IS NOT NULL" : "_error IS NOT NULL OR _key IS NOT NULL";
@@ -139,6 +137,22 @@ Done check_copy(Database& database, const Table& table, const std::string& chang
     return refuse("table " + quoted(table.name) + " cannot " + change + ": it has records that " +
                       (is_keyed ? "" : "have keys or ") + "do not fit its columns",
                   "Create a new table, and fill it with INSERT INTO ... SELECT.");
+}
+
+/// The user who creates a topic becomes the author of its defaults. That must not enable a default
+/// for which its present author lacks a privilege.
+Done check_inherited_defaults(Database& database, const Table& table) {
+    for (const engine::Field& field : table.fields)
+        DLOG_TRY(database.check_default(table.topic, field));
+    return {};
+}
+
+Done copy_table(Database& database, const engine::Topic& from, const Table& to) {
+    const std::string source = " FROM public." + quoted(from.name);
+    if (from.is_keyed()) return database.copy_rows(to.name, "SELECT *, _rest" + source);
+    const std::string parts = "_timestamp, _headers, _value";
+    return database.rewrite("INSERT INTO " + sql_name(to) + " (" + parts + ") SELECT " + parts +
+                            source);
 }
 
 }  // namespace
@@ -228,8 +242,8 @@ Done add_primary_key(Database& database, Table& table, Constraint key, const std
     DLOG_TRY_ASSIGN(const bool is_copied, has_rows(database, table));
     const std::string spare = kSpare;
     if (is_copied)
-        DLOG_TRY(
-            database.ask("CREATE TEMP TABLE " + spare + " AS SELECT * FROM " + sql_name(table)));
+        DLOG_TRY(database.ask("CREATE TEMP TABLE " + spare + " AS SELECT *, _value FROM " +
+                              sql_name(table)));
     Settings settings = keyed_settings();
     settings.erase("partitions");
     if (table.topic->strategy.kind == CompactionStrategy::Kind::kTimestamp)
@@ -237,10 +251,11 @@ Done add_primary_key(Database& database, Table& table, Constraint key, const std
     DLOG_TRY(save_table(database, table, std::move(settings)));
     if (!is_copied) return {};
     std::string columns;
-    for (const engine::Field& field : table.fields)
-        if (field.name != serial) columns += (columns.empty() ? "" : ", ") + quoted(field.name);
-    Done copied = database.rewrite("INSERT INTO " + sql_name(table) + " (" + columns + ") SELECT " +
-                                   columns + " FROM temp." + spare);
+    for (const engine::Field& field : table.fields) {
+        const std::string initial = field.default_value.empty() ? "NULL" : field.default_value;
+        columns += '(' + (field.name == serial ? initial : quoted(field.name)) + "), ";
+    }
+    Done copied = database.copy_rows(table.name, "SELECT " + columns + "_value FROM temp." + spare);
     if (!copied && copied.error().sqlstate == "23505")
         copied.error().message = "could not create unique index " + quoted(table.key_name());
     DLOG_TRY(std::move(copied));
@@ -258,6 +273,7 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
     if (is_filled || !table.topic->secrecy.empty())
         return refuse("the PRIMARY KEY of " + quoted(table.name) + " is the key of its records",
                       "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    DLOG_TRY(check_inherited_defaults(database, table));
     // The topic's old records would be rows of a log.
     database.notice("the topic " + quoted(table.name) +
                     " is made anew, without its history and Kafka's settings");
@@ -281,6 +297,7 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
     DLOG_TRY(check_free(database, name));
     DLOG_TRY(check_no_view_names(database, old->name));
     DLOG_TRY(check_copy(database, table, "be renamed"));
+    DLOG_TRY(check_inherited_defaults(database, table));
     DLOG_TRY(database.check_deferred());
     DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
         key.table = name;
@@ -301,8 +318,7 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
     Settings settings = old->is_keyed() ? keyed_settings() : Settings{{"retention.ms", "-1"}};
     settings["partitions"] = std::to_string(old->partition_count);
     DLOG_TRY(save_table(database, table, std::move(settings)));
-    DLOG_TRY(database.rewrite("INSERT INTO " + sql_name(table) + " SELECT * FROM public." +
-                              quoted(old->name)));
+    DLOG_TRY(copy_table(database, *old, table));
     DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, old->name));
     DLOG_TRY(change_owner(database, sequences, name, {}));
     database.notice("the new topic " + quoted(name) + " has the rows of " + quoted(old->name) +

@@ -73,7 +73,10 @@ Done change_users(Database& database, const std::string& sequence,
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const engine::TopicPtr& topic : topics) {
         const auto uses = [&](const engine::Field& field) {
-            return sequence_in(field.default_value) == sequence;
+            if (sequence_in(field.default_value) != sequence) return false;
+            // A default whose author may not use the sequence is no dependency.
+            const Done checked_use = database.check_default(topic, field);
+            return checked_use || checked_use.error().sqlstate != "42501";
         };
         if (std::ranges::none_of(topic->fields, uses)) continue;
         DLOG_TRY_ASSIGN(Table table, load_table(database, topic->name));
@@ -250,11 +253,19 @@ Done rename_sequence(Database& database, const engine::TopicPtr& topic, const st
 Result<std::vector<engine::TopicPtr>> owned_sequences(Database& database, const std::string& table,
                                                       std::string_view column) {
     DLOG_TRY_ASSIGN(auto topics, database.topics());
+    DLOG_TRY_ASSIGN(const engine::TopicPtr owner, database.find(table));
+    // Anybody can name any table in the setting of a sequence, which must not block that table.
+    const auto is_foreign = [&](const std::string& name) {
+        const auto uses = [&](const engine::Field& field) {
+            return sequence_in(field.default_value) == name;
+        };
+        return owner && std::ranges::none_of(owner->fields, uses) && !database.may_alter(name);
+    };
     std::erase_if(topics, [&](const engine::TopicPtr& topic) {
         if (topic->sequence.empty()) return true;
         const auto sequence = schema::parse_sequence(topic->sequence);
         return !sequence || sequence->owner_table != table ||
-               (!column.empty() && sequence->owner_column != column);
+               (!column.empty() && sequence->owner_column != column) || is_foreign(topic->name);
     });
     return topics;
 }

@@ -76,4 +76,10 @@ engine::Error failed_check(const std::string& table, const schema::Constraint& c
             .detail = "Failing row contains (" + values + ")."};
 }
 
+engine::Error hidden_reference() {
+    return {.sqlstate = "42501",
+            .message = "permission denied for a table whose foreign key refers to this one",
+            .hint = "Run the statement as a user with privileges on both tables."};
+}
+
 }  // namespace dlog::ddl

@@ -28,4 +28,7 @@ namespace dlog::ddl {
 [[nodiscard]] engine::Error failed_check(const std::string& table, const schema::Constraint& check,
                                          const std::string& values);
 
+/// The error for a foreign key of a table that the user may not see. It does not name the table.
+[[nodiscard]] engine::Error hidden_reference();
+
 }  // namespace dlog::ddl

@@ -61,8 +61,10 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
             if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;
         // A connection without a session has found no topic.
         const auto session = SessionState::of(context);
-        return &log.keep(session->tables.find(topic, columns_, session->has_plain_names,
-                                              [&] { return make_table(context, topic); }));
+        return &log.keep(session->tables.find(topic, columns_, session->has_plain_names, [&] {
+            check_column_types(context, *topic);
+            return make_table(context, topic);
+        }));
     }
 
     /// DuckDB asks for names that are similar to one that it has found nowhere.

@@ -77,7 +77,7 @@ std::optional<Constraint> find_constraint(ClientContext& context, const std::str
                                           const std::string& name) {
     const engine::TopicPtr topic = find_topic(context, table);
     engine::Log& log = *SessionState::of(context)->log;
-    if (!topic && !value_or_raise(log.may_know(table))) raise_missing(log, table, {}, {});
+    if (!topic && !value_or_raise(log.may_know(table))) raise(ddl::hidden_reference());
     const Constraints all = topic ? constraints_of(context, *topic) : nullptr;
     if (!all) return std::nullopt;
     const auto found = std::ranges::find_if(*all, [&](const Constraint& each) {
@@ -89,16 +89,18 @@ std::optional<Constraint> find_constraint(ClientContext& context, const std::str
 }
 
 /// Settings may be written by hand. Returns the expression as it may stand in a statement.
-std::string checked_sql(ClientContext& context, const std::string& sql) {
+std::string checked_sql(ClientContext& context, const engine::TopicPtr& table,
+                        const std::string& sql) {
     if (sql.empty()) return "true";
-    context.RunFunctionInTransaction([&] { check_table_expression(context, sql, false); });
+    context.RunFunctionInTransaction([&] { check_row_expression(context, table, sql); });
     return '(' + sql + "\n)";
 }
 
-std::vector<std::string> unique_sql(ClientContext& context, const Constraint& unique) {
+std::vector<std::string> unique_sql(ClientContext& context, const engine::TopicPtr& table,
+                                    const Constraint& unique) {
     std::vector<std::string> keys = ddl::unique_keys(unique);
     for (std::size_t i = 0; i < keys.size(); ++i)
-        if (unique.columns[i].empty()) keys[i] = checked_sql(context, keys[i]);
+        if (unique.columns[i].empty()) keys[i] = checked_sql(context, table, keys[i]);
     return keys;
 }
 
@@ -150,8 +152,10 @@ void verify_constraints(ClientContext& context, const Check& check, const Keys& 
     std::erase_if(keys, [&](const Key& key) { return key.size() != constraint->columns.size(); });
     if (keys.empty()) return;
     if (constraint->is_unique) {
-        const std::vector<std::string> columns = unique_sql(context, *constraint);
-        const std::string condition = checked_sql(context, constraint->condition);
+        const engine::TopicPtr topic = find_topic(context, table);
+        if (!topic) return;
+        const std::vector<std::string> columns = unique_sql(context, topic, *constraint);
+        const std::string condition = checked_sql(context, topic, constraint->condition);
         const Keys twice = ask_rows(
             context, "SELECT " + comma_separated(columns) + " FROM " + table_sql(table) +
                          " WHERE " + condition + " AND " + is_among(context, columns, keys) +
@@ -258,7 +262,7 @@ class Checker {
         if (!rows.after) return;
         const Keys failed =
             ask_rows(context_, "SELECT * FROM " + offered(rows, rows.after) + " WHERE NOT " +
-                                   checked_sql(context_, check.condition) + " LIMIT 1");
+                                   checked_sql(context_, rows.topic, check.condition) + " LIMIT 1");
         if (!failed.empty())
             raise(ddl::failed_check(rows.topic->name, check, shown_key(failed[0])));
     }
@@ -268,11 +272,13 @@ class Checker {
         if (!rows) return {};
         const bool is_plain =
             unique.condition.empty() && std::ranges::count(unique.columns, "") == 0;
-        Keys keys = is_plain ? keys_in(rows, written.names, unique.columns)
-                             : ask_rows(context_,
-                                        "SELECT " + comma_separated(unique_sql(context_, unique)) +
-                                            " FROM " + offered(written, rows) + " WHERE " +
-                                            checked_sql(context_, unique.condition));
+        Keys keys =
+            is_plain ? keys_in(rows, written.names, unique.columns)
+                     : ask_rows(context_,
+                                "SELECT " +
+                                    comma_separated(unique_sql(context_, written.topic, unique)) +
+                                    " FROM " + offered(written, rows) + " WHERE " +
+                                    checked_sql(context_, written.topic, unique.condition));
         if (!unique.has_equal_nulls) std::erase_if(keys, has_null);
         return keys;
     }

@@ -123,7 +123,8 @@ Keys surplus(const Keys& first, const Keys& second) {
     return more;
 }
 
-Keys ask_rows(duckdb::ClientContext& context, const std::string& sql) {
+duckdb::unique_ptr<duckdb::MaterializedQueryResult> run_inner_query(duckdb::ClientContext& context,
+                                                                    const std::string& sql) {
     // The query would clear the interrupt.
     if (context.IsInterrupted()) throw duckdb::InterruptException();
     const auto session = SessionState::of(context);
@@ -136,11 +137,16 @@ Keys ask_rows(duckdb::ClientContext& context, const std::string& sql) {
     parse_with_free_words(parser, written.for_parser());
     DLOG_ASSERT(parser.statements.size() == 1, parser.statements.size());
     written.translate(*parser.statements[0]);
-    const auto result =
-        context.Query(std::move(parser.statements[0]), duckdb::QueryParameters(false));
+    auto result = context.Query(std::move(parser.statements[0]), duckdb::QueryParameters(false));
     if (result->HasError()) result->GetErrorObject().Throw();
+    return duckdb::unique_ptr_cast<duckdb::QueryResult, duckdb::MaterializedQueryResult>(
+        std::move(result));
+}
+
+Keys ask_rows(duckdb::ClientContext& context, const std::string& sql) {
+    const auto result = run_inner_query(context, sql);
     Keys rows;
-    for (const auto& row : result->Cast<duckdb::MaterializedQueryResult>().Collection().Rows()) {
+    for (const auto& row : result->Collection().Rows()) {
         Key& values = rows.emplace_back();
         for (idx_t i = 0; i < result->ColumnCount(); ++i) values.push_back(row.GetValue(i));
     }

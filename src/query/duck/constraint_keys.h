@@ -36,4 +36,8 @@ void offer_keys(duckdb::ClientContext& context, const Keys& keys);
 [[nodiscard]] std::string is_among(duckdb::ClientContext& context,
                                    const std::vector<std::string>& expressions, const Keys& keys);
 
+/// Like `ask_rows`, but leaves the rows in vectors.
+duckdb::unique_ptr<duckdb::MaterializedQueryResult> run_inner_query(duckdb::ClientContext& context,
+                                                                    const std::string& sql);
+
 }  // namespace dlog::duck

@@ -6,10 +6,14 @@
 #include "base/result.h"
 #include "ddl/statement.h"
 #include "ddl/words.h"
+#include "duck/authors.h"
 #include "duck/constraint_checks.h"
+#include "duck/constraint_keys.h"
 #include "duck/dependencies.h"
 #include "duck/errors.h"
 #include "duck/index_statement.h"
+#include "duck/keyed_scan.h"
+#include "duck/keyed_write.h"
 #include "duck/missing_entries.h"
 #include "duck/plan_rules.h"
 #include "duck/retries.h"
@@ -57,6 +61,10 @@ class SessionDatabase : public ddl::Database {
         const duckdb::EntryLookupInfo lookup(CatalogType::TABLE_ENTRY, name);
         return in_transaction([&] { explain_missing(transaction().log(), lookup); }).error();
     }
+    bool may_alter(const std::string& name) override {
+        // If the node does not respond, the change itself fails.
+        return session_.state().log->is_granted("", engine::Privilege::kAlter, name).value_or(true);
+    }
     Done create(engine::NewTopic topic) override {
         return in_transaction([&] {
             if (is_of_server(context_, CatalogType::TABLE_ENTRY, topic.name))
@@ -93,6 +101,15 @@ class SessionDatabase : public ddl::Database {
         const auto done = ask(sql);
         return done ? Done() : std::unexpected(done.error());
     }
+    Done copy_rows(const std::string& table, const std::string& query) override {
+        const CheckingScope scope(context_, Checking::kWaived);
+        DLOG_TRY_ASSIGN(const auto rows, caught([&] { return run_inner_query(context_, query); }));
+        return in_transaction([&] {
+            KeyedTable* const target = find_keyed_table(context_, "public", table);
+            if (target == nullptr) refuse(ddl::quoted(table) + " is not a table");
+            insert_copies(context_, *target, rows->Collection());
+        });
+    }
     Done empty(const std::string& table) override {
         const CheckingScope scope(context_, Checking::kClaimed);
         DLOG_TRY(ask("DELETE FROM public." + ddl::quoted(table)));
@@ -105,8 +122,11 @@ class SessionDatabase : public ddl::Database {
         if (name || name.error().sqlstate == "0A000") return name;
         return ddl::fail("42704", "type " + ddl::quoted(type.substr(0, 200)) + " does not exist");
     }
-    Done check_expression(std::string_view sql, bool is_default) override {
-        return in_transaction([&] { check_table_expression(context_, sql, is_default); });
+    Done check_expression(const TopicPtr& table, const std::string& sql) override {
+        return in_transaction([&] { check_row_expression(context_, table, sql); });
+    }
+    Done check_default(const TopicPtr& table, const engine::Field& column) override {
+        return in_transaction([&] { duck::check_default(context_, table, column); });
     }
     Result<std::set<std::size_t>> column_tokens(std::string_view sql, const std::string& table,
                                                 const std::string& column) override {
@@ -115,7 +135,8 @@ class SessionDatabase : public ddl::Database {
     bool view_refers_to(const engine::Topic& view, const std::string& table,
                         const std::string& column) override {
         // A view that cannot be parsed reads nothing, and must not block other users' statements.
-        return caught([&] { return duck::view_refers_to(view, table, column); }).value_or(false);
+        return caught([&] { return duck::view_refers_to(view, table, column); }).value_or(false) &&
+               caught([&] { return may_view_read(context_, view, table); }).value_or(true);
     }
     Done check_index(const engine::Topic& topic, schema::Index& index) override {
         return in_transaction([&] { duck::check_index(context_, topic, index); });

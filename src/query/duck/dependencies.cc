@@ -1,12 +1,15 @@
 #include "duck/dependencies.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <utility>
 #include <vector>
 
 #include <duckdb/parser/expression/list.hpp>
+#include <duckdb/parser/qualified_name.hpp>
 #include <duckdb/parser/tableref/joinref.hpp>
+#include <duckdb/parser/tableref/table_function_ref.hpp>
 
 #include "base/ascii.h"
 #include "base/sql_reader.h"
@@ -81,6 +84,27 @@ std::map<std::size_t, std::size_t> locate_column(duckdb::SQLStatement& statement
     return starts;
 }
 
+/// The table functions whose first argument names a table.
+constexpr std::array kTableReaders = {"query_table", "histogram", "histogram_values", "cypher",
+                                      "sparql"};
+
+/// Returns the table that such a function reads, and an empty name for other parts of FROM.
+std::string table_argument(const duckdb::TableRef& from) {
+    if (from.type != duckdb::TableReferenceType::TABLE_FUNCTION) return {};
+    const ParsedExpression& function = *from.Cast<duckdb::TableFunctionRef>().function;
+    if (function.GetExpressionClass() != ExpressionClass::FUNCTION) return {};
+    const auto& call = function.Cast<duckdb::FunctionExpression>();
+    const std::string name = lower_ascii(call.function_name);
+    if (call.children.empty() || std::ranges::count(kTableReaders, name) == 0) return {};
+    const ParsedExpression& first = *call.children[0];
+    if (first.GetExpressionClass() == ExpressionClass::COLUMN_REF && !first.HasAlias())
+        return first.Cast<duckdb::ColumnRefExpression>().GetColumnName();
+    if (!is_constant(first) || first.HasAlias())
+        refuse("in a view, the first argument of " + name + " must be the name of one table");
+    const std::string text = first.Cast<duckdb::ConstantExpression>().value.ToString();
+    return name == "cypher" || name == "sparql" ? text : duckdb::QualifiedName::Parse(text).name;
+}
+
 /// Collects how a query refers to one table, and to columns of one name.
 struct ViewReferences {
     void add(const duckdb::TableRef& from, const StatementWalk& walk) {
@@ -90,6 +114,7 @@ struct ViewReferences {
         // The walk does not enter the clauses of PIVOT, which may name any column.
         if (from.type == duckdb::TableReferenceType::PIVOT) add_path({column});
         if (from.type != duckdb::TableReferenceType::BASE_TABLE) {
+            if (equal_ignoring_case(table_argument(from), table)) own.insert(table);
             if (!from.alias.empty()) derived.insert(from.alias);
             return;
         }
@@ -163,7 +188,10 @@ bool view_refers_to(const engine::Topic& view, const std::string& table,
     if (view.is_live() && column.empty()) return true;
     const std::string text =
         view.is_live() ? value_or_raise(live::read_definition(view.live.query)).query : view.view;
-    if (!ddl::mentions(text, column.empty() ? table : column)) return false;
+    const auto is_mentioned = [&](std::string_view name) { return ddl::mentions(text, name); };
+    if (!is_mentioned(column.empty() ? table : column) &&
+        std::ranges::none_of(kTableReaders, is_mentioned))
+        return false;
     ViewReferences references{.table = table, .column = column};
     StatementWalk walk;
     walk.at_table = [&](const TableTree& from) { references.add(*from, walk); };
@@ -171,6 +199,12 @@ bool view_refers_to(const engine::Topic& view, const std::string& table,
     walk.visit(*parse_stored(PostgresSql(text)));
     const bool is_named = !references.own.empty();
     return (is_named || view.is_live()) && (column.empty() || references.has_column(!is_named));
+}
+
+void check_tables_named(duckdb::SQLStatement& view) {
+    StatementWalk walk;
+    walk.at_table = [](const TableTree& from) { table_argument(*from); };
+    walk.visit(view);
 }
 
 }  // namespace dlog::duck

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "duck/duckdb.h"
 #include "engine/log.h"
 
 namespace dlog::duck {
@@ -16,5 +17,8 @@ std::set<std::size_t> column_tokens(std::string_view sql, const std::string& tab
 
 /// An unqualified column name counts for each table that the view reads.
 bool view_refers_to(const engine::Topic& view, const std::string& table, const std::string& column);
+
+/// Throws 0A000 if a view computes the name of a table, which would hide the dependency.
+void check_tables_named(duckdb::SQLStatement& view);
 
 }  // namespace dlog::duck

@@ -24,6 +24,7 @@
 #include "duck/key_set.h"
 #include "duck/keyed_rows.h"
 #include "duck/keyed_scan.h"
+#include "duck/memory_limit.h"
 #include "duck/row_records.h"
 #include "duck/table_indexes.h"
 #include "duck/transaction.h"
@@ -80,6 +81,8 @@ struct Layout {
     bool is_returning = false;
     /// All actions of a MERGE share it. Null for other statements.
     std::shared_ptr<MergedRows> merged = nullptr;
+    /// The JSON object whose undeclared members an inserted row keeps.
+    idx_t original = kNoColumn;
 };
 
 struct WriteState : duckdb::GlobalSinkState {
@@ -187,6 +190,9 @@ class RowWriter {
                 continue;
             }
             if (!keys[row]) state.keys.refuse_null(state.rows, row);
+            if (layout_.original != kNoColumn)
+                value = with_rest(context, state, row, std::move(value),
+                                  rest_in(context, state, chunk.GetValue(layout_.original, row)));
             state.inserted.push_back({*std::move(keys[row]), engine::kNoRecord, std::move(value)});
         }
     }
@@ -284,6 +290,18 @@ class RowWriter {
             outdated = without_member(outdated, name);
         }
         return join_objects(std::move(value), rest);
+    }
+
+    std::string rest_in(ClientContext& context, WriteState& state,
+                        const duckdb::Value& json) const {
+        if (json.IsNull()) return {};
+        const idx_t column = table_.sources().size() + static_cast<idx_t>(RowPart::kRest);
+        const std::string& text = duckdb::StringValue::Get(json);
+        // `KeyedRows` would skip a longer value.
+        expect_room_for_value(4 * text.size());
+        const duckdb::Value rest =
+            decode(context, state, {.value = text}).chunk().GetValue(column, 0);
+        return rest.IsNull() ? "" : rest.ToString();
     }
 
     /// Returns the record as a single row, valid until the next call.
@@ -445,6 +463,25 @@ void change_row(ClientContext& context, KeyedTable& table, Action action, DataCh
                                    .row_ids = row_ids_from(table.sources().size())});
     WriteState state(context, table);
     writer.take(context, row, state);
+    writer.finish(context, state);
+}
+
+void insert_copies(ClientContext& context, KeyedTable& table, duckdb::ColumnDataCollection& rows) {
+    const RowWriter writer(
+        table, {.columns = columns_in_order(table), .original = table.sources().size()});
+    WriteState state(context, table);
+    auto types = table.GetTypes();
+    types.push_back(rows.Types().back());
+    DataChunk cast;
+    cast.Initialize(context, types);
+    for (DataChunk& chunk : rows.Chunks()) {
+        if (context.IsInterrupted()) throw duckdb::InterruptException();
+        cast.Reset();
+        for (idx_t i = 0; i < types.size(); ++i)
+            duckdb::VectorOperations::Cast(context, chunk.data[i], cast.data[i], chunk.size());
+        cast.SetCardinality(chunk.size());
+        writer.take(context, cast, state);
+    }
     writer.finish(context, state);
 }
 

@@ -15,6 +15,10 @@ enum class Action : std::uint8_t { kInsert, kUpdate, kDelete };
 void change_row(duckdb::ClientContext& context, KeyedTable& table, Action action,
                 duckdb::DataChunk& row);
 
+/// Inserts rows that are laid out as for `ddl::Database::copy_rows`.
+void insert_copies(duckdb::ClientContext& context, KeyedTable& table,
+                   duckdb::ColumnDataCollection& rows);
+
 /// Each ends a plan whose `rows` say what to change.
 duckdb::PhysicalOperator& plan_keyed_insert(duckdb::PhysicalPlanGenerator& planner,
                                             duckdb::LogicalInsert& op,

@@ -57,11 +57,10 @@ class ReferenceLexer {
 std::string random_lexeme(Random& random) {
     constexpr std::array kOpeners = {"'", "E'", "U&'", "$$", "$a$", "\"", "/*", "--", ""};
     constexpr std::array kClosers = {"'", "'", "'", "$$", "$a$", "\"", "*/", "\n", ""};
-    // No word ends in "é": after a syntax error DuckDB trims such bytes, and parses again.
     constexpr std::array kFragments = {
         "'",       "''",     "\\",     "\\'", "\"",       "$",         "$$",        "$1",
         "--",      "/*",     "*/",     "\n",  "\r",       "\f",        " ",         "'\n'",
-        "e",       "n",      "x",      "1",   "41",       ".",         "_",         "éx",
+        "e",       "n",      "x",      "1",   "41",       ".",         "_",         "é",
         "\\u0041", "\u00a0", "\u3000", ";",   ";SELECT ", ";SELECT 1", ";SELECT 1 "};
     const std::size_t kind = random.below(kOpeners.size());
     std::string text = kOpeners.at(kind);
@@ -115,6 +114,8 @@ TEST_CASE("literals reach the engine unchanged") {
     CHECK(sql(R"(SELECT $$x '\x4142'::bytea$$)") == "x '\\x4142'::bytea\n");
     CHECK(sql(R"(SELECT E'\u00e9\303\251', U&'\00e9')") == "éé|é\n");
     CHECK(sql("SELECT /* it's */ 'a\u00a0b',\u00a0E'\\'\u00a0.'") == "a\u00a0b|'\u00a0.\n");
+    CHECK(sql("SELECT 1 ORDER BY 1 DESCé").contains("42601"));
+    CHECK(sql("SELECT 1 AS café ORDER BY café") == "1\n");
     CHECK(sql(R"(SELECT E'\xff')").contains("42601"));
     CHECK(sql(R"(CREATE TABLE t (id INT, note TEXT DEFAULT E'it\'s,\x41'))") == "");
     CHECK(sql("INSERT INTO t (id) VALUES (1)") == "");

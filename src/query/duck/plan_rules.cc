@@ -9,12 +9,17 @@
 #include <duckdb/parser/qualified_name.hpp>
 #include <duckdb/planner/binder.hpp>
 #include <duckdb/planner/operator/logical_create.hpp>
+#include <duckdb/planner/operator/logical_insert.hpp>
+#include <duckdb/planner/operator/logical_merge_into.hpp>
 #include <duckdb/planner/operator/logical_set.hpp>
+#include <duckdb/planner/operator/logical_update.hpp>
 
 #include "duck/catalog.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "duck/postgres_sql.h"
+#include "duck/table.h"
+#include "duck/table_expressions.h"
 
 namespace dlog::duck {
 namespace {
@@ -68,9 +73,6 @@ constexpr std::array kAllowedOperators = {
     Operator::LOGICAL_CREATE_SCHEMA,
     Operator::LOGICAL_DELETE,
     Operator::LOGICAL_DROP,
-    Operator::LOGICAL_INSERT,
-    Operator::LOGICAL_MERGE_INTO,
-    Operator::LOGICAL_UPDATE,
     // Statements about statements
     Operator::LOGICAL_EXPLAIN,
     Operator::LOGICAL_PRAGMA,
@@ -144,11 +146,23 @@ void check_new_name(duckdb::ClientContext& context, const duckdb::CreateInfo& in
     }
 }
 
+void check_defaults(duckdb::ClientContext& context, duckdb::TableCatalogEntry& table) {
+    if (table.ParentCatalog().GetName() != LogCatalog::kDatabase) return;
+    const engine::TopicPtr& topic = table.Cast<LogTable>().topic();
+    for (const engine::Field& column : topic->fields) check_default(context, topic, column);
+}
+
 /// Throws for an operator that nobody has judged.
 void check_operator(duckdb::ClientContext& context, const duckdb::LogicalOperator& plan) {
     switch (plan.type) {
         case Operator::LOGICAL_GET:
             return check_named_table(plan.Cast<duckdb::LogicalGet>());
+        case Operator::LOGICAL_INSERT:
+            return check_defaults(context, plan.Cast<duckdb::LogicalInsert>().table);
+        case Operator::LOGICAL_UPDATE:
+            return check_defaults(context, plan.Cast<duckdb::LogicalUpdate>().table);
+        case Operator::LOGICAL_MERGE_INTO:
+            return check_defaults(context, plan.Cast<duckdb::LogicalMergeInto>().table);
         case Operator::LOGICAL_SET:
             return check_search_path(plan.Cast<duckdb::LogicalSet>());
         case Operator::LOGICAL_CREATE_TABLE:

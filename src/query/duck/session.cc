@@ -45,14 +45,26 @@ duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& cont
     return call;
 }
 
+/// RESET removes the session's value, which would leave DuckDB's own order in effect.
+struct NullOrderDefault : duckdb::ClientContextState {
+    static void apply(duckdb::ClientContext& context) {
+        auto& settings = duckdb::ClientConfig::GetConfig(context).user_settings;
+        constexpr auto kIndex = duckdb::DefaultNullOrderSetting::SettingIndex;
+        if (!settings.IsSet(kIndex))
+            settings.SetUserSetting(kIndex, duckdb::Value("NULLS_LAST_ON_ASC_FIRST_ON_DESC"));
+    }
+    using ClientContextState::QueryEnd;
+    void QueryEnd(duckdb::ClientContext& context) override { apply(context); }
+};
+
 /// Integers divide and NULL sorts as in PostgreSQL. These are not defaults of the database, because
 /// the definitions of built-in functions are written in DuckDB's dialect.
 void use_postgres_semantics(duckdb::ClientContext& context) {
     auto& settings = duckdb::ClientConfig::GetConfig(context).user_settings;
     settings.SetUserSetting(duckdb::IntegerDivisionSetting::SettingIndex,
                             duckdb::Value::BOOLEAN(true));
-    settings.SetUserSetting(duckdb::DefaultNullOrderSetting::SettingIndex,
-                            duckdb::Value("NULLS_LAST_ON_ASC_FIRST_ON_DESC"));
+    NullOrderDefault::apply(context);
+    context.registered_state->GetOrCreate<NullOrderDefault>("dlog_null_order");
 }
 
 }  // namespace

@@ -6,9 +6,19 @@
 
 #include "duck/testing_session.h"
 #include "engine/testing_log.h"
+#include "schema/authors.h"
 
 namespace dlog::engine {
 namespace {
+
+/// Authors have privileges on the topics whose names start with their own.
+struct TenantLog : TestingLog {
+    Result<bool> is_granted(std::string_view user, Privilege /*privilege*/,
+                            std::string_view topic) override {
+        return user.empty() ? !topic.starts_with("bob") : topic.starts_with(user);
+    }
+    Result<bool> may_know(std::string_view name) override { return name != "hidden"; }
+};
 
 struct StoredSql {
     StoredSql() { must("CREATE SEQUENCE victim"); }
@@ -21,9 +31,20 @@ struct StoredSql {
     void alter(const std::string& topic, const TopicChange& change) {
         REQUIRE(log->alter(*log->find(topic), change));
     }
+    void add_as_bob(Topic topic) {
+        schema::AuthorList authors;
+        authors.add(topic.view, {"bob"});
+        for (const Field& field : topic.fields) authors.add(field.default_value, {"bob"});
+        topic.authors = authors.text();
+        log->add_topic(std::move(topic));
+    }
+    void add_default(const std::string& table, const std::string& value) {
+        add_as_bob(
+            {.name = table, .fields = {{"id", "INT", true}, {"n", "TEXT", false, false, value}}});
+    }
     bool is_victim_untouched() { return sql("SELECT nextval('victim')") == "1\n"; }
 
-    std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
+    std::shared_ptr<TestingLog> log = std::make_shared<TenantLog>();
     TestingSession sql{log};
 };
 
@@ -79,7 +100,7 @@ TEST_CASE_FIXTURE(StoredSql, "ALTER TABLE does not run a column's type as SQL") 
                                 "TEXT AS note FROM range(nextval('victim')) "
                                 "UNION ALL SELECT 'x'"}}});
     must("ALTER TABLE a ALTER COLUMN note SET DEFAULT 'none'");
-    must("ALTER TABLE b ADD CHECK (note <> '')");
+    CHECK(sqlstate("ALTER TABLE b ADD CHECK (note <> '')") == "42704");
     CHECK(is_victim_untouched());
 }
 
@@ -139,6 +160,117 @@ TEST_CASE_FIXTURE(StoredSql, "a view depends only on the tables and columns that
     must("FROM v");
     for (const std::string change : {"a DROP status", "a DROP id", "b DROP note"})
         CHECK_MESSAGE(sqlstate("ALTER TABLE " + change) == "2BP01", change);
+}
+
+TEST_CASE_FIXTURE(StoredSql, "a default cannot use a sequence that its author may not use") {
+    add_default("bob_t", "nextval('VICTIM')");
+    for (const std::string write :
+         {"INSERT INTO bob_t (id) VALUES (1)", "INSERT INTO bob_t VALUES (1, DEFAULT)",
+          "INSERT INTO bob_t (id) VALUES (1) ON CONFLICT DO NOTHING",
+          "UPDATE bob_t SET n = DEFAULT", "EXPLAIN ANALYZE INSERT INTO bob_t (id) VALUES (1)",
+          "ALTER TABLE bob_t RENAME TO bob_u"})
+        CHECK_MESSAGE(sqlstate(write) == "42501", write);
+    CHECK(is_victim_untouched());
+    must("ALTER SEQUENCE victim OWNED BY bob_t.n");
+    CHECK(sql("INSERT INTO bob_t (id) VALUES (1) RETURNING n") == "2\n");
+    must("CREATE SEQUENCE bob_s");
+    add_default("bob_own", "'no ' || nextval('bob_s')");
+    CHECK(sql("INSERT INTO bob_own (id) VALUES (1) RETURNING n") == "no 1\n");
+}
+
+TEST_CASE_FIXTURE(StoredSql, "an unsafe default rejects writes until it is dropped") {
+    must("CREATE TEMP TYPE secret AS ENUM ('pin')");
+    for (const std::string value : {"setval('victim', 7)", "nextval(lower('VICTIM'))", "(SELECT 1)",
+                                    "enum_first(NULL::secret)"}) {
+        CAPTURE(value);
+        add_default("t", value);
+        CHECK(sqlstate("INSERT INTO t (id) VALUES (1)") == "0A000");
+        must("FROM t");
+        must("ALTER TABLE t ALTER n DROP DEFAULT");
+        must("INSERT INTO t (id) VALUES (1)");
+        must("DROP TABLE t");
+    }
+    CHECK(sqlstate("CREATE TABLE t (n TEXT CHECK (n < enum_first(NULL::secret)))") == "0A000");
+    CHECK(is_victim_untouched());
+}
+
+TEST_CASE_FIXTURE(StoredSql, "a view reads only what its author may read") {
+    must("CREATE TABLE bob_t AS SELECT 1 AS n");
+    must("CREATE VIEW bob_inner AS FROM victim");
+    must("CREATE TEMP TABLE notes (n INT)");
+    must("CREATE GRAPH g");
+    must("CREATE FACTS f");
+    for (const std::string query :
+         {"FROM victim", "SELECT (SELECT count(*) FROM victim)", "FROM query_table('victim')",
+          "WITH c AS (FROM victim) FROM c", "FROM bob_inner", "FROM temp.notes", "FROM pg_class",
+          "FROM duckdb_tables()", "SELECT pg_get_viewdef(1)", "FROM (DESCRIBE victim)",
+          "FROM cypher('g', 'MATCH (a) RETURN a.n')",
+          "FROM sparql('f', 'SELECT * { ?s ?p ?o }')"}) {
+        add_as_bob({.name = "v", .view = query});
+        CHECK_MESSAGE(sql("FROM v").contains("the author of \"v\" may not read"), query);
+        must("DROP VIEW v");
+    }
+    add_as_bob(
+        {.name = "v",
+         .view = "SELECT n::NUMERIC(3) AS n, '1'::JSONB, now() FROM bob_t, generate_series(1, 1)"});
+    CHECK(sql("SELECT n, last_value FROM v, victim") == "1|1\n");
+}
+
+TEST_CASE_FIXTURE(StoredSql, "a user without privileges on an object cannot block its DROP") {
+    must("CREATE TABLE t (id INT PRIMARY KEY, n INT)");
+    must("CREATE INDEX i ON t (n)");
+    add_as_bob({.name = "bob_v", .view = "FROM t"});
+    add_as_bob({.name = "bob_m", .live = {.query = "FROM t", .inputs = "t", .owner = "bob"}});
+    add_as_bob({.name = "bob_i", .fields = {{"n", "INT"}}, .indexes = "i btree (n)"});
+    add_as_bob({.name = "bob_s", .sequence = "OWNED BY t.id"});
+    add_default("bob_t", "nextval('victim')");
+    must("DROP INDEX i");
+    must("DROP TABLE t");
+    must("DROP SEQUENCE victim");
+    CHECK((*log->find("bob_s") != nullptr));
+}
+
+TEST_CASE_FIXTURE(StoredSql, "errors do not name a referring table that the user may not see") {
+    must("CREATE TABLE t (id INT PRIMARY KEY)");
+    must("INSERT INTO t VALUES (1)");
+    must("CREATE TABLE hidden (id INT REFERENCES t)");
+    REQUIRE(log->drop(*log->find("hidden")));
+    for (const std::string statement : {"DROP TABLE t", "TRUNCATE t", "DELETE FROM t"}) {
+        const Error error = sql.run(statement).error.value();
+        CHECK(error.sqlstate == "42501");
+        CHECK_FALSE((error.message + error.detail + error.hint).contains("hidden"));
+    }
+}
+
+TEST_CASE_FIXTURE(StoredSql, "a table function's table is a dependency of its view") {
+    must("CREATE TABLE t (id INT)");
+    for (const std::string call : {"query_table(t)", "query_table('public.t')"}) {
+        must("CREATE OR REPLACE VIEW v AS SELECT id FROM " + call);
+        CHECK(sqlstate("DROP TABLE t") == "2BP01");
+        CHECK(sqlstate("ALTER TABLE t DROP id") == "2BP01");
+    }
+    CHECK(sqlstate("CREATE VIEW w AS FROM query_table(lower('T'))") == "0A000");
+}
+
+TEST_CASE_FIXTURE(StoredSql, "invalid types and huge parse trees fail only their own relation") {
+    std::string value = "1";
+    for (int i = 0; i < 40; ++i) value = "CASE " + value + " WHEN 1 THEN 1 WHEN 2 THEN 2 END";
+    log->add_topic({.name = "v", .view = "SELECT " + value});
+    log->add_topic({.name = "t", .fields = {{"n", "BIGNIT"}}});
+    CHECK(sqlstate("FROM v") == "54001");
+    CHECK(sqlstate("SELECT max(n) FROM t") == "42704");
+    CHECK(sqlstate("FROM information_schema.columns") == "");
+    CHECK(sqlstate("SHOW TABLES") == "");
+    must("DROP VIEW v");
+    must("DROP TABLE t");
+}
+
+TEST_CASE_FIXTURE(StoredSql, "RESET restores PostgreSQL's order of NULL") {
+    for (const std::string reset : {"RESET default_null_order", "SET null_order TO DEFAULT"}) {
+        must("SET default_null_order = 'nulls_last'");
+        must(reset);
+        CHECK(sql("FROM (VALUES (1), (NULL)) ORDER BY 1 DESC") == "NULL\n1\n");
+    }
 }
 
 }  // namespace

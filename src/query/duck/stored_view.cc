@@ -7,7 +7,9 @@
 #include <duckdb/parser/tableref/subqueryref.hpp>
 #include <duckdb/parser/tableref/table_function_ref.hpp>
 
+#include "duck/authors.h"
 #include "duck/column_names.h"
+#include "duck/dependencies.h"
 #include "duck/errors.h"
 #include "duck/operand_types.h"
 #include "duck/plan_copies.h"
@@ -63,9 +65,13 @@ void pass_temporary_tables(ClientContext& context, duckdb::SelectStatement& view
 
 struct ParsedView : duckdb::DependencyItem {
     explicit ParsedView(const engine::Topic& view)
-        : name(view.name), sql(view.view), query(parse_view(sql.for_parser())) {}
+        : name(view.name),
+          authors(schema::AuthorList(view.authors).of(view.view)),
+          sql(view.view),
+          query(parse_view(sql.for_parser())) {}
 
     std::string name;
+    schema::Authors authors;
     PostgresSql sql;
     duckdb::unique_ptr<duckdb::SelectStatement> query;
 };
@@ -75,8 +81,10 @@ TableTree bind_stored_view(ClientContext& context, duckdb::TableFunctionBindInpu
     if (!attached) raise({.sqlstate = "42883", .message = "function dlog_view() does not exist"});
     const auto& view = attached->GetDependency(kViewFunction)->Cast<ParsedView>();
     forbid_side_effects(*input.binder, "the view \"" + view.name + '"');
+    limit_to_authors(*input.binder, view.name, view.authors);
     auto query =
         duckdb::unique_ptr_cast<duckdb::SQLStatement, duckdb::SelectStatement>(view.query->Copy());
+    check_tables_named(*query);
     resolve_names(context, *query);
     pass_temporary_tables(context, *query);
     view.sql.translate(*query);
@@ -88,6 +96,7 @@ TableTree bind_stored_view(ClientContext& context, duckdb::TableFunctionBindInpu
 }  // namespace
 
 duckdb::unique_ptr<duckdb::SelectStatement> guarded_query(const engine::Topic& view) {
+    check_parse_cost(view.view);
     auto call = duckdb::make_uniq<duckdb::TableFunctionRef>();
     call->function = call_of(kViewFunction);
     call->external_dependency = duckdb::make_shared_ptr<duckdb::ExternalDependency>();

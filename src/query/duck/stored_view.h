@@ -4,7 +4,8 @@
 ///
 /// 1. The view's catalog entry has the query `SELECT * FROM dlog_view()`, with the real query
 ///    attached to that call.
-/// 2. When DuckDB binds the call, `forbid_side_effects` is applied to the binder of that SELECT.
+/// 2. When DuckDB binds the call, `forbid_side_effects` and `limit_to_authors` are applied to the
+///    binder of that SELECT.
 /// 3. The real query replaces the call. Its subqueries, macros and views inherit the restriction,
 ///    and the reader's own statement does not.
 #pragma once
@@ -14,7 +15,8 @@
 
 namespace dlog::duck {
 
-/// Returns the query for the view's catalog entry, or null if its text is not one SELECT.
+/// Returns the query for the view's catalog entry, or null if its text is not one SELECT. Throws
+/// if parsing it would take too long.
 duckdb::unique_ptr<duckdb::SelectStatement> guarded_query(const engine::Topic& view);
 
 void add_view_function(duckdb::DatabaseInstance& database);

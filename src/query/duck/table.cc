@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <set>
 
 #include <duckdb/parser/constraints/not_null_constraint.hpp>
 
 #include "base/assert.h"
 #include "ddl/column_types.h"
+#include "duck/errors.h"
 #include "duck/keyed_table.h"
 #include "duck/table_expressions.h"
 #include "duck/transaction.h"
@@ -43,9 +45,8 @@ const std::vector<Fixed>& fixed_columns() {
 constexpr duckdb::column_t kFirstHidden = (duckdb::column_t{1} << 63) + 1000;
 constexpr duckdb::column_t kFirstPlain = kFirstHidden + 100;
 
-}  // namespace
-
-LogicalType type_of(duckdb::ClientContext& context, const engine::Field& field) {
+std::optional<LogicalType> find_declared_type(duckdb::ClientContext& context,
+                                              const engine::Field& field) {
     const std::string type = ddl::engine_type(field.type);
     const auto known = duckdb::DefaultTypeGenerator::GetDefaultType(type);
     using enum duckdb::LogicalTypeId;
@@ -56,8 +57,23 @@ LogicalType type_of(duckdb::ClientContext& context, const engine::Field& field) 
     try {
         return duckdb::TransformStringToLogicalType(type, context);
     } catch (const std::exception&) {
-        return LogicalType::VARCHAR;
+        return std::nullopt;
     }
+}
+
+}  // namespace
+
+LogicalType type_of(duckdb::ClientContext& context, const engine::Field& field) {
+    return find_declared_type(context, field).value_or(LogicalType::VARCHAR);
+}
+
+void check_column_types(duckdb::ClientContext& context, const engine::Topic& topic) {
+    for (const engine::Field& field : topic.fields)
+        if (!find_declared_type(context, field))
+            raise({.sqlstate = "42704",
+                   .message = "type \"" + field.type + "\" of column \"" + field.name + "\" of \"" +
+                              topic.name + "\" does not exist",
+                   .hint = "Correct it with dlog topic alter --config schema=..."});
 }
 
 std::unique_ptr<LogTable> LogTable::make(duckdb::ClientContext& context, duckdb::Catalog& catalog,

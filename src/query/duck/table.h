@@ -73,7 +73,9 @@ class LogTable : public duckdb::TableCatalogEntry {
     bool has_plain_names_ = false;
 };
 
-/// A topic's settings may be written by hand: a type that is none reads as text.
+/// Throws 42704 if the setting `schema` has an invalid type.
+void check_column_types(duckdb::ClientContext& context, const engine::Topic& topic);
+/// Returns text for an invalid type, so that one topic cannot break listings of all tables.
 duckdb::LogicalType type_of(duckdb::ClientContext& context, const engine::Field& field);
 
 /// The number by which DuckDB knows a column that is not a table's own; `source` turns it back.

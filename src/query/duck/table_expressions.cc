@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <string>
+#include <vector>
 
 #include <duckdb/catalog/catalog_entry/scalar_function_catalog_entry.hpp>
 #include <duckdb/catalog/catalog_entry/scalar_macro_catalog_entry.hpp>
 #include <duckdb/function/scalar_macro_function.hpp>
 #include <duckdb/parser/expression/cast_expression.hpp>
+#include <duckdb/parser/expression/constant_expression.hpp>
 #include <duckdb/parser/expression/function_expression.hpp>
 #include <duckdb/parser/expression/subquery_expression.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
@@ -15,11 +18,15 @@
 
 #include "base/ascii.h"
 #include "cypher/translator.h"
+#include "ddl/words.h"
+#include "duck/authors.h"
 #include "duck/builtin.h"
 #include "duck/errors.h"
 #include "duck/plain_select.h"
 #include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
+#include "duck/sql_trees.h"
+#include "duck/table.h"
 #include "schema/foreign_sql.h"
 
 namespace dlog::duck {
@@ -72,10 +79,10 @@ class Judge {
         : context_(context), is_default_(is_default) {}
 
     /// `macros` counts the macros of the server that the expression stands in.
-    void check(const ParsedExpression& expression, int macros = 0) const {
+    void check(const ParsedExpression& expression, int macros = 0) {
         switch (expression.GetExpressionClass()) {
             case ExpressionClass::FUNCTION:
-                check_function(expression.Cast<duckdb::FunctionExpression>().function_name, macros);
+                check_function(expression.Cast<duckdb::FunctionExpression>(), macros);
                 break;
             case ExpressionClass::CAST:
                 // Such a cast looks a name up.
@@ -102,14 +109,16 @@ class Judge {
             expression, [&](const ParsedExpression& child) { check(child, macros); });
     }
 
-  private:
+    [[nodiscard]] const std::vector<std::string>& sequences() const { return sequences_; }
+
     [[noreturn]] void refuse_part(const std::string& part) const {
         refuse(std::string(is_default_ ? "a default" : "a constraint") + " cannot have " + part,
                "Other users compute it with their rights, so it may read nothing but its row.");
     }
 
+  private:
     /// DuckDB reads `x = ANY (list)` as `x = ANY (SELECT unnest(list))`. No other query is allowed.
-    void check_list_search(const duckdb::SubqueryExpression& search, int macros) const {
+    void check_list_search(const duckdb::SubqueryExpression& search, int macros) {
         const duckdb::SelectNode* const select = as_plain_select(*search.subquery->node);
         const bool is_one_value =
             select != nullptr && search.child && select->select_list.size() == 1 &&
@@ -124,10 +133,20 @@ class Judge {
             call, [&](const ParsedExpression& child) { check(child, macros); });
     }
 
-    void check_function(const std::string& written, int macros) const {
+    void add_sequence(const duckdb::FunctionExpression& call) {
+        const ParsedExpression* name = call.children.size() == 1 ? call.children[0].get() : nullptr;
+        if (name == nullptr || !is_constant(*name)) refuse_part("nextval of a computed name");
+        const std::string text = name->Cast<duckdb::ConstantExpression>().value.ToString();
+        SqlReader reader(text);
+        sequences_.push_back(value_or_raise(ddl::read_relation(reader)));
+    }
+
+    void check_function(const duckdb::FunctionExpression& call, int macros) {
+        const std::string& written = call.function_name;
         const std::string name = lower_ascii(plain_name(written));
         const auto is_name = [&](const char* other) { return name == other; };
         if (std::ranges::any_of(kCircumstances, is_name)) return;
+        if (is_default_ && name == "nextval") add_sequence(call);
         if (is_default_ && std::ranges::any_of(kGenerators, is_name)) return;
         const bool reads_catalog = std::ranges::any_of(
             kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
@@ -151,10 +170,11 @@ class Judge {
 
     duckdb::ClientContext& context_;
     const bool is_default_;
+    std::vector<std::string> sequences_;
 };
 
 duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context,
-                                                  std::string_view sql, bool is_default) {
+                                                  std::string_view sql, Judge& judge) {
     check_parse_cost(sql);
     // The text later stands within statements, so it must not close a bracket that it finds open.
     // The parser sees to that, since it gets the text without any.
@@ -174,7 +194,7 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
     auto expression = select->select_list[0]->Copy();
     expression->ClearAlias();
     PostgresSql(written.located_text(*statement)).translate(expression);
-    Judge(context, is_default).check(*expression);
+    judge.check(*expression);
     return expression;
 }
 
@@ -195,6 +215,55 @@ bool has_side_effects(const duckdb::CatalogEntry& entry, const std::string& name
     return !is_harmless && (acts(name) || std::ranges::any_of(overloads, is_volatile));
 }
 
+/// A row of NULL with the table's columns. Unlike the table, it needs no privilege.
+TableTree null_row(duckdb::ClientContext& context, const engine::Topic& table) {
+    SelectTree row = select_of("SELECT 1");
+    for (const engine::Field& field : table.fields) {
+        row->select_list.push_back(
+            duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value(type_of(context, field))));
+        row->select_list.back()->SetAlias(field.name);
+    }
+    return as_table(std::move(row), table.name);
+}
+
+/// `row` is null for a default.
+void bind_checked(duckdb::ClientContext& context, std::string_view sql, Judge& judge,
+                  TableTree row) {
+    SelectTree select = select_of("SELECT 1", std::move(row));
+    select->select_list[0] = read_checked(context, sql, judge);
+    const auto binder = duckdb::Binder::CreateBinder(context);
+    binder->SetCatalogLookupCallback([&](duckdb::CatalogEntry& entry) {
+        using enum duckdb::CatalogType;
+        const std::string name = lower_ascii(plain_name(entry.name));
+        const bool is_relation = entry.type == TABLE_ENTRY || entry.type == VIEW_ENTRY;
+        if (is_relation || (entry.temporary && !entry.internal))
+            judge.refuse_part("a reference to " + name);
+        if (name == "nextval" ? judge.sequences().empty() : has_side_effects(entry, name))
+            judge.refuse_part("the function " + name);
+    });
+    const duckdb::unique_ptr<duckdb::SQLStatement> statement = statement_of(std::move(select));
+    binder->Bind(*statement);
+}
+
+/// Saves a session from checking an expression at each write. The log returns a new `Topic` after
+/// each change of settings or access rules.
+class PassedChecks : public duckdb::ClientContextState {
+  public:
+    static void run_once(duckdb::ClientContext& context, const engine::TopicPtr& table,
+                         const std::string& expression, const std::function<void()>& check) {
+        constexpr std::size_t kPassedMax = 256;
+        auto& passed = context.registered_state->GetOrCreate<PassedChecks>("dlog_passed")->passed_;
+        if (passed.size() >= kPassedMax) passed.clear();
+        auto& checked = passed[table->name + ' ' + expression];
+        if (checked.lock() == table) return;
+        check();
+        checked = table;
+    }
+
+  private:
+    std::map<std::string, std::weak_ptr<const engine::Topic>> passed_;
+};
+
 }  // namespace
 
 void check_parse_cost(std::string_view sql) {
@@ -214,17 +283,39 @@ void forbid_side_effects(duckdb::Binder& binder, const std::string& subject) {
         });
 }
 
-void check_table_expression(duckdb::ClientContext& context, std::string_view sql, bool is_default) {
-    read_checked(context, sql, is_default);
+void check_row_expression(duckdb::ClientContext& context, const engine::TopicPtr& table,
+                          const std::string& sql) {
+    PassedChecks::run_once(context, table, "CHECK " + sql, [&] {
+        Judge judge(context, false);
+        bind_checked(context, sql, judge, null_row(context, *table));
+    });
+}
+
+void check_default(duckdb::ClientContext& context, const engine::TopicPtr& table,
+                   const engine::Field& column) {
+    if (column.default_value.empty()) return;
+    try {
+        PassedChecks::run_once(context, table, "DEFAULT " + column.default_value, [&] {
+            Judge judge(context, true);
+            bind_checked(context, column.default_value, judge, nullptr);
+            for (const std::string& sequence : judge.sequences())
+                check_sequence_use(context, *table, column, sequence);
+        });
+    } catch (const std::exception& thrown) {
+        engine::Error error = error_from(duckdb::ErrorData(thrown), {});
+        error.detail = "Change or drop the default of column " + ddl::quoted(column.name) + '.';
+        raise(error);
+    }
 }
 
 duckdb::unique_ptr<ParsedExpression> default_of(duckdb::ClientContext& context,
                                                 const engine::Field& field) {
     if (field.default_value.empty()) return nullptr;
     try {
-        return read_checked(context, field.default_value, true);
+        Judge judge(context, true);
+        return read_checked(context, field.default_value, judge);
     } catch (const std::exception&) {
-        return nullptr;
+        return expression_of("NULL");
     }
 }
 

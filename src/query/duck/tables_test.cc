@@ -173,11 +173,25 @@ TEST_CASE("an UPDATE keeps the undeclared members of a STRUCT that it does not c
     const std::string kept = R"({"id":1,"n":5,"s":{"a":1,"x":2},"y":3})";
     CHECK(*log->records("t").back().value == kept);
     CHECK(sql("SELECT dlog_row(t, _rest) FROM t") == kept + '\n');
-    for (const std::string change :
-         {"ALTER s TYPE STRUCT(a INT, x INT)", "RENAME s TO r", "RENAME TO u"})
+    for (const std::string change : {"ALTER s TYPE STRUCT(a INT, x INT)", "RENAME s TO r"})
         CHECK(sql("ALTER TABLE t " + change).contains("this change would lose them"));
     CHECK(sql("UPDATE t SET s = NULL") == "");
     CHECK(*log->records("t").back().value == R"({"id":1,"n":5,"y":3})");
+}
+
+TEST_CASE("RENAME TO and ADD PRIMARY KEY keep undeclared members") {
+    for (const std::string key : {"PRIMARY KEY (n)", "COLUMN id SERIAL PRIMARY KEY"}) {
+        const auto log = std::make_shared<TestingLog>();
+        TestingSession sql(log);
+        REQUIRE(sql("CREATE TABLE t (n INT, s STRUCT(a INT))") == "");
+        const std::string members = R"("s":{"a":1,"x":2},"y":3})";
+        log->append("t", 0, R"({"n":7,)" + members);
+        REQUIRE(sql("ALTER TABLE t RENAME TO u") == "");
+        REQUIRE(sql("ALTER TABLE u ADD " + key) == "");
+        REQUIRE(sql("ALTER TABLE u RENAME TO v") == "");
+        CHECK(*log->records("v").at(0).value ==
+              (key.contains("id") ? R"({"n":7,"id":1,)" : R"({"n":7,)") + members);
+    }
 }
 
 }  // namespace

@@ -326,5 +326,18 @@ TEST_CASE("constraint topics reveal nothing about the values of an encrypted tab
     CHECK(entries_for("555-0101") == entries_for("555-0199"));
 }
 
+TEST_CASE("before the upgrade, an encrypted table also writes the entries of older nodes") {
+    const auto log = std::make_shared<TestingLog>();
+    log->add_topic({.name = "t",
+                    .fields = {{"id", "INT", true}, {"n", "INT"}},
+                    .secrecy = "1",
+                    .needs_hashed_claims = true});
+    TestingSession sql(log);
+    REQUIRE(sql("ALTER TABLE t ADD UNIQUE (n)") == "");
+    REQUIRE(sql("INSERT INTO t VALUES (1, 1)") == "");
+    CHECK(sql("SELECT length(split_part(entry, ' ', 2)) FROM t__constraints ORDER BY 1") ==
+          "3\n24\n");
+}
+
 }  // namespace
 }  // namespace dlog::engine
