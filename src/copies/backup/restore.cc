@@ -109,6 +109,7 @@ class Restorer {
     Task<Result<void>> find_endings();
     Task<Result<bool>> has_ending(const Plan* plan);
     Task<Result<void>> check_rights();
+    Task<Result<void>> check_view_owners();
     Task<Result<void>> check();
     Task<Result<void>> write();
     Task<Result<void>> apply_state();
@@ -137,6 +138,7 @@ Task<Result<Restored>> Restorer::run() {
     DLOG_CO_TRY(co_await look_at_cluster());
     DLOG_CO_TRY(co_await find_endings());
     DLOG_CO_TRY(co_await check_rights());
+    DLOG_CO_TRY(co_await check_view_owners());
     DLOG_CO_TRY(co_await check());
     auto written = co_await write();
     if (!written) {
@@ -411,6 +413,17 @@ Task<Result<void>> Restorer::check_rights() {
                      "sign in as one, or give --bootstrap unix:DATA_FOLDER/dlog.sock on a node");
 }
 
+/// Runs before the first topic is created, so `make_copy` need not check.
+Task<Result<void>> Restorer::check_view_owners() {
+    if (options_.trusts_view_owners || wants_all_state()) co_return {};
+    for (const Plan& plan : plans_) {
+        if (!plan.takes_records()) continue;
+        DLOG_CO_TRY(co_await transfer::check_view_owner(cluster_, plan.copy.definition,
+                                                        cluster_.default_deadline()));
+    }
+    co_return {};
+}
+
 Task<Result<void>> Restorer::check() {
     std::vector<Manifest> needed(1);
     // Asks for the keyrings also if the backup was made without them.
@@ -495,9 +508,10 @@ Task<Result<void>> Restorer::apply_state() {
 Task<Result<void>> Restorer::make_copy(Plan* plan) {
     if (!plan->takes_records()) co_return {};
     const Copy& copy = plan->copy;
-    DLOG_CO_TRY_ASSIGN(const transfer::CreatedCopy created,
-                       co_await transfer::create_copy(cluster_, copy.definition, copy.source,
-                                                      cluster_.default_deadline()));
+    DLOG_CO_TRY_ASSIGN(
+        const transfer::CreatedCopy created,
+        co_await transfer::create_copy(cluster_, copy.definition, copy.source,
+                                       cluster_.default_deadline(), {.trusts_view_owners = true}));
     note(created.notes);
     if (created.is_being_promoted) {
         plan->stage = Stage::kPromoting;

@@ -34,6 +34,8 @@ struct RestoreOptions {
     bool wants_groups = true;
     /// Users, rules, roles, quotas and settings, if all topics are selected.
     bool wants_state = true;
+    /// See `transfer::check_view_owner`. Restoring the users implies it.
+    bool trusts_view_owners = false;
 };
 
 struct RestoredTopic {

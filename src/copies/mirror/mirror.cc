@@ -180,9 +180,12 @@ port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefini
     const std::string& name = topic->pair.name;
     const std::string mirror_source = Origin::of(source_cluster_, definition.id).text();
     if (topic->applied != definition) {
-        DLOG_CO_TRY_ASSIGN(const transfer::CreatedCopy created,
-                           at_target(co_await transfer::create_copy(
-                               target, definition, mirror_source, target.default_deadline())));
+        const transfer::CopyOptions options{.trusts_view_owners =
+                                                config_.trusts_view_owners || config_.copies_users};
+        DLOG_CO_TRY_ASSIGN(
+            const transfer::CreatedCopy created,
+            at_target(co_await transfer::create_copy(target, definition, mirror_source,
+                                                     target.default_deadline(), options)));
         if (created.is_being_promoted) topic->pair.relation = Relation::kTakingOver;
         if (created.is_being_promoted) co_return Result<void>();
         if (created.is_new) sites_.say("created the copy of " + name);

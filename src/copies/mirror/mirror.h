@@ -31,6 +31,8 @@ struct MirrorConfig {
     Selection groups = {};
     /// Users, rules, roles, quotas, the settings of groups, and signing keys.
     bool copies_users = false;
+    /// See `transfer::check_view_owner`. `copies_users` implies it.
+    bool trusts_view_owners = false;
     /// It ends when it has copied what the source had at the start.
     bool is_once = false;
     /// The pause between two looks at topics, settings and groups.

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "access/caller_text.h"
 #include "base/assert.h"
 #include "base/rank.h"
 #include "base/result.h"
@@ -95,7 +96,7 @@ class CopyMaker {
         DLOG_CO_TRY_ASSIGN(auto found,
                            co_await describe_all(cluster_, target().kind, names, deadline_));
         if (found.empty()) {
-            DLOG_CO_TRY(co_await create());
+            DLOG_CO_TRY(co_await create(options));
             DLOG_CO_TRY_ASSIGN(found[wanted_.name],
                                co_await describe_topic(cluster_, wanted_.name, deadline_));
         }
@@ -271,8 +272,10 @@ class CopyMaker {
              std::to_string(asked) + ", because there are no more nodes");
     }
 
-    Task<Result<void>> create() {
+    Task<Result<void>> create(CopyOptions options) {
         DLOG_CO_TRY(co_await fit_to_rights());
+        if (!options.trusts_view_owners)
+            DLOG_CO_TRY(co_await check_view_owner(cluster_, wanted_, deadline_));
         DLOG_CO_TRY(co_await raise_replicas());
         co_await fit_replicas();
         if (fit_min_insync(wanted_.replication_factor)) {
@@ -376,6 +379,25 @@ class CopyMaker {
 };
 
 }  // namespace
+
+Task<Result<void>> check_view_owner(client::Cluster& cluster, TopicDefinition definition,
+                                    Instant deadline) {
+    if (!definition.is_live()) co_return Result<void>();
+    const std::string_view named = value_in(definition.settings, schema::kLiveOwnerSetting);
+    const auto owner = access::parse_caller(named);
+    if (owner && owner->principal == access::Principal() && owner->groups.empty() &&
+        !owner->is_owner) {
+        DLOG_CO_TRY_ASSIGN(const auto rules,
+                           co_await client::describe_rules(cluster, {}, deadline));
+        if (rules.empty()) co_return Result<void>();
+    }
+    auto error =
+        refused("the live view " + printable(definition.name) +
+                " would run with the privileges of \"" + printable(named) +
+                "\": use --trust-view-owners if you trust the source, or --exclude the view");
+    error.error().code = ErrorCode::kTopicAuthorizationFailed;
+    co_return error;
+}
 
 Task<Result<CreatedCopy>> create_copy(client::Cluster& cluster, TopicDefinition definition,
                                       std::string source, Instant deadline, CopyOptions options) {

@@ -5,6 +5,7 @@
 #include "base/sql_lexer.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
+#include "schema/sequence.h"
 #include "transfer/described.h"
 
 namespace dlog::transfer {
@@ -45,7 +46,9 @@ std::vector<std::string> attached_topics(const std::string& topic) {
 
 bool is_part_of(const TopicDefinition& needed, const std::string& topic) {
     if (std::ranges::count(attached_topics(topic), needed.name) > 0) return true;
-    return needed.name.starts_with(topic + '_') && !value_in(needed.settings, "sequence").empty();
+    const auto sequence =
+        schema::parse_sequence(value_in(needed.settings, schema::kSequenceSetting));
+    return sequence && sequence->owner_table == topic;
 }
 
 std::vector<std::string> relations_in(std::string_view query) {

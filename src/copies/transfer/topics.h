@@ -78,7 +78,16 @@ struct CopyOptions {
     /// Makes a copy of a topic that exists and is no copy of this source: its producers are refused
     /// from then on. Without it, such a topic is an error with the code TOPIC_ALREADY_EXISTS.
     bool converts_existing = false;
+    /// Skips `check_view_owner`.
+    bool trusts_view_owners = false;
 };
+
+/// The source chooses the query and the owner of a live view, and so could act as any user of this
+/// cluster. Fails for a live view unless its owner is anonymous and the cluster has no access
+/// rules.
+[[nodiscard]] port::Task<Result<void>> check_view_owner(client::Cluster& cluster,
+                                                        TopicDefinition definition,
+                                                        Instant deadline);
 
 struct CreatedCopy {
     bool is_new = false;

@@ -88,7 +88,8 @@ std::expected<backup::RestoreOptions, std::string> parse_restore_options(
                                    .skips_existing = invocation.is_on("skip-existing"),
                                    .allows_partial = invocation.is_on("partial"),
                                    .wants_groups = invocation.is_on("groups"),
-                                   .wants_state = invocation.is_on("users")};
+                                   .wants_state = invocation.is_on("users"),
+                                   .trusts_view_owners = invocation.is_on("trust-view-owners")};
     if (invocation.is_given("as") && (options.selection.topics.size() != 1 ||
                                       invocation.is_given("pattern") || options.new_name.empty())) {
         return unexpected(

@@ -119,7 +119,8 @@ std::expected<mirror::Selection, std::string> topics_of(const Invocation& invoca
 }
 
 std::expected<mirror::MirrorConfig, std::string> mirror_config_of(const Invocation& invocation) {
-    mirror::MirrorConfig config{.copies_users = invocation.is_on("users")};
+    mirror::MirrorConfig config{.copies_users = invocation.is_on("users"),
+                                .trusts_view_owners = invocation.is_on("trust-view-owners")};
     DLOG_TRY_ASSIGN(config.topics, topics_of(invocation));
     DLOG_TRY_ASSIGN(config.groups, mirror::Selection::make(invocation.all("groups"),
                                                            invocation.all("exclude-groups")));

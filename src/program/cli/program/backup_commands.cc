@@ -136,6 +136,9 @@ std::vector<Option> restore_options() {
         {.name = "groups",
          .documentation = "Commit the saved offsets of consumer groups in the restored topics.",
          .is_on_by_default = true},
+        {.name = "trust-view-owners",
+         .documentation = "Start live views with the owners that the backup names. Restoring the "
+                          "users implies it."},
         {.name = "users",
          .documentation = "If no topics are named, add the users, rules, roles, quotas and "
                           "settings that the cluster lacks.",

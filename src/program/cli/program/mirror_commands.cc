@@ -47,6 +47,9 @@ Options copy_options() {
     return {repeated("groups", "PATTERN",
                      "Copy the offsets of these consumer groups only; of all without it."),
             repeated("exclude-groups", "PATTERN", "Not those of these groups."),
+            {.name = "trust-view-owners",
+             .documentation =
+                 "Copy live views with the owners that the source names. --users implies it."},
             {.name = "users",
              .documentation = "Copy users, access rules, roles, quotas and signing keys too."}};
 }

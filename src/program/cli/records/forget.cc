@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
+#include "cli/records/value_hashes.h"
 #include "cli/session.h"
 #include "cli/text_files.h"
 #include "client/forget_keys.h"
@@ -81,6 +82,21 @@ port::Task<int> forget_all(Session& session, ForgetPlan plan) {
         pending.insert(silent->begin(), silent->end());
         left = left.subspan(part.size());
         show_progress(done + part.size(), plan.keys.size());
+    }
+    const auto table = co_await find_value_hashes(session, plan.topic);
+    if (!table) {
+        // Forgetting needs no privilege to read, so the lack of one is only a warning.
+        const bool is_denied = table.error().code == protocol::ErrorCode::kTopicAuthorizationFailed;
+        (void)tell(kFailed,
+                   "the constraint topics, if any, were not checked for hashes of the values");
+        if (!is_denied) co_return tell(table.error());
+    } else if (!table->empty()) {
+        co_return tell(kFailed, "the values are unreadable, but " + printable(*table) +
+                                    "__constraints has hashes of them from an earlier version; run "
+                                    "`dlog cluster upgrade`, "
+                                    "drop all UNIQUE and FOREIGN KEY constraints of " +
+                                    printable(*table) +
+                                    ", and add them again in another transaction");
     }
     co_return print_forgotten(plan, {pending.begin(), pending.end()});
 }
