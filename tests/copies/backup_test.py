@@ -157,6 +157,17 @@ def test_tables_and_views_go_on_working(node, tmp_path):
     assert "foreign key" in dlog(node, "sql", "-c", "INSERT INTO sales (buyer) VALUES ('bob')", code=1)
 
 
+def test_a_restore_starts_no_view_as_another_user_without_consent(node, tmp_path):
+    rows(node, "CREATE SEQUENCE till_other; CREATE TABLE till (n INT DEFAULT nextval('till_other'))")
+    rows(owner(node), "CREATE MATERIALIZED VIEW takings AS SELECT sum(n) FROM till")
+    assert backup(node, "create", tmp_path, "till", "takings")["topics"] == ["takings", "till"]
+    rows(node, "DROP MATERIALIZED VIEW takings")
+    assert "node-owner" in dlog(owner(node), "backup", "restore", tmp_path, "takings", code=1)
+    assert "takings" not in dlog(node, "topic", "list")
+    backup(owner(node), "restore", tmp_path, "takings", "--trust-view-owners")
+    rows(node, "DROP MATERIALIZED VIEW takings")
+
+
 def test_references_to_other_tables_do_not_widen_a_selection(node, tmp_path):
     rows(node, "CREATE TABLE cards (id INT PRIMARY KEY, number TEXT); INSERT INTO cards VALUES (1, 'secret')")
     rows(node, "CREATE TABLE trips (id SERIAL PRIMARY KEY, card INT REFERENCES cards)")

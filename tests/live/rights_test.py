@@ -96,3 +96,23 @@ def test_nobody_takes_the_rows_of_a_continuous_query_by_a_name_in_other_capitals
         root.execute("INSERT INTO salaries VALUES (0)")
         eventually(lambda: described(users.node, "forward")["state"], equals="broken")
         assert eve.execute("FROM eve_out").fetchall() == []
+
+
+def test_views_and_defaults_have_no_more_privileges_than_their_author(users):
+    for name, setting in [("eve_peek", "view=FROM salaries"), ("eve_ids", "schema=n INT DEFAULT nextval('ids')")]:
+        with users.connect("eve") as eve:
+            key, value = setting.split("=")
+            eve.execute(f"CREATE TABLE {name} (n INT)")
+            eve.execute(f'ALTER TABLE {name} SET ("{key}" = $${value}$$)')
+    with users.connect("root") as root:
+        root.execute("CREATE SEQUENCE ids; ALTER TABLE eve_ids ADD COLUMN note TEXT")
+        insert = "INSERT INTO eve_ids (note) VALUES ('a')"
+        for statement in ["FROM eve_peek", "CREATE MATERIALIZED VIEW eve_leak AS FROM eve_peek", insert]:
+            assert "the author of" in error_of(root, statement), statement
+        privilege = ("eve", "--operation", "all", "--topic", "ids")
+        users.rule("add", *privilege)
+        eventually(lambda: not error_of(root, insert), "the default works")
+        users.rule("delete", *privilege)
+        eventually(lambda: "the author of" in error_of(root, insert), "it fails again")
+        assert dlog(users.node, "topic", "alter", "eve_peek", "--delete-config", "sql.authors").returncode == 0
+        eventually(lambda: not error_of(root, "FROM eve_peek"), "the view has a new author")
