@@ -8,6 +8,7 @@
 #include "answers/backend.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "parser/transactions.h"
 
 namespace dlog::answers {
 
@@ -82,7 +83,7 @@ std::size_t bytes_of(const wire::Settings::Changes& changes) {
 
 engine::Result<std::shared_ptr<engine::Statement>> Backend::transaction_statement(
     std::string_view text) {
-    DLOG_TRY_ASSIGN(auto command, engine::parse_transaction_command(text));
+    DLOG_TRY_ASSIGN(auto command, parser::parse_transaction_command(text));
     if (!command || command->kind == TransactionCommand::Kind::kLock) return nullptr;
     const std::string_view tag = command->tag;
     return std::make_shared<TransactionStatement>(

@@ -13,6 +13,7 @@
 #include "duck/statement.h"
 #include "engine/client.h"
 #include "engine/staged_log.h"
+#include "parser/transactions.h"
 
 namespace dlog::duck {
 namespace {
@@ -326,7 +327,7 @@ void TransactionBlock::lock_tables(const TransactionCommand& command) {
 
 std::unique_ptr<engine::Statement> prepare_transaction_statement(DuckSession& session,
                                                                  std::string_view text) {
-    auto command = value_or_raise(engine::parse_transaction_command(text));
+    auto command = value_or_raise(parser::parse_transaction_command(text));
     if (!command) return nullptr;
     return std::make_unique<TransactionStatement>(session, *std::move(command));
 }

@@ -51,8 +51,4 @@ struct TransactionCommand {
     bool excludes_writers = false;
 };
 
-/// Returns nothing if the text is another statement.
-[[nodiscard]] Result<std::optional<TransactionCommand>> parse_transaction_command(
-    std::string_view text);
-
 }  // namespace dlog::engine

@@ -1,0 +1,10 @@
+/// No text makes the reader of libpg_query's trees throw or crash.
+#include <cstddef>
+#include <cstdint>
+
+#include "parser/transactions.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    (void)dlog::parser::parse_transaction_command({reinterpret_cast<const char*>(data), size});
+    return 0;
+}
