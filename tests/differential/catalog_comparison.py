@@ -11,6 +11,7 @@ from catalog_calls import Arguments, Routine, combinations, groups
 from catalog_samples import Sample
 from psycopg.pq import DiagnosticField, ExecStatus
 
+SETUP = "SET TimeZone = 'America/New_York'"  # UTC would hide mistakes with offsets.
 NUMERIC = 1700
 FLOAT_TOLERANCES = {700: 5e-7, 701: 2e-15}  # a few units in the last place of float4 and float8
 ROUNDED = re.compile(r"/|avg|var.*|stddev.*|sqrt|exp|ln|log.*|pow.*|\^|extract")  # NUMERIC results that are not exact
@@ -52,9 +53,12 @@ class Difference:
 def execute(connection: psycopg.Connection, query: str) -> Outcome:
     result = connection.pgconn.exec_(query.encode())
     if result.status != ExecStatus.TUPLES_OK:
-        assert not connection.closed, f"the connection was lost in: {query}"
-        fields = (DiagnosticField.SQLSTATE, DiagnosticField.MESSAGE_PRIMARY)
-        return Outcome((), 0, *(result.error_field(field).decode(errors="replace") for field in fields))
+        sqlstate = (result.error_field(DiagnosticField.SQLSTATE) or b"XX000").decode()
+        message = result.error_field(DiagnosticField.MESSAGE_PRIMARY) or b"the connection was lost"
+        if sqlstate.startswith("XX"):  # The engine restarts after an internal error.
+            connection.pgconn.reset()
+            connection.execute(SETUP)
+        return Outcome(sqlstate=sqlstate, message=message.decode(errors="replace"))
     cells = (result.get_value(row, column) for row in range(result.ntuples) for column in range(result.nfields))
     return Outcome(tuple(None if cell is None else cell.decode(errors="replace") for cell in cells), result.ftype(0))
 
@@ -106,6 +110,8 @@ class Comparison:
     def __init__(self, postgres: psycopg.Connection, dlog: psycopg.Connection):
         self.postgres, self.dlog = postgres, dlog
         self.readable: dict[Sample, bool] = {}
+        postgres.execute(SETUP)
+        dlog.execute(SETUP)
 
     def differences(self, routine: Routine) -> list[Difference] | None:
         """Returns None if DLog does not have the routine."""

@@ -25,8 +25,6 @@ EXAMPLES = int(os.environ.get("DLOG_EXAMPLES", 3))
 
 @pytest.fixture(scope="module")
 def comparison(postgres, topics):  # noqa: F811
-    for connection in (postgres, topics):
-        connection.execute("SET TimeZone = 'America/New_York'")  # UTC would hide mistakes with offsets.
     return Comparison(postgres, topics)
 
 
