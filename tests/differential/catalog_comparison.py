@@ -57,7 +57,7 @@ def execute(connection: psycopg.Connection, query: str) -> Outcome:
         message = result.error_field(DiagnosticField.MESSAGE_PRIMARY) or b"the connection was lost"
         if sqlstate.startswith("XX"):  # The engine restarts after an internal error.
             connection.pgconn.reset()
-            connection.execute(SETUP)
+            connection.execute(SETUP, prepare=False)
         return Outcome(sqlstate=sqlstate, message=message.decode(errors="replace"))
     cells = (result.get_value(row, column) for row in range(result.ntuples) for column in range(result.nfields))
     return Outcome(tuple(None if cell is None else cell.decode(errors="replace") for cell in cells), result.ftype(0))
