@@ -51,8 +51,15 @@ port::Task<std::optional<Scrubbed>> LogMender::scrub(Offset from) {
 /// `damage` is a damaged range, or the next piece of one. The range is served again only after its
 /// last piece has ended at the expected position.
 port::Task<bool> LogMender::mend(storage::Damage damage, Buffer bytes) {
+    if (state_.is_closed) co_return false;
     const PartitionState::Work work = state_.begin_work();
-    if (state_.is_closed || bytes.size() != damage.end_position - damage.position) co_return false;
+    if (co_await write_piece(damage, std::move(bytes))) co_return true;
+    co_await state_.folder.remove_replacement();
+    co_return false;
+}
+
+port::Task<bool> LogMender::write_piece(storage::Damage damage, Buffer bytes) {
+    if (bytes.size() != damage.end_position - damage.position) co_return false;
     const auto run = record::split_run(bytes, damage.first_offset, damage.next_offset);
     if (!run || run->empty() || run->front().bytes.data() != bytes.data()) co_return false;
     const storage::Damage* const known = log_.verified().damage_at(damage.first_offset);
@@ -66,12 +73,11 @@ port::Task<bool> LogMender::mend(storage::Damage damage, Buffer bytes) {
     // No compaction replaces a segment that is known to be damaged.
     auto written = co_await state_.folder.write_over(damage.segment, damage.position, bytes);
     const bool is_missing = !written && written.error() == port::DiskError::kNotFound;
-    // Retention or a truncation may have removed the segment meanwhile.
-    if (is_missing && damage.position == 0 && is_damaged(log_, whole)) {
-        std::vector<storage::WriteStep> steps;
-        steps.emplace_back(storage::CreateSegment{damage.segment});
-        written = co_await state_.folder.perform(std::move(steps));
-        if (written) written = co_await state_.folder.write_over(damage.segment, 0, bytes);
+    if (is_missing && whole.position == 0) {
+        written = co_await state_.folder.write_replacement(damage.position, bytes);
+        // Retention or a truncation may have removed the segment meanwhile.
+        if (!written || !is_damaged(log_, whole)) co_return false;
+        if (is_last && !co_await state_.folder.install_replacement(damage.segment)) co_return false;
     }
     const bool is_on_bad_page = !written && written.error() == port::DiskError::kIo;
     // Of the last segment the next append may write the same page.

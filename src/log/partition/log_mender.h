@@ -24,6 +24,8 @@ class LogMender {
     [[nodiscard]] port::Task<bool> mend(storage::Damage damage, Buffer bytes);
 
   private:
+    [[nodiscard]] port::Task<bool> write_piece(storage::Damage damage, Buffer bytes);
+
     PartitionState& state_;
     storage::Log& log_;
     LogReader& reader_;

@@ -25,6 +25,7 @@ constexpr std::uint64_t kCheckpointBytesMax = std::uint64_t{1} << 30;
 constexpr std::size_t kUnsyncedIndexesMax = 32;
 /// The bytes that a device reads or refuses as one: the unit of the system's cache.
 constexpr std::uint64_t kPageBytes = 4096;
+constexpr std::string_view kReplacementName = "repair.tmp";
 
 }  // namespace
 
@@ -213,6 +214,29 @@ Task<DiskResult<void>> PartitionFolder::write_pages(Offset segment, std::uint64_
     parts.push_back(std::move(tail));
     co_return co_await services_.ports.disk.write(std::move(file), position - before,
                                                   std::move(parts));
+}
+
+Task<DiskResult<void>> PartitionFolder::write_replacement(std::uint64_t position, Buffer bytes) {
+    port::Disk& disk = services_.ports.disk;
+    const auto mode = position == 0 ? port::OpenMode::kCreate : port::OpenMode::kReadWrite;
+    DLOG_CO_TRY_ASSIGN(FilePtr file, co_await disk.open(path_of(kReplacementName), mode));
+    DLOG_CO_TRY(co_await disk.truncate(file, position));
+    std::vector<Buffer> parts{std::move(bytes)};
+    DLOG_CO_TRY(co_await disk.write(file, position, std::move(parts)));
+    std::vector<FilePtr> files{std::move(file)};
+    co_return co_await services_.flusher.sync(std::move(files), {});
+}
+
+Task<DiskResult<void>> PartitionFolder::install_replacement(Offset segment) {
+    const std::string path = file_path(segment, FileKind::kLog);
+    const auto renamed = co_await services_.ports.disk.rename(path_of(kReplacementName), path);
+    services_.files.forget(path);
+    ++name_changes_;
+    co_return renamed;
+}
+
+Task<void> PartitionFolder::remove_replacement() {
+    (void)co_await services_.ports.disk.remove(path_of(kReplacementName));
 }
 
 Task<DiskResult<void>> PartitionFolder::write_again(Offset segment, std::uint64_t begin,

@@ -60,6 +60,14 @@ class PartitionFolder {
     [[nodiscard]] port::Task<port::DiskResult<void>> write_pages(Offset segment,
                                                                  std::uint64_t position,
                                                                  Buffer bytes);
+    /// Writes the next piece of a missing segment to a temporary file. Under the segment's name, a
+    /// partial file would hide the loss from the next start.
+    [[nodiscard]] port::Task<port::DiskResult<void>> write_replacement(std::uint64_t position,
+                                                                       Buffer bytes);
+    /// Gives the complete file the segment's name; the next sync covers that.
+    [[nodiscard]] port::Task<port::DiskResult<void>> install_replacement(Offset segment);
+    [[nodiscard]] port::Task<void> remove_replacement();
+
     // Compaction: a segment is written under another name and takes its own in steps (swap.h).
 
     /// An empty file for the rewritten segment.

@@ -138,7 +138,11 @@ void Recovery::begin_from_checkpoint() {
 void Recovery::check_names_against_checkpoint() {
     const auto& segments = out_.image.segments;
     auto listed = listed_.begin();
+    Offset covered = out_.image.log_start_offset;
     for (const Segment& segment : segments) {
+        // An earlier start found these offsets missing, and they still are.
+        if (covered < segment.base_offset) leave_hole(covered, segment.base_offset);
+        covered = std::max(covered, segment.end_offset);
         for (; listed != listed_.end() && *listed < segment.base_offset; ++listed) {
             const bool is_leftover = *listed < out_.image.log_start_offset;
             add_note(is_leftover ? RecoveryNote::Kind::kLeftover : RecoveryNote::Kind::kForeignFile,

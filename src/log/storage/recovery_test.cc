@@ -273,12 +273,10 @@ TEST_CASE("a missing sealed segment is a hole, with a checkpoint and without") {
         if (!has_checkpoint) partition.folder.checkpoint.reset();
         for (int round = 0; round < 2; ++round) {
             partition.recover();
-            if (has_checkpoint || round == 0) {
-                REQUIRE(count(partition.recovered, NoteKind::kMissingSegment) == 1);
-                const auto note = std::ranges::find(partition.recovered.notes,
-                                                    NoteKind::kMissingSegment, &RecoveryNote::kind);
-                CHECK(note->file == segment_file_name(lost.base_offset, FileKind::kLog));
-            }
+            REQUIRE(count(partition.recovered, NoteKind::kMissingSegment) == 1);
+            const auto note = std::ranges::find(partition.recovered.notes,
+                                                NoteKind::kMissingSegment, &RecoveryNote::kind);
+            CHECK(note->file == segment_file_name(lost.base_offset, FileKind::kLog));
             const auto before = partition.read_all(Offset{0}, kFar);
             CHECK(before.next_offset == lost.base_offset);
             REQUIRE(before.damage);

@@ -2,6 +2,8 @@
 #include "control/mender.h"
 
 #include "broker/testing_nodes.h"
+#include "sim/run_task.h"
+#include "storage/checkpoint.h"
 
 namespace dlog::broker::testing {
 
@@ -86,8 +88,8 @@ TEST_CASE("so is what a follower's device cannot read any more") {
     check_mended_when_read(spoil_page);
 }
 
-TEST_CASE("a segment that is missing at the start is reported, and fetched in several pieces") {
-    Nodes nodes(3, 1, {});
+/// Stops a follower of a new topic, and removes its only segment of 9 MB. Returns the follower.
+std::int32_t remove_segment_of_follower(Nodes& nodes) {
     nodes.wait_for_all();
     nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
     const std::int32_t leader = leader_of(nodes, 1, "t");
@@ -105,6 +107,46 @@ TEST_CASE("a segment that is missing at the start is reported, and fetched in se
     for (const std::string& path : image.files_under("data/topics/t")) {
         if (path.ends_with(".log")) REQUIRE(image.remove(path).has_value());
     }
+    return follower;
+}
+
+TEST_CASE("a segment that other replicas store differently is fetched once, and stays missing") {
+    Nodes nodes(3, 1, {});
+    sim::Host& host = nodes.host(remove_segment_of_follower(nodes));
+    // As if only this replica had not compacted the segment.
+    sim::Host& tool = nodes.world.add_host("tool");
+    tool.disk().image = host.disk().image;
+    const auto enlarge = [&](std::string path) -> Task<void> {
+        auto image = storage::decode_checkpoint(tool.disk().contents(path)).value();
+        image.segments.front().size_bytes += 100;
+        CHECK((co_await port::replace_file(tool.ports().disk, path,
+                                           storage::encode_checkpoint(image)))
+                  .has_value());
+    };
+    for (const std::string& path : host.disk().image.files_under("data/topics/t")) {
+        if (path.ends_with("/log.checkpoint"))
+            REQUIRE(sim::run_task(nodes.world, tool.ports(), enlarge(path)));
+    }
+    nodes.world.crash(tool);
+    host.disk().image = tool.disk().image;
+    const auto has_partial_file = [&] {
+        return std::ranges::any_of(
+            host.disk().image.files_under("data/topics/t"), [](const std::string& path) {
+                return path.ends_with("/repair.tmp") || path.ends_with("/00000000000000000000.log");
+            });
+    };
+    nodes.world.restart(host);
+    REQUIRE(nodes.world.run_until(has_partial_file, seconds(60)));
+    nodes.world.kill(host);
+    nodes.world.restart(host);
+    nodes.world.run_for(seconds(40));
+    CHECK(host.log().has("stores them differently"));
+    CHECK(!nodes.world.run_until(has_partial_file, seconds(35)));
+}
+
+TEST_CASE("a segment that is missing at the start is reported, and fetched in several pieces") {
+    Nodes nodes(3, 1, {});
+    const std::int32_t follower = remove_segment_of_follower(nodes);
     nodes.world.restart(nodes.host(follower));
     nodes.wait_for_all();
     nodes.world.run_for(seconds(40));
