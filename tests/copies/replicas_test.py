@@ -3,8 +3,10 @@
 import json
 import shutil
 
+import pytest
 from backup_test import dlog, records
 from node import Node, NodeCluster
+from waiting import eventually
 
 
 def status(node: Node) -> dict:
@@ -29,3 +31,13 @@ def test_a_topic_survives_the_loss_of_a_disk_after_its_replication_is_raised(tmp
         first.start()
         status(second)
         assert records(second, "plain") == before
+
+
+@pytest.mark.full
+def test_raising_the_replication_fails_if_a_node_stays_down(tmp_path):
+    with NodeCluster(tmp_path, steady_leaders=False) as cluster:
+        first = cluster.nodes[1]
+        dlog(first, "topic", "create", "plain", "--partitions", 3, "--replication-factor", 1)
+        cluster.nodes[3].kill()
+        alter = "topic", "alter", "plain", "--replicas", 2, "--timeout-ms", 3000
+        eventually(lambda: "node 3 is down" in dlog(first, *alter, code=1), "the command names the node")

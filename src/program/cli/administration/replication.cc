@@ -102,6 +102,19 @@ struct ReplicationRound {
     MovingPartitions moving;
     protocol::AlterPartitionReassignmentsRequest request = {};
     std::size_t unfinished = 0;
+    std::set<NodeId> down = {};
+    /// Names an unfinished partition that lacks a node or a leader; empty if there is none.
+    std::string obstacle = {};
+
+    void note_obstacle(const std::string& name, const client::PartitionInfo& partition) {
+        const auto node = std::ranges::find_first_of(partition.replicas, down);
+        if (node != partition.replicas.end()) {
+            obstacle =
+                "node " + std::to_string(node->value) + " is down, and has a replica of " + name;
+        } else if (partition.leader.value < 0) {
+            obstacle = name + " has no leader";
+        }
+    }
 
     client::Result<void> plan(const client::TopicInfo& topic) {
         for (std::int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
@@ -114,6 +127,8 @@ struct ReplicationRound {
                                          "kafka-reassign-partitions.sh removes them");
             }
             if (!is_moving && count >= factor) continue;
+            if (obstacle.empty())
+                note_obstacle(topic.name + " partition " + std::to_string(i), partition);
             if (++unfinished > kReassignmentsAtOnce || is_moving) continue;
             std::vector<std::int32_t> replicas;
             for (const NodeId node : partition.replicas) replicas.push_back(node.value);
@@ -176,6 +191,8 @@ Task<client::Result<TopicResults>> raise_replication(Session& session,
         const auto shape = co_await session.cluster.shape_of(name, session.deadline());
         results[name] = shape ? client::Result<void>() : unexpected(shape.error());
     }
+    // Copying may take hours, so the timeout runs only while there is an obstacle and no progress.
+    Instant deadline = session.deadline();
     for (std::size_t reported = 0;;
          co_await port::sleep_for(session.ports.clock, kReassignmentPoll)) {
         ReplicationRound round{.factor = factor, .accepts_more = topics.empty(), .hosts = hosts};
@@ -185,6 +202,10 @@ Task<client::Result<TopicResults>> raise_replication(Session& session,
         DLOG_CO_TRY_ASSIGN(const auto all, co_await session.cluster.all_topics(session.deadline()));
         DLOG_CO_TRY_ASSIGN(MovingPartitions later, co_await list_moving(session));
         round.moving.merge(later);
+        DLOG_CO_TRY_ASSIGN(const ClusterNodes nodes, co_await ask_nodes(session));
+        for (const auto& node : nodes) {
+            if (node.is_fenced) round.down.emplace(node.broker_id);
+        }
         for (const client::TopicInfoPtr& topic : all) {
             for (const client::PartitionInfo& partition : topic->partitions) {
                 for (const NodeId node : partition.replicas)
@@ -196,6 +217,12 @@ Task<client::Result<TopicResults>> raise_replication(Session& session,
             if (auto& result = results[topic->name]) result = round.plan(*topic);
         }
         if (round.unfinished == 0) break;
+        if (round.obstacle.empty() || round.unfinished != reported) deadline = session.deadline();
+        if (session.ports.clock.now() > deadline) {
+            co_return replication_error(round.obstacle +
+                                        "; the reassignments that have begun stay active. Check "
+                                        "`dlog cluster status`, and run the command again");
+        }
         DLOG_CO_TRY(co_await send_reassignments(session, std::move(round.request), &results));
         if (std::exchange(reported, round.unfinished) != round.unfinished) {
             std::fprintf(stderr, "waiting for %s\n", plural(reported, "partition").c_str());
