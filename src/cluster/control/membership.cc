@@ -27,6 +27,8 @@ using replicas::ReplicaPtr;
 namespace {
 
 constexpr Duration kMembershipInterval = milliseconds(500);
+constexpr Duration kJoinPoll = milliseconds(20);
+constexpr Duration kJoinLogInterval = seconds(5);
 
 /// Addresses that this node was started with hold; the cluster knows the others.
 Task<void> meet_nodes(node::Core* home) {
@@ -49,12 +51,8 @@ bool is_core_refilling(node::Core& core) {
            core.shared.cluster->at(core.id()).replicas().are_refilling();
 }
 
-/// Once every replica has what was on the data folder before, the next ones are like those of any
-/// node.
-Task<void> look_at_refill(node::Core* home) {
-    for (node::Core* const core : home->shared.cores) {
-        if (co_await node::on(home, core, is_core_refilling)) co_return;
-    }
+/// Changes nothing if the data directory cannot be written.
+Task<void> end_refill(node::Core* home) {
     node::NodeMeta meta = home->shared.folder.meta;
     meta.is_refilling = false;
     if (!co_await node::write_node_meta(home->ports, home->config.data_dir, std::move(meta)))
@@ -62,6 +60,15 @@ Task<void> look_at_refill(node::Core* home) {
     home->shared.folder.meta.is_refilling = false;
     co_await home->shared.cluster->refilled();
     home->ports.log.info("the new data folder has all that this node holds", {});
+}
+
+/// Once every replica has what was on the data folder before, the next ones are like those of any
+/// node.
+Task<void> look_at_refill(node::Core* home) {
+    for (node::Core* const core : home->shared.cores) {
+        if (co_await node::on(home, core, is_core_refilling)) co_return;
+    }
+    co_await end_refill(home);
 }
 
 /// One step towards the controllers that are wanted; `mark` is what newcomers had to have at the
@@ -93,6 +100,27 @@ void set_catch_up_rate(node::Core& home) {
 }
 
 }  // namespace
+
+Task<void> end_refill_if_new(node::Core* home) {
+    const ReplicaPtr replica =
+        home->shared.cluster->at(home->id()).replicas().find(replicas::kMetadataGroup);
+    const Controller& controller = *home->shared.controller;
+    port::Clock& clock = home->ports.clock;
+    Instant next_log = clock.now() + kJoinLogInterval;
+    while (home->shared.folder.meta.is_refilling) {
+        if (!co_await home->stopping.pause_for(clock, kJoinPoll)) break;
+        if (controller.state().nodes().contains(home->config.node_id)) break;
+        // This program may be unable to read the rest. Its registration fails with the reason.
+        if (controller.state().feature_level() > home->config.feature_level) break;
+        const auto& group = replica->group();
+        const bool is_current = !group.is_refilling() && group.commit().term == group.term() &&
+                                controller.folded() >= group.commit().end;
+        if (is_current) co_await end_refill(home);
+        if (clock.now() < next_log) continue;
+        home->ports.log.info("waiting to copy the cluster's metadata: all controllers must be up");
+        next_log = clock.now() + kJoinLogInterval;
+    }
+}
 
 void stay_close(node::Core& home, const node::View& view) {
     std::set<NodeId> close = view.neighbours();

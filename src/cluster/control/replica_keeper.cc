@@ -12,6 +12,7 @@
 #include "control/leftovers.h"
 #include "metadata/topic_config.h"
 #include "node/core.h"
+#include "node/data_folder.h"
 #include "partition/partition.h"
 #include "partition/shard.h"
 #include "port/clock.h"
@@ -32,6 +33,24 @@ constexpr Duration kOpenAgain = seconds(1);
 /// How long a replica that is to serve nobody looks for another leader first.
 constexpr Duration kStepDownMost = seconds(2);
 constexpr Duration kSetAsideMost = seconds(30);
+
+replicas::GroupStart start_on(const node::Core& core, const node::TopicView& topic,
+                              PartitionId partition) {
+    const NodeId self = core.config.node_id;
+    replicas::GroupStart start = group_start(topic.partition(partition.value), topic.config, self);
+    // A cluster's only founder may have run standalone, with its start count as every leader epoch.
+    const node::NodeMeta& meta = core.shared.folder.meta;
+    if (meta.members.size() == 1 && start.voters.nodes() == std::vector{self}) {
+        start.standalone_epoch = meta.epoch;
+    }
+    // Every view includes this process's registration. A partition that the previous view lacks was
+    // created after it, so no earlier disk has held it, and its first election may need this vote.
+    if (core.view != nullptr) {
+        const node::TopicView* const before = core.view->find(topic.topic->id);
+        if (before == nullptr || !before->has(partition.value)) start.refills_among = {};
+    }
+    return start;
+}
 
 }  // namespace
 
@@ -80,9 +99,7 @@ Task<void> ReplicaKeeper::open_now(GroupId group, const node::TopicView* describ
         const std::string name = described->topic->name;
         const auto opened = co_await replicas().open(
             {.topic = name, .topic_id = group.topic, .partition = group.partition},
-            described->log_config,
-            group_start(described->partition(group.partition.value), described->config,
-                        core_.config.node_id));
+            described->log_config, start_on(core_, *described, group.partition));
         if (!opened) {
             core_.ports.log.error("a replica cannot be opened and takes no part until it can",
                                   {{"topic", name},
@@ -137,17 +154,15 @@ Task<bool> ReplicaKeeper::set_aside(ReplicaPtr replica, std::string aside) {
     co_return true;
 }
 
-/// Called if the cluster's metadata was changed on this node. The node works by it and cannot set
-/// it aside, so a person has to replace it. Until then the node does not stay the controller.
+/// Called if the cluster's metadata was changed on this node. Its users, privileges and topics
+/// cannot be trusted, so it stops serving: the restart fails on the marked data directory.
 Task<void> ReplicaKeeper::abstain(ReplicaPtr replica) {
-    core_.ports.log.error(
-        "this node's copy of the cluster's metadata was changed: stop it, and start it with an "
-        "empty data folder",
-        {{"node", core_.config.node_id}});
-    while (!is_stopping_) {
-        if (replica->partition()->leadership().is_here) (void)replica->hand_over();
-        (void)co_await woken_.wait_until(core_.ports.clock, core_.ports.clock.now() + kOpenAgain);
-    }
+    core_.ports.log.error("this node's copy of the cluster's metadata was changed, so it stops",
+                          {{"node", core_.config.node_id}});
+    const auto marked = co_await node::mark_metadata_changed(core_.ports, core_.config.data_dir);
+    if (!marked) core_.ports.log.error(marked.error());
+    co_await step_down(std::move(replica));
+    if (core_.config.restart && !is_stopping_) core_.config.restart();
 }
 
 Task<void> ReplicaKeeper::renew(TopicId topic, std::int32_t partition, std::string why) {

@@ -20,6 +20,7 @@ namespace {
 
 constexpr std::string_view kFirstLine = "dlog meta 1\n";
 constexpr std::size_t kMetaBytesMax = 4096;
+constexpr char kMetadataChangedFile[] = "/metadata.changed";
 
 /// 22 characters of base64 for URLs, the form of Kafka's cluster ids.
 std::string random_cluster_id(port::Entropy& entropy) {
@@ -185,6 +186,15 @@ port::Task<std::expected<void, std::string>> write_node_meta(port::Ports ports, 
     co_return {};
 }
 
+port::Task<std::expected<void, std::string>> mark_metadata_changed(port::Ports ports,
+                                                                   std::string path) {
+    path += kMetadataChangedFile;
+    const auto written = co_await port::replace_file(
+        ports.disk, path, Buffer::copy_of(as_bytes(std::string_view("yes\n"))));
+    if (written) co_return {};
+    co_return std::unexpected(port::disk_failure("Cannot write", path, written.error()) + ".");
+}
+
 namespace {
 
 /// Why the folder with this `meta` is not for `user`.
@@ -211,12 +221,6 @@ port::Task<port::DiskResult<void>> sync_names(port::Disk* disk, std::string path
         directories.push_back(path);
     }
     co_return co_await disk->sync({}, std::move(directories));
-}
-
-/// A node that is alone has the only copy of its records, and a new cluster does not know of them.
-port::Task<bool> has_logs(port::Disk* disk, std::string path) {
-    const auto topics = co_await disk->list(path + "/topics");
-    co_return topics.has_value() && !topics->empty();
 }
 
 }  // namespace
@@ -252,10 +256,11 @@ port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports 
         folder.meta = *std::move(meta);
         std::string fault = fault_of(folder.meta, path, user);
         if (!fault.empty()) co_return std::unexpected(std::move(fault));
-        if (user.is_clustered && folder.meta.members.empty() && co_await has_logs(&disk, path)) {
-            co_return std::unexpected("The data folder " + path +
-                                      " holds the logs of a node that ran alone, which cannot join "
-                                      "a cluster. Choose an empty folder with --data-dir.");
+        if (user.is_clustered && co_await disk.stat_path(path + kMetadataChangedFile)) {
+            co_return std::unexpected(
+                "The copy of the cluster's metadata in " + path +
+                " was changed, as the file metadata.changed records. Keep the directory as "
+                "evidence, and start this node with an empty one.");
         }
     } else {
         folder.meta = {.node_id = user.node_id, .cluster_id = random_cluster_id(ports.entropy)};

@@ -83,11 +83,15 @@ struct FolderUser {
 };
 
 /// Makes the folder when it is not there, locks it, and counts this start. The reason in words when
-/// another process has it, when it is another node's or one's that was alone and is to be no more,
-/// or the other way round, and when it cannot be read or written.
+/// another process has it, when it is another node's, when a cluster's node is started standalone,
+/// after `mark_metadata_changed`, and when it cannot be read or written.
 [[nodiscard]] port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports ports,
                                                                                   std::string path,
                                                                                   FolderUser user);
+
+/// Records durably that the metadata log here differs from the cluster's.
+[[nodiscard]] port::Task<std::expected<void, std::string>> mark_metadata_changed(port::Ports ports,
+                                                                                 std::string path);
 
 /// Replaces the file `meta`, durably.
 [[nodiscard]] port::Task<std::expected<void, std::string>> write_node_meta(port::Ports ports,

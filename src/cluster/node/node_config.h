@@ -49,7 +49,7 @@ struct NodeConfig {
     port::Endpoint cluster_listen;
     std::string rack;  ///< broker.rack
     /// Called on core 0 if the node has to stop and start again: its cluster was rescued without
-    /// it.
+    /// it, or its metadata log was changed.
     std::function<void()> restart;
     /// The latest level that the program understands; less only where an older one is simulated.
     std::int16_t feature_level = metadata::kLatestFeatureLevel;

@@ -104,25 +104,27 @@ Task<std::expected<Membership, std::string>> Cluster::start() {
     co_return co_await form();
 }
 
-/// Adds what the others say of themselves.
-Task<void> Cluster::ask_others(std::map<NodeId, Introduction>* heard) {
+/// Each round asks all nodes again: any of them may have restarted with another data directory.
+Task<void> Cluster::ask_others() {
+    heard_.clear();
     port::Clock& clock = cores_.front().ports->clock;
     for (const auto& [node, endpoint] : config_.nodes) {
-        if (node == config_.self || heard->contains(node)) continue;
+        if (node == config_.self) continue;
         const auto answer = co_await mesh_.at(kHomeCore).call(
             node, kIntroduce, encode_introduction(own_), clock.now() + kAskTimeout);
         auto introduction = answer ? decode_introduction(answer->view()) : std::nullopt;
-        if (introduction) heard->emplace(node, *std::move(introduction));
+        if (introduction) heard_.emplace(node, *std::move(introduction));
     }
 }
 
 Task<std::expected<Membership, std::string>> Cluster::form() {
     const port::Ports& ports = *cores_.front().ports;
-    std::map<NodeId, Introduction> heard;
     Instant next_word = ports.clock.now() + kBeforeFirstWord;
     while (!giving_up_.is_raised()) {
-        co_await ask_others(&heard);
-        Formation formation = replicas::form(config_.self, own_, heard);
+        co_await ask_others();
+        Formation formation = replicas::form(config_.self, own_, heard_);
+        if (!formation.error.empty()) co_return std::unexpected(std::move(formation.error));
+        is_joining_ = formation.membership.has_value();
         for (const auto& [node, address] : formation.addresses) {
             const bool is_known = node == config_.self || mesh_.others().contains(node);
             if (!is_known) co_await mesh_.meet(node, address);
@@ -133,11 +135,6 @@ Task<std::expected<Membership, std::string>> Cluster::form() {
             next_word = ports.clock.now() + kBetweenWords;
         }
         (void)co_await giving_up_.pause_for(ports.clock, kAskAgain);
-        // Nodes that were started with other settings may have been started anew, and members know
-        // more by now.
-        const bool are_all_heard = heard.size() + 1 == config_.nodes.size();
-        std::erase_if(
-            heard, [&](const auto& one) { return are_all_heard || !one.second.members.empty(); });
     }
     co_return std::unexpected(std::string("Stopped before the cluster was formed."));
 }
@@ -146,6 +143,7 @@ Task<void> Cluster::joined(Membership membership) {
     DLOG_ASSERT(membership.members.contains(config_.self), config_.self);
     own_.members = std::move(membership.members);
     own_.cluster_id = std::move(membership.cluster_id);
+    is_joining_ = false;
     co_await mesh_.join(own_.cluster_id);
     if (membership.is_refilling) {
         co_await set_refilling(LeaderEpoch(static_cast<std::int32_t>(incarnation_)));
@@ -176,6 +174,16 @@ Introduction Cluster::introduction() const {
     return introduction;
 }
 
+/// A standalone node founds a cluster because the others respond as empty. So that response is a
+/// promise not to form another cluster from what its node id has responded earlier.
+std::expected<Buffer, peers::CallError> Cluster::introduce_to(NodeId from, ByteView body) {
+    if (auto caller = decode_introduction(body); caller && caller->has_standalone_data()) {
+        if (is_joining_) return std::unexpected(peers::CallError::kRefused);
+        heard_.insert_or_assign(from, *std::move(caller));
+    }
+    return encode_introduction(introduction());
+}
+
 void Cluster::give_up() {
     giving_up_.raise();
 }
@@ -184,7 +192,7 @@ std::expected<Buffer, peers::CallError> Cluster::answer(NodeId from, std::uint16
                                                         ByteView body) {
     switch (kind) {
         case kIntroduce:
-            return encode_introduction(introduction());
+            return introduce_to(from, body);
         case kLeadership:
             if (!leaders_.heard(from, body)) return std::unexpected(peers::CallError::kRefused);
             return Buffer();

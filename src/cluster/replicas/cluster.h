@@ -84,7 +84,8 @@ class Cluster final : private peers::Owners {
     [[nodiscard]] std::expected<Buffer, peers::CallError> answer(NodeId from, std::uint16_t kind,
                                                                  ByteView body);
     [[nodiscard]] port::Task<std::expected<Membership, std::string>> form();
-    [[nodiscard]] port::Task<void> ask_others(std::map<NodeId, Introduction>* heard);
+    [[nodiscard]] port::Task<void> ask_others();
+    [[nodiscard]] std::expected<Buffer, peers::CallError> introduce_to(NodeId from, ByteView body);
     [[nodiscard]] port::Task<void> set_refilling(std::optional<LeaderEpoch> epoch);
     [[nodiscard]] Introduction introduction() const;
 
@@ -92,6 +93,10 @@ class Cluster final : private peers::Owners {
     const Config config_;
     const std::uint64_t incarnation_;
     Introduction own_;
+    /// The introductions of the current round of `form`.
+    std::map<NodeId, Introduction> heard_;
+    /// `form` has chosen a cluster, and `own_` does not name it yet.
+    bool is_joining_ = false;
     peers::Mesh mesh_;
     Leaders leaders_;
     std::vector<std::unique_ptr<Member>> members_;

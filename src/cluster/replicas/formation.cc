@@ -32,21 +32,10 @@ Formation join(NodeId self, const Introduction& own, NodeId from, const Introduc
     return {.membership = std::move(membership), .addresses = formed.addresses};
 }
 
-}  // namespace
-
-Formation form(NodeId self, const Introduction& own, const std::map<NodeId, Introduction>& heard) {
-    DLOG_ASSERT(std::ranges::binary_search(own.nodes, self), self);
-    if (!own.members.empty() && !own.is_refilling) {
-        return {.membership = Membership{.cluster_id = own.cluster_id, .members = own.members}};
-    }
-    Formation outcome;
-    for (const auto& [node, other] : heard) {
-        if (other.members.empty()) continue;
-        outcome = join(self, own, node, other);
-        if (outcome.membership) return outcome;
-    }
-    if (!outcome.waits_for.empty()) return outcome;
-    if (own.is_refilling) return {.waits_for = "no other node of the cluster answers"};
+/// Forms a new cluster if all nodes have responded, agree on the node list, and, except for this
+/// one, are empty.
+Formation found_cluster(NodeId self, const Introduction& own,
+                        const std::map<NodeId, Introduction>& heard) {
     Members members{{self, own.folder_id}};
     std::vector<NodeId> silent;
     for (const NodeId node : own.nodes) {
@@ -58,7 +47,13 @@ Formation form(NodeId self, const Introduction& own, const std::map<NodeId, Intr
             return {.waits_for = node_text(node) + " was started for a cluster of the nodes " +
                                  joined(other->second.nodes) + ", this one for " +
                                  joined(own.nodes)};
-        } else {
+        } else if (other->second.has_standalone_data()) {
+            return {.waits_for = node_text(node) + " has data from running standalone" +
+                                 (own.has_standalone_data()
+                                      ? ", and so has this node; restart one of them with an empty "
+                                        "data directory"
+                                      : ", and has not formed the cluster yet; see its log")};
+        } else if (!own.has_standalone_data()) {
             members.emplace(node, other->second.folder_id);
         }
     }
@@ -71,6 +66,29 @@ Formation form(NodeId self, const Introduction& own, const std::map<NodeId, Intr
     std::string cluster_id = members.begin()->second;
     return {.membership =
                 Membership{.cluster_id = std::move(cluster_id), .members = std::move(members)}};
+}
+
+}  // namespace
+
+Formation form(NodeId self, const Introduction& own, const std::map<NodeId, Introduction>& heard) {
+    DLOG_ASSERT(std::ranges::binary_search(own.nodes, self), self);
+    if (!own.members.empty() && !own.is_refilling && !own.has_standalone_data()) {
+        return {.membership = Membership{.cluster_id = own.cluster_id, .members = own.members}};
+    }
+    Formation outcome;
+    for (const auto& [node, other] : heard) {
+        if (other.members.empty() || other.has_standalone_data()) continue;
+        if (own.has_standalone_data()) {
+            return {.error = "This node has data from running standalone, and " + node_text(node) +
+                             " is already in a cluster. To join that cluster, choose an empty "
+                             "directory with --data-dir."};
+        }
+        outcome = join(self, own, node, other);
+        if (outcome.membership) return outcome;
+    }
+    if (!outcome.waits_for.empty()) return outcome;
+    if (own.is_refilling) return {.waits_for = "no other node of the cluster answers"};
+    return found_cluster(self, own, heard);
 }
 
 Buffer encode_introduction(const Introduction& introduction) {

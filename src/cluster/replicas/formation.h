@@ -6,6 +6,9 @@
 /// all of them keep that. A node that comes later with another folder, under a new number or an old
 /// one, may have forgotten votes and records. It votes once it has them again
 /// (consensus/raft/group_refill.cc).
+///
+/// A node with data from running standalone becomes the only founding member, once all other nodes
+/// have responded as empty. They then join like any later node.
 #pragma once
 
 #include <map>
@@ -39,6 +42,12 @@ struct Introduction {
     /// Its data folder came late and may lack what an earlier one had; nobody else is told.
     bool is_refilling = false;
 
+    /// A node with standalone data names itself as the only member, and no cluster. So empty nodes
+    /// of any version wait for it, instead of forming a cluster whose majority lacks its data.
+    [[nodiscard]] bool has_standalone_data() const {
+        return !members.empty() && cluster_id.empty();
+    }
+
     bool operator==(const Introduction&) const = default;
 };
 
@@ -63,6 +72,8 @@ struct Formation {
     std::map<NodeId, port::Endpoint> addresses = {};
     /// The reason why it still waits, in words.
     std::string waits_for;
+    /// Set if waiting cannot help, and the start fails.
+    std::string error = {};
 };
 
 /// `own` is that of node `self`, `heard` what the others said.

@@ -65,6 +65,22 @@ TEST_CASE("who comes with another data folder, or as another node, refills first
     }
 }
 
+TEST_CASE("a standalone node founds a cluster only if all other nodes are empty") {
+    Introduction grown = fresh("b");
+    grown.members = {{NodeId(2), "b"}};
+    Introduction rival = fresh("c");
+    rival.members = {{NodeId(3), "c"}};
+    const auto beside = [&](const Introduction& third) {
+        return form(NodeId(2), grown, {{NodeId(1), fresh("a")}, {NodeId(3), third}});
+    };
+    CHECK(beside(fresh("c")).membership == Membership{.cluster_id = "b", .members = grown.members});
+    CHECK(beside(rival).waits_for.contains("so has this node"));
+    CHECK(beside(member("c")).error.contains("already in a cluster"));
+    CHECK(beside({.folder_id = "c", .nodes = {NodeId(3), NodeId(4)}}).waits_for.contains("3, 4"));
+    CHECK(!form(NodeId(2), grown, {{NodeId(1), fresh("a")}}).membership);
+    CHECK(!form(NodeId(1), fresh("a"), {{NodeId(2), grown}, {NodeId(3), fresh("c")}}).membership);
+}
+
 TEST_CASE("nodes that were started for different clusters say so and wait") {
     Introduction other{.folder_id = "b", .nodes = {NodeId(1), NodeId(2)}};
     const Formation formation = form(NodeId(1), fresh("a"), {{NodeId(2), other}});

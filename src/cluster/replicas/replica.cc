@@ -31,15 +31,48 @@ namespace {
 constexpr Duration kLoadRetry = seconds(1);
 static_assert(record::kBatchBytesMost <= raft::kFrameRecordsMax);
 
+constexpr std::size_t kEpochScanBytes = 1 << 20;
+
+/// The epochs of all batches in the log's files. The log forgets the epochs before its start
+/// offset, but followers get the whole first segment, and check the epoch of each batch.
+Task<Result<storage::EpochList>> epochs_in_files(const port::Ports* ports, PartitionPtr partition) {
+    storage::EpochList epochs;
+    for (Offset next = partition->first_offset(); next < partition->log_start_offset();) {
+        auto read = co_await partition->read({.from = next,
+                                              .max_bytes = kEpochScanBytes,
+                                              .at_least_one = true,
+                                              .limit = partition->log_end_offset()});
+        // Damage among deleted records must not take the partition offline.
+        if (!read && read.error() == Error::kCorrupt) break;
+        if (!read) co_return unexpected(read.error());
+        if (read->next_offset <= next) co_return unexpected(Error::kCorrupt);
+        next = read->next_offset;
+        for (port::OutPart& part : read->parts) {
+            const auto bytes = co_await port::load(ports->disk, std::move(part));
+            if (!bytes) co_return unexpected(Error::kStorageFailed);
+            record::BatchSplitter batches(bytes->view());
+            for (auto batch = batches.next(); batch && *batch; batch = batches.next()) {
+                epochs.append((*batch)->header.leader_epoch, (*batch)->header.base_offset);
+            }
+        }
+    }
+    for (const storage::EpochStart& epoch : partition->epochs()) {
+        epochs.append(epoch.epoch, epoch.start_offset);
+    }
+    co_return epochs;
+}
+
 /// A group that the journal does not know: all that the log holds was written before it had one.
-raft::GroupState first_state(const Partition& partition, const consensus::Configuration& voters,
+raft::GroupState first_state(const storage::EpochList& epochs, const GroupStart& start,
                              NodeId self) {
     raft::GroupState state;
-    state.is_newcomer = voters.find(self) == nullptr;
-    state.epochs.push_back({.term = kNoEpoch, .start = Offset{0}, .configuration = voters});
-    for (const storage::EpochStart& epoch : partition.epochs()) {
+    state.is_newcomer = start.voters.find(self) == nullptr || start.awaits_replicas;
+    state.ballot.term = std::max({state.ballot.term, start.rescue.term, start.standalone_epoch});
+    state.rescue = start.rescue.id;
+    state.epochs.push_back({.term = kNoEpoch, .start = Offset{0}, .configuration = start.voters});
+    for (const storage::EpochStart& epoch : epochs.entries()) {
         state.epochs.push_back(
-            {.term = epoch.epoch, .start = epoch.start_offset, .configuration = voters});
+            {.term = epoch.epoch, .start = epoch.start_offset, .configuration = start.voters});
     }
     return state;
 }
@@ -85,12 +118,12 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
     if (const raft::GroupState* known = services.journal.find(id)) {
         state = *known;
     } else {
-        state = first_state(*partition, start.voters, services.self);
+        DLOG_CO_TRY_ASSIGN(const auto epochs, co_await epochs_in_files(&services.ports, partition));
+        state = first_state(epochs, start, services.self);
         // No other node knows its last term.
-        if (is_alone && services.refilling_since) state.ballot.term = *services.refilling_since;
-        state.ballot.term = std::max(state.ballot.term, start.rescue.term);
-        state.is_newcomer = state.is_newcomer || start.awaits_replicas;
-        state.rescue = start.rescue.id;
+        if (is_alone && services.refilling_since) {
+            state.ballot.term = std::max(state.ballot.term, *services.refilling_since);
+        }
         const auto noted =
             co_await services.journal.note(raft::GroupNote{.group = id, .state = state});
         if (!noted) co_return unexpected(Error::kStorageFailed);

@@ -82,6 +82,9 @@ struct GroupStart {
     /// Replicas that are no voters may still have records, so a lone voter whose disk is new does
     /// not begin an empty log.
     bool awaits_replicas = false;
+    /// Not below the leader epoch in which this node last served the partition standalone. Clients
+    /// fence lower epochs, even if the log has no batch with that one.
+    LeaderEpoch standalone_epoch = kNoEpoch;
 };
 
 /// Belongs to the partition's core.

@@ -32,6 +32,8 @@
 #include "node/parts.h"
 #include "node/reserve.h"
 #include "partition/cleaner_budget.h"
+#include "port/disk.h"
+#include "port/disk_failure.h"
 #include "port/entropy.h"
 #include "postgres/server.h"
 #include "replicas/call_kinds.h"
@@ -146,15 +148,27 @@ replicas::Config cluster_config(const node::NodeConfig& node) {
     return config;
 }
 
-replicas::Introduction introduction_of(const node::NodeConfig& config, const node::NodeMeta& meta) {
+replicas::Introduction introduction_of(const node::NodeConfig& config, const node::NodeMeta& meta,
+                                       bool was_standalone) {
     replicas::Introduction own{
         .folder_id = meta.cluster_id, .members = meta.members, .is_refilling = meta.is_refilling};
     if (const auto member = meta.members.find(config.node_id); member != meta.members.end()) {
         own.folder_id = member->second;
         own.cluster_id = node::ClusterName{meta.cluster_id, meta.rescue}.text();
     }
+    if (was_standalone) own.members = {{config.node_id, own.folder_id}};
     for (const auto& [node, endpoint] : config.cluster_nodes) own.nodes.push_back(node);
     return own;
+}
+
+/// A node of a cluster writes no log before it knows the members.
+port::Task<std::expected<bool, std::string>> has_run_standalone(node::Core& home) {
+    if (!home.shared.folder.meta.members.empty()) co_return false;
+    const std::string path = home.config.data_dir + "/topics";
+    const auto topics = co_await home.ports.disk.list(path);
+    if (topics) co_return !topics->empty();
+    if (topics.error() == port::DiskError::kNotFound) co_return false;
+    co_return std::unexpected(port::disk_failure("Cannot read", path, topics.error()) + ".");
 }
 
 }  // namespace
@@ -163,6 +177,8 @@ replicas::Introduction introduction_of(const node::NodeConfig& config, const nod
 /// knows that.
 port::Task<std::expected<void, std::string>> Broker::join_cluster() {
     Impl& self = *impl_;
+    DLOG_CO_TRY_ASSIGN(const bool was_standalone,
+                       co_await has_run_standalone(self.controller_core()));
     std::vector<replicas::CoreParts> parts;
     for (const auto& core : self.cores) {
         self.cluster_sides.push_back(std::make_unique<control::ClusterSide>(*core));
@@ -174,9 +190,9 @@ port::Task<std::expected<void, std::string>> Broker::join_cluster() {
     node::NodeMeta& meta = self.shared.folder.meta;
     replicas::Config config = cluster_config(self.config);
     config.catch_up = &self.shared.catch_up;
-    self.cluster = std::make_unique<replicas::Cluster>(std::move(parts), std::move(config),
-                                                       static_cast<std::uint64_t>(meta.epoch.value),
-                                                       introduction_of(self.config, meta));
+    self.cluster = std::make_unique<replicas::Cluster>(
+        std::move(parts), std::move(config), static_cast<std::uint64_t>(meta.epoch.value),
+        introduction_of(self.config, meta, was_standalone));
     self.shared.cluster = self.cluster.get();
     // give_up_start() may have come before there was a cluster to tell.
     if (self.controller_core().stopping.is_raised()) self.cluster->give_up();
@@ -265,6 +281,7 @@ port::Task<std::expected<void, std::string>> Broker::start() {
     DLOG_CO_TRY(co_await self.controller->open());
     if (self.shared.folder.meta.is_taking_over) DLOG_CO_TRY(co_await control::take_over(&home));
     DLOG_CO_TRY(co_await listen());
+    if (self.shared.folder.meta.is_refilling) co_await control::end_refill_if_new(&home);
     DLOG_CO_TRY(co_await enroll());
     if (home.stopping.is_raised())
         co_return std::unexpected("Stopped before the cluster answered.");

@@ -42,6 +42,36 @@ TEST_CASE("a node whose disk is gone comes back under its number and has everyth
     CHECK(values == std::vector<std::string>{"a", "b"});
 }
 
+TEST_CASE("a partition that is created while two of its three nodes refill elects a leader") {
+    Nodes nodes(5, 1, {{"leader.replication.throttled.rate", "20000"}});
+    nodes.wait_for_all();
+    const auto create_on = [&](std::string name, std::vector<std::int32_t> replicas) {
+        protocol::CreateTopicsRequest request;
+        request.topics.push_back({.name = name, .num_partitions = -1, .replication_factor = -1});
+        request.topics[0].assignments.push_back({.partition_index = 0, .broker_ids = replicas});
+        nodes.run(1, [&](Wire& wire) -> Task<void> {
+            const auto reply = co_await call(wire, 7, request);
+            CHECK(reply.message.topics.at(0).error_code == ErrorCode::kNone);
+        });
+    };
+    create_on("large", {1, 2, 3, 4, 5});
+    nodes.run(leader_of(nodes, 1, "large"),
+              [](Wire& wire) { return append_values(wire, "large", {std::string(500'000, '.')}); });
+    nodes.world.run_for(seconds(11));
+    for (const std::int32_t node : {4, 5}) {
+        nodes.world.crash(nodes.host(node));
+        nodes.host(node).disk().replace();
+        nodes.world.restart(nodes.host(node));
+    }
+    nodes.wait_for_all();
+    create_on("t", {1, 4, 5});
+    for (const std::int32_t node : {4, 5}) {
+        REQUIRE(!nodes.host(node).log().has("has all that this node holds"));
+    }
+    CHECK(leader_of(nodes, 1, "t") > 0);
+    CHECK((await_refill(nodes, 4) && await_refill(nodes, 5)));
+}
+
 TEST_CASE("a disk that was replaced is refused when it comes back") {
     Nodes nodes(3);
     nodes.wait_for_all();

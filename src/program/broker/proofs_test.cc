@@ -301,6 +301,35 @@ TEST_CASE("a replica with a changed record begins anew, though its tree is as it
     check_renewal(true, false);
 }
 
+TEST_CASE("a node whose metadata log was changed stops, and does not start again") {
+    Nodes nodes(3);
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) {
+        return create_replicated(wire, "t", 1, {{"retention.ms", "777777777"}});
+    });
+    nodes.world.run_for(seconds(10));
+    sim::Host& host = nodes.host(2);
+    nodes.world.crash(host);
+    for (const std::string& path :
+         host.disk().image.files_under("data/topics/__cluster_metadata")) {
+        if (!path.ends_with(".log")) continue;
+        auto bytes = host.disk().contents(path);
+        bytes.at(as_text(ByteView(bytes)).find("777777777")) = '8';
+        for (std::size_t at = 0, size = 0; at < bytes.size(); at += size) {
+            size = 12 + load_big_endian<std::uint32_t>(&bytes[at + 8]);
+            store_big_endian(&bytes[at + 17],
+                             codec::crc32c(ByteView(bytes).subspan(at + 21, size - 21)));
+        }
+        overwrite(host.disk(), path, 0, ByteView(bytes));
+    }
+    nodes.world.restart(host);
+    REQUIRE(nodes.world.run_until([&] { return nodes.program(2).wants_restart; }, seconds(60)));
+    nodes.world.crash(host);
+    nodes.world.restart(host);
+    nodes.world.run_for(seconds(1));
+    CHECK(nodes.program(2).failure.contains("metadata in data was changed"));
+}
+
 Task<void> advance_log_start(Wire& wire, std::int64_t offset) {
     protocol::DeleteRecordsRequest request;
     request.topics.push_back(

@@ -39,10 +39,18 @@ struct Nodes {
         for (const std::int32_t node : all) add(node, all);
     }
 
-    /// The next node, which knows of the nodes `known`.
+    /// The next node, which knows of the nodes `known`. Without any, it runs standalone.
     void add(std::int32_t node, const std::vector<std::int32_t>& known) {
         hosts.push_back(&world.add_host(host_name(node), 2));
-        const int replicas = std::min(static_cast<int>(known.size()), 3);
+        configure(node, known);
+        hosts.back()->boot([this, node](sim::Host& booted) {
+            return std::make_unique<NodeProgram>(booted, configs.at(node));
+        });
+    }
+
+    /// Takes effect at the node's next start.
+    void configure(std::int32_t node, const std::vector<std::int32_t>& known) {
+        const int replicas = std::clamp(static_cast<int>(known.size()), 1, 3);
         node::NodeConfig config;
         config.node_id = NodeId(node);
         config.listeners = {{.listen = {"0.0.0.0", 9092}, .advertised = {host_name(node), 9092}}};
@@ -59,8 +67,7 @@ struct Nodes {
         config.settings = settings;
         config.proofs = proofs;
         REQUIRE(node::apply_settings(config).has_value());
-        hosts.back()->boot(
-            [config](sim::Host& booted) { return std::make_unique<NodeProgram>(booted, config); });
+        configs.insert_or_assign(node, std::move(config));
     }
 
     sim::Host& host(std::int32_t node) { return *hosts[static_cast<std::size_t>(node - 1)]; }
@@ -100,6 +107,7 @@ struct Nodes {
     metadata::ConfigMap settings;
     node::ProofConfig proofs;
     std::vector<sim::Host*> hosts;
+    std::map<std::int32_t, node::NodeConfig> configs;
 };
 
 inline MetadataRequest about(const std::string& topic) {

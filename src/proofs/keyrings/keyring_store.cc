@@ -193,7 +193,20 @@ Task<std::expected<void, std::string>> KeyringStore::open() {
     }
     is_open_ = true;
     if (!entries_.empty()) start_following();
+    co_await fetch_missing();
     co_return {};
+}
+
+Task<void> KeyringStore::fetch_missing() {
+    const node::ViewPtr view = core_.view;
+    const Instant deadline = core_.ports.clock.now() + kPatience;
+    for (const NodeId node : other_nodes()) {
+        for (const auto& [id, topic] : view->topics()) {
+            const EntryPtr entry = entry_of(id);
+            if (entry == nullptr || !entry->keyring.is_empty()) continue;
+            (void)co_await compare(entry, node, {}, deadline);
+        }
+    }
 }
 
 void KeyringStore::start_following() {

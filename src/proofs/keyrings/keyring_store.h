@@ -149,6 +149,9 @@ class KeyringStore {
     /// if most nodes did not answer.
     [[nodiscard]] port::Task<bool> forget_as_others(sealing::Keyring* keyring, TopicId topic,
                                                     Instant deadline);
+    /// Runs before the node serves: two new nodes of three are a majority, and must not agree on a
+    /// keyring without the keys of the third. `follow` repeats what fails here.
+    [[nodiscard]] port::Task<void> fetch_missing();
     void start_following();
     /// Compares keyrings with every node that is new or was away.
     static port::Task<void> follow(KeyringStore* self);

@@ -52,8 +52,10 @@ void Group::follow_once_answered(Step& step) {
     const Configuration& configuration = refill_->among;
     if (!have_answered(configuration.voters) || !have_answered(configuration.outgoing)) return;
     refill_->is_following = true;
-    // A record that only one replica may hold was never promised to outlive it.
-    if (configuration.voters.write_quorum == 1 && !configuration.is_joint()) refill_.reset();
+    // A record that only one replica may hold was never promised to outlive it. A learner's vote is
+    // not needed yet, so it catches up first.
+    const bool needs_one = configuration.voters.write_quorum == 1 && !configuration.is_joint();
+    if (needs_one && configuration.find(self_) != nullptr) refill_.reset();
     become_follower(step, ballot_.term, {});
 }
 

@@ -31,6 +31,15 @@ std::int64_t heard_at(const node::Core& home, NodeId node) {
     return home.ports.clock.wall_now().ms - (home.ports.clock.now() - peer.heard_at).ms();
 }
 
+/// New voters count only once their change is committed: until then the log needs the old quorum.
+const consensus::Voters& committed_voters(const consensus::raft::Group& group) {
+    const consensus::Configuration* committed = &group.history().epochs().front().configuration;
+    for (const consensus::raft::Epoch& epoch : group.history().epochs()) {
+        if (epoch.term <= group.commit().term) committed = &epoch.configuration;
+    }
+    return committed->is_joint() ? committed->outgoing : committed->voters;
+}
+
 void add_followers(const node::Core& home, const replicas::Replica& replica, Quorum& quorum) {
     const consensus::raft::Group& group = replica.group();
     for (const auto& [node, progress] : group.followers()) {
@@ -42,7 +51,7 @@ void add_followers(const node::Core& home, const replicas::Replica& replica, Quo
         if (progress.match().end >= group.commit().end) {
             follower.last_caught_up_timestamp = follower.last_fetch_timestamp;
         }
-        const bool votes = group.history().configuration().find(node) != nullptr;
+        const bool votes = committed_voters(group).find(node) != nullptr;
         (votes ? quorum.current_voters : quorum.observers).push_back(follower);
     }
 }
