@@ -24,22 +24,38 @@ namespace {
 constexpr std::string_view kSampleSize = "10000";
 
 /// Each member of the newest records' values, with the one type that fits it everywhere. Nested
-/// members stay JSON.
+/// members stay JSON. Numbers get the first type that keeps all their digits.
 std::string question(std::string_view topic) {
-    return "SELECT key, CASE WHEN json_type(value) = 'VARCHAR' THEN json_extract_string(value, "
-           "'$') "
-           "ELSE 'JSON' END FROM (SELECT json_group_structure(_value::JSON) AS structure FROM "
-           "(SELECT "
-           "_value FROM " +
+    return "WITH documents AS (SELECT TRY_CAST(_value AS JSONB) AS document FROM (SELECT _value "
+           "FROM " +
            in_quotes(topic, '"') + " ORDER BY _timestamp DESC LIMIT " + std::string(kSampleSize) +
-           ") WHERE json_valid(_value) AND json_type(_value) = 'OBJECT'), json_each(structure) "
-           "ORDER BY key";
-}
-
-/// Numbers that were never negative may be so tomorrow.
-std::string_view type_of(std::string_view found) {
-    if (found == "UBIGINT" || found == "HUGEINT") return "BIGINT";
-    return found == "NULL" || found == "\"NULL\"" ? "VARCHAR" : found;
+           R"sql()),
+        members AS (
+            SELECT jsonb_each(document) AS m FROM documents
+            WHERE jsonb_typeof(document) = 'object'),
+        typed AS (
+            SELECT m.key AS name, nullif(jsonb_typeof(m.value), 'null') AS kind,
+                CASE WHEN kind = 'number' THEN m.value::TEXT END AS digits
+            FROM members),
+        summaries AS (
+            SELECT name, min(kind) AS kind, min(kind) <> max(kind) AS is_mixed,
+                max(length(ltrim(split_part(digits, '.', 1), '-'))) AS whole,
+                max(length(split_part(digits, '.', 2))) AS decimals,
+                count(TRY_CAST(digits AS BIGINT)) = count(digits) AS fits_bigint,
+                count_if(to_jsonb(TRY_CAST(digits AS DOUBLE)) = digits::JSONB) = count(digits)
+                    AS fits_double
+            FROM typed GROUP BY name)
+        SELECT name, CASE
+            WHEN is_mixed OR kind IN ('array', 'object') THEN 'JSON'
+            WHEN kind IS NULL OR kind = 'string' THEN 'VARCHAR'
+            WHEN kind = 'boolean' THEN 'BOOLEAN'
+            WHEN decimals = 0 AND fits_bigint THEN 'BIGINT'
+            WHEN decimals = 0 AND whole <= 38 THEN 'HUGEINT'
+            WHEN fits_double THEN 'DOUBLE'
+            WHEN whole + decimals <= 38
+                THEN 'DECIMAL(38,' || greatest(decimals, least(18, 38 - whole)) || ')'
+            ELSE 'JSON' END
+        FROM summaries ORDER BY name)sql";
 }
 
 struct Found {
@@ -61,7 +77,7 @@ port::Task<client::Result<Found>> find_columns(client::SqlSession* sql, std::str
         const auto* const row = std::get_if<client::SqlRow>(&message);
         if (row == nullptr || row->values.size() < 2 || !row->values[0]) continue;
         found.columns.push_back({.name = std::string(*row->values[0]),
-                                 .type = std::string(type_of(row->values[1].value_or("VARCHAR")))});
+                                 .type = std::string(row->values[1].value_or("VARCHAR"))});
     }
 }
 
