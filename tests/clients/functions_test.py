@@ -99,7 +99,25 @@ def test_tables_keep_jsonb(dlog, key):
             cursor = dlog.execute(f"SELECT id, doc FROM {table} WHERE {condition}", [value], binary=is_binary)
             assert cursor.fetchall() == [(1, {"n": 1, "tags": ["a", "b"]})], condition
             assert cursor.description[1].type_display == "jsonb"
-    assert answer(dlog, f"SELECT jsonpath(doc, '$.tags[0]')[1]->>'$' FROM {table} WHERE id = 1") == "a"
+    assert answer(dlog, f"SELECT jsonpath(doc, '$.tags[0]')[1] #>> '{{}}' FROM {table} WHERE id = 1") == "a"
+
+
+@pytest.mark.parametrize("key", ["", "PRIMARY KEY"])
+def test_stored_json_keeps_digits_and_null(dlog, key):
+    table, number = "exact_keyed" if key else "exact_logged", "[1.000000000000000001]"
+    dlog.execute(f"CREATE TABLE {table} (id INT {key}, j JSON, b JSONB, "
+                 "js JSON[], bs JSONB[], s STRUCT(n INT, j JSON))")
+    dlog.execute(f"CREATE MATERIALIZED VIEW {table}_view AS SELECT id, j, b FROM {table}")
+    dlog.execute(f"""INSERT INTO {table} VALUES (1, 'null', 'null', ARRAY['{number}', '"1"', NULL]::json[],
+        ARRAY['{number}', '"1"', 'null']::jsonb[], {{'n': 1, 'j': '{number}'}}), (2, NULL, NULL, NULL, NULL, NULL)""")
+    nested = answer(dlog, f"SELECT unnest(js), unnest(bs) FROM {table}")
+    assert nested == f'{number}|{number};"1"|"1";NULL|null'
+    assert answer(dlog, f"SELECT s.j FROM {table} WHERE id = 1") == number
+    expected = "null|null;NULL|NULL"
+    assert answer(dlog, f"SELECT j, b FROM {table} ORDER BY id") == expected
+    eventually(lambda: answer(dlog, f"SELECT j, b FROM {table}_view ORDER BY id") == expected, "the view has both rows")
+    assert answer(dlog, f"INSERT INTO {table} (id, js) VALUES (3, ARRAY['null'::json])") == "error 0A000"
+    assert answer(dlog, f"INSERT INTO {table} (id, j) VALUES (3, '[1,' || ']')") == "error 22P02"
 
 
 def test_sqlalchemy_asks_jsonb(node):
@@ -129,7 +147,8 @@ def test_times_are_in_the_zone_of_the_session(dlog):
 
 
 def test_duckdb_keeps_its_own(dlog):
-    own = "SELECT main.format('{}!', 1), list_transform([1], x -> x + 1)[1], '[[7]]'::JSON->>'$[0][0]', main.mod(1, 0)"
+    own = ("SELECT main.format('{}!', 1), list_transform([1], x -> x + 1)[1], "
+           "json_extract('[[7]]', '$[0][0]'), main.mod(1, 0)")
     assert answer(dlog, own) == "1!|2|7|NULL"
     assert answer(dlog, "SELECT 1 WHERE regexp_matches('abc', 'b')") == "1"
     assert answer(dlog, "CREATE TEMP MACRO to_char(a, b) AS a") == "error 42723"
@@ -143,6 +162,10 @@ def test_hostile_arguments_are_refused(dlog):
         ("format('%2000000000s', 'x')", "53200"),
         ("array_fill(1, ARRAY[2000000000])", "53200"),
         ("initcap(" * 30 + "'a'" + ")" * 30, "54001"),
+        ("'[7]'::json ->> '$[0]'", "0A000"),
+        ("json_build_array(VARIADIC ARRAY[1])", "0A000"),
+        ("(ARRAY[[1, 2]])[1:1][1:1]", "0A000"),
+        ("jsonb_object(ARRAY[['a', '1'], ['b', '2']])", "42883"),
         (r"'aa' ~ '(a)\1'", "0A000"),
     ]:
         assert answer(dlog, "SELECT " + expression) == "error " + state, expression

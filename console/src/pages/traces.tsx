@@ -103,7 +103,7 @@ function conditionOf(sought: string): string {
   const [, key, value] = /^([\w.-]+)=(.*)$/.exec(sought) ?? [];
   const inName = has('span_name', sought);
   if (!key) return inName;
-  const member = literal(`/${key}`);
+  const member = literal(key);
   return `(${inName} OR ${literal(value!)} IN (attributes->>${member}, resource->>${member}))`;
 }
 

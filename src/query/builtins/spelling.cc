@@ -53,6 +53,7 @@ bool may_need_stand_ins(std::string_view text) {
         const char c = lower_ascii(text[at]);
         if (c == '#' || c == '?' || c == '~' || (c == '-' && is_here("->")) ||
             (c == 'l' && is_here("like")) || (c == '_' && is_here("_to_record")) ||
+            (c == 'v' && is_here("variadic")) ||
             (c == 's' && (is_here("similar") || is_here("symmetric"))))
             return true;
     }
@@ -114,6 +115,8 @@ class Speller {
             replace(next.text, "");
         } else if (word.is("symmetric") && previous_.is("between")) {
             replace(word.text, "");
+        } else if (word.is("variadic") && (previous_.is_sign('(') || previous_.is_sign(','))) {
+            replace(word.text, kOperatorStandIn);
         } else if (is_any(word, {"like", "ilike"})) {
             is_behind_match_ = true;
         } else if (is_behind_match && next.is_sign('(') && is_any(word, {"any", "some", "all"})) {

@@ -11,7 +11,7 @@
 
 namespace dlog::builtins {
 
-/// Stands for `->`, `->>`, `#`, `#>`, `#>>`, `#-`, `?`, `?|`, `?&` and `@?`.
+/// Stands for `->`, `->>`, `#`, `#>`, `#>>`, `#-`, `?`, `?|`, `?&`, `@?` and VARIADIC.
 inline constexpr std::string_view kOperatorStandIn = "`";
 /// A function that stands for ANY, SOME and ALL behind LIKE and `~`.
 inline constexpr std::string_view kQuantifierStandIn = "_q_";

@@ -168,6 +168,7 @@ duckdb::unique_ptr<duckdb::FunctionData> choose(ClientContext& context, ScalarFu
 duckdb::unique_ptr<duckdb::Expression> delegate(duckdb::FunctionBindExpressionInput& input) {
     const auto& chosen = static_cast<const ChosenOverload&>(*input.bind_data);
     if (chosen.builtin != nullptr) return nullptr;
+    if (chosen.delegate.empty()) return std::move(input.children.at(0));
     return bind_function(input.context, chosen.delegate, std::move(input.children));
 }
 

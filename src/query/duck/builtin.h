@@ -99,7 +99,7 @@ struct Builtin {
     duckdb::Value (*run)(Call& call);
     int traits = 0;
     /// Returns the name of DuckDB's function if that is to take the call, else null. It may change
-    /// the arguments for it.
+    /// the arguments for it. An empty name replaces the call by its first argument.
     const char* (*delegate)(BoundArguments& arguments) = nullptr;
 };
 

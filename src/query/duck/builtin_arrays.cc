@@ -7,6 +7,7 @@
 #include "builtins/texts.h"
 #include "duck/builtin.h"
 #include "duck/memory_limit.h"
+#include "duck/nested_nulls.h"
 #include "duck/postgres_text.h"
 
 namespace dlog::duck {
@@ -176,7 +177,67 @@ Value threshold_bucket(Call& call) {
         std::ranges::count_if(thresholds, [&](const Value& each) { return each <= operand; })));
 }
 
+/// `subscript(index, container)` uses the container only for its type.
+const char* unless_array_subscript(BoundArguments& arguments) {
+    const LogicalTypeId container = arguments.back()->return_type.id();
+    arguments.pop_back();
+    return container == LogicalTypeId::LIST ? "pg:subscript" : "";
+}
+
+/// unnest() returns the elements of all dimensions.
+const char* flatten_dimensions(BoundArguments& arguments) {
+    std::size_t count = 0;
+    for (const auto* type = &arguments[0]->return_type; type->id() == LogicalTypeId::LIST;
+         type = &duckdb::ListType::GetChildType(*type))
+        ++count;
+    if (count > 2)
+        refuse("unnest() takes arrays of at most two dimensions", "Use unnest(flatten(array)).");
+    return count == 2 ? "flatten" : "";
+}
+
+/// PostgreSQL 15 §8.16.6
+std::string composite_text(duckdb::ClientContext& context, const Value& value) {
+    if (value.type().id() != LogicalTypeId::STRUCT) return postgres_text(context, value);
+    std::string text;
+    for (const Value& field : duckdb::StructValue::GetChildren(value)) {
+        text += text.empty() ? '(' : ',';
+        if (field.IsNull()) continue;
+        const std::string part = composite_text(context, field);
+        expect_room_for_value(text.size() + 2 * part.size());
+        const bool is_quoted =
+            part.empty() || part.find_first_of("\"\\(), \t\n\v\f\r") != part.npos;
+        if (is_quoted) text += '"';
+        for (const char c : part) text.append(c == '"' || c == '\\' ? 2 : 1, c);
+        if (is_quoted) text += '"';
+    }
+    return text + ')';
+}
+
+const char* unless_array_or_row(BoundArguments& arguments) {
+    const duckdb::LogicalType& type = arguments[0]->return_type;
+    const bool is_row = type.id() == LogicalTypeId::STRUCT &&
+                        (duckdb::StructType::IsUnnamed(type) || is_whole_row(*arguments[0]));
+    return is_row || (type.id() == LogicalTypeId::LIST && !type.HasAlias()) ? nullptr : "";
+}
+
+/// array_append if the array is the first argument, else array_prepend.
+template <std::size_t array>
+Value with_element(Call& call) {
+    ArrayElements all = call.is_null(array) ? ArrayElements() : array_elements(call, array);
+    all.insert(array == 0 ? all.end() : all.begin(), call.value(1 - array));
+    return call.list(std::move(all));
+}
+
 constexpr Builtin kArrayBuiltins[] = {
+    {"unnest_input", "any -> any", nullptr, 0, flatten_dimensions},
+    {"nested_text", "any -> text",
+     [](Call& call) { return Value(composite_text(call.context(), call.value(0))); }, 0,
+     unless_array_or_row},
+    {"array_append", "array element -> array", with_element<0>, kTakesNull},
+    {"array_prepend", "element array -> array", with_element<1>, kTakesNull},
+    {"subscript", "int -> int",
+     [](Call& call) { return Value::BIGINT(std::max<std::int64_t>(call.integer(0), 0)); }},
+    {"subscript", "any any -> int", nullptr, 0, unless_array_subscript},
     {"array_length", "array int -> int4", length},
     {"array_upper", "array int -> int4", length},
     {"array_lower", "array int -> int4",

@@ -11,6 +11,7 @@
 #include "duck/jsonb_type.h"
 #include "duck/memory_limit.h"
 #include "duck/postgres_text.h"
+#include "duck/values.h"
 
 namespace dlog::duck {
 namespace {
@@ -199,8 +200,9 @@ Value member(Call& call) {
 
 Value json_element(Call& call) {
     const std::string_view json = call.text(0);
-    // PostgreSQL keeps a scalar as an array of one.
-    if (is_scalar(kind_of(json)) && (call.integer(1) == 0 || call.integer(1) == -1))
+    // PostgreSQL keeps a jsonb scalar as an array of one.
+    if (is_jsonb(call.type(0)) && is_scalar(kind_of(json)) &&
+        (call.integer(1) == 0 || call.integer(1) == -1))
         return part_as(call.result_type(), json);
     return part_as(call.result_type(), builtins::element_of(json, call.integer(1)));
 }
@@ -215,17 +217,14 @@ Value at_steps(Call& call) {
     return part_as(call.result_type(), builtins::value_at(call.text(0), path));
 }
 
-/// DuckDB's functions for JSON are faster, and take paths such as '$.a' too.
-const char* as_json(BoundArguments& /*arguments*/) {
-    return "json_extract";
-}
-const char* as_json_text(BoundArguments& /*arguments*/) {
-    return "->>";
-}
-template <const char* (*other)(BoundArguments&)>
-const char* if_path(BoundArguments& arguments) {
-    const std::string* const step = arguments.size() == 2 ? literal_in(*arguments[1]) : nullptr;
-    return step != nullptr && step->starts_with('$') ? other(arguments) : nullptr;
+/// Rejects a literal key that is probably meant as one of DuckDB's paths, and would give NULL.
+const char* reject_path(BoundArguments& arguments) {
+    const std::string* const key = arguments.size() == 2 ? literal_in(*arguments[1]) : nullptr;
+    if (key != nullptr && (*key == "$" || key->starts_with("$.") || key->starts_with("$[")))
+        refuse("the JSON key \"" + *key + "\" looks like a path",
+               "For a path, use #>> '{a,b}', jsonpath() or json_extract_string(). For a key with "
+               "this name, use #>> ARRAY[key].");
+    return nullptr;
 }
 
 std::vector<builtins::JsonChild> children(const Call& call, JsonKind wanted) {
@@ -274,15 +273,27 @@ Value json_typeof(Call& call) {
     return Value(std::string(name_of(kind_of(call.text(0)))));
 }
 
-/// A column of `json_to_record`, as the text that its type reads. The third argument is a NULL of
-/// that type.
+/// Recursion is limited by the depth of the type.
+Value typed_part(duckdb::ClientContext& context, std::string_view part, const LogicalType& type) {
+    if (kind_of(part) == JsonKind::kNull) return Value(type);
+    if (type.id() != LogicalTypeId::LIST || kind_of(part) != JsonKind::kArray)
+        return parameter_of(context, holds_json(type) ? std::string(part) : builtins::as_text(part),
+                            type);
+    expect_room_for_value(builtins::count_children(part) * builtins::kElementBytes);
+    const LogicalType& element_type = duckdb::ListType::GetChildType(type);
+    duckdb::vector<Value> elements;
+    for (const auto& child : builtins::children_of(part))
+        elements.push_back(typed_part(context, child.value, element_type));
+    return Value::LIST(element_type, std::move(elements));
+}
+
+/// A column of `json_to_record`. The third argument is a NULL of the column's type.
 Value record_field(Call& call) {
     if (call.is_null(0) || call.is_null(1) || kind_of(call.text(0)) == JsonKind::kNull)
         return Value();
     if (kind_of(call.text(0)) != JsonKind::kObject) raise_invalid("a record must be an object");
     const auto part = builtins::member_of(call.text(0), call.text(1));
-    if (!part || kind_of(*part) == JsonKind::kNull) return Value();
-    return part_as(call.type(2), part);
+    return part ? typed_part(call.context(), *part, call.type(2)) : Value();
 }
 
 // ---- Conditions and changes
@@ -323,10 +334,12 @@ Value strip_nulls(Call& call) {
 }
 
 constexpr Builtin kJsonBuiltins[] = {
-    {"->", "json any -> json", nullptr, 0, as_json},
+    {"->", "json text -> json", member, 0, reject_path},
+    {"->", "json int -> json", json_element},
     {"->", "jsonb text -> jsonb", member},
     {"->", "jsonb int -> jsonb", json_element},
-    {"->>", "json any -> text", nullptr, 0, as_json_text},
+    {"->>", "json text -> text", member, 0, reject_path},
+    {"->>", "json int -> text", json_element},
     {"->>", "jsonb text -> text", member},
     {"->>", "jsonb int -> text", json_element},
     {"#>", "jsonb text[] -> jsonb", at_path},
@@ -370,7 +383,7 @@ constexpr Builtin kJsonBuiltins[] = {
      [](Call& call) { return text_value(builtins::pretty(call.text(0), has_room_for_value)); }},
     {"jsonb_sort_key", "jsonb -> bytea",
      [](Call& call) { return Value::BLOB_RAW(builtins::sort_key(call.text(0))); }},
-    {"json_record_field", "json text any -> text", record_field, kTakesNull},
+    {"json_record_field", "json text element -> element", record_field, kTakesNull},
     {"row_to_json", "any -> json", to_json},
     {"array_to_json", "array -> json", to_json},
     {"to_json", "any -> json", to_json},
@@ -385,9 +398,9 @@ constexpr Builtin kJsonBuiltins[] = {
     {"jsonb_agg", "array -> jsonb", aggregate_array},
     {"json_object_agg", "array -> json", aggregate_object},
     {"jsonb_object_agg", "array -> jsonb", aggregate_object},
-    {"json_extract_path", "json text... -> json", at_steps, 0, if_path<as_json>},
+    {"json_extract_path", "json text... -> json", at_steps, 0, reject_path},
     {"jsonb_extract_path", "jsonb text... -> jsonb", at_steps},
-    {"json_extract_path_text", "json text... -> text", at_steps, 0, if_path<as_json_text>},
+    {"json_extract_path_text", "json text... -> text", at_steps, 0, reject_path},
     {"jsonb_extract_path_text", "jsonb text... -> text", at_steps},
     {"json_array_length", "json -> int4", array_length},
     {"jsonb_array_length", "jsonb -> int4", array_length},

@@ -91,6 +91,9 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_joining(ClientContext& context,
             return bind_builtin(context, *find_builtin("jsonb_concat"), function, operands);
         if (is_list(one) && !is_list(*other)) make_list(context, other, one.return_type);
     }
+    if (is_list(*operands[0]) || is_list(*operands[1]))
+        return bind_builtin(context, *find_builtin("array_cat"), function, operands);
+    function.SetNullHandling(duckdb::FunctionNullHandling::DEFAULT_NULL_HANDLING);
     return bind_as_duckdb(context, function, operands);
 }
 
@@ -114,8 +117,11 @@ void add_builtin_operators(ClientContext& context) {
         info.internal = true;
         duckdb::Catalog::GetSystemCatalog(context).CreateFunction(context, info);
     }
-    for (ScalarFunction& function : functions_named(context, "||").functions)
+    for (ScalarFunction& function : functions_named(context, "||").functions) {
+        // Concatenation ignores a NULL array.
+        function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
         replace_bind(function, bind_joining);
+    }
 }
 
 }  // namespace dlog::duck

@@ -68,6 +68,9 @@ std::optional<int> cost_as(std::string_view parameter, const duckdb::Expression&
     const Id id = type.id();
     if (is_untyped(argument)) return parameter == "text" ? kUntypedAsText : kUntyped;
     if (parameter == "any" || parameter == "element") return kNear;
+    if (parameter.ends_with("[]") && id == Id::LIST &&
+        duckdb::ListType::GetChildType(type).IsNested())
+        return std::nullopt;
     if (parameter == "array" || parameter.ends_with("[]"))
         return cost_if(id == Id::LIST || id == Id::ARRAY, kSame);
     if (type == type_named(parameter)) return kSame;

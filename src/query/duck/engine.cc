@@ -24,6 +24,7 @@
 #include "duck/past.h"
 #include "duck/pg_catalog.h"
 #include "duck/postgres_types.h"
+#include "duck/row_comparisons.h"
 #include "duck/row_function.h"
 #include "duck/row_locks.h"
 #include "duck/rules.h"
@@ -191,6 +192,7 @@ class DuckEngine : public engine::Engine {
         register_log(config);
         register_dynamic_filters(config);
         register_asof_joins(config);
+        register_nested_bounds(config);
         register_shortcuts(config);
         register_keyed_tables(config);
         auto database =

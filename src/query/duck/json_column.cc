@@ -3,10 +3,15 @@
 #include <array>
 #include <charconv>
 
+#include <duckdb/common/type_visitor.hpp>
+
 #include "base/json_text.h"
+#include "builtins/json_parts.h"
+#include "duck/errors.h"
 #include "duck/json_values.h"
 #include "duck/jsonb_type.h"
 #include "duck/numeric.h"
+#include "duck/vectors.h"
 
 namespace dlog::duck {
 namespace {
@@ -38,6 +43,64 @@ void append_integer(const UnifiedVectorFormat& cells, idx_t cell, std::uint8_t w
             return append_number(UnifiedVectorFormat::GetData<T32>(cells)[cell], to);
         default:
             return append_number(UnifiedVectorFormat::GetData<T64>(cells)[cell], to);
+    }
+}
+
+const LogicalType& nested_part_type(const LogicalType& type, std::string_view quoted_key,
+                                    idx_t place) {
+    if (type.id() == LogicalTypeId::LIST) return duckdb::ListType::GetChildType(type);
+    if (type.id() == LogicalTypeId::ARRAY) return duckdb::ArrayType::GetChildType(type);
+    if (type.id() == LogicalTypeId::MAP) return duckdb::MapType::ValueType(type);
+    if (type.id() == LogicalTypeId::UNION)
+        place = duckdb::StructType::GetChildIndexUnsafe(type, builtins::string_in(quoted_key));
+    return duckdb::StructType::GetChildType(type, place);
+}
+
+bool contains_json_type(const LogicalType& type) {
+    return duckdb::TypeVisitor::Contains(type, [](const auto& part) { return part.IsJSONType(); });
+}
+
+/// Copies `json`, and replaces the strings at which `type` has JSON by the documents they contain.
+void append_unwrapped(std::string_view json, const LogicalType& type, std::string& to) {
+    if (json == "null" || !contains_json_type(type)) {
+        to += json;
+    } else if (type.IsJSONType()) {
+        const std::string document = builtins::string_in(json);
+        expect_valid_json(document);
+        if (builtins::kind_of(document) == builtins::JsonKind::kNull)
+            refuse("the json value null cannot be stored within an array or a STRUCT",
+                   "It would be read as SQL's NULL. Use jsonb, which keeps the two apart.");
+        to += document;
+    } else {
+        to += json.front();
+        builtins::JsonChildren children(json);
+        for (idx_t place = 0; const auto child = children.next(); ++place) {
+            if (place > 0) to += ',';
+            if (!child->key.empty()) to.append(child->key).append(":");
+            append_unwrapped(child->value, nested_part_type(type, child->key, place), to);
+        }
+        to += json.back();
+    }
+}
+
+/// DuckDB's cast would round the numbers of nested documents, so they pass through it as strings.
+void cast_nested_to_json(duckdb::ClientContext& context, duckdb::Vector& from, duckdb::Vector& to,
+                         idx_t count) {
+    const LogicalType& type = from.GetType();
+    if (!contains_json_type(type)) return duckdb::VectorOperations::Cast(context, from, to, count);
+    const auto as_text = [](const LogicalType& part) {
+        return part.IsJSONType() ? LogicalType(LogicalType::VARCHAR) : part;
+    };
+    duckdb::Vector texts(duckdb::TypeVisitor::VisitReplace(type, as_text), count);
+    duckdb::Vector wrapped(LogicalType::JSON(), count);
+    duckdb::VectorOperations::Cast(context, from, texts, count);
+    duckdb::VectorOperations::Cast(context, texts, wrapped, count);
+    const Texts cells(wrapped, count);
+    for (idx_t row = 0; row < count; ++row) {
+        std::string json;
+        append_unwrapped(cells.at(row).value_or("null"), type, json);
+        set_text(to, row, json);
+        duckdb::FlatVector::SetNull(to, row, !cells.at(row));
     }
 }
 
@@ -78,6 +141,7 @@ void JsonColumn::read(duckdb::ClientContext& context, duckdb::Vector& vector, id
     const LogicalType& type = vector.GetType();
     form_ = form_of(type);
     is_numeric_ = is_numeric(type);
+    is_json_ = holds_json(type);
     if (form_ <= Form::kUnsigned || type.id() == LogicalTypeId::VARCHAR) {
         width_ = static_cast<std::uint8_t>(duckdb::GetTypeIdSize(type.InternalType()));
         return vector.ToUnifiedFormat(count, cells_);
@@ -85,7 +149,7 @@ void JsonColumn::read(duckdb::ClientContext& context, duckdb::Vector& vector, id
     cast_ = std::make_unique<duckdb::Vector>(
         type.IsNested() ? LogicalType::JSON() : LogicalType(LogicalType::VARCHAR), count);
     if (type.IsNested())
-        duckdb::VectorOperations::Cast(context, vector, *cast_, count);
+        cast_nested_to_json(context, vector, *cast_, count);
     else
         duckdb::VectorOperations::DefaultCast(vector, *cast_, count);
     cast_->ToUnifiedFormat(count, cells_);
@@ -116,7 +180,10 @@ void JsonColumn::write(idx_t row, std::string& to) const {
                 cells_, cell, width_, to);
         case Form::kRaw: {
             const auto quoted = quote_infinite(text(row));
-            to += quoted ? *quoted : text(row);
+            const std::string_view json = quoted ? *quoted : text(row);
+            // An invalid member would make all columns of the record unreadable.
+            if (is_json_) expect_valid_json(json);
+            to += json;
             return;
         }
         case Form::kText:
@@ -148,8 +215,10 @@ void JsonColumn::write_decimal(std::string_view text, std::string& to) const {
 }
 
 void write_object(std::span<const JsonColumn> columns, duckdb::idx_t row, std::string& to) {
+    to += '{';
     for (const JsonColumn& column : columns) {
-        to += &column == columns.data() ? '{' : ',';
+        if (column.is_json() && column.is_null(row)) continue;
+        if (to.back() != '{') to += ',';
         column.write(row, to);
     }
     to += '}';

@@ -21,6 +21,8 @@ class JsonColumn {
     bool is_null(duckdb::idx_t row) const {
         return !cells_.validity.RowIsValid(cells_.sel->get_index(row));
     }
+    /// Whether the column is JSON or JSONB, in which `null` is a value.
+    bool is_json() const { return is_json_; }
     /// Returns a text. The column must hold texts, and the row must not be NULL.
     std::string_view text(duckdb::idx_t row) const;
     /// Appends `"user_id":7`, or `"user_id":null`.
@@ -44,12 +46,13 @@ class JsonColumn {
     std::string prefix_;  ///< `"user_id":`
     Form form_ = Form::kText;
     bool is_numeric_ = false;
+    bool is_json_ = false;
     std::uint8_t width_ = 0;  ///< bytes of an integer
     duckdb::UnifiedVectorFormat cells_;
     std::unique_ptr<duckdb::Vector> cast_;
 };
 
-/// Appends an object with a member for each column, also for NULLs. There is at least one column.
+/// Appends an object with a member for each column, also for NULLs, except those of JSON columns.
 void write_object(std::span<const JsonColumn> columns, duckdb::idx_t row, std::string& to);
 
 }  // namespace dlog::duck

@@ -208,6 +208,13 @@ const LogicalType* member_type(const LogicalType& type, std::string_view name) {
     return nullptr;
 }
 
+/// Returns the text of a JSON or JSONB value within an array or a STRUCT. SQL writes JSONB there as
+/// a string that contains the document.
+std::string nested_json_text(yyjson_val* value, const LogicalType& type) {
+    const bool is_wrapped = is_jsonb(type) && yyjson_is_str(value) && is_valid_json(text_of(value));
+    return is_wrapped ? std::string(text_of(value)) : written(value);
+}
+
 /// Rewrites a JSON value for DuckDB's strict cast to a nested type. The cast rejects an object
 /// unless it has exactly the members of its STRUCT, and the lenient cast hides invalid values.
 /// Recursion is limited by the depth of the type.
@@ -217,8 +224,10 @@ struct CastInput {
 
     void append(yyjson_val* value, const LogicalType& type) {
         const bool is_object = yyjson_is_obj(value);
-        if (value == nullptr)
+        if (value == nullptr || yyjson_is_null(value))
             json += "null";
+        else if (holds_json(type))
+            append_json_string(json, nested_json_text(value, type));
         else if (yyjson_is_raw(value))
             append_digits(text_of(value), type);
         else if (is_object && type.id() == LogicalTypeId::STRUCT &&
@@ -236,7 +245,7 @@ struct CastInput {
     /// DuckDB reads a nested number as a DOUBLE, which loses digits and is rounded to an integer.
     /// From a string it keeps all digits, and rejects a fraction.
     void append_digits(std::string_view number, const LogicalType& type) {
-        const bool is_text = type.id() == LogicalTypeId::VARCHAR && !holds_json(type);
+        const bool is_text = type.id() == LogicalTypeId::VARCHAR;
         if (is_text || type.id() == LogicalTypeId::DECIMAL ||
             (type.IsIntegral() && !whole_number(number)))
             append_json_string(json, number);
@@ -295,10 +304,14 @@ Fit store_nested(duckdb::ClientContext& context, yyjson_val* value, const Logica
     from.Reinterpret(LogicalType::JSON());
     duckdb::Value to;
     std::string reason;
-    // From JSON, DuckDB would take the escapes in the text of a BLOB for its bytes.
-    if (duckdb::TypeVisitor::Contains(type, LogicalTypeId::BLOB)) {
-        const LogicalType texts = duckdb::TypeVisitor::VisitReplace(type, [](const auto& part) {
-            return part.id() == LogicalTypeId::BLOB ? LogicalType(LogicalType::VARCHAR) : part;
+    // From JSON, DuckDB would take the escapes in the text of a BLOB for its bytes, and round the
+    // numbers of nested documents.
+    const auto is_read_as_text = [](const LogicalType& part) {
+        return part.id() == LogicalTypeId::BLOB || holds_json(part);
+    };
+    if (duckdb::TypeVisitor::Contains(type, is_read_as_text)) {
+        const LogicalType texts = duckdb::TypeVisitor::VisitReplace(type, [&](const auto& part) {
+            return is_read_as_text(part) ? LogicalType(LogicalType::VARCHAR) : part;
         });
         if (!from.TryCastAs(context, texts, to, &reason, true)) return Fit::kMisfit;
         from = std::move(to);
@@ -366,6 +379,7 @@ std::string other_members(yyjson_val* object, const std::vector<std::string_view
 
 std::string decoding_revision(std::string_view type) {
     const std::string lower = lower_ascii(type);
+    if (lower.contains("json")) return "\t3";
     return lower.contains("struct") || lower.contains("row") || lower.contains("union") ? "\t2"
                                                                                         : "";
 }
@@ -402,7 +416,8 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
 }
 
 Fit JsonFields::fill(const Target& target, yyjson_val* value, std::size_t row, std::string* error) {
-    const bool is_null = value == nullptr || yyjson_is_null(value);
+    // In a JSON column, null is a value. Only an absent member is NULL.
+    const bool is_null = value == nullptr || (yyjson_is_null(value) && !holds_json(target.type));
     const Fit fit = is_null ? Fit::kComplete : try_store(context_, value, target, row);
     if (!is_null && fit != Fit::kMisfit) return fit;
     if (!is_null && error != nullptr && error->empty()) *error = misfit(target, value);

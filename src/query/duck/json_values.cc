@@ -3,11 +3,25 @@
 #include <algorithm>
 #include <array>
 
+#include "duck/errors.h"
+#include "duck/json_document.h"
+
 namespace dlog::duck {
 
 std::string_view text_of(duckdb_yyjson::yyjson_val* value) {
     return {duckdb_yyjson::unsafe_yyjson_get_str(value),
             duckdb_yyjson::unsafe_yyjson_get_len(value)};
+}
+
+bool is_valid_json(std::string_view text) {
+    JsonReader reader;
+    duckdb_yyjson::yyjson_read_err reason{};
+    return reader.read(text, reason, duckdb_yyjson::YYJSON_READ_NUMBER_AS_RAW) != nullptr;
+}
+
+void expect_valid_json(std::string_view text) {
+    if (!is_valid_json(text))
+        raise({.sqlstate = "22P02", .message = "invalid input syntax for type json"});
 }
 
 std::optional<std::string> quote_infinite(std::string_view json) {

@@ -28,6 +28,11 @@ bool for_each_child(duckdb_yyjson::yyjson_val* node, const Use& use) {
     return true;
 }
 
+/// Follows RFC 8259. DuckDB's cast to JSON also accepts NaN and trailing commas.
+bool is_valid_json(std::string_view text);
+/// Throws 22P02 unless `is_valid_json`.
+void expect_valid_json(std::string_view text);
+
 /// DuckDB writes NaN and infinities as JSON numbers, which JSON does not have. Returns the text
 /// with quotes around them; nothing if there are none.
 std::optional<std::string> quote_infinite(std::string_view json);

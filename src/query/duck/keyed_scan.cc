@@ -24,6 +24,7 @@
 #include "duck/key_conditions.h"
 #include "duck/keyed_rows.h"
 #include "duck/literals.h"
+#include "duck/nested_nulls.h"
 #include "duck/ordered_lookup.h"
 #include "duck/past.h"
 #include "duck/plan_copies.h"
@@ -366,6 +367,7 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     if (!statement.plan || session->is_describing) return;
     // Otherwise EXECUTE would begin to read the views' databases before they have new records.
     input.binder.SetAlwaysRequireRebind();
+    correct_nested_nulls(input.binder, *statement.plan);
     cast_row_fields(input.context, *statement.plan);
     read_literals(input.context, *statement.plan);
     correct_decimal_casts(*statement.plan);

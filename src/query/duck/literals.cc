@@ -15,8 +15,11 @@
 #include "duck/client_functions.h"
 #include "duck/decimals.h"
 #include "duck/errors.h"
+#include "duck/json_values.h"
 #include "duck/numeric.h"
 #include "duck/plan_expressions.h"
+#include "duck/postgres_text.h"
+#include "duck/values.h"
 #include "forms/binary.h"
 #include "forms/time_input.h"
 
@@ -100,6 +103,11 @@ Value literal_of(duckdb::ClientContext& context, const Value& text,
                  const duckdb::LogicalType& type) {
     if (text.IsNull() || text.type() != duckdb::LogicalType::VARCHAR) return text;
     const std::string& characters = duckdb::StringValue::Get(text);
+    // DuckDB has a cast of its own to JSON[], which does not read PostgreSQL's arrays.
+    if (type.id() == LogicalTypeId::LIST && duckdb::ListType::GetChildType(type).IsJSONType() &&
+        is_array_text(characters))
+        return parameter_of(context, characters, type);
+    if (type.IsJSONType()) expect_valid_json(characters);
     if (type.IsIntegral() && has_fraction(characters))
         raise({.sqlstate = "22P02",
                .message = "invalid input syntax for type " +

@@ -16,6 +16,7 @@
 #include "duck/errors.h"
 #include "duck/groups.h"
 #include "duck/json_fields.h"
+#include "duck/jsonb_type.h"
 #include "duck/keyed_table.h"
 #include "duck/plan_expressions.h"
 #include "duck/scan_plan.h"
@@ -377,6 +378,9 @@ class LivePlanner {
                                  (field.is_key ? " key" : "") +
                                  (plan_.clock ? "" : decoding_revision(field.type));
         }
+        // Earlier versions stored NULL in a JSON column as null.
+        if (!plan_.clock && std::ranges::any_of(plan_.types, holds_json))
+            described += decoding_revision("json");
         plan_.shape = 1 + std::stoll(hex(sha256_of(described)).substr(0, 15), nullptr, 16);
     }
 

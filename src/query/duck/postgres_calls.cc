@@ -11,6 +11,7 @@
 #include "builtins/spelling.h"
 #include "duck/builtin.h"
 #include "duck/builtin_operators.h"
+#include "duck/row_constructors.h"
 
 namespace dlog::duck {
 namespace {
@@ -162,12 +163,16 @@ std::size_t translate_like(ParsedPtr& expression, std::string_view text) {
 }
 
 std::size_t translate_between(ParsedPtr& expression, std::string_view text) {
-    if (!builtins::is_symmetric_at(text, location_of(*expression))) return 0;
+    // The parser gives the location of NOT BETWEEN to the NOT, which is visited afterwards.
+    if (!expression->GetQueryLocation().IsValid()) return 0;
     const bool is_negated = expression->GetExpressionClass() == ExpressionClass::OPERATOR;
-    ParsedExpression& inner =
-        is_negated ? *expression->Cast<duckdb::OperatorExpression>().children.at(0) : *expression;
-    if (inner.GetExpressionClass() != ExpressionClass::BETWEEN) return 0;
-    auto& between = inner.Cast<duckdb::BetweenExpression>();
+    ParsedPtr& inner =
+        is_negated ? expression->Cast<duckdb::OperatorExpression>().children.at(0) : expression;
+    if (inner->GetExpressionClass() != ExpressionClass::BETWEEN) return 0;
+    const bool is_symmetric = builtins::is_symmetric_at(text, location_of(*expression));
+    if (const std::size_t growth = translate_row_between(inner, is_symmetric)) return growth;
+    if (!is_symmetric) return 0;
+    auto& between = inner->Cast<duckdb::BetweenExpression>();
     ParsedArguments operands;
     for (ParsedPtr* const operand : {&between.input, &between.lower, &between.upper})
         operands.push_back(std::move(*operand));
@@ -175,6 +180,38 @@ std::size_t translate_between(ParsedPtr& expression, std::string_view text) {
         expression, "$1 BETWEEN $2 AND $3 OR $1 BETWEEN $3 AND $2", std::move(operands));
     if (is_negated) expression = negated(std::move(expression));
     return growth;
+}
+
+/// DuckDB counts a negative array subscript from the end. In PostgreSQL it is out of range.
+std::size_t translate_subscripts(duckdb::OperatorExpression& access) {
+    // Only DuckDB has slices with a step.
+    if (access.children.size() > 3) return 0;
+    if (access.GetExpressionType() == duckdb::ExpressionType::ARRAY_SLICE &&
+        access.children[0]->GetExpressionType() == duckdb::ExpressionType::ARRAY_SLICE)
+        refuse("an array can be sliced in one dimension only",
+               "Use list_transform(a[1:2], lambda x: x[1:2]).");
+    std::size_t copy_count = 0;
+    for (std::size_t i = 1; i < access.children.size(); ++i) {
+        ParsedPtr& index = access.children[i];
+        const Value* const given = constant_in(*index);
+        if (given != nullptr && (!given->type().IsNumeric() || given->GetValue<double>() >= 0))
+            continue;
+        index = make_call(builtin_name("subscript"), std::move(index), access.children[0]->Copy());
+        ++copy_count;
+    }
+    return copy_count == 0 ? 0 : 1 + copy_count;
+}
+
+/// An array is cast to the text `{1,NULL}`, and a row to `(1,)`.
+std::size_t translate_nested_text(duckdb::CastExpression& cast) {
+    const ExpressionClass kind = cast.child->GetExpressionClass();
+    if (kind == ExpressionClass::CONSTANT || kind == ExpressionClass::PARAMETER) return 0;
+    // The type is not bound yet.
+    std::string type = lower_ascii(cast.cast_type.ToString());
+    std::erase(type, '"');
+    if (type != "text" && type != "varchar") return 0;
+    cast.child = make_call(builtin_name("nested_text"), std::move(cast.child));
+    return 1;
 }
 
 // ---- Times
@@ -253,6 +290,12 @@ std::size_t translate_aggregate(ParsedPtr& expression) {
     return 1;
 }
 
+void replace_star_by_row(ParsedPtr& operand) {
+    if (operand->GetExpressionClass() != ExpressionClass::STAR) return;
+    const std::string table = operand->Cast<duckdb::StarExpression>().relation_name;
+    if (!table.empty()) operand = duckdb::make_uniq<duckdb::ColumnRefExpression>(table);
+}
+
 /// In `row_to_json(t.*)` the star is the whole row. DuckDB would make a call for each column.
 void take_whole_rows(FunctionExpression& call, std::string_view text) {
     // The parser leaves out a star that is the only argument, as it does for count(*).
@@ -263,18 +306,20 @@ void take_whole_rows(FunctionExpression& call, std::string_view text) {
         if (table && reader.take_sign('.') && reader.take_sign('*'))
             call.children.push_back(duckdb::make_uniq<duckdb::ColumnRefExpression>(*table));
     }
-    for (ParsedPtr& argument : call.children) {
-        if (argument->GetExpressionClass() != ExpressionClass::STAR) continue;
-        const std::string table = argument->Cast<duckdb::StarExpression>().relation_name;
-        if (!table.empty()) argument = duckdb::make_uniq<duckdb::ColumnRefExpression>(table);
-    }
+    for (ParsedPtr& argument : call.children) replace_star_by_row(argument);
+    if (call.function_name == "count_star" && !call.children.empty()) call.function_name = "count";
 }
 
 std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
     auto& call = expression->Cast<FunctionExpression>();
     std::string name = call.function_name;
-    if (name.contains("json")) take_whole_rows(call, text);
+    if (name.contains("json") || name == "count_star" || name == "array_agg")
+        take_whole_rows(call, text);
     const std::size_t count = call.children.size();
+    if (name == "unnest") translate_unnest(call);
+    if (name == builtins::kOperatorStandIn &&
+        builtins::is_word_at(text, location_of(call), "variadic"))
+        refuse("VARIADIC is not supported", "Pass the elements as separate arguments.");
     if (name == builtins::kOperatorStandIn) name = builtins::operator_at(text, location_of(call));
     if (name == "@?" || name == "@@")
         raise({.sqlstate = "42883",
@@ -326,9 +371,32 @@ std::size_t translate_expression(ParsedPtr& expression, std::string_view text) {
         return translate_aggregate<duckdb::WindowExpression>(expression);
     if (expression->GetExpressionClass() == ExpressionClass::BETWEEN)
         return translate_between(expression, text);
-    if (expression->GetExpressionType() != duckdb::ExpressionType::OPERATOR_NOT) return 0;
+    using enum duckdb::ExpressionType;
+    const duckdb::ExpressionType type = expression->GetExpressionType();
+    if (type == OPERATOR_CAST)
+        return translate_nested_text(expression->Cast<duckdb::CastExpression>());
+    if (type == ARRAY_EXTRACT || type == ARRAY_SLICE)
+        return translate_subscripts(expression->Cast<duckdb::OperatorExpression>());
+    if (type == OPERATOR_IS_NULL || type == OPERATOR_IS_NOT_NULL)
+        replace_star_by_row(expression->Cast<duckdb::OperatorExpression>().children.at(0));
+    if (type != OPERATOR_NOT) return 0;
     const std::size_t growth = translate_between(expression, text);
     return growth > 0 ? growth : translate_match(expression, text);
+}
+
+void translate_unnest(FunctionExpression& call) {
+    // A call without a location is part of ANY, whose form `list_of_any` relies on. COPY passes a
+    // column of arrays as one parameter.
+    if (call.children.size() != 1 || !call.GetQueryLocation().IsValid() || call.HasParameter())
+        return;
+    call.children[0] = make_call(builtin_name("unnest_input"), std::move(call.children[0]));
+}
+
+void expect_growth(std::size_t growth) {
+    // Formulas that use an argument twice double it, and may be nested.
+    constexpr std::size_t kGrowthMax = 64;
+    if (growth > kGrowthMax)
+        raise({.sqlstate = "54001", .message = "the expression is nested too deeply"});
 }
 
 bool has_formula(std::string_view name) {

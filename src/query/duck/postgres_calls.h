@@ -30,6 +30,12 @@ duckdb::FunctionExpression* as_postgres_call(duckdb::ParsedExpression& expressio
 /// since some are copied; 0 if the expression stays as it is.
 std::size_t translate_expression(ParsedPtr& expression, std::string_view text);
 
+/// Makes a call of unnest() return the elements of all dimensions.
+void translate_unnest(duckdb::FunctionExpression& call);
+
+/// Throws if an expression would grow by too large a factor.
+void expect_growth(std::size_t growth);
+
 /// Whether the name is that of a function which becomes other SQL.
 bool has_formula(std::string_view name);
 

@@ -18,6 +18,7 @@
 #include "duck/column_names.h"
 #include "duck/literals.h"
 #include "duck/postgres_calls.h"
+#include "duck/row_constructors.h"
 #include "duck/set_functions.h"
 
 namespace dlog::duck {
@@ -27,9 +28,6 @@ using duckdb::ExpressionClass;
 using duckdb::QueryNodeType;
 using duckdb::StatementType;
 using duckdb::TableReferenceType;
-
-/// Formulas that use an argument twice double it, and may stand within each other.
-constexpr std::size_t kGrowthMost = 64;
 
 /// Visits all expressions of a statement, the inner ones first.
 class Translator {
@@ -53,7 +51,7 @@ class Translator {
                 auto& remove = statement.Cast<duckdb::DeleteStatement>();
                 visit(remove.cte_map);
                 for (auto& table : remove.using_clauses) visit(table);
-                visit(remove.condition);
+                visit(remove.condition, Place::kFilter);
                 return visit_outputs(remove.returning_list);
             }
             case StatementType::MERGE_INTO_STATEMENT:
@@ -93,13 +91,14 @@ class Translator {
             visit(child, &child == filter ? Place::kElsewhere : inner);
         });
         const std::string alias = expression->GetAlias();
-        const std::size_t growth =
-            spread_set(expression, place, text_) ? 1 : translate_expression(expression, text_);
+        std::size_t growth = translate_row_comparison(expression, place == Place::kFilter);
+        if (growth == 0)
+            growth =
+                spread_set(expression, place, text_) ? 1 : translate_expression(expression, text_);
         if (growth > 0) ++change_count_;
         if (growth > 0 && !alias.empty()) expression->SetAlias(alias);
         growth_ = std::max(beside, growth_ * std::max<std::size_t>(growth, 1));
-        if (growth_ > kGrowthMost)
-            raise({.sqlstate = "54001", .message = "the expression is nested too deeply"});
+        expect_growth(growth_);
     }
 
   private:
@@ -146,7 +145,7 @@ class Translator {
             visit(select.groups.group_expressions);
             for (ParsedPtr* const condition :
                  {&select.where_clause, &select.having, &select.qualify})
-                visit(*condition);
+                visit(*condition, Place::kFilter);
         } else if (query.type == QueryNodeType::SET_OPERATION_NODE) {
             for (const auto& part : query.Cast<duckdb::SetOperationNode>().children) visit(*part);
         } else if (query.type == QueryNodeType::RECURSIVE_CTE_NODE) {
@@ -165,7 +164,7 @@ class Translator {
                 auto& join = table->Cast<duckdb::JoinRef>();
                 visit(join.left);
                 visit(join.right);
-                return visit(join.condition);
+                return visit(join.condition, Place::kFilter);
             }
             case TableReferenceType::SUBQUERY:
                 return visit(*table->Cast<duckdb::SubqueryRef>().subquery->node);
@@ -196,7 +195,7 @@ class Translator {
     void visit(duckdb::UpdateSetInfo* assigned) {
         if (assigned == nullptr) return;
         visit(assigned->expressions);
-        visit(assigned->condition);
+        visit(assigned->condition, Place::kFilter);
     }
 
     void visit_insert(duckdb::InsertStatement& insert) {

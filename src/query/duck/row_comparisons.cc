@@ -3,9 +3,9 @@
 #include <utility>
 
 #include <duckdb/function/function_binder.hpp>
-#include <duckdb/planner/expression/bound_cast_expression.hpp>
-#include <duckdb/planner/expression/bound_comparison_expression.hpp>
-#include <duckdb/planner/expression/bound_function_expression.hpp>
+#include <duckdb/planner/expression/list.hpp>
+#include <duckdb/planner/filter/conjunction_filter.hpp>
+#include <duckdb/planner/filter/expression_filter.hpp>
 
 #include "base/assert.h"
 #include "duck/plan_expressions.h"
@@ -70,7 +70,42 @@ void compare_pairs(duckdb::ClientContext& context, BoundComparisonExpression& co
     comparison.right = cast_fields(context, *right, type);
 }
 
+void split_nested_between(BoundPtr& expression) {
+    if (expression->GetExpressionClass() != ExpressionClass::BOUND_BETWEEN) return;
+    auto& between = expression->Cast<duckdb::BoundBetweenExpression>();
+    if (!between.input->return_type.IsNested() || between.input->IsVolatile()) return;
+    expression = duckdb::make_uniq<duckdb::BoundConjunctionExpression>(
+        duckdb::ExpressionType::CONJUNCTION_AND,
+        duckdb::make_uniq<BoundComparisonExpression>(
+            between.LowerComparisonType(), between.input->Copy(), std::move(between.lower)),
+        duckdb::make_uniq<BoundComparisonExpression>(
+            between.UpperComparisonType(), between.input->Copy(), std::move(between.upper)));
+}
+
+void split_nested_between(duckdb::TableFilter& filter) {
+    if (filter.filter_type == duckdb::TableFilterType::EXPRESSION_FILTER)
+        split_nested_between(filter.Cast<duckdb::ExpressionFilter>().expr);
+    if (filter.filter_type != duckdb::TableFilterType::CONJUNCTION_AND) return;
+    for (auto& part : filter.Cast<duckdb::ConjunctionAndFilter>().child_filters)
+        split_nested_between(*part);
+}
+
+void split_nested_bounds(duckdb::OptimizerExtensionInput& input,
+                         duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+    for (auto& child : plan->children) split_nested_bounds(input, child);
+    for (BoundPtr& expression : plan->expressions) split_nested_between(expression);
+    if (plan->type != Operator::LOGICAL_GET) return;
+    for (auto& [column, filter] : plan->Cast<duckdb::LogicalGet>().table_filters.filters)
+        split_nested_between(*filter);
+}
+
 }  // namespace
+
+void register_nested_bounds(duckdb::DBConfig& config) {
+    duckdb::OptimizerExtension extension;
+    extension.optimize_function = split_nested_bounds;
+    duckdb::OptimizerExtension::Register(config, std::move(extension));
+}
 
 void cast_row_fields(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
     for_each_expression(plan, [&](BoundPtr& expression) {

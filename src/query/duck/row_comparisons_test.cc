@@ -93,5 +93,26 @@ TEST_CASE("compared rows keep their constants in other forms too, and still use 
     }
 }
 
+TEST_CASE("row bounds use an index and exclude rows whose deciding field is NULL") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    fill_tables(sql);
+    REQUIRE(sql("UPDATE t SET d = NULL WHERE g = 3 AND id > 3") == "");
+    REQUIRE(sql("UPDATE t SET g = NULL WHERE id = 0") == "");
+    for (const auto& [rest, ids] : std::vector<Pair>{
+             {"(g, d) >= (3, '2020-01-01') ORDER BY g, d, id LIMIT 2", "3\n4\n"},
+             {"(g, id) > (19, 379) ORDER BY g, id LIMIT 2", "399\n"},
+             {"(g, id) > (5, 365) AND (g, id) < (6, 26) ORDER BY id", "6\n385\n"},
+             {"(g, id) BETWEEN (5, 385) AND (6, 6) ORDER BY id", "6\n385\n"},
+             {"(19, 379) < (g, id)", "399\n"},
+             {"g > 19 OR (g = 19 AND id < 40) ORDER BY g, id LIMIT 2", "19\n39\n"},
+         }) {
+        const std::string query = "SELECT id FROM t WHERE " + rest;
+        CAPTURE(query);
+        CHECK(sql(query) == ids);
+        CHECK(sql("EXPLAIN (FORMAT JSON) " + query).contains("\"Index\""));
+    }
+    CHECK(sql("SELECT id FROM plain WHERE [id] > [1] AND [id] < [3]") == "2\n");
+}
+
 }  // namespace
 }  // namespace dlog::engine

@@ -7,6 +7,7 @@
 #include "builtins/json_parts.h"
 #include "ddl/column_types.h"
 #include "duck/errors.h"
+#include "duck/json_values.h"
 
 namespace dlog::duck {
 namespace {
@@ -35,7 +36,7 @@ void add_headers(engine::NewRecord& record, const Value& headers) {
 }
 
 std::string join_objects(std::string first, std::string_view second) {
-    if (first.empty()) return second.empty() ? "{}" : std::string(second);
+    if (first.size() <= 2) return second.empty() ? "{}" : std::string(second);
     if (second.size() <= 2) return first;
     DLOG_ASSERT(first.ends_with('}'), first);
     first.back() = ',';
@@ -102,6 +103,7 @@ void JsonRows::write_document(idx_t row, std::string& to) const {
         raise({.sqlstate = "23502",
                .message = "a document cannot be NULL",
                .hint = "DELETE removes it."});
+    if (document.is_json()) expect_valid_json(document.text(row));
     to += document.text(row);
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
+#include <duckdb/planner/expression/bound_conjunction_expression.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 #include <duckdb/planner/expression/bound_operator_expression.hpp>
 #include <duckdb/planner/expression/bound_reference_expression.hpp>
@@ -77,17 +78,41 @@ bool passes_rows_on(const LogicalOperator& join, const LogicalOperator& child) {
            type == JoinType::ANTI || type == JoinType::MARK || type == JoinType::SINGLE;
 }
 
-/// Returns the list if the plan is `SELECT unnest(list)`, which DuckDB makes of `ANY (list)`.
-const Expression* unnested_list(const LogicalOperator& plan) {
-    if (plan.type != Operator::LOGICAL_PROJECTION || plan.expressions.size() != 1 ||
-        plan.expressions[0]->GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF)
-        return nullptr;
-    const LogicalOperator& unnest = *plan.children.at(0);
-    if (unnest.type != Operator::LOGICAL_UNNEST || unnest.expressions.size() != 1 ||
-        unnest.children.at(0)->type != Operator::LOGICAL_DUMMY_SCAN ||
-        plan.expressions[0]->Cast<BoundColumnRefExpression>().depth > 0)
-        return nullptr;
-    return unnest.expressions[0]->Cast<duckdb::BoundUnnestExpression>().child.get();
+/// One field of a row inequality: `a < x OR (a = x AND rest)`, or a plain inequality for the last.
+struct FieldInequality {
+    const duckdb::BoundComparisonExpression* comparison = nullptr;
+    const Expression* rest = nullptr;
+
+    [[nodiscard]] bool is_greater() const {
+        return comparison->GetExpressionType() == ExpressionType::COMPARE_GREATERTHAN ||
+               comparison->GetExpressionType() == ExpressionType::COMPARE_GREATERTHANOREQUALTO;
+    }
+    [[nodiscard]] bool is_inclusive() const {
+        return comparison->GetExpressionType() == ExpressionType::COMPARE_LESSTHANOREQUALTO ||
+               comparison->GetExpressionType() == ExpressionType::COMPARE_GREATERTHANOREQUALTO;
+    }
+};
+
+std::optional<FieldInequality> as_field_inequality(const Expression& condition) {
+    using enum ExpressionType;
+    const ExpressionType type = condition.GetExpressionType();
+    if (type == COMPARE_LESSTHAN || type == COMPARE_LESSTHANOREQUALTO ||
+        type == COMPARE_GREATERTHAN || type == COMPARE_GREATERTHANOREQUALTO)
+        return FieldInequality{.comparison = &condition.Cast<duckdb::BoundComparisonExpression>()};
+    if (type != CONJUNCTION_OR) return {};
+    const auto& either = condition.Cast<duckdb::BoundConjunctionExpression>().children;
+    if (either.size() != 2 || either[1]->GetExpressionType() != CONJUNCTION_AND) return {};
+    auto field = as_field_inequality(*either[0]);
+    const auto& tie = either[1]->Cast<duckdb::BoundConjunctionExpression>().children;
+    if (!field || field->rest != nullptr || field->is_inclusive() || tie.size() != 2 ||
+        tie[0]->GetExpressionType() != COMPARE_EQUAL)
+        return {};
+    const auto& equal = tie[0]->Cast<duckdb::BoundComparisonExpression>();
+    if (!equal.left->Equals(*field->comparison->left) ||
+        !equal.right->Equals(*field->comparison->right))
+        return {};
+    field->rest = tie[1].get();
+    return field;
 }
 
 /// Goes up from the scan, and follows its columns through the operators.
@@ -184,17 +209,15 @@ class ConditionReader {
     }
 
     void read_condition(const Expression& condition) {
+        if (const auto inequality = as_field_inequality(condition)) {
+            read_bound(*inequality, false);
+            return read_bound(*inequality, true);
+        }
         switch (condition.GetExpressionType()) {
-            case ExpressionType::COMPARE_EQUAL:
-            case ExpressionType::COMPARE_LESSTHAN:
-            case ExpressionType::COMPARE_LESSTHANOREQUALTO:
-            case ExpressionType::COMPARE_GREATERTHAN:
-            case ExpressionType::COMPARE_GREATERTHANOREQUALTO: {
+            case ExpressionType::COMPARE_EQUAL: {
                 const auto& both = condition.Cast<duckdb::BoundComparisonExpression>();
-                const ExpressionType type = both.GetExpressionType();
-                read_comparison(*both.left, type, *both.right);
-                return read_comparison(*both.right, duckdb::FlipComparisonExpression(type),
-                                       *both.left);
+                keep(choice_of(*both.left, {both.right.get()}));
+                return keep(choice_of(*both.right, {both.left.get()}));
             }
             case ExpressionType::COMPARE_IN: {
                 const auto& children = condition.Cast<duckdb::BoundOperatorExpression>().children;
@@ -234,24 +257,19 @@ class ConditionReader {
         return choice;
     }
 
-    void read_comparison(const Expression& side, ExpressionType type, const Expression& other) {
-        if (type == ExpressionType::COMPARE_EQUAL) return keep(choice_of(side, {&other}));
-        ScanConditions::Bound bound{
-            .is_lower = type == ExpressionType::COMPARE_GREATERTHAN ||
-                        type == ExpressionType::COMPARE_GREATERTHANOREQUALTO,
-            .is_inclusive = type == ExpressionType::COMPARE_LESSTHANOREQUALTO ||
-                            type == ExpressionType::COMPARE_GREATERTHANOREQUALTO};
-        const auto column = compared_column(side);
-        const auto* const row = as_bound_call(side, "row");
-        const auto value = column || row != nullptr ? value_of(other) : std::nullopt;
-        if (!value || value->IsNull()) return;
-        if (column) {
-            found_.never_null.push_back(*column);
-            extend(bound, column, *value);
-        } else if (value->type().id() == duckdb::LogicalTypeId::STRUCT) {
-            const auto& values = duckdb::StructValue::GetChildren(*value);
-            for (idx_t i = 0; i < values.size() && values.size() == row->children.size(); ++i)
-                if (!extend(bound, compared_column(*row->children[i]), values[i])) break;
+    /// `is_flipped` says that the columns are on the right and the values on the left.
+    void read_bound(const FieldInequality& first, bool is_flipped) {
+        ScanConditions::Bound bound{.is_lower = first.is_greater() != is_flipped};
+        for (std::optional field = first; field && field->is_greater() == first.is_greater();
+             field = as_field_inequality(*field->rest)) {
+            const auto& both = *field->comparison;
+            const auto column = compared_column(is_flipped ? *both.right : *both.left);
+            if (!column) break;
+            const auto value = value_of(is_flipped ? *both.left : *both.right);
+            if (!value) break;
+            if (bound.columns.empty()) found_.never_null.push_back(*column);
+            bound.is_inclusive = field->rest != nullptr || field->is_inclusive();
+            if (!extend(bound, column, *value) || field->rest == nullptr) break;
         }
         if (!bound.columns.empty()) found_.bounds.push_back(std::move(bound));
     }
@@ -304,11 +322,11 @@ class ConditionReader {
     void read_any(const duckdb::LogicalComparisonJoin& join) {
         if (join.join_type != JoinType::MARK || join.conditions.size() != 1) return;
         const duckdb::JoinCondition& equal = join.conditions[0];
-        const Expression* const list = unnested_list(*join.children.at(1));
+        const BoundPtr* const list = unnested_list(*join.children.at(1));
         if (list == nullptr || equal.comparison != ExpressionType::COMPARE_EQUAL ||
             !compared_column(*equal.left))
             return;
-        const auto all = value_of(*list);
+        const auto all = value_of(**list);
         if (!all || all->IsNull() || all->type().id() != duckdb::LogicalTypeId::LIST) return;
         std::vector<BoundPtr> owned;
         std::vector<const Expression*> values;
@@ -372,6 +390,18 @@ class ConditionReader {
 };
 
 }  // namespace
+
+BoundPtr* unnested_list(const LogicalOperator& plan) {
+    if (plan.type != Operator::LOGICAL_PROJECTION || plan.expressions.size() != 1 ||
+        plan.expressions[0]->GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF)
+        return nullptr;
+    const LogicalOperator& unnest = *plan.children.at(0);
+    if (unnest.type != Operator::LOGICAL_UNNEST || unnest.expressions.size() != 1 ||
+        unnest.children.at(0)->type != Operator::LOGICAL_DUMMY_SCAN ||
+        plan.expressions[0]->Cast<BoundColumnRefExpression>().depth > 0)
+        return nullptr;
+    return &unnest.expressions[0]->Cast<duckdb::BoundUnnestExpression>().child;
+}
 
 ScanConditions find_conditions(duckdb::ClientContext& context, const duckdb::LogicalGet& scan,
                                std::span<LogicalOperator* const> above,

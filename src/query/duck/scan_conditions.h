@@ -52,4 +52,7 @@ struct ScanConditions {
                                              std::span<duckdb::LogicalOperator* const> above,
                                              const std::vector<duckdb::idx_t>& places);
 
+/// Returns the list if the plan is `SELECT unnest(list)`, which DuckDB makes of `ANY (list)`.
+duckdb::unique_ptr<duckdb::Expression>* unnested_list(const duckdb::LogicalOperator& plan);
+
 }  // namespace dlog::duck

@@ -123,6 +123,8 @@ void select_records(TableTree& table, std::string_view text) {
 
 Place place_within(const duckdb::ParsedExpression& expression, Place place) {
     const ExpressionClass kind = expression.GetExpressionClass();
+    if (place == Place::kFilter)
+        return kind == ExpressionClass::CONJUNCTION ? place : Place::kElsewhere;
     if (kind == ExpressionClass::CAST || kind == ExpressionClass::COMPARISON) return place;
     if (kind == ExpressionClass::OPERATOR)
         return expression.GetExpressionType() == duckdb::ExpressionType::OPERATOR_NOT
@@ -157,6 +159,7 @@ bool translate_table_function(TableTree& table, std::string_view text) {
     if (call == nullptr) return false;
     const std::string name = call->function_name;
     const bool is_unnamed = table->column_name_alias.empty();
+    if (name == "unnest") translate_unnest(*call);
     if (name == kSeries || name == "unnest") {
         if (is_unnamed && !table->alias.empty()) table->column_name_alias.push_back(table->alias);
         return false;

@@ -11,7 +11,8 @@ namespace dlog::duck {
 
 /// Where an expression stands. Only among the outputs of a SELECT does a set give rows. Elsewhere
 /// generate_series() is DuckDB's list, and regexp_matches() its condition.
-enum class Place : std::uint8_t { kOutput, kElsewhere };
+/// In a filter, NULL has the same effect as FALSE.
+enum class Place : std::uint8_t { kOutput, kFilter, kElsewhere };
 
 /// The place of the parts of an expression.
 Place place_within(const duckdb::ParsedExpression& expression, Place place);

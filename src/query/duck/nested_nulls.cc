@@ -1,0 +1,218 @@
+/// DuckDB binds a whole-row reference `t` as `struct_pack(t.a, t.b)`, and `ANY (array)` as
+/// `ANY (SELECT unnest(array))`. The generated parts have no location in the statement's text,
+/// which distinguishes them from the same SQL written by a user.
+#include "duck/nested_nulls.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include <duckdb/planner/binder.hpp>
+#include <duckdb/planner/expression/list.hpp>
+#include <duckdb/planner/operator/logical_cross_product.hpp>
+#include <duckdb/planner/operator/logical_dummy_scan.hpp>
+#include <duckdb/planner/operator/logical_join.hpp>
+#include <duckdb/planner/operator/logical_projection.hpp>
+
+#include "base/assert.h"
+#include "duck/builtin.h"
+#include "duck/plan_expressions.h"
+#include "duck/scan_conditions.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::BoundColumnRefExpression;
+using duckdb::BoundConstantExpression;
+using duckdb::Expression;
+using duckdb::ExpressionClass;
+using duckdb::ExpressionType;
+using duckdb::idx_t;
+using duckdb::JoinType;
+using duckdb::LogicalOperator;
+using duckdb::LogicalType;
+using duckdb::Value;
+using JoinInput = duckdb::unique_ptr<LogicalOperator>;
+
+BoundArguments* call_arguments(Expression& expression, const char* name) {
+    if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return nullptr;
+    auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
+    return call.function.name == name ? &call.children : nullptr;
+}
+
+/// Returns null unless the expression is a whole-row reference.
+BoundArguments* whole_row_columns(Expression& expression) {
+    BoundArguments* const columns = call_arguments(expression, "struct_pack");
+    const auto is_generated = [](const BoundPtr& column) {
+        return column->GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF &&
+               !column->GetQueryLocation().IsValid();
+    };
+    return columns != nullptr && std::ranges::all_of(*columns, is_generated) ? columns : nullptr;
+}
+
+/// Applies IS NULL or IS NOT NULL to each field, and combines the results with AND.
+BoundPtr test_all_fields(BoundArguments fields, ExpressionType type) {
+    DLOG_ASSERT(!fields.empty());
+    auto all =
+        duckdb::make_uniq<duckdb::BoundConjunctionExpression>(ExpressionType::CONJUNCTION_AND);
+    for (BoundPtr& field : fields) {
+        auto test = duckdb::make_uniq<duckdb::BoundOperatorExpression>(type, LogicalType::BOOLEAN);
+        test->children.push_back(std::move(field));
+        if (fields.size() == 1) return test;
+        all->children.push_back(std::move(test));
+    }
+    return all;
+}
+
+/// Returns no fields, and leaves the expression intact, if it is not a row.
+BoundArguments take_row_fields(duckdb::ClientContext& context, Expression& row) {
+    if (row.return_type.id() != duckdb::LogicalTypeId::STRUCT) return {};
+    if (auto* const fields = call_arguments(row, "row")) return std::move(*fields);
+    if (auto* const columns = whole_row_columns(row)) return std::move(*columns);
+    if (row.GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF ||
+        !duckdb::StructType::IsUnnamed(row.return_type))
+        return {};
+    BoundArguments fields;
+    while (fields.size() < duckdb::StructType::GetChildCount(row.return_type)) {
+        BoundArguments arguments;
+        arguments.push_back(row.Copy());
+        arguments.push_back(
+            duckdb::make_uniq<BoundConstantExpression>(Value::BIGINT(std::ssize(fields) + 1)));
+        fields.push_back(bind_function(context, "struct_extract_at", std::move(arguments)));
+    }
+    return fields;
+}
+
+JoinType join_type_of(const LogicalOperator& plan) {
+    const bool is_join =
+        plan.type == Operator::LOGICAL_COMPARISON_JOIN || plan.type == Operator::LOGICAL_ANY_JOIN ||
+        plan.type == Operator::LOGICAL_ASOF_JOIN || plan.type == Operator::LOGICAL_DEPENDENT_JOIN;
+    return is_join ? plan.Cast<duckdb::LogicalJoin>().join_type : JoinType::INVALID;
+}
+
+bool is_nullable_input(const LogicalOperator& plan, idx_t input) {
+    const JoinType type = join_type_of(plan);
+    return type == JoinType::OUTER || type == (input == 0 ? JoinType::RIGHT : JoinType::LEFT);
+}
+
+/// Returns the lowest nullable join input through which the column reaches `plan`, or null.
+JoinInput* find_nullable_input(LogicalOperator& plan, const duckdb::ColumnBinding& column) {
+    for (idx_t i = 0; i < plan.children.size(); ++i) {
+        if (std::ranges::count(plan.children[i]->GetColumnBindings(), column) == 0) continue;
+        if (JoinInput* const lower = find_nullable_input(*plan.children[i], column)) return lower;
+        return is_nullable_input(plan, i) ? &plan.children[i] : nullptr;
+    }
+    return nullptr;
+}
+
+/// ANY of a NULL array has the same result as ANY of `{NULL}`.
+void replace_null_array(LogicalOperator& subquery) {
+    BoundPtr* const list = unnested_list(subquery);
+    if (list == nullptr || subquery.expressions.at(0)->GetQueryLocation().IsValid()) return;
+    const LogicalType type = (*list)->return_type;
+    if (type.id() == duckdb::LogicalTypeId::SQLNULL) {
+        *list = duckdb::make_uniq<BoundConstantExpression>(Value::LIST(type, {Value()}));
+    } else if (type.id() == duckdb::LogicalTypeId::LIST) {
+        Value one_null = Value::LIST(duckdb::ListType::GetChildType(type), {Value()});
+        one_null.Reinterpret(type);
+        auto either = duckdb::make_uniq<duckdb::BoundOperatorExpression>(
+            ExpressionType::OPERATOR_COALESCE, type);
+        either->children.push_back(std::move(*list));
+        either->children.push_back(duckdb::make_uniq<BoundConstantExpression>(one_null));
+        *list = std::move(either);
+    }
+}
+
+class NullRewriter {
+  public:
+    explicit NullRewriter(duckdb::Binder& binder) : binder_(binder) {}
+
+    void visit(LogicalOperator& plan) {
+        // Its plan was rewritten when it was bound, and has been optimized since.
+        if (plan.type == Operator::LOGICAL_EXECUTE) return;
+        for (idx_t i = 0; i < plan.children.size(); ++i) {
+            visit(*plan.children[i]);
+            if (!is_nullable_input(plan, i)) continue;
+            for (const auto& column : plan.children[i]->GetColumnBindings())
+                nullable_tables_.insert(column.table_index);
+        }
+        if (join_type_of(plan) == JoinType::MARK) replace_null_array(*plan.children.at(1));
+        duckdb::LogicalOperatorVisitor::EnumerateExpressions(
+            plan, [&](BoundPtr* expression) { visit(plan, *expression); });
+    }
+
+  private:
+    void visit(LogicalOperator& plan, BoundPtr& expression) {
+        const ExpressionType type = expression->GetExpressionType();
+        if (type == ExpressionType::BOUND_COLUMN_REF &&
+            plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY &&
+            nullable_tables_.contains(
+                expression->Cast<BoundColumnRefExpression>().binding.table_index))
+            for (const idx_t table : plan.GetTableIndex()) nullable_tables_.insert(table);
+        if (type == ExpressionType::OPERATOR_IS_NULL ||
+            type == ExpressionType::OPERATOR_IS_NOT_NULL) {
+            Expression& row = *expression->Cast<duckdb::BoundOperatorExpression>().children.at(0);
+            if (BoundArguments fields = take_row_fields(binder_.context, row); !fields.empty()) {
+                for (BoundPtr& field : fields) visit(plan, field);
+                expression = test_all_fields(std::move(fields), type);
+                return;
+            }
+        }
+        duckdb::ExpressionIterator::EnumerateChildren(*expression,
+                                                      [&](BoundPtr& child) { visit(plan, child); });
+        make_null_if_unmatched(plan, expression);
+    }
+
+    void make_null_if_unmatched(LogicalOperator& plan, BoundPtr& row) {
+        const BoundArguments* const columns = whole_row_columns(*row);
+        if (columns == nullptr || columns->empty()) return;
+        const auto first = columns->front()->Cast<BoundColumnRefExpression>().binding;
+        if (!nullable_tables_.contains(first.table_index)) return;
+        BoundArguments witnesses;
+        if (JoinInput* const input = find_nullable_input(plan, first)) {
+            witnesses.push_back(match_marker(*input));
+        } else {
+            // No marker is visible after GROUP BY or in a correlated subquery.
+            for (const BoundPtr& column : *columns) witnesses.push_back(column->Copy());
+        }
+        auto null = duckdb::make_uniq<BoundConstantExpression>(Value(row->return_type));
+        row = duckdb::make_uniq<duckdb::BoundCaseExpression>(
+            test_all_fields(std::move(witnesses), ExpressionType::OPERATOR_IS_NULL),
+            std::move(null), std::move(row));
+    }
+
+    /// Adds a constant column to the input. Above the join it is NULL exactly in unmatched rows.
+    BoundPtr match_marker(JoinInput& input) {
+        const auto [marker, is_new] = markers_.try_emplace(&input);
+        if (is_new) {
+            marker->second = binder_.GenerateTableIndex();
+            BoundArguments outputs;
+            outputs.push_back(duckdb::make_uniq<BoundConstantExpression>(Value::BOOLEAN(true)));
+            auto one_row =
+                duckdb::make_uniq<duckdb::LogicalProjection>(marker->second, std::move(outputs));
+            one_row->AddChild(
+                duckdb::make_uniq<duckdb::LogicalDummyScan>(binder_.GenerateTableIndex()));
+            input = duckdb::LogicalCrossProduct::Create(std::move(input), std::move(one_row));
+        }
+        return duckdb::make_uniq<BoundColumnRefExpression>(
+            LogicalType::BOOLEAN, duckdb::ColumnBinding(marker->second, 0));
+    }
+
+    duckdb::Binder& binder_;
+    /// The table indexes whose columns an outer join may have filled with NULL.
+    std::set<idx_t> nullable_tables_;
+    std::map<const JoinInput*, idx_t> markers_;
+};
+
+}  // namespace
+
+bool is_whole_row(duckdb::Expression& expression) {
+    return whole_row_columns(expression) != nullptr;
+}
+
+void correct_nested_nulls(duckdb::Binder& binder, duckdb::LogicalOperator& plan) {
+    NullRewriter(binder).visit(plan);
+}
+
+}  // namespace dlog::duck
