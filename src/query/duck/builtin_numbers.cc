@@ -5,11 +5,16 @@
 #include <cmath>
 #include <numbers>
 
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
+
 #include "builtins/decimal.h"
 #include "builtins/number_template.h"
 #include "builtins/texts.h"
 #include "duck/builtin.h"
+#include "duck/builtin_operators.h"
 #include "duck/builtin_signature.h"
+#include "duck/numeric.h"
+#include "duck/numeric_operators.h"
 
 namespace dlog::duck {
 namespace {
@@ -40,7 +45,7 @@ Value to_number(Call& call) {
 
 Value whole_quotient(Call& call) {
     std::array<Decimal, 2> operands = {decimal_at(call, 0), decimal_at(call, 1)};
-    if (operands[1].is_zero()) raise({.sqlstate = "22012", .message = "division by zero"});
+    if (operands[1].is_zero()) raise_division_by_zero();
     const std::int64_t places =
         std::max(std::ssize(operands[0].fraction), std::ssize(operands[1].fraction));
     const auto units = [&](Decimal& number) {
@@ -85,6 +90,146 @@ Value to_hex(Call& call) {
         std::string(digits.data(), std::to_chars(digits.begin(), digits.end(), bits, 16).ptr));
 }
 
+// ---- Rounding
+
+void cast_first_argument(BoundArguments& arguments, const LogicalType& type) {
+    arguments[0] = duckdb::BoundCastExpression::AddDefaultCastToType(std::move(arguments[0]), type);
+}
+
+/// Gives the only argument the type that PostgreSQL rounds it in: `numeric` or `double precision`.
+/// Returns whether it is the former.
+bool promote_for_rounding(BoundArguments& arguments) {
+    const LogicalType type = arguments[0]->return_type;
+    if (type.id() == LogicalTypeId::HUGEINT) cast_first_argument(arguments, widest_decimal(0));
+    if (!is_postgres_numeric(type)) cast_first_argument(arguments, LogicalType::DOUBLE);
+    return is_postgres_numeric(type);
+}
+
+constexpr char kCeil[] = "ceil";
+constexpr char kFloor[] = "floor";
+constexpr char kTrunc[] = "trunc";
+
+template <const char* name>
+const char* delegate_rounding(BoundArguments& arguments) {
+    promote_for_rounding(arguments);
+    return name;
+}
+
+/// Whether DuckDB can round to the second argument's places. For exact numbers they decide the
+/// result's scale, so they must be a constant.
+bool prepare_rounding_to_places(BoundArguments& arguments) {
+    const LogicalType type = arguments[0]->return_type;
+    if (type.IsFloating()) return true;
+    if (arguments[1]->GetExpressionClass() != duckdb::ExpressionClass::BOUND_CONSTANT ||
+        is_untyped(*arguments[1]))
+        return false;
+    const Value& given = arguments[1]->Cast<duckdb::BoundConstantExpression>().value;
+    if (given.IsNull()) return false;
+    const auto places = given.GetValue<std::int32_t>();
+    arguments[1] = duckdb::make_uniq<duckdb::BoundConstantExpression>(Value::INTEGER(places));
+    const int padded = std::clamp(places, 0, decimal_scale(numeric_type()));
+    if (is_untyped(*arguments[0]))
+        cast_first_argument(arguments, numeric_type());
+    else if (type.IsIntegral() || padded > decimal_scale(type))
+        cast_first_argument(arguments, widest_decimal(padded));
+    return true;
+}
+
+template <bool truncates>
+Value round_to_places(Call& call) {
+    Decimal number = decimal_at(call, 0);
+    const auto places = std::clamp<std::int64_t>(call.integer(1), -40, 40);
+    number.shift(places);
+    if (truncates) number.fraction.clear();
+    number.round(0);
+    number.shift(-places);
+    return Value(number.text());
+}
+
+// ---- Powers and logarithms of `numeric`, in IEEE 754 quadruple precision (33 digits)
+
+using Quad = __float128;
+
+/// Whether PostgreSQL chooses the overload for `numeric`, and not that for `double precision`.
+bool are_numeric(const BoundArguments& arguments) {
+    return std::ranges::none_of(arguments,
+                                [](auto& each) { return each->return_type.IsFloating(); }) &&
+           std::ranges::any_of(arguments,
+                               [](auto& each) { return is_postgres_numeric(each->return_type); });
+}
+
+Quad quad_one(const LogicalType& type) {
+    return static_cast<Quad>(units_of(duckdb::Hugeint::POWERS_OF_TEN[decimal_scale(type)]));
+}
+
+Quad quad_at(const Call& call, std::size_t i) {
+    return static_cast<Quad>(units_of(duckdb::IntegralValue::Get(call.value(i)))) /
+           quad_one(call.type(i));
+}
+
+/// Rounds to NUMERIC's scale, and to the 30 significant digits that are reliable.
+Value numeric_value(const Call& call, Quad number) {
+    const LogicalType& type = call.result_type();
+    Quad units = number * quad_one(type);
+    std::optional<Units> rounded;
+    if (__builtin_fabsf128(units) < 1.5e38Q) {
+        Units step = 1;
+        for (; __builtin_fabsf128(units) >= 1e30Q; units /= 10) step *= 10;
+        rounded = static_cast<Units>(__builtin_roundf128(units)) * step;
+    }
+    return Value::DECIMAL(checked_decimal(rounded, type), duckdb::DecimalType::GetWidth(type),
+                          duckdb::DecimalType::GetScale(type));
+}
+
+void check_power_domain(Quad base, Quad exponent) {
+    if (base == 0 && exponent < 0)
+        raise({.sqlstate = "2201F", .message = "zero raised to a negative power is undefined"});
+    if (base < 0 && __builtin_floorf128(exponent) < exponent)
+        raise(
+            {.sqlstate = "2201F",
+             .message = "a negative number raised to a non-integer power yields a complex result"});
+}
+
+Value numeric_power(Call& call) {
+    const Quad base = quad_at(call, 0);
+    const Quad exponent = quad_at(call, 1);
+    check_power_domain(base, exponent);
+    return numeric_value(call, __builtin_powf128(base, exponent));
+}
+
+const char* delegate_power(BoundArguments& arguments) {
+    return are_numeric(arguments) ? nullptr : "pow";
+}
+
+Value numeric_square_root(Call& call) {
+    const Quad number = quad_at(call, 0);
+    if (number < 0)
+        raise({.sqlstate = "2201F", .message = "cannot take square root of a negative number"});
+    return numeric_value(call, __builtin_sqrtf128(number));
+}
+
+Quad natural_logarithm(Quad number) {
+    if (number <= 0)
+        raise(
+            {.sqlstate = "2201E", .message = "cannot take logarithm of zero or a negative number"});
+    return __builtin_logf128(number);
+}
+
+/// log([base,] number)
+Value numeric_logarithm(Call& call) {
+    const Quad divisor = natural_logarithm(call.size() == 1 ? 10 : quad_at(call, 0));
+    const Quad dividend = natural_logarithm(quad_at(call, call.size() - 1));
+    if (divisor == 0) raise_division_by_zero();
+    return numeric_value(call, dividend / divisor);
+}
+
+/// With a base, PostgreSQL has only the overload for `numeric`.
+const char* delegate_logarithm(BoundArguments& arguments) {
+    const bool has_integer_base = arguments.size() == 2 && arguments[0]->return_type.IsIntegral() &&
+                                  !arguments[1]->return_type.IsFloating();
+    return has_integer_base || are_numeric(arguments) ? nullptr : "log";
+}
+
 // ---- Degrees. Results are exact where they can be: sind(30) is 0.5.
 
 constexpr double kDegree = std::numbers::pi / 180;
@@ -121,6 +266,31 @@ constexpr Builtin kNumberBuiltins[] = {
     {"to_char", "numeric text -> text", number_text},
     {"to_number", "text text -> numeric", to_number},
     {"div", "numeric numeric -> huge", whole_quotient},
+    {"round", "numeric -> float", [](Call& call) { return Value::DOUBLE(std::rint(call.real(0))); },
+     0,
+     [](BoundArguments& arguments) { return promote_for_rounding(arguments) ? "round" : nullptr; }},
+    {"round", "numeric int -> numeric", round_to_places<false>, 0,
+     [](BoundArguments& arguments) {
+         return prepare_rounding_to_places(arguments) ? "round" : nullptr;
+     }},
+    {"trunc", "numeric int -> numeric", round_to_places<true>, 0,
+     [](BoundArguments& arguments) {
+         return prepare_rounding_to_places(arguments) ? "trunc" : nullptr;
+     }},
+    {"trunc", "numeric -> numeric", nullptr, 0, delegate_rounding<kTrunc>},
+    {"floor", "numeric -> numeric", nullptr, 0, delegate_rounding<kFloor>},
+    {"ceil", "numeric -> numeric", nullptr, 0, delegate_rounding<kCeil>},
+    {"ceiling", "numeric -> numeric", nullptr, 0, delegate_rounding<kCeil>},
+    {"^", "numeric numeric -> numeric", numeric_power, 0, delegate_power},
+    {"pow", "numeric numeric -> numeric", numeric_power, 0, delegate_power},
+    {"power", "numeric numeric -> numeric", numeric_power, 0, delegate_power},
+    {"sqrt", "numeric -> numeric", numeric_square_root, 0,
+     [](BoundArguments& arguments) { return are_numeric(arguments) ? nullptr : "sqrt"; }},
+    {"ln", "numeric -> numeric",
+     [](Call& call) { return numeric_value(call, natural_logarithm(quad_at(call, 0))); }, 0,
+     [](BoundArguments& arguments) { return are_numeric(arguments) ? nullptr : "ln"; }},
+    {"log", "numeric numeric? -> numeric", numeric_logarithm, 0, delegate_logarithm},
+    {"log10", "numeric -> numeric", numeric_logarithm, 0, delegate_logarithm},
     {"scale", "numeric -> int4", scale<false>},
     {"min_scale", "numeric -> int4", scale<true>},
     {"width_bucket", "float float float int -> int4", width_bucket},

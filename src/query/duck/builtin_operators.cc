@@ -10,6 +10,7 @@
 
 #include "duck/builtin.h"
 #include "duck/jsonb_type.h"
+#include "duck/numeric_operators.h"
 #include "duck/replaced_bind.h"
 #include "duck/values.h"
 
@@ -23,12 +24,6 @@ using duckdb::ScalarFunction;
 
 constexpr std::array<std::string_view, 3> kDivisions = {"/", "//", "%"};
 
-duckdb::ScalarFunctionSet& functions_named(ClientContext& context, const std::string& name) {
-    return duckdb::Catalog::GetSystemCatalog(context)
-        .GetEntry<duckdb::ScalarFunctionCatalogEntry>(context, DEFAULT_SCHEMA, name)
-        .functions;
-}
-
 /// NULL divided by zero is NULL, as in `sum(x) / count(x)` of no rows.
 void expect_no_zero(duckdb::DataChunk& operands, const duckdb::Value& zero) {
     duckdb::Vector zeros(zero);
@@ -36,14 +31,15 @@ void expect_no_zero(duckdb::DataChunk& operands, const duckdb::Value& zero) {
     const duckdb::idx_t count = duckdb::VectorOperations::Equals(operands.data[1], zeros, nullptr,
                                                                  operands.size(), &rows, nullptr);
     for (duckdb::idx_t i = 0; i < count; ++i)
-        if (!operands.GetValue(0, rows.get_index(i)).IsNull())
-            raise({.sqlstate = "22012", .message = "division by zero"});
+        if (!operands.GetValue(0, rows.get_index(i)).IsNull()) raise_division_by_zero();
 }
 
 duckdb::unique_ptr<duckdb::FunctionData> bind_division(ClientContext& context,
                                                        ScalarFunction& function,
                                                        BoundArguments& operands) {
-    const std::string name(plain_name(function.name));
+    if (bind_decimal_division(plain_name(function.name), function, operands)) return nullptr;
+    // DuckDB's own / converts integers to DOUBLE.
+    const std::string name = function.name.ends_with('%') ? "%" : "//";
     duckdb::ScalarFunctionSet& all = functions_named(context, name);
     duckdb::ErrorData error;
     const auto place = duckdb::FunctionBinder(context).BindFunction(name, all, operands, error);
@@ -98,6 +94,16 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_joining(ClientContext& context,
 }
 
 }  // namespace
+
+duckdb::ScalarFunctionSet& functions_named(ClientContext& context, const std::string& name) {
+    return duckdb::Catalog::GetSystemCatalog(context)
+        .GetEntry<duckdb::ScalarFunctionCatalogEntry>(context, DEFAULT_SCHEMA, name)
+        .functions;
+}
+
+void raise_division_by_zero() {
+    raise({.sqlstate = "22012", .message = "division by zero"});
+}
 
 bool is_division(std::string_view name) {
     return std::ranges::find(kDivisions, name) != kDivisions.end();

@@ -6,11 +6,14 @@
 #include <limits>
 
 #include <duckdb/common/types/decimal.hpp>
+#include <duckdb/common/vector_operations/unary_executor.hpp>
+#include <duckdb/function/cast_rules.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
 #include "duck/numeric.h"
 #include "duck/plan_expressions.h"
 #include "duck/vectors.h"
+#include "duck/whole_units.h"
 
 namespace dlog::duck {
 namespace {
@@ -98,6 +101,39 @@ bool cast_to_text(Vector& source, Vector& result, idx_t count,
     return true;
 }
 
+template <class Stored, class Float>
+bool cast_decimal_to_float(Vector& source, Vector& result, idx_t count,
+                           duckdb::CastParameters& /*parameters*/) {
+    const Units one =
+        units_of(duckdb::Hugeint::POWERS_OF_TEN[duckdb::DecimalType::GetScale(source.GetType())]);
+    // IEEE 754 rounds the quotient of two exactly represented operands correctly.
+    constexpr Units kExactMax = Units{1} << std::numeric_limits<double>::digits;
+    const auto divisor = static_cast<double>(one);
+    const bool is_exact_divisor = static_cast<Units>(divisor) == one;
+    duckdb::UnaryExecutor::Execute<Stored, Float>(source, result, count, [&](Stored stored) {
+        Units units = 0;
+        if constexpr (std::is_integral_v<Stored>)
+            units = stored;
+        else
+            units = units_of(stored);
+        if (is_exact_divisor && units <= kExactMax && units >= -kExactMax)
+            return static_cast<Float>(static_cast<double>(static_cast<std::int64_t>(units)) /
+                                      divisor);
+        return static_cast<Float>(static_cast<__float128>(units) / static_cast<__float128>(one));
+    });
+    return true;
+}
+
+template <class Float>
+duckdb::BoundCastInfo bind_decimal_to_float(duckdb::BindCastInput& /*input*/,
+                                            const LogicalType& from, const LogicalType& /*to*/) {
+    const std::size_t bytes = duckdb::GetTypeIdSize(from.InternalType());
+    if (bytes == 2) return cast_decimal_to_float<std::int16_t, Float>;
+    if (bytes == 4) return cast_decimal_to_float<std::int32_t, Float>;
+    if (bytes == 8) return cast_decimal_to_float<std::int64_t, Float>;
+    return cast_decimal_to_float<duckdb::hugeint_t, Float>;
+}
+
 /// Null if DuckDB's own cast is right.
 duckdb::cast_function_t correct_cast(const LogicalType& from, const LogicalType& to) {
     if (to.id() == LogicalTypeId::VARCHAR) return is_numeric(from) ? cast_to_text : nullptr;
@@ -166,6 +202,15 @@ bool is_inexact_cast(const LogicalType& from, const LogicalType& to) {
         return is_numeric(to) &&
                duckdb::DecimalType::GetScale(from) > duckdb::DecimalType::GetScale(to);
     return from.IsFloating();
+}
+
+void add_decimal_casts(duckdb::DatabaseInstance& database) {
+    const auto add = [&](const LogicalType& to, duckdb::bind_cast_function_t bind) {
+        duckdb::DBConfig::GetConfig(database).GetCastFunctions().RegisterCastFunction(
+            LogicalTypeId::DECIMAL, to, bind, duckdb::CastRules::ImplicitCast(numeric_type(), to));
+    };
+    add(LogicalType::FLOAT, bind_decimal_to_float<float>);
+    add(LogicalType::DOUBLE, bind_decimal_to_float<double>);
 }
 
 void correct_decimal_casts(duckdb::LogicalOperator& plan) {

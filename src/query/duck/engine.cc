@@ -11,6 +11,7 @@
 #include "duck/column_copies.h"
 #include "duck/column_keeper.h"
 #include "duck/cypher_functions.h"
+#include "duck/decimals.h"
 #include "duck/document_functions.h"
 #include "duck/dynamic_filters.h"
 #include "duck/errors.h"
@@ -20,7 +21,8 @@
 #include "duck/keyed_scan.h"
 #include "duck/memory_limit.h"
 #include "duck/node_calls.h"
-#include "duck/numeric.h"
+#include "duck/numeric_aggregates.h"
+#include "duck/numeric_operators.h"
 #include "duck/past.h"
 #include "duck/pg_catalog.h"
 #include "duck/postgres_types.h"
@@ -151,6 +153,7 @@ class DuckEngine : public engine::Engine {
         reserve_server_names(database);
         add_scan_function(database);
         add_builtins(database);
+        add_decimal_casts(database);
         add_document_functions(database);
         add_cypher_functions(database);
         add_changes_function(database);
@@ -183,7 +186,8 @@ class DuckEngine : public engine::Engine {
         // It joins a table with itself to read fewer columns, which a single row is not worth.
         set("late_materialization_max_rows", duckdb::Value::UBIGINT(0));
         // Takes different parts of a plan for the same, up to 1.5.5 (duckdb #25819).
-        set("disabled_optimizers", "common_subplan");
+        // sum_rewriter assumes that every sum of integers is a HUGEINT.
+        set("disabled_optimizers", "common_subplan,sum_rewriter");
         // Otherwise errors of one session would name entries that only others may know of.
         set("catalog_error_max_schemas", duckdb::Value::UBIGINT(0));
         set("autoinstall_known_extensions", duckdb::Value::BOOLEAN(false));
@@ -208,8 +212,10 @@ class DuckEngine : public engine::Engine {
                 duckdb::DBConfig::GetConfig(*database->instance).AddAllowedDirectory(folder);
         duckdb::Connection connection(*database);
         define_types(*connection.context, SYSTEM_CATALOG);
-        connection.context->RunFunctionInTransaction(
-            [&] { define_numeric_products(*connection.context); });
+        connection.context->RunFunctionInTransaction([&] {
+            define_numeric_operators(*connection.context);
+            define_numeric_aggregates(*connection.context);
+        });
         // To read one text of those that FSST compresses, DuckDB adds up the lengths of all before
         // it. The setting has no effect before the database is open.
         run(connection, "SET disabled_compression_methods = 'fsst'");

@@ -225,6 +225,18 @@ std::string read_progress(engine::Log& log, const TopicPtr& view, const engine::
     return {};
 }
 
+/// Earlier versions declared averages and quotients as DOUBLE, and all integer sums as HUGEINT.
+/// Their views keep running, and keep those column types.
+bool fits_declared_type(const duckdb::LogicalType& computed, const duckdb::LogicalType& declared) {
+    using duckdb::LogicalTypeId;
+    if (computed.id() == LogicalTypeId::DECIMAL && declared.id() == LogicalTypeId::DECIMAL)
+        return duckdb::DecimalType::GetScale(computed) == duckdb::DecimalType::GetScale(declared) &&
+               duckdb::DecimalType::GetWidth(computed) <= duckdb::DecimalType::GetWidth(declared);
+    return computed == declared ||
+           (computed.IsNumeric() && declared.IsNumeric() &&
+            duckdb::LogicalType::ForceMaxLogicalType(computed, declared) == declared);
+}
+
 }  // namespace
 
 std::vector<engine::Field> fields_of(const LivePlan& plan) {
@@ -284,7 +296,8 @@ void KeptView::check_plan() {
     if (plan_->is_continuous()) return;
     const auto is_same = [&](const engine::Field& one, const engine::Field& other) {
         return one.name == other.name && !other.is_key &&
-               type_of(session_.context(), one) == type_of(session_.context(), other);
+               fits_declared_type(type_of(session_.context(), one),
+                                  type_of(session_.context(), other));
     };
     bool are_same = false;
     session_.context().RunFunctionInTransaction(

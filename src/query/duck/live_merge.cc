@@ -128,6 +128,15 @@ class MergePlanner {
         return select;
     }
 
+    /// A stored sum of REAL would be rounded to 6 digits by each merge.
+    [[nodiscard]] bool has_real_sum(const MergePlan& plan) const {
+        for (std::size_t i = 0; i < states_.size(); ++i)
+            if (plain_call(*states_[i]) == "sum" &&
+                plan.state_types[i] == duckdb::LogicalType::FLOAT)
+                return true;
+        return false;
+    }
+
   private:
     static ExpressionTree renamed(const ParsedExpression& call, const char* function) {
         ExpressionTree other = copy_of(call);
@@ -167,7 +176,8 @@ class MergePlanner {
         if (find_mergeable(part) != nullptr) return merged_state(part);
         if (plain_call(part) != "avg") return nullptr;
         const ExpressionTree sum = merged_state(*renamed(part, "sum"));
-        return expression_of("$1::DOUBLE / $2",
+        // A HUGEINT divisor is a `numeric`, so the quotient has the type of the average.
+        return expression_of(R"("pg:/"($1, $2::HUGEINT))",
                              {sum.get(), merged_state(*renamed(part, "count")).get()});
     }
 
@@ -198,6 +208,7 @@ std::optional<MergePlan> plan_merge(LiveSession& session, const duckdb::SelectNo
     // A record cannot tell JSON's null from SQL's.
     if (!columns || std::ranges::any_of(*columns, holds_json)) return std::nullopt;
     plan.state_types.assign(columns->end() - std::ssize(plan.state_names), columns->end());
+    if (planning.has_real_sum(plan)) return std::nullopt;
     columns->insert(columns->end(), plan.state_types.begin(), plan.state_types.end());
     plan.regrouped = planning.regroup(plan.state_types);
     if (subtracts) plan.negated = planning.negate(plan);

@@ -1,27 +1,23 @@
 #include "duck/numeric.h"
 
+#include <dlfcn.h>
+
 #include <algorithm>
 #include <utility>
 
-#include <duckdb/catalog/catalog_entry/scalar_function_catalog_entry.hpp>
 #include <duckdb/catalog/catalog_entry/type_catalog_entry.hpp>
-#include <duckdb/common/vector_operations/binary_executor.hpp>
+#include <duckdb/common/type_visitor.hpp>
 
+#include "base/assert.h"
 #include "duck/errors.h"
-#include "duck/replaced_bind.h"
-#include "duck/whole_units.h"
-#include "sparql/decimal_product.h"
 
 namespace dlog::duck {
 namespace {
 
-using duckdb::hugeint_t;
 using duckdb::LogicalType;
 
 constexpr std::uint8_t kWidth = 38;
 constexpr std::uint8_t kScale = 18;
-/// 10^38
-constexpr Units kEnd = Units{10'000'000'000'000'000'000U} * 10'000'000'000'000'000'000U;
 
 LogicalType bind_type(duckdb::BindLogicalTypeInput& input) {
     if (input.modifiers.empty()) return numeric_type();
@@ -31,44 +27,12 @@ LogicalType bind_type(duckdb::BindLogicalTypeInput& input) {
     return duckdb::DefaultTypeGenerator::TryDefaultBind("decimal", digits);
 }
 
-// ---- Products
-
-void multiply(duckdb::DataChunk& factors, duckdb::ExpressionState& /*state*/,
-              duckdb::Vector& result) {
-    const int first_scale = duckdb::DecimalType::GetScale(factors.data[0].GetType());
-    const int second_scale = duckdb::DecimalType::GetScale(factors.data[1].GetType());
-    duckdb::BinaryExecutor::Execute<hugeint_t, hugeint_t, hugeint_t>(
-        factors.data[0], factors.data[1], result, factors.size(),
-        [&](hugeint_t first, hugeint_t second) {
-            const auto product = sparql::product_of({units_of(first), first_scale},
-                                                    {units_of(second), second_scale}, kScale);
-            if (!product || *product >= kEnd || *product <= -kEnd)
-                raise(
-                    {.sqlstate = "22003", .message = "a product has too many digits for NUMERIC"});
-            return hugeint_of(*product);
-        });
-}
-
-duckdb::unique_ptr<duckdb::FunctionData> bind_product(
-    duckdb::ClientContext& context, duckdb::ScalarFunction& product,
-    duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& factors) {
-    const bool is_ours = std::ranges::any_of(
-        factors, [](const auto& factor) { return is_numeric(factor->return_type); });
-    if (!is_ours) return bind_as_duckdb(context, product, factors);
-    for (std::size_t i = 0; i < factors.size(); ++i) {
-        std::uint8_t width = 0;
-        std::uint8_t scale = 0;
-        // The type of a parameter is not known yet.
-        const bool is_known = factors[i]->return_type.id() != duckdb::LogicalTypeId::UNKNOWN &&
-                              factors[i]->return_type.GetDecimalProperties(width, scale);
-        product.arguments[i] = is_known ? LogicalType::DECIMAL(kWidth, scale) : numeric_type();
-    }
-    product.SetReturnType(numeric_type());
-    product.SetFunctionCallback(multiply);
-    // DuckDB's own callbacks read the data of its own bind.
-    product.SetSerializeCallback(nullptr);
-    product.SetDeserializeCallback(nullptr);
-    return nullptr;
+/// Finds libduckdb's definition of a function that this program defines too.
+template <class Function>
+Function* interposed(const char* symbol) {
+    void* const address = dlsym(RTLD_NEXT, symbol);
+    DLOG_ASSERT(address != nullptr, symbol);
+    return reinterpret_cast<Function*>(address);
 }
 
 }  // namespace
@@ -87,18 +51,6 @@ void define_numeric(duckdb::ClientContext& context, const std::string& catalog) 
     for (const char* const name : {"numeric", "decimal", "dec"})
         duckdb::Catalog::GetEntry<duckdb::TypeCatalogEntry>(context, catalog, DEFAULT_SCHEMA, name)
             .bind_function = bind_type;
-}
-
-void define_numeric_products(duckdb::ClientContext& context) {
-    auto& products = duckdb::Catalog::GetSystemCatalog(context)
-                         .GetEntry<duckdb::ScalarFunctionCatalogEntry>(context, DEFAULT_SCHEMA, "*")
-                         .functions.functions;
-    const auto of_decimals = std::ranges::find_if(products, [](const auto& product) {
-        return product.arguments.at(0).id() == duckdb::LogicalTypeId::DECIMAL;
-    });
-    if (of_decimals == products.end())
-        throw duckdb::InternalException("DuckDB has no product of decimals");
-    replace_bind(*of_decimals, bind_product);
 }
 
 bool has_too_many_decimals(std::string_view number) {
@@ -132,3 +84,32 @@ std::string with_zero(std::string_view number) {
 }
 
 }  // namespace dlog::duck
+
+// Where two DECIMAL types meet (CASE, COALESCE, UNION, VALUES, arrays) and 38 digits cannot hold
+// both, DuckDB reduces the scale: `sum(price) UNION avg(price)` would round the average to cents.
+// Keeping the scale turns that silent loss into an overflow error for values that really are too
+// large. DuckDB has no hook for this rule, so these definitions interpose its two entry points.
+// numeric_test.cc fails if a new build of DuckDB binds them internally.
+
+duckdb::LogicalType duckdb::LogicalType::ForceMaxLogicalType(const LogicalType& left,
+                                                             const LogicalType& right) {
+    static auto* const original = dlog::duck::interposed<decltype(ForceMaxLogicalType)>(
+        "_ZN6duckdb11LogicalType19ForceMaxLogicalTypeERKS0_S2_");
+    LogicalType common = original(left, right);
+    if (left.id() != LogicalTypeId::DECIMAL || right.id() != LogicalTypeId::DECIMAL) return common;
+    const std::uint8_t scale = std::max(DecimalType::GetScale(left), DecimalType::GetScale(right));
+    return DecimalType::GetScale(common) == scale ? common : DECIMAL(dlog::duck::kWidth, scale);
+}
+
+bool duckdb::LogicalType::TryGetMaxLogicalTypeUnchecked(const LogicalType& left,
+                                                        const LogicalType& right,
+                                                        LogicalType& result) {
+    static auto* const original = dlog::duck::interposed<decltype(TryGetMaxLogicalTypeUnchecked)>(
+        "_ZN6duckdb11LogicalType29TryGetMaxLogicalTypeUncheckedERKS0_S2_RS0_");
+    LogicalType common;  // `result` may alias an operand
+    if (!original(left, right, common)) return false;
+    // Only the other entry point recurses into nested types through its interposed symbol.
+    const bool has_decimal = TypeVisitor::Contains(common, LogicalTypeId::DECIMAL);
+    result = has_decimal ? ForceMaxLogicalType(left, right) : std::move(common);
+    return true;
+}

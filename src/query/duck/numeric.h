@@ -19,10 +19,6 @@ bool is_numeric(const duckdb::LogicalType& type);
 /// looks for types in `TEMP_CATALOG`, which is its own, and then in `SYSTEM_CATALOG`.
 void define_numeric(duckdb::ClientContext& context, const std::string& catalog);
 
-/// Makes a product NUMERIC again if a factor is, rounded to 18 digits behind the point. DuckDB
-/// would add up the digits of the factors, and soon have none left before the point.
-void define_numeric_products(duckdb::ClientContext& context);
-
 /// Whether the number has more digits behind its point than a NUMERIC. It has no exponent.
 bool has_too_many_decimals(std::string_view number);
 /// Raises 22003 for such a number.

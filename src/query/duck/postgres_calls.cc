@@ -35,6 +35,7 @@ constexpr Formula kFormulas[] = {
     {"rpad", 2, "rpad($1, $2, ' ')"},
     {"initcap", 1, R"("pg:initcap"(upper($1), lower($1)))"},
     {"mod", 2, R"("pg:%"($1, $2))"},
+    {"sign", 1, "sign($1)::DECIMAL(1,0)"},
     {"trim_scale", 1, "$1::NUMERIC"},
     {"|/", 1, "sqrt($1)"},
     {"||/", 1, "cbrt($1)"},
@@ -340,9 +341,8 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
         if (formula.name == name && formula.argument_count == count)
             return apply_formula(expression, formula.sql, std::move(call.children));
     if (is_division(name) && count == 2) {
-        const Value* const divisor = constant_in(*call.children[1]);
-        if (divisor != nullptr && divisor->type().IsNumeric() && divisor->GetValue<double>() != 0)
-            return 0;
+        // The parser writes // for each /. An explicit // stays DuckDB's integer division.
+        if (name == "//" && builtins::operator_at(text, location_of(call)) != name) name = "/";
     } else if (const Builtin* const builtin = find_builtin(name);
                builtin == nullptr || (builtin->traits & Builtin::kSet) != 0 ||
                (name == "~" && count == 1)) {

@@ -20,7 +20,8 @@ inline void replace_bind(duckdb::ScalarFunction& function, duckdb::bind_scalar_f
 inline duckdb::unique_ptr<duckdb::FunctionData> bind_as_duckdb(
     duckdb::ClientContext& context, duckdb::ScalarFunction& function,
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& arguments) {
-    return function.GetExtraFunctionInfo().Cast<ReplacedBind>().bind(context, function, arguments);
+    const auto bind = function.GetExtraFunctionInfo().Cast<ReplacedBind>().bind;
+    return bind == nullptr ? nullptr : bind(context, function, arguments);
 }
 
 }  // namespace dlog::duck

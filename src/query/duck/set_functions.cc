@@ -69,11 +69,11 @@ void replace_by_select(TableTree& table, ParsedArguments outputs, TableTree sour
     table = std::move(subquery);
 }
 
-/// The table's function returns a list. `outputs` make columns of each element, named `kRow`.
-void select_from_list(TableTree& table, ParsedArguments outputs) {
+/// `outputs` make columns of each value that the table's function returns, named `kRow`.
+void select_from_function(TableTree& table, ParsedArguments outputs) {
     auto& given = table->Cast<TableFunctionRef>();
     auto rows = duckdb::make_uniq<TableFunctionRef>();
-    rows->function = unnested(std::move(given.function));
+    rows->function = std::move(given.function);
     rows->alias = "dlog_set";
     rows->column_name_alias = {kRow};
     rows->with_ordinality = given.with_ordinality;
@@ -82,10 +82,39 @@ void select_from_list(TableTree& table, ParsedArguments outputs) {
     replace_by_select(table, std::move(outputs), std::move(rows));
 }
 
+/// The table's function returns its values as a list.
+void select_from_list(TableTree& table, ParsedArguments outputs) {
+    ParsedPtr& function = table->Cast<TableFunctionRef>().function;
+    function = unnested(std::move(function));
+    select_from_function(table, std::move(outputs));
+}
+
 void select_from_list(TableTree& table, ParsedPtr output) {
     ParsedArguments outputs;
     outputs.push_back(std::move(output));
     select_from_list(table, std::move(outputs));
+}
+
+/// DuckDB's series are BIGINT, whose sum would divide as a `numeric`.
+bool is_integer_series(const FunctionExpression& call) {
+    return call.function_name == kSeries &&
+           std::ranges::all_of(call.children, [](const ParsedPtr& bound) {
+               return bound->GetExpressionClass() == ExpressionClass::CONSTANT &&
+                      bound->Cast<duckdb::ConstantExpression>().value.type() ==
+                          duckdb::LogicalType::INTEGER;
+           });
+}
+
+ParsedPtr cast_to_integer(ParsedPtr value) {
+    return duckdb::make_uniq<duckdb::CastExpression>(duckdb::LogicalType::INTEGER,
+                                                     std::move(value));
+}
+
+void select_integer_series(TableTree& table) {
+    if (table->alias.empty()) table->alias = kSeries;
+    ParsedArguments outputs;
+    outputs.push_back(with_alias(cast_to_integer(column_reference(kRow)), kSeries));
+    select_from_function(table, std::move(outputs));
 }
 
 /// jsonb_to_record(x) AS t(a int, b text), and its like.
@@ -150,6 +179,7 @@ bool spread_set(ParsedPtr& expression, Place place, std::string_view text) {
     if (has_other_meaning ? place != Place::kOutput : !is_set(*call)) return false;
     if (name != kSeries) rename(*call, builtin_name(name));
     expression = unnested(std::move(expression));
+    if (is_integer_series(*call)) expression = cast_to_integer(std::move(expression));
     return true;
 }
 
@@ -162,6 +192,7 @@ bool translate_table_function(TableTree& table, std::string_view text) {
     if (name == "unnest") translate_unnest(*call);
     if (name == kSeries || name == "unnest") {
         if (is_unnamed && !table->alias.empty()) table->column_name_alias.push_back(table->alias);
+        if (is_integer_series(*call)) select_integer_series(table);
         return false;
     }
     const bool is_scalar =

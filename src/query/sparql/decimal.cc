@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "sparql/characters.h"
-#include "sparql/decimal_product.h"
+#include "sparql/decimal_arithmetic.h"
 
 namespace dlog::sparql {
 
@@ -14,15 +14,6 @@ using Units = Decimal::Units;
 
 bool multiply(Units a, Units b, Units& product) {
     return !__builtin_mul_overflow(a, b, &product);
-}
-
-/// Without zeros at its end: products of such numbers seldom overflow.
-Scaled shortened(Scaled number) {
-    while (number.scale > 0 && number.units % 10 == 0) {
-        number.units /= 10;
-        --number.scale;
-    }
-    return number;
 }
 
 }  // namespace
@@ -118,24 +109,6 @@ Decimal Decimal::floor() const {
     Decimal whole;
     whole.units_ = units_ - rest - (rest < 0 ? kOne : 0);
     return whole;
-}
-
-std::optional<Units> product_of(Scaled a, Scaled b, int scale) {
-    a = shortened(a);
-    b = shortened(b);
-    Units product = 0;
-    if (!multiply(a.units, b.units, product)) return std::nullopt;
-    int digits = a.scale + b.scale;
-    int last = 0;  // that was cut off
-    for (; digits > scale; --digits) {
-        last = static_cast<int>(product % 10);
-        product /= 10;
-    }
-    product += last / 5;
-    for (; digits < scale; ++digits) {
-        if (!multiply(product, 10, product)) return std::nullopt;
-    }
-    return product;
 }
 
 }  // namespace dlog::sparql

@@ -1,0 +1,146 @@
+#include "duck/numeric_aggregates.h"
+
+#include <type_traits>
+
+#include <duckdb/catalog/catalog_entry/aggregate_function_catalog_entry.hpp>
+
+#include "duck/numeric_operators.h"
+#include "sparql/decimal_arithmetic.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::AggregateFunction;
+using duckdb::hugeint_t;
+using duckdb::LogicalType;
+using duckdb::LogicalTypeId;
+
+/// DuckDB aligns aggregate states to 8 bytes only.
+template <class Sum>
+struct [[gnu::packed]] SumAndCount {
+    Sum sum;
+    std::int64_t count;
+
+    void add(Sum addend, std::int64_t rows) {
+        if constexpr (std::is_floating_point_v<Sum>)
+            addend += sum;
+        else if (__builtin_add_overflow(sum, addend, &addend))
+            throw duckdb::OutOfRangeException("the sum of the values is out of range");
+        sum = addend;
+        count += rows;
+    }
+};
+
+struct InputScale : duckdb::FunctionData {
+    explicit InputScale(int digits) : scale(digits) {}
+    [[nodiscard]] duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
+        return duckdb::make_uniq<InputScale>(scale);
+    }
+    [[nodiscard]] bool Equals(const duckdb::FunctionData& other) const override {
+        return scale == other.Cast<InputScale>().scale;
+    }
+
+    int scale;
+};
+
+// NOLINTBEGIN(readability-identifier-naming): DuckDB's templates call these names.
+struct SumOperation {
+    static bool IgnoreNull() { return true; }
+
+    template <class State>
+    static void Initialize(State& state) {
+        state = {};
+    }
+    template <class Input, class State, class>
+    static void Operation(State& state, const Input& input, duckdb::AggregateUnaryInput& /*row*/) {
+        if constexpr (std::is_same_v<Input, hugeint_t>)
+            state.add(units_of(input), 1);
+        else
+            state.add(static_cast<decltype(state.sum)>(input), 1);
+    }
+    template <class Input, class State, class Self>
+    static void ConstantOperation(State& state, const Input& input,
+                                  duckdb::AggregateUnaryInput& row, duckdb::idx_t count) {
+        while (count-- > 0) Operation<Input, State, Self>(state, input, row);
+    }
+    template <class State, class>
+    static void Combine(const State& source, State& target, duckdb::AggregateInputData& /*data*/) {
+        target.add(source.sum, source.count);
+    }
+    template <class Output, class State>
+    static void Finalize(State& state, Output& sum, duckdb::AggregateFinalizeData& data) {
+        if (state.count == 0) return data.ReturnNull();
+        sum = static_cast<Output>(state.sum);
+    }
+};
+
+struct AverageOperation : SumOperation {
+    template <class Output, class State>
+    static void Finalize(State& state, Output& average, duckdb::AggregateFinalizeData& data) {
+        if (state.count == 0) return data.ReturnNull();
+        const LogicalType& type = data.result.GetType();
+        const sparql::Scaled sum{state.sum, data.input.bind_data->Cast<InputScale>().scale};
+        average =
+            checked_decimal(sparql::quotient_of(sum, {state.count}, decimal_scale(type)), type);
+    }
+};
+// NOLINTEND(readability-identifier-naming)
+
+template <class Operation, class Input, class Sum, class Output>
+AggregateFunction summing_aggregate(const LogicalType& input, const LogicalType& output) {
+    auto function = AggregateFunction::UnaryAggregate<SumAndCount<Sum>, Input, Output, Operation>(
+        input, output);
+    function.name = std::is_same_v<Operation, SumOperation> ? "sum" : "avg";
+    if (!std::is_floating_point_v<Sum>)
+        function.SetOrderDependent(duckdb::AggregateOrderDependent::NOT_ORDER_DEPENDENT);
+    return function;
+}
+
+duckdb::unique_ptr<duckdb::FunctionData> bind_average(duckdb::ClientContext& /*context*/,
+                                                      AggregateFunction& function,
+                                                      BoundArguments& arguments) {
+    const bool is_decimal = function.arguments[0].id() == LogicalTypeId::DECIMAL;
+    const LogicalType input = is_decimal ? arguments[0]->return_type : function.arguments[0];
+    const auto average_of = [&]<class Input>(Input /*type*/) {
+        return summing_aggregate<AverageOperation, Input, Units, hugeint_t>(input,
+                                                                            quotient_type(input));
+    };
+    const std::size_t bytes = duckdb::GetTypeIdSize(input.InternalType());
+    function = bytes == 2   ? average_of(std::int16_t{})
+               : bytes == 4 ? average_of(std::int32_t{})
+               : bytes == 8 ? average_of(std::int64_t{})
+                            : average_of(hugeint_t{});
+    return duckdb::make_uniq<InputScale>(decimal_scale(input));
+}
+
+duckdb::vector<AggregateFunction>& aggregates_named(duckdb::ClientContext& context,
+                                                    const char* name) {
+    return duckdb::Catalog::GetSystemCatalog(context)
+        .GetEntry<duckdb::AggregateFunctionCatalogEntry>(context, DEFAULT_SCHEMA, name)
+        .functions.functions;
+}
+
+}  // namespace
+
+void define_numeric_aggregates(duckdb::ClientContext& context) {
+    // A copied plan finds `mean` under the name `avg`, so the two must agree.
+    for (const char* const name : {"avg", "mean"}) {
+        for (AggregateFunction& average : aggregates_named(context, name)) {
+            const LogicalType& input = average.arguments.at(0);
+            if (input.IsNumeric() && !input.IsFloating()) average.SetBindCallback(bind_average);
+        }
+    }
+    auto& sums = aggregates_named(context, "sum");
+    for (AggregateFunction& sum : sums) {
+        if (sum.arguments.at(0).id() == LogicalTypeId::SMALLINT)
+            sum = summing_aggregate<SumOperation, std::int16_t, std::int64_t, std::int64_t>(
+                LogicalType::SMALLINT, LogicalType::BIGINT);
+        if (sum.arguments.at(0).id() == LogicalTypeId::INTEGER)
+            sum = summing_aggregate<SumOperation, std::int32_t, std::int64_t, std::int64_t>(
+                LogicalType::INTEGER, LogicalType::BIGINT);
+    }
+    sums.push_back(summing_aggregate<SumOperation, float, double, float>(LogicalType::FLOAT,
+                                                                         LogicalType::FLOAT));
+}
+
+}  // namespace dlog::duck
