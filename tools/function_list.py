@@ -30,11 +30,12 @@ SYNTAX = {
     "row_number", "unnest",
 }
 DIFFERENCES = {
-    "avg corr ln log log10 exp pow power sqrt stddev stddev_pop stddev_samp var_pop var_samp variance":
+    "exp stddev stddev_pop stddev_samp var_pop var_samp variance":
         "The result is a `double precision`, also for a `numeric`.",
-    "round": "A `double precision` is rounded away from zero, as a `numeric` is: quotients are of that type here.",
+    "avg ln log log10 pow power sqrt": "A `numeric` result is [rounded to 18 decimal places](sql.md#numbers).",
+    "generate_series": "Integers are `bigint` unless the arguments are literals.",
     "date_trunc": "Of a `date` it gives a `timestamp` without a zone.",
-    "bit_length char_length character_length generate_series length ntile position strpos": "Integers are `bigint`.",
+    "bit_length ntile position": "Integers are `bigint`.",
     "factorial": "Up to 33.",
     "lower upper": "They know all letters of Unicode, although texts are sorted by their bytes.",
     "string_agg": "It takes no `bytea`.",

@@ -64,20 +64,19 @@ Value scale(Call& call) {
     return Value::INTEGER(static_cast<std::int32_t>(number.fraction.size()));
 }
 
-Value width_bucket(Call& call) {
-    const auto expect = [](bool holds, const char* message) {
-        if (!holds) raise({.sqlstate = "2201G", .message = message});
-    };
-    const double operand = call.real(0);
-    const double low = call.real(1);
-    const double high = call.real(2);
-    const auto count = static_cast<double>(call.value(3).GetValue<std::int32_t>());
-    expect(count > 0, "count must be greater than zero");
-    expect(!std::isnan(operand), "operand cannot be NaN");
-    expect(std::isfinite(high - low), "lower and upper bounds must be finite");
-    expect(low != high, "lower bound cannot equal upper bound");
-    const double before = std::floor(count * (operand - low) / (high - low));
-    return Value::DOUBLE(std::clamp(before + 1, 0.0, count + 1));
+/// The count wraps around at the width of the result, as in PostgreSQL on x86-64 and ARM64.
+template <class Integer, bool is_left>
+Value shift_bits(Call& call) {
+    const auto number = +call.value(0).GetValue<Integer>();
+    const auto count = static_cast<std::size_t>(call.integer(1)) % (sizeof number * 8);
+    return Value::CreateValue(static_cast<Integer>(is_left ? number << count : number >> count));
+}
+
+/// Leaves the integer types that PostgreSQL lacks to DuckDB.
+template <bool is_left>
+const char* delegate_shift(BoundArguments& arguments) {
+    if (arguments[0]->return_type.id() == LogicalTypeId::BIGINT) return nullptr;
+    return is_left ? "<<" : ">>";
 }
 
 Value to_hex(Call& call) {
@@ -92,16 +91,16 @@ Value to_hex(Call& call) {
 
 // ---- Rounding
 
-void cast_first_argument(BoundArguments& arguments, const LogicalType& type) {
-    arguments[0] = duckdb::BoundCastExpression::AddDefaultCastToType(std::move(arguments[0]), type);
+void cast_argument(duckdb::unique_ptr<duckdb::Expression>& argument, const LogicalType& type) {
+    argument = duckdb::BoundCastExpression::AddDefaultCastToType(std::move(argument), type);
 }
 
 /// Gives the only argument the type that PostgreSQL rounds it in: `numeric` or `double precision`.
 /// Returns whether it is the former.
 bool promote_for_rounding(BoundArguments& arguments) {
     const LogicalType type = arguments[0]->return_type;
-    if (type.id() == LogicalTypeId::HUGEINT) cast_first_argument(arguments, widest_decimal(0));
-    if (!is_postgres_numeric(type)) cast_first_argument(arguments, LogicalType::DOUBLE);
+    if (type.id() == LogicalTypeId::HUGEINT) cast_argument(arguments[0], widest_decimal(0));
+    if (!is_postgres_numeric(type)) cast_argument(arguments[0], LogicalType::DOUBLE);
     return is_postgres_numeric(type);
 }
 
@@ -129,9 +128,9 @@ bool prepare_rounding_to_places(BoundArguments& arguments) {
     arguments[1] = duckdb::make_uniq<duckdb::BoundConstantExpression>(Value::INTEGER(places));
     const int padded = std::clamp(places, 0, decimal_scale(numeric_type()));
     if (is_untyped(*arguments[0]))
-        cast_first_argument(arguments, numeric_type());
+        cast_argument(arguments[0], numeric_type());
     else if (type.IsIntegral() || padded > decimal_scale(type))
-        cast_first_argument(arguments, widest_decimal(padded));
+        cast_argument(arguments[0], widest_decimal(padded));
     return true;
 }
 
@@ -230,6 +229,39 @@ const char* delegate_logarithm(BoundArguments& arguments) {
     return has_integer_base || are_numeric(arguments) ? nullptr : "log";
 }
 
+template <class Number>
+Value bucket_number(Number operand, Number low, Number high, std::int64_t count) {
+    const auto expect = [](bool holds, const char* message) {
+        if (!holds) raise({.sqlstate = "2201G", .message = message});
+    };
+    expect(count > 0, "count must be greater than zero");
+    expect(!__builtin_isnan(operand), "operand cannot be NaN");
+    expect(__builtin_isfinite(high - low), "lower and upper bounds must be finite");
+    expect(low != high, "lower bound cannot equal upper bound");
+    if (low < high ? operand < low : operand > low) return Value::BIGINT(0);
+    if (low < high ? operand >= high : operand <= high) return Value::BIGINT(count + 1);
+    const auto buckets = static_cast<Number>(count);
+    const Number before = std::min(buckets * (operand - low) / (high - low), buckets - 1);
+    return Value::BIGINT(static_cast<std::int64_t>(before) + 1);
+}
+
+Value width_bucket(Call& call) {
+    const auto count = call.value(3).GetValue<std::int32_t>();
+    if (call.type(0).IsFloating())
+        return bucket_number(call.real(0), call.real(1), call.real(2), count);
+    // Integers in the finest unit keep the boundaries exact.
+    const Quad one =
+        std::max({quad_one(call.type(0)), quad_one(call.type(1)), quad_one(call.type(2))});
+    const auto units = [&](std::size_t i) { return __builtin_roundf128(quad_at(call, i) * one); };
+    return bucket_number(units(0), units(1), units(2), count);
+}
+
+const char* prepare_width_bucket(BoundArguments& arguments) {
+    if (!are_numeric(arguments))
+        for (std::size_t i = 0; i < 3; ++i) cast_argument(arguments[i], LogicalType::DOUBLE);
+    return nullptr;
+}
+
 // ---- Degrees. Results are exact where they can be: sind(30) is 0.5.
 
 constexpr double kDegree = std::numbers::pi / 180;
@@ -293,7 +325,13 @@ constexpr Builtin kNumberBuiltins[] = {
     {"log10", "numeric -> numeric", numeric_logarithm, 0, delegate_logarithm},
     {"scale", "numeric -> int4", scale<false>},
     {"min_scale", "numeric -> int4", scale<true>},
-    {"width_bucket", "float float float int -> int4", width_bucket},
+    {"width_bucket", "numeric numeric numeric int -> int4", width_bucket, 0, prepare_width_bucket},
+    {"<<", "int4 int -> int4", shift_bits<std::int32_t, true>},
+    {"<<", "int2 int -> int2", shift_bits<std::int16_t, true>},
+    {"<<", "int int -> int", shift_bits<std::int64_t, true>, 0, delegate_shift<true>},
+    {">>", "int4 int -> int4", shift_bits<std::int32_t, false>},
+    {">>", "int2 int -> int2", shift_bits<std::int16_t, false>},
+    {">>", "int int -> int", shift_bits<std::int64_t, false>, 0, delegate_shift<false>},
     {"to_hex", "numeric -> text", to_hex, 0,
      [](BoundArguments& arguments) {
          return arguments[0]->return_type.IsIntegral() ? nullptr : "to_hex";

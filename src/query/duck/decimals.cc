@@ -10,10 +10,12 @@
 #include <duckdb/function/cast_rules.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
+#include "duck/literals.h"
 #include "duck/numeric.h"
 #include "duck/plan_expressions.h"
 #include "duck/vectors.h"
 #include "duck/whole_units.h"
+#include "forms/numbers.h"
 
 namespace dlog::duck {
 namespace {
@@ -134,8 +136,36 @@ duckdb::BoundCastInfo bind_decimal_to_float(duckdb::BindCastInput& /*input*/,
     return cast_decimal_to_float<duckdb::hugeint_t, Float>;
 }
 
+/// DuckDB writes "1.0" and "inf" where PostgreSQL writes "1" and "Infinity".
+template <class Float>
+bool cast_float_to_text(Vector& source, Vector& result, idx_t count,
+                        duckdb::CastParameters& /*parameters*/) {
+    duckdb::UnaryExecutor::Execute<Float, duckdb::string_t>(
+        source, result, count, [&](Float number) {
+            char text[forms::kFloatBytesMax];
+            const auto size = static_cast<idx_t>(forms::print_float(text, number) - text);
+            return duckdb::StringVector::AddString(result, text, size);
+        });
+    return true;
+}
+
+/// DuckDB would round '1.5'. TRY_CAST, which PostgreSQL lacks, still does.
+bool cast_text_to_integer(Vector& source, Vector& result, idx_t count,
+                          duckdb::CastParameters& parameters) {
+    const Texts cells(source, count);
+    for (idx_t row = 0; row < count && parameters.error_message == nullptr; ++row)
+        if (const auto text = cells.at(row)) reject_fraction(*text, result.GetType());
+    return duckdb::VectorOperations::DefaultTryCast(source, result, count, parameters.error_message,
+                                                    parameters.strict);
+}
+
 /// Null if DuckDB's own cast is right.
 duckdb::cast_function_t correct_cast(const LogicalType& from, const LogicalType& to) {
+    if (to == LogicalType::VARCHAR && from.IsFloating())
+        return from.id() == LogicalTypeId::FLOAT ? cast_float_to_text<float>
+                                                 : cast_float_to_text<double>;
+    if (from == LogicalType::VARCHAR && to.IsIntegral() && !to.HasAlias())
+        return cast_text_to_integer;
     if (to.id() == LogicalTypeId::VARCHAR) return is_numeric(from) ? cast_to_text : nullptr;
     const bool is_text = from.id() == LogicalTypeId::VARCHAR && to.id() == LogicalTypeId::DECIMAL;
     return is_text || is_inexact_cast(from, to) ? cast_to_decimal : nullptr;

@@ -99,6 +99,13 @@ bool has_fraction(std::string_view text) {
            text.find_first_not_of("0123456789+-.eE \t\n\v\f\r") == std::string_view::npos;
 }
 
+void reject_fraction(std::string_view text, const duckdb::LogicalType& type) {
+    if (has_fraction(text))
+        raise({.sqlstate = "22P02",
+               .message = "invalid input syntax for type " + lower_ascii(type.ToString()) + ": \"" +
+                          std::string(text.substr(0, 100)) + '"'});
+}
+
 Value literal_of(duckdb::ClientContext& context, const Value& text,
                  const duckdb::LogicalType& type) {
     if (text.IsNull() || text.type() != duckdb::LogicalType::VARCHAR) return text;
@@ -108,11 +115,7 @@ Value literal_of(duckdb::ClientContext& context, const Value& text,
         is_array_text(characters))
         return parameter_of(context, characters, type);
     if (type.IsJSONType()) expect_valid_json(characters);
-    if (type.IsIntegral() && has_fraction(characters))
-        raise({.sqlstate = "22P02",
-               .message = "invalid input syntax for type " +
-                          duckdb::StringUtil::Lower(type.ToString()) + ": \"" +
-                          characters.substr(0, 100) + '"'});
+    if (type.IsIntegral()) reject_fraction(characters, type);
     // Anything else may be in DuckDB's own form, as '\x61\x62' and '\xFF.' are.
     if (type.id() == duckdb::LogicalTypeId::BLOB && characters.starts_with("\\x") &&
         characters.size() % 2 == 0 &&

@@ -11,6 +11,8 @@ namespace dlog::duck {
 /// Whether the text is a number with a point or an exponent, which PostgreSQL takes for no integer
 /// and DuckDB rounds to one.
 bool has_fraction(std::string_view text);
+/// Raises 22P02 for such a text as input of an integer type.
+void reject_fraction(std::string_view text, const duckdb::LogicalType& type);
 
 /// Returns what DuckDB has to cast to `type` so that it gets the value that PostgreSQL would: most
 /// often `text` itself. Throws if PostgreSQL refuses the text and DuckDB does not.

@@ -78,5 +78,18 @@ TEST_CASE_FIXTURE(Prices, "powers and logarithms of numeric are decimal") {
     CHECK(sqlstate("SELECT ln(0.0)") == "2201E");
 }
 
+TEST_CASE_FIXTURE(Prices, "numbers convert to and from text as in PostgreSQL") {
+    CHECK(sql("SELECT 1::float8::text, 'x' || 'inf'::real") == "1|xInfinity\n");
+    CHECK(sqlstate("SELECT price::text::int FROM prices") == "22P02");
+}
+
+TEST_CASE_FIXTURE(Prices, "no function rounds to the type of its first argument") {
+    CHECK(sql("SELECT lag(n, 1, 0.5) OVER () FROM prices WHERE id = 1") == "0.5\n");
+    CHECK(sql("SELECT (percentile_cont(0.5) WITHIN GROUP (ORDER BY price))::numeric FROM prices") ==
+          "1.005\n");
+    CHECK(sql("SELECT width_bucket(0.3, 0.1, 1.1, 10), -1 << 2, num_nulls(corr(1, 1))") ==
+          "3|-4|1\n");
+}
+
 }  // namespace
 }  // namespace dlog::engine

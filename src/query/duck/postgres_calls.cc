@@ -35,6 +35,12 @@ constexpr Formula kFormulas[] = {
     {"rpad", 2, "rpad($1, $2, ' ')"},
     {"initcap", 1, R"("pg:initcap"(upper($1), lower($1)))"},
     {"mod", 2, R"("pg:%"($1, $2))"},
+    // DuckDB's results are BIGINT, whose sum would divide as a `numeric`.
+    {"length", 1, R"("pg:length"($1)::INTEGER)"},
+    {"char_length", 1, "length($1)::INTEGER"},
+    {"character_length", 1, "length($1)::INTEGER"},
+    {"strpos", 2, "strpos($1, $2)::INTEGER"},
+    {"factorial", 1, "factorial($1::INTEGER)"},
     {"sign", 1, "sign($1)::DECIMAL(1,0)"},
     {"trim_scale", 1, "$1::NUMERIC"},
     {"|/", 1, "sqrt($1)"},
@@ -267,6 +273,32 @@ void order_interval_parts(ParsedArguments& arguments) {
 
 // ---- Aggregates
 
+void wrap_in_formula(ParsedPtr& expression, const char* sql, ParsedPtr second = nullptr) {
+    expression->ClearAlias();
+    ParsedArguments arguments;
+    arguments.push_back(std::move(expression));
+    if (second) arguments.push_back(std::move(second));
+    apply_formula(expression, sql, std::move(arguments));
+}
+
+/// DuckDB would round the interpolation of percentile_cont() to the scale of a decimal input.
+std::size_t widen_arguments(FunctionExpression& call) {
+    if (call.function_name != "quantile_cont" || call.children.size() != 1 || !call.order_bys ||
+        call.order_bys->orders.size() != 1)
+        return 0;
+    // Unlike a cast, a product also takes intervals.
+    wrap_in_formula(call.order_bys->orders[0].expression, "$1 * 1::DOUBLE");
+    return 1;
+}
+
+/// DuckDB would round the default of lag() and lead() to the type of their first argument.
+std::size_t widen_arguments(duckdb::WindowExpression& call) {
+    if (!call.default_expr || call.children.empty()) return 0;
+    wrap_in_formula(call.children[0], "CASE WHEN true THEN $1 ELSE $2 END",
+                    call.default_expr->Copy());
+    return 2;
+}
+
 /// Those that make JSON collect their rows in a list, of which a function makes the result.
 template <class Aggregate>
 std::size_t translate_aggregate(ParsedPtr& expression) {
@@ -276,6 +308,12 @@ std::size_t translate_aggregate(ParsedPtr& expression) {
         call.function_name = "bool_and";
         return 1;
     }
+    // Without variance, DuckDB's result is NaN.
+    if (name == "corr" || name == "regr_slope") {
+        wrap_in_formula(expression, "nullif($1, 'NaN')");
+        return 2;
+    }
+    if (const std::size_t growth = widen_arguments(call)) return growth;
     if (!name.starts_with("json") || !name.ends_with("_agg") || find_builtin(name) == nullptr)
         return 0;
     if (call.children.size() != (name.contains("object") ? 2 : 1))
