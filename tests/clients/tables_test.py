@@ -160,12 +160,14 @@ def test_topics_from_an_older_backup_have_the_rows_of_their_records(tmp_path):
         psql(node, "INSERT INTO stock SELECT range, 1 FROM range(1000)")
         node.stop()
         shutil.copytree(node.data / "topics", tmp_path / "backup")
+        meta = (node.data / "meta").read_bytes()
         node.start()
         psql(node, "INSERT INTO stock SELECT range, 1 FROM range(1000, 41000)")
         assert psql(node, "SELECT count(*), sum(n) FROM stock") == "41000|41000\n"
         node.stop()
         shutil.rmtree(node.data / "topics")
         shutil.move(tmp_path / "backup", node.data / "topics")
+        (node.data / "meta").write_bytes(meta)
         node.start()
         # The log grows beyond where it was: only its leader epochs tell that it is another one.
         producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})

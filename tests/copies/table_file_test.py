@@ -241,13 +241,32 @@ def test_a_file_is_built_again_if_the_log_has_lost_its_records(tmp_path, file):
         shutil.rmtree(own.data)
         shutil.copytree(tmp_path / "before", own.data)
         own.start()
-        own.stop()
-        own.start()
         write(own, "lossy", {"b": "2", "c": "3", "d": "4"})
         with Follower(own, "lossy", file) as follower:
             follower.says("has lost records")
             wait_until_current(file)
             assert sorted(values(file, ["a", "b", "c", "d", "lost", "too"])) == list("abcd")
+
+
+@pytest.mark.full
+def test_a_file_is_built_again_if_a_whole_cluster_is_restored_from_copies(tmp_path, file):
+    with NodeCluster(tmp_path / "cluster", 1) as cluster:
+        (own,) = cluster.nodes.values()
+        create(own, "lossy")
+        write(own, "lossy", {"a": "1"})
+        own.stop()
+        shutil.copytree(own.data, tmp_path / "before")
+        own.start()
+        write(own, "lossy", {"x": "lost"})
+        dlog("table", "build", "lossy", file, at=own)
+        own.stop()
+        shutil.rmtree(own.data)
+        shutil.copytree(tmp_path / "before", own.data)
+        own.start()
+        write(own, "lossy", {"b": "2", "c": "3"})
+        with Follower(own, "lossy", file):
+            wait_until_current(file)
+            assert sorted(values(file, "abcx")) == list("abc")
 
 
 def test_a_copy_lacks_the_later_changes_says_so_and_can_be_followed(node, file):

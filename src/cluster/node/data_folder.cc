@@ -271,6 +271,11 @@ port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports 
         }
     }
     ++folder.meta.epoch;
+    // The directory may be an old copy, whose next epochs were already used. A cluster's node keeps
+    // counting, because the controller recognizes an old copy by its stale epoch.
+    if (contents && !user.is_clustered) {
+        folder.meta.epoch = std::max(folder.meta.epoch, first_epoch(ports.clock.wall_now()));
+    }
     // Before anything is written under the new epoch, a crash must not forget that it was used.
     DLOG_CO_TRY(co_await write_node_meta(ports, path, folder.meta));
     co_return folder;

@@ -50,7 +50,7 @@ struct NodeMeta {
     replicas::Members members;
     /// An earlier folder of the node may have held what this one does not hold yet.
     bool is_refilling = false;
-    /// How often this node has started; the leader epoch of everything it writes until the next
+    /// Grows with each start of this node; the leader epoch of everything it writes until the next
     /// start.
     LeaderEpoch epoch;
     ClusterRescue rescue = {};

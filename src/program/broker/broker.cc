@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "broker/parts.h"
+#include "consensus/raft/rescue_rules.h"
 #include "control/cluster_metrics.h"
 #include "control/cluster_rescue.h"
 #include "control/cluster_side.h"
@@ -32,6 +33,7 @@
 #include "node/parts.h"
 #include "node/reserve.h"
 #include "partition/cleaner_budget.h"
+#include "port/clock.h"
 #include "port/disk.h"
 #include "port/disk_failure.h"
 #include "port/entropy.h"
@@ -131,9 +133,22 @@ namespace {
 
 /// How many times its budget a new leader may take to be heard before another one is to try.
 constexpr std::int64_t kActivationPatience = 7;
+/// Replicas that missed a rescue can restart ten times before they reach its terms.
+constexpr std::int32_t kRestartSkipMax = consensus::raft::kRescueTermGap / 10;
+/// A sole replica on a new disk begins at `node::first_epoch`, which has to exceed all skipped
+/// terms even if the clock is set back by this many seconds.
+constexpr std::int32_t kClockMarginS = 3600;
+
+/// A restarted standalone node uses the current second as its epoch. Waits until that second has
+/// passed, so that the next start gets a later epoch even from an old copy of the data directory.
+port::Task<void> outlast_epoch(port::Clock* clock, LeaderEpoch epoch) {
+    const Timestamp now = clock->wall_now();
+    if (node::first_epoch(now) != epoch) co_return;
+    co_await port::sleep_for(*clock, milliseconds(1000 - now.ms % 1000));
+}
 
 /// The shares of the budgets for detection, election and activation.
-replicas::Config cluster_config(const node::NodeConfig& node) {
+replicas::Config cluster_config(const node::NodeConfig& node, Timestamp now) {
     replicas::Config config{.self = node.node_id,
                             .nodes = node.cluster_nodes,
                             .listen = node.cluster_listen,
@@ -144,6 +159,8 @@ replicas::Config cluster_config(const node::NodeConfig& node) {
     config.groups.election_stagger = Duration{node.election.ns * 2 / 5};
     config.groups.election_retry = Duration{node.election.ns * 3 / 4};
     config.groups.activation = node.activation * kActivationPatience;
+    config.groups.restart_skip = static_cast<std::int32_t>(now.ms % kRestartSkipMax);
+    config.groups.skip_limit = LeaderEpoch(node::first_epoch(now).value - kClockMarginS);
     config.yields_for = metadata::kClientBackoff;
     return config;
 }
@@ -188,7 +205,8 @@ port::Task<std::expected<void, std::string>> Broker::join_cluster() {
                          .user = core->cluster_side});
     }
     node::NodeMeta& meta = self.shared.folder.meta;
-    replicas::Config config = cluster_config(self.config);
+    replicas::Config config =
+        cluster_config(self.config, self.controller_core().ports.clock.wall_now());
     config.catch_up = &self.shared.catch_up;
     self.cluster = std::make_unique<replicas::Cluster>(
         std::move(parts), std::move(config), static_cast<std::uint64_t>(meta.epoch.value),
@@ -361,6 +379,9 @@ port::Task<void> Broker::stop() {
     for (const auto& core : self.cores) co_await node::on(&home, core.get(), stop_shard);
     if (self.cluster != nullptr) co_await self.cluster->stop_journals();
     co_await control::keep_missed_rescue(&home);
+    if (self.cluster == nullptr) {
+        co_await outlast_epoch(&home.ports.clock, self.shared.folder.meta.epoch);
+    }
     self.shared.folder.lock.reset();
     self.is_started = false;
     home.ports.log.info("stopped", {{"node", self.config.node_id}});

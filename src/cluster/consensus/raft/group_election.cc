@@ -20,6 +20,9 @@ LeaderEpoch Group::next_term() const {
     const Voter* self = configuration.find(self_);
     DLOG_ASSERT(self != nullptr, self_);
     LeaderEpoch term = ballot_.term + 1;
+    if (history_.end().term != kNoEpoch && term < options_.skip_limit) {
+        term = std::min(term + options_.restart_skip, options_.skip_limit);
+    }
     const bool is_shared = configuration.voters.may_elect_apart() ||
                            (configuration.is_joint() && configuration.outgoing.may_elect_apart());
     if (!is_shared) return term;
@@ -53,6 +56,7 @@ void Group::become_follower(Step& step, LeaderEpoch term, std::optional<NodeId> 
     }
     role_ = Role::kFollower;
     leader_ = leader;
+    if (leader) options_.restart_skip = 0;
     verified_ = shared_end();
     followers_.clear();
     handover_to_.reset();
@@ -84,6 +88,7 @@ void Group::ask_for_pre_votes(Step& step) {
 void Group::stand(Step& step, bool is_handover) {
     const std::optional<Configuration> change = change_;
     become_follower(step, next_term(), {});
+    options_.restart_skip = 0;
     change_ = change;
     role_ = Role::kCandidate;
     is_handover_ = is_handover;

@@ -1,6 +1,9 @@
 /// The times and limits that all groups of a node work with.
 #pragma once
 
+#include <cstdint>
+
+#include "base/ids.h"
 #include "base/time.h"
 #include "consensus/raft/progress.h"
 #include "consensus/raft/spread.h"
@@ -16,6 +19,11 @@ struct GroupOptions {
     Duration activation = milliseconds(1'000);
     /// How long a leader waits for the one it hands over to.
     Duration handover = milliseconds(500);
+    /// A restarted replica that has not seen a leader yet skips this many terms when it becomes a
+    /// candidate, but not beyond `skip_limit`. The number differs from start to start. All replicas
+    /// may have been restored from old copies, and readers identify records by offset and term.
+    std::int32_t restart_skip = 0;
+    LeaderEpoch skip_limit = kNoEpoch;
     FlowLimits flow;
     SpreadOptions spread;
 };
