@@ -85,6 +85,8 @@ Task<void> Ledger::follow(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*
     self->look_soon();
     Instant save_at = clock.now() + kSaveInterval;
     while (!self->is_over()) {
+        // A save that finished during the rebuild would release the records that it has to read.
+        while (self->are_files_wrong_ && self->is_saving_) co_await self->saved_.wait();
         if (std::exchange(self->are_files_wrong_, false)) self->begin_anew();
         const bool is_dirty = !self->wanted_ && self->tree_.size() > self->saved_size_;
         if (is_dirty && clock.now() >= save_at) {
@@ -98,7 +100,7 @@ Task<void> Ledger::follow(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*
         }
     }
     co_await self->catch_up();
-    if (!self->wanted_) (void)co_await self->save();
+    (void)co_await self->save();
     self->is_stopping_ = true;
     self->has_followed_ = true;
     self->log_->keep_from(Offset(INT64_MAX));
@@ -301,6 +303,7 @@ Task<Result<std::vector<proof::Hash>>> Ledger::find_deleted(Offset end) {
 
 Task<Result<void>> Ledger::save() {
     while (is_saving_) co_await saved_.wait();
+    if (wanted_) co_return unexpected(std::string("its hashes are being made again"));
     if (tree_.size() <= saved_size_) co_return {};
     if (log_->is_closed()) co_return unexpected(std::string("the partition is closed"));
     const port::Gate::Hold hold = log_->use_folder();
