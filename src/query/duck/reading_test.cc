@@ -232,5 +232,21 @@ TEST_CASE("what the log refuses is refused, however the statement says it") {
         CHECK_MESSAGE(sql(text).substr(0, 5) == "42501", text);
 }
 
+TEST_CASE("the search for the last offset ends if compaction empties the partition meanwhile") {
+    struct CompactingLog : TestingLog {
+        std::unique_ptr<Cursor> read(Scan scan) override {
+            if (++read_count == 2) erase("t", 0, 1);
+            return TestingLog::read(std::move(scan));
+        }
+        int read_count = 0;
+    };
+    const auto log = std::make_shared<CompactingLog>();
+    log->add_topic({.name = "t"});
+    for (int i = 0; i < 3; ++i) log->append("t", 0, "{}");
+    for (const int offset : {0, 2}) log->erase("t", 0, offset);
+    TestingSession sql(log);
+    CHECK(sql("SELECT min(_offset), max(_offset) FROM t").contains("40001"));
+}
+
 }  // namespace
 }  // namespace dlog::engine

@@ -205,6 +205,11 @@ std::vector<Piece> outermost(duckdb::ClientContext& context, const ScanData& dat
             const auto cursor = read_last(log, data, piece, depth, Needs::kOffsets);
             while (const auto records = value_or_raise(cursor->next()))
                 last = records->all().back().offset;
+            if (last || depth < length) continue;
+            raise({.sqlstate = "40001",
+                   .message = "records of \"" + data.table.topic()->name +
+                              "\" were removed while the statement read them",
+                   .hint = "Run the statement again."});
         }
         if (*last != first->all().front().offset) one(*last);
     }
