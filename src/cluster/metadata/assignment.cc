@@ -111,6 +111,7 @@ void record_topic(std::vector<Record>& records, const TopicState& topic) {
     TopicRecord record;
     record.name = topic.name;
     record.topic_id = topic.id;
+    record.cleanup_generation = topic.cleanup_generation;
     records.emplace_back(std::move(record));
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
         records.emplace_back(

@@ -204,9 +204,10 @@ struct Growth {
 std::int64_t snapshot_bytes(const State& state) {
     std::vector<Record> records;
     add_cluster(records, state);
+    // Behind the topics, a default cleanup policy would raise their cleanup generations.
+    add_configs(records, state);
     add_membership(records, state.membership());
     add_nodes(records, state);
-    add_configs(records, state);
     add_quotas(records, state);
     add_access(records, state);
     std::int64_t bytes = 0;

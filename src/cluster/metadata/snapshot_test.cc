@@ -375,5 +375,32 @@ TEST_CASE("a snapshot is due when enough has come since the last, and all nodes 
     CHECK(!fold.is_snapshot_due(1));
 }
 
+TEST_CASE("a snapshot shows that compaction was turned on and off again") {
+    State state;
+    TopicRecord topic;
+    topic.name = "t";
+    topic.topic_id = TopicId{1, 2};
+    state.apply(topic);
+    const auto toggle = [&](auto record, const char* name) {
+        record.name = name;
+        for (const char* policy : {"compact", "delete"}) {
+            record.value = policy;
+            state.apply(record);
+        }
+    };
+    SUBCASE("for the topic") {
+        TopicConfigRecord record;
+        record.topic_id = topic.topic_id;
+        toggle(record, "cleanup.policy");
+    }
+    SUBCASE("as the default") {
+        toggle(BrokerConfigRecord(), "log.cleanup.policy");
+    }
+    State loaded;
+    for (const Record& record : snapshot_records(state)) loaded.apply(record);
+    CHECK(loaded.topic(topic.topic_id)->cleanup_generation > 0);
+    CHECK((*loaded.topic(topic.topic_id) == *state.topic(topic.topic_id)));
+}
+
 }  // namespace
 }  // namespace dlog::metadata

@@ -181,6 +181,7 @@ void State::fold(const TopicRecord& record) {
     auto topic = std::make_shared<TopicState>();
     topic->name = record.name;
     topic->id = record.topic_id;
+    topic->cleanup_generation = record.cleanup_generation;
     names_.set(record.topic_id, record.name);
     unshared_.insert(record.topic_id);
     if (may_collide(record.name)) collisions_.set(collision_key(record.name), record.name);
@@ -228,6 +229,11 @@ void State::subtract_load(const PartitionState& partition) {
 void State::fold(const TopicConfigRecord& record) {
     TopicState* const topic = change(record.topic_id);
     if (topic == nullptr) return;
+    // Only a replaced value counts, so that loading a snapshot counts nothing.
+    if (record.name == "cleanup.policy") {
+        const auto old = topic->configs.find(record.name);
+        if (old != topic->configs.end() && old->second != record.value) ++topic->cleanup_generation;
+    }
     if (record.value) {
         topic->configs[record.name] = *record.value;
     } else {
@@ -255,6 +261,10 @@ void State::fold(const ProducerIdsRecord& record) {
 
 void State::fold(const BrokerConfigRecord& record) {
     set_config(broker_configs_, NodeId(record.node_id), record);
+    if (record.name != "log.cleanup.policy") return;
+    for (const auto& [id, name] : names_) {
+        if (!topic(id)->configs.contains("cleanup.policy")) ++change(id)->cleanup_generation;
+    }
 }
 
 void State::fold(const GroupConfigRecord& record) {

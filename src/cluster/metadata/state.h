@@ -129,6 +129,8 @@ struct TopicState {
     std::vector<PartitionState> partitions;
     /// Only settings that were set on the topic itself.
     ConfigMap configs;
+    /// Has grown if compaction was turned on and off again, which the settings no longer show.
+    std::int64_t cleanup_generation = 0;
 
     bool operator==(const TopicState&) const = default;
 };

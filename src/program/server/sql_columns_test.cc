@@ -241,7 +241,7 @@ TEST_CASE("the files of an engine that does not run go with their records") {
     CHECK(node.files(kOtherFolder) == left);
 }
 
-TEST_CASE("an engine that runs keeps its folder, unless it may have missed a compaction") {
+TEST_CASE("an engine that runs keeps its files, and learns that it has missed a compaction") {
     ColumnNode node(greet);
     const std::string id = node.create("t");
     CHECK(node.ask() == "hello");
@@ -252,9 +252,10 @@ TEST_CASE("an engine that runs keeps its folder, unless it may have missed a com
     CHECK(node.files() == names);
     node.set("cleanup.policy", "delete");
     node.wait(1);
-    CHECK(node.files() == Names{"unknown~"});
+    const FromNode listed = node.ask_log(channel::ListTopics());
+    CHECK(std::get<channel::TopicList>(listed.message).topics.back().cleanup_generation == 1);
     node.wait(400);
-    CHECK(node.files().empty());
+    CHECK(node.files() == Names{names[0]});
 }
 
 TEST_CASE("a node tells a topic's column files without an engine") {

@@ -79,6 +79,7 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->is_internal = message.is_internal;
     topic->id = message.id;
     topic->origin_id = message.origin_id;
+    topic->cleanup_generation = message.cleanup_generation;
     topic->model = message.model;
     topic->is_readable = message.is_readable;
     topic->history_ms = message.history_ms;

@@ -29,7 +29,9 @@ bool is_topic_id(std::string_view text) {
 std::string FileName::text() const {
     std::string text = topic_id + '.' + std::to_string(partition) + '.' +
                        std::to_string(offsets.first) + '-' + std::to_string(offsets.end) + '.' +
-                       std::to_string(epoch) + '.' + hex(columns, 8) + '.' + hex(checksum, 8) + '.';
+                       std::to_string(epoch);
+    if (generation != 0) text += '-' + std::to_string(generation);
+    text += '.' + hex(columns, 8) + '.' + hex(checksum, 8) + '.';
     if (sorted_by == 0) return text + "parquet";
     return text + std::string(kSortedBy) + std::to_string(sorted_by) + ".sorted";
 }
@@ -42,7 +44,9 @@ std::optional<FileName> parse_file_name(std::string_view text) {
     take_number(rest, name.partition);
     take_number(rest, name.offsets.first);
     take_number(rest, name.offsets.end);
+    const bool has_generation = rest.find('-') < rest.find('.');
     take_number(rest, name.epoch);
+    if (has_generation) take_number(rest, name.generation);
     take_number(rest, name.columns, 16);
     take_number(rest, name.checksum, 16);
     if (rest.starts_with(kSortedBy)) {
@@ -51,7 +55,7 @@ std::optional<FileName> parse_file_name(std::string_view text) {
     }
     const bool is_possible = is_topic_id(name.topic_id) && name.partition >= 0 &&
                              name.offsets.first >= 0 && !name.offsets.is_empty() &&
-                             name.epoch >= 0 && name.sorted_by >= 0;
+                             name.epoch >= 0 && name.sorted_by >= 0 && name.generation >= 0;
     // This also checks the signs between the numbers.
     if (!is_possible || name.text() != text) return std::nullopt;
     return name;

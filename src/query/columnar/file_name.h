@@ -15,7 +15,8 @@ namespace dlog::columnar {
 inline constexpr char kUnfinishedMark = '~';
 
 /// `<topic id>.<partition>.<first>-<end>.<epoch>.<columns>.<checksum>.parquet`, or for a sorted
-/// copy `by-<field id>.sorted` in the place of `parquet`.
+/// copy `by-<field id>.sorted` in the place of `parquet`. `-<generation>` follows the epoch unless
+/// it is 0.
 struct FileName {
     std::string topic_id;
     std::int32_t partition = 0;
@@ -29,6 +30,8 @@ struct FileName {
     std::uint32_t checksum = 0;
     /// If it is not 0, the file is a sorted copy of the column with this field id.
     std::int32_t sorted_by = 0;
+    /// The `engine::Topic::cleanup_generation` in which the records were read.
+    std::int64_t generation = 0;
 
     [[nodiscard]] std::string text() const;
     bool operator==(const FileName&) const = default;

@@ -56,6 +56,7 @@ std::optional<std::string_view> next_piece(engine::TableCopy& copy, const Target
 
 /// Whether the log has all records of the file, and the same ones.
 bool fits_log(const Target& target, const FileName& name) {
+    if (name.generation != target.topic->cleanup_generation) return false;
     Stretch log = target.offsets;
     // The file may be newer than what the keeper knows of the log.
     if (name.offsets.end > log.end) {

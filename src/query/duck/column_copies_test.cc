@@ -281,5 +281,20 @@ TEST_CASE("column files stay right while leaders change, nodes fail and the log 
     }
 }
 
+TEST_CASE("files from before a compaction that no engine has seen are neither read nor copied") {
+    CopyingNodes nodes(2, ColumnPolicy::kAlways);
+    nodes.append(500);
+    nodes.run(15);
+    REQUIRE(nodes.ask(0) == 0);
+    nodes.log->erase("t", 0, 7);
+    nodes.values[7] = 0;
+    REQUIRE(nodes.log->alter(nodes.log->find("t").value(),
+                             {.settings = {{"cleanup.policy", "delete"}}}));
+    CHECK(nodes.ask(0) == 499);
+    nodes.run(15);
+    CHECK(nodes.ask(0) + nodes.ask(1) == 0);
+    CHECK(nodes.files(1).size() == 1);
+}
+
 }  // namespace
 }  // namespace dlog::engine

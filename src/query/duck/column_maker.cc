@@ -60,7 +60,8 @@ FileName name_for(const ColumnMaker& maker, Stretch offsets) {
             .partition = maker.partition,
             .offsets = offsets,
             .epoch = maker.epoch,
-            .columns = hash_of_columns(*maker.topic)};
+            .columns = hash_of_columns(*maker.topic),
+            .generation = maker.topic->cleanup_generation};
 }
 
 /// Hands these columns of the file's rows at `offsets` to `take`, in order.

@@ -44,7 +44,8 @@ std::optional<std::uint32_t> checksum_of(const std::string& path) {
 
 /// Whether both were made of the same records for the same columns.
 bool has_same_rows(const FileName& one, const FileName& other) {
-    return one.offsets == other.offsets && one.epoch == other.epoch && one.columns == other.columns;
+    return one.offsets == other.offsets && one.epoch == other.epoch &&
+           one.columns == other.columns && one.generation == other.generation;
 }
 
 std::unexpected<engine::Error> write_error() {
@@ -142,8 +143,12 @@ bool ColumnStore::check_bytes(const ColumnFilePtr& file) {
 
 engine::Result<bool> ColumnStore::check_records(const ColumnFilePtr& file, engine::Log& log,
                                                 const engine::TopicPtr& topic, std::int32_t epoch) {
-    if (epoch == file->confirmed_epoch_) return true;
     const FileName& name = file->name();
+    if (name.generation != topic->cleanup_generation) {
+        remove(file);
+        return false;
+    }
+    if (epoch == file->confirmed_epoch_) return true;
     DLOG_ASSERT(name.topic_id == topic->id, name.topic_id, topic->id);
     DLOG_TRY_ASSIGN(
         const bool has_them,

@@ -92,6 +92,8 @@ struct Topic {
     std::string authors = {};  ///< the setting `sql.authors` (schema/authors.h)
     /// The cluster may have nodes that write hashes of encrypted values to constraint topics.
     bool needs_hashed_claims = false;
+    /// Column files of another generation may contain records that compaction has removed.
+    std::int64_t cleanup_generation = 0;
 
     /// The id by which live queries remember how far they have read the topic.
     [[nodiscard]] const std::string& first_id() const { return origin_id.empty() ? id : origin_id; }

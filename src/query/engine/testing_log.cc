@@ -343,7 +343,9 @@ Result<void> TestingLog::alter(const TopicPtr& topic, TopicChange change) {
     std::lock_guard lock(mutex_);
     const auto state = state_locked(topic->name);
     if (!state) return std::unexpected(state.error());
-    (*state)->topic = std::make_shared<const Topic>(changed_topic(*(*state)->topic, change));
+    Topic changed = changed_topic(*(*state)->topic, change);
+    if (change.settings.contains("cleanup.policy")) ++changed.cleanup_generation;
+    (*state)->topic = std::make_shared<const Topic>(std::move(changed));
     return {};
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <numeric>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -31,7 +32,6 @@ bool may_have_files(const node::TopicView* topic) {
 
 void ColumnSweeper::note_change(const node::TopicView* before, const node::TopicView* after) {
     if (before == nullptr || may_have_files(before) == may_have_files(after)) return;
-    if (may_have_files(after)) outdated_.insert(id_text(after->topic->id));
     wake();
 }
 
@@ -74,9 +74,7 @@ port::Task<bool> ColumnSweeper::is_disk_full() const {
 }
 
 port::Task<bool> ColumnSweeper::sweep() {
-    std::set<std::string> outdated = std::exchange(outdated_, {});
     Folders folders = co_await node::list_column_folders(&core_.ports.disk, core_.config.data_dir);
-    co_await remove_outdated(&folders, std::move(outdated));
     const auto is_done = [this](const node::ColumnFolder& folder) {
         return folder.names.empty() || engines_.is_running(folder.rights);
     };
@@ -110,7 +108,7 @@ port::Task<columnar::LogStarts> ColumnSweeper::find_starts(std::vector<node::Top
     columnar::LogStarts kept;
     for (const node::TopicViewPtr& topic : topics) {
         std::vector<std::int64_t>& starts = kept[id_text(topic->topic->id)];
-        if (is_stopping_ || !outdated_.empty()) continue;
+        if (is_stopping_) continue;
         if (client_ == nullptr) {
             client_ =
                 std::make_unique<InnerClient>(core_, access_, access::Caller{.is_owner = true});
@@ -126,17 +124,6 @@ port::Task<columnar::LogStarts> ColumnSweeper::find_starts(std::vector<node::Top
     if (client_ != nullptr) co_await client_->close();
     client_.reset();
     co_return kept;
-}
-
-port::Task<void> ColumnSweeper::remove_outdated(Folders* folders, std::set<std::string> topic_ids) {
-    if (topic_ids.empty()) co_return;
-    for (node::ColumnFolder& folder : *folders) {
-        std::vector<std::string> names = folder.names;
-        std::erase_if(names, [&](const std::string& name) {
-            return !topic_ids.contains(std::string(columnar::topic_id_in(name)));
-        });
-        co_await remove(&folder, std::move(names));
-    }
 }
 
 port::Task<void> ColumnSweeper::remove_leftovers(Folders* folders, columnar::LogStarts kept) {

@@ -3,7 +3,6 @@
 
 #include <functional>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -53,8 +52,6 @@ class ColumnSweeper {
     /// A topic is there without offsets if its leaders do not answer.
     [[nodiscard]] port::Task<columnar::LogStarts> find_starts(
         std::vector<node::TopicViewPtr> topics);
-    [[nodiscard]] port::Task<void> remove_outdated(Folders* folders,
-                                                   std::set<std::string> topic_ids);
     [[nodiscard]] port::Task<void> remove_leftovers(Folders* folders, columnar::LogStarts kept);
     [[nodiscard]] port::Task<void> remove(node::ColumnFolder* folder,
                                           std::vector<std::string> names);
@@ -62,9 +59,6 @@ class ColumnSweeper {
     node::Core& core_;
     const InnerAccess& access_;
     const Engines engines_;
-    /// The ids of topics that may have files again. Compaction may have changed their records
-    /// meanwhile, and an engine that runs may not have seen that.
-    std::set<std::string> outdated_;
     std::unique_ptr<InnerClient> client_;  ///< during `find_starts`
     port::Notifier changed_;
     bool is_due_ = false;

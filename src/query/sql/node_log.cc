@@ -141,6 +141,7 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.view = as_bytes(setting_of(view, kViewSetting));
     topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
     topic.columns = static_cast<std::int8_t>(column_policy_of(view));
+    topic.cleanup_generation = view.topic->cleanup_generation;
     topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
     topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
     topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
