@@ -201,6 +201,7 @@ Result<Fetched> Fetcher::take_answer(const Key& key, const Buffer& frame, const 
     const bool reads_committed = config_.isolation == Isolation::kReadCommitted;
     fetched.high_watermark =
         Offset{reads_committed ? data.last_stable_offset : data.high_watermark};
+    fetched.replicated_end = Offset{data.high_watermark};
     fetched.log_start_offset = Offset{data.log_start_offset};
     if (is_wrong) fetched.error = std::move(error);
     if (fetched.error) places_[key].rests = true;

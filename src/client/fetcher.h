@@ -44,6 +44,8 @@ struct Fetched {
     Offset next_offset;  ///< the offset of the next fetch
     /// The end of the readable records: under kReadCommitted the last stable offset.
     Offset high_watermark = kNoOffset;
+    /// Like `high_watermark`, but includes the records that an open transaction holds back.
+    Offset replicated_end = kNoOffset;
     Offset log_start_offset = kNoOffset;
     Buffer frame;
     /// Whole batches whose CRC has been checked; they view the frame. Under kReadCommitted only

@@ -9,33 +9,40 @@
 
 namespace dlog::client {
 
-port::Task<Result<CompactionStrategy>> describe_strategy(Cluster& cluster, std::string topic,
-                                                         Instant deadline) {
+port::Task<Result<SettingValues>> describe_table_settings(Cluster& cluster, std::string topic,
+                                                          std::vector<std::string> names,
+                                                          Instant deadline) {
     constexpr std::int8_t kTopicResource = 2;
     protocol::DescribeConfigsRequest request;
     auto& resource = request.resources.emplace_back();
     resource.resource_type = kTopicResource;
     resource.resource_name = topic;
-    resource.configuration_keys.emplace();
+    resource.configuration_keys.emplace(names.begin(), names.end());
     for (const auto name : {kStrategySetting, kStrategyHeaderSetting, kStrategyFieldSetting}) {
         resource.configuration_keys->emplace_back(name);
     }
     const auto answer = co_await cluster.call_any(std::move(request), deadline);
-    if (!answer && answer.error().kind == ErrorKind::kUnsupported) co_return CompactionStrategy();
+    if (!answer && answer.error().kind == ErrorKind::kUnsupported) co_return SettingValues();
     if (!answer) co_return unexpected(answer.error());
-    std::string name;
-    std::string header;
-    std::string field;
+    SettingValues values;
     for (const auto& result : (*answer)->results) {
         if (result.error_code == protocol::ErrorCode::kTopicAuthorizationFailed) continue;
         DLOG_CO_TRY(outcome(result.error_code, result.error_message, "topic " + topic));
         for (const auto& config : result.configs) {
-            if (config.name == kStrategySetting) name = config.value.value_or("");
-            if (config.name == kStrategyHeaderSetting) header = config.value.value_or("");
-            if (config.name == kStrategyFieldSetting) field = config.value.value_or("");
+            values.emplace(config.name, config.value.value_or(""));
         }
     }
-    if (auto strategy = parse_strategy(name, header, field)) co_return *std::move(strategy);
+    co_return values;
+}
+
+port::Task<Result<CompactionStrategy>> describe_strategy(Cluster& cluster, std::string topic,
+                                                         Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(SettingValues values,
+                       co_await describe_table_settings(cluster, topic, {}, deadline));
+    auto strategy = parse_strategy(values[std::string(kStrategySetting)],
+                                   values[std::string(kStrategyHeaderSetting)],
+                                   values[std::string(kStrategyFieldSetting)]);
+    if (strategy) co_return *std::move(strategy);
     co_return unexpected(ranked_topic_error(topic, "this version does not know that strategy"));
 }
 

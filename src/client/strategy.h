@@ -1,8 +1,11 @@
 /// Asks for a topic's compaction strategy, for programs that read its records as a table.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/compaction_strategy.h"
 #include "base/time.h"
@@ -11,6 +14,13 @@
 #include "port/task.h"
 
 namespace dlog::client {
+
+using SettingValues = std::map<std::string, std::string, std::less<>>;
+/// Returns the strategy's settings and those in `names`. DLog shows `cleanup.policy`,
+/// `delete.retention.ms`, `encryption` and `schema` to all readers of the topic. The result is
+/// empty if the broker denies the request or does not support it.
+[[nodiscard]] port::Task<Result<SettingValues>> describe_table_settings(
+    Cluster& cluster, std::string topic, std::vector<std::string> names, Instant deadline);
 
 /// DLog tells it to all who may read or write the topic. Brokers that refuse have only the default.
 [[nodiscard]] port::Task<Result<CompactionStrategy>> describe_strategy(Cluster& cluster,

@@ -121,8 +121,25 @@ def test_only_committed_records_get_into_a_file(node, file):
             end and end(PATIENCE_S)
         eventually(lambda: file.exists() and info(file)["offsets"] == [4], "the markers are read")
         assert values(file, "abc") == {"a": "1"}
-    dlog("table", "build", "paid", file, at=node)
+        eventually(lambda: info(file)["lag"], "the open transaction counts as lag", equals=1)
+    assert "an open transaction holds back 1 offset" in dlog("table", "build", "paid", file, at=node)
     assert values(file, "abc") == {"a": "1"}
+    assert info(file)["as_of"].startswith("1970")
+
+
+def test_records_in_the_wrong_partition_are_skipped_once_the_topic_has_a_primary_key(node, file):
+    create(node, "placed", partitions=2)
+    write(node, "placed", {"a": '{"n":1}'}, partition=0, timestamp=1000)
+    write(node, "placed", {"a": '{"n":2}'}, partition=1, timestamp=2000)
+    with Follower(node, "placed", file) as follower:
+        follower.says("following")
+        assert values(file, "a") == {"a": '{"n":2}'}
+        dlog("topic", "alter", "placed", "-c", "schema=id TEXT PRIMARY KEY, n INT", at=node)
+        follower.says("in the wrong partition")
+        wait_until_current(file)
+        assert values(file, "a") == {"a": '{"n":1}'}
+    exported = dlog("topic", "export", "placed", "--to", file.parent / "export", at=node)
+    assert "exported 1 row " in exported and "left out 1 record in the wrong partition" in exported
 
 
 def change_at_random(at, topic: str, model: dict, keys: list[str], chance: random.Random) -> None:
@@ -360,3 +377,10 @@ def test_topics_that_do_not_fit_are_refused(node, file, verb):
     create(node, f"fits-{verb}")
     dlog("table", "build", f"fits-{verb}", file, at=node)
     assert f"is the table of topic fits-{verb}" in dlog("table", verb, f"plain-{verb}", file, at=node, code=1)
+
+
+def test_an_encrypted_topic_is_rejected_for_a_client_that_may_only_read(tmp_path, file):
+    with Node(tmp_path / "node", {"cores": "1"}) as own:
+        create(own, "sealed", "encryption=per-key")
+        dlog("acl", "add", "--allow", "ANONYMOUS", "--operation", "read", "--topic", "sealed", at=own)
+        assert "dlog forget" in dlog("table", "build", "sealed", file, at=own, code=1)

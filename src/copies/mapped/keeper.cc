@@ -89,6 +89,13 @@ Task<bool> Keeper::pause(Duration span) {
     co_return true;
 }
 
+Task<Result<void>> Keeper::read(TopicReader::Take take) {
+    const bool has_warned = reader_->misplaced_count() > 0;
+    DLOG_CO_TRY(co_await reader_->read(std::move(take)));
+    if (!has_warned && reader_->misplaced_count() > 0) listener_.skips_misplaced();
+    co_return {};
+}
+
 Task<void> Keeper::close_reader() {
     if (reader_ != nullptr) co_await reader_->close();
     reader_.reset();
@@ -143,6 +150,11 @@ Task<Result<void>> Keeper::resume() {
             Error{ErrorKind::kOutdated,
                   config_.path + " was built without the topic's compaction.strategy"});
     }
+    if (table.header().skips_misplaced != reader_->skips_misplaced()) {
+        co_return unexpected(
+            Error{ErrorKind::kOutdated,
+                  config_.path + " was not built for the topic's current PRIMARY KEY"});
+    }
     DLOG_CO_TRY_ASSIGN(const bool is_foreign, converted(table.tail().is_foreign(), config_.path));
     if (is_foreign || table.header().builder != config_.builder) co_return merge(**opened, {});
     DLOG_CO_TRY(converted(table.verify(), config_.path));
@@ -178,7 +190,7 @@ Task<Result<void>> Keeper::read_whole_topic() {
         return {};
     };
     while (!reader_->has_caught_up()) {
-        DLOG_CO_TRY(co_await reader_->read(take));
+        DLOG_CO_TRY(co_await read(take));
         listener_.read(records, bytes);
     }
     DLOG_CO_TRY_ASSIGN(const tablefile::Rows rows, spool.rows());
@@ -210,7 +222,8 @@ Result<std::uint64_t> Keeper::write(const tablefile::Rows& rows) {
              .progress = reader_->progress(),
              .builder = config_.builder.value_or(hashing::Builder::kPtHash),
              .secret = secret_for(attempt),
-             .has_ranks = reader_->has_ranks()},
+             .has_ranks = reader_->has_ranks(),
+             .skips_misplaced = reader_->skips_misplaced()},
             rows, for_each());
         if (!writer) continue;
         // The readers of a file that has lost its name have to move over too.
@@ -234,7 +247,7 @@ Task<Result<void>> Keeper::follow_tail() {
     listener_.follows();
     for (;;) {
         const Timestamp fresh = std::max(began, reader_->progress().as_of);
-        DLOG_CO_TRY(co_await reader_->read([this](const auto& row) { return append(row); }));
+        DLOG_CO_TRY(co_await read([this](const auto& row) { return append(row); }));
         if (clock.wall_now().ms - fresh.ms >
             std::max(reader_->delete_retention_ms(), kAgeLeastMs)) {
             co_return unexpected(

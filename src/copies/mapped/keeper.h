@@ -41,6 +41,8 @@ class Listener {
     virtual void lacks_settings() {}
     /// A file was made from all of the topic, of whose keys so many lie in several partitions.
     virtual void built(std::uint64_t /*spread_keys*/) {}
+    /// A value outside its key's partition was skipped. Called once for each pass over the topic.
+    virtual void skips_misplaced() {}
     /// The file will be built again, for this reason.
     virtual void rebuilds(const Error& /*reason*/) {}
     virtual void follows() {}
@@ -68,6 +70,7 @@ class Keeper {
     [[nodiscard]] port::Task<Result<void>> rebuild();
     [[nodiscard]] port::Task<Result<void>> read_whole_topic();
     [[nodiscard]] port::Task<Result<void>> follow_tail();
+    [[nodiscard]] port::Task<Result<void>> read(TopicReader::Take take);
     [[nodiscard]] port::Task<void> close_reader();
     [[nodiscard]] port::Task<bool> pause(Duration span);
 

@@ -6,6 +6,7 @@
 #include <numeric>
 #include <utility>
 
+#include "base/key_partition.h"
 #include "base/result.h"
 #include "client/admin.h"
 #include "client/partition_text.h"
@@ -15,6 +16,7 @@
 #include "record/batch.h"
 #include "record/error.h"
 #include "record/rank.h"
+#include "schema/columns.h"
 #include "tablefile/words.h"
 
 namespace dlog::mapped {
@@ -27,6 +29,9 @@ namespace {
 // These two bound how old the time `as_of` gets while nothing is written.
 constexpr Duration kWaitMax = milliseconds(250);
 constexpr std::int64_t kShapeAgeMaxMs = 500;
+constexpr Duration kRecheckInterval = seconds(2);
+/// A build waits this long for an open transaction that holds records back.
+constexpr std::int64_t kTransactionWaitMs = 1'000;
 
 std::size_t index_of(const client::Fetched& fetched) {
     return static_cast<std::size_t>(fetched.partition);
@@ -63,32 +68,39 @@ Task<Result<std::size_t>> TopicReader::describe() {
     co_return topic->partitions.size();
 }
 
-Task<Result<void>> TopicReader::check_settings() {
+Task<Result<void>> TopicReader::load_strategy() {
     DLOG_CO_TRY_ASSIGN(strategy_, converted(co_await client::describe_strategy(
                                       cluster_, topic_, cluster_.default_deadline())));
-    const auto settings =
-        co_await client::describe_settings(cluster_, {.name = topic_}, cluster_.default_deadline());
-    if (!settings) {
-        // The right to read a topic does not include its settings.
-        const bool is_hidden = settings.error().code == ErrorCode::kTopicAuthorizationFailed;
-        if (is_hidden || settings.error().kind == client::ErrorKind::kUnsupported) co_return {};
-        co_return unexpected(error_of(settings.error()));
-    }
-    knows_settings_ = true;
-    for (const client::Setting& setting : *settings) {
-        const std::string value = setting.value.value_or("");
-        if (setting.name == "cleanup.policy" && !value.contains("compact")) {
+    co_return {};
+}
+
+Task<Result<void>> TopicReader::check_settings() {
+    recheck_at_ = cluster_.ports().clock.now() + kRecheckInterval;
+    std::vector<std::string> names{"cleanup.policy", "delete.retention.ms", "encryption",
+                                   std::string(schema::kSetting)};
+    DLOG_CO_TRY_ASSIGN(const client::SettingValues settings,
+                       converted(co_await client::describe_table_settings(
+                           cluster_, topic_, std::move(names), cluster_.default_deadline())));
+    // Apache Kafka hides the settings from clients that may only read.
+    if (!settings.empty()) knows_settings_ = true;
+    for (const auto& [name, value] : settings) {
+        if (name == schema::kSetting) {
+            const auto columns = schema::parse_columns(value);
+            skips_misplaced_ =
+                progress_.partitions.size() > 1 && columns && schema::has_key(*columns);
+        }
+        if (name == "cleanup.policy" && !value.contains("compact")) {
             co_return unfit("topic " + topic_ +
                             " is not compacted, so it does not keep each key's "
                             "latest record: `dlog topic alter " +
                             topic_ + " --config cleanup.policy=compact` changes that");
         }
-        if (setting.name == "encryption" && value == "per-key") {
+        if (name == "encryption" && value == "per-key") {
             co_return unfit("topic " + topic_ +
                             " has encryption=per-key: a table file would keep "
                             "the values that `dlog forget` has to erase");
         }
-        if (setting.name == "delete.retention.ms") {
+        if (name == "delete.retention.ms") {
             std::from_chars(value.data(), value.data() + value.size(), delete_retention_ms_);
         }
     }
@@ -104,11 +116,10 @@ Task<Result<void>> TopicReader::check_shape() {
 }
 
 /// A log that has lost records gives their offsets to others, under a later epoch (KIP-101).
-Task<Result<void>> TopicReader::check_epochs() {
+Task<Result<void>> TopicReader::check_epochs(Instant deadline) {
     std::vector<LeaderEpoch> epochs;
     for (const tablefile::Position& one : progress_.partitions) epochs.push_back(one.epoch);
-    const auto ends =
-        co_await client::list_epoch_ends(cluster_, topic_, epochs, cluster_.default_deadline());
+    const auto ends = co_await client::list_epoch_ends(cluster_, topic_, epochs, deadline);
     // Apache Kafka does not have this request.
     if (!ends && ends.error().kind == client::ErrorKind::kUnsupported) co_return {};
     if (!ends) co_return unexpected(error_of(ends.error()));
@@ -119,12 +130,23 @@ Task<Result<void>> TopicReader::check_epochs() {
     co_return {};
 }
 
+/// Detects changes that fetches do not show: new settings, and a log that was replaced by one of
+/// the same length.
+Task<Result<void>> TopicReader::recheck() {
+    const bool has_skipped = skips_misplaced_;
+    DLOG_CO_TRY(co_await check_settings());
+    if (has_skipped != skips_misplaced_) co_return outdated("has gained or lost its PRIMARY KEY");
+    Result<void> checked = co_await check_epochs(cluster_.ports().clock.now() + kWaitMax);
+    // A partition without a leader must not stop the others.
+    if (!checked && checked.error().kind == ErrorKind::kCluster) co_return {};
+    co_return checked;
+}
+
 Task<Result<void>> TopicReader::begin() {
     DLOG_CO_TRY_ASSIGN(const std::size_t count, co_await describe());
     if (count == 0 || count > tablefile::kPartitionsMax || topic_.size() > UINT8_MAX) {
         co_return unfit("topic " + topic_ + " has a name or partitions that no table file holds");
     }
-    DLOG_CO_TRY(co_await check_settings());
     std::vector<std::int32_t> partitions(count);
     std::iota(partitions.begin(), partitions.end(), 0);
     DLOG_CO_TRY_ASSIGN(const auto starts,
@@ -132,6 +154,8 @@ Task<Result<void>> TopicReader::begin() {
                            cluster_, topic_, std::move(partitions), client::kEarliestOffset,
                            cluster_.default_deadline())));
     progress_ = {.as_of = kNoTimestamp, .partitions = std::vector<tablefile::Position>(count)};
+    DLOG_CO_TRY(co_await load_strategy());
+    DLOG_CO_TRY(co_await check_settings());
     for (const client::ListedOffset& start : starts) {
         const Offset first = std::clamp(start.offset, Offset{0}, tablefile::kOffsetMax);
         progress_.partitions.at(static_cast<std::size_t>(start.partition)) = {
@@ -145,11 +169,15 @@ Task<Result<void>> TopicReader::resume(TopicId id, tablefile::Progress progress)
     id_ = id;
     progress_ = std::move(progress);
     DLOG_CO_TRY(co_await check_shape());
+    DLOG_CO_TRY(co_await load_strategy());
     DLOG_CO_TRY(co_await check_settings());
+    if (progress_.as_of == tablefile::kNeverCurrent) {
+        co_return outdated("had an open transaction when the file was built");
+    }
     if (now().ms - progress_.as_of.ms > delete_retention_ms_) {
         co_return outdated("was last read longer ago than its delete.retention.ms");
     }
-    DLOG_CO_TRY(co_await check_epochs());
+    DLOG_CO_TRY(co_await check_epochs(cluster_.default_deadline()));
     assign();
     co_return {};
 }
@@ -173,8 +201,11 @@ Task<Result<void>> TopicReader::read(Take take) {
         DLOG_CO_TRY(co_await check_shape());
     }
     for (const client::Fetched& fetched : answers) DLOG_CO_TRY(check_answer(fetched));
+    if (knows_settings_ && cluster_.ports().clock.now() >= recheck_at_) {
+        DLOG_CO_TRY(co_await recheck());
+    }
     if (std::ranges::any_of(answers, [this](const auto& one) { return has_new_epoch(one); })) {
-        DLOG_CO_TRY(co_await check_epochs());
+        DLOG_CO_TRY(co_await check_epochs(cluster_.default_deadline()));
     }
     for (const client::Fetched& fetched : answers) {
         for (const ByteView batch : fetched.batches) DLOG_CO_TRY(read_batch(fetched, batch, take));
@@ -194,7 +225,7 @@ Result<void> TopicReader::check_answer(const client::Fetched& fetched) const {
     if (fetched.log_start_offset > progress_.partitions[index_of(fetched)].start) {
         return outdated("begins at a later offset now");
     }
-    if (std::max(fetched.next_offset, fetched.high_watermark) >= tablefile::kOffsetMax) {
+    if (std::max(fetched.next_offset, fetched.replicated_end) >= tablefile::kOffsetMax) {
         return unfit("topic " + topic_ + " has offsets that no table file holds");
     }
     return {};
@@ -227,8 +258,13 @@ Result<void> TopicReader::read_batch(const client::Fetched& fetched, ByteView ba
         if (record.offset >= fetched.next_offset) return unreadable(record::Error::kCorruptRecord);
         position.last = record.offset;
         position.next = record.offset + 1;
-        position.end = std::max(fetched.high_watermark, position.next);
+        position.end = std::max(fetched.replicated_end, position.next);
         position.epoch = std::max(reader->header().leader_epoch, kNoEpoch);
+        const auto count = static_cast<std::int32_t>(progress_.partitions.size());
+        if (skips_misplaced_ && partition_for_key(*record.key, count) != fetched.partition) {
+            if (record.value) ++misplaced_count_;
+            continue;
+        }
         tablefile::Row row{.key = as_text(*record.key),
                            .origin = tablefile::Origin::of(
                                static_cast<std::uint32_t>(fetched.partition), record.timestamp),
@@ -241,7 +277,7 @@ Result<void> TopicReader::read_batch(const client::Fetched& fetched, ByteView ba
 void TopicReader::note_answer(const client::Fetched& fetched, Timestamp polled_at) {
     tablefile::Position& position = progress_.partitions[index_of(fetched)];
     position.next = std::max(position.next, fetched.next_offset);
-    position.end = std::max(fetched.high_watermark, position.next);
+    position.end = std::max(fetched.replicated_end, position.next);
 
     // A reader that never reaches the end still passes the ends that it has seen before.
     Freshness& freshness = freshness_[index_of(fetched)];
@@ -252,6 +288,9 @@ void TopicReader::note_answer(const client::Fetched& fetched, Timestamp polled_a
     if (position.next >= freshness.goal) {
         freshness.as_of = freshness.goal_time;
         freshness.goal = kNoOffset;
+    } else if (freshness.as_of == kNoTimestamp && position.next >= fetched.high_watermark &&
+               polled_at.ms - freshness.goal_time.ms >= kTransactionWaitMs) {
+        freshness.as_of = tablefile::kNeverCurrent;
     }
     freshness.asked_after = polled_at;
 }

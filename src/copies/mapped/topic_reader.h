@@ -39,12 +39,16 @@ class TopicReader {
 
     [[nodiscard]] TopicId topic_id() const { return id_; }
     [[nodiscard]] const tablefile::Progress& progress() const { return progress_; }
-    /// True once it has read all that the topic had at `begin`.
+    /// True once it has read all that the topic had at `begin`, up to any open transaction.
     [[nodiscard]] bool has_caught_up() const { return progress_.as_of != kNoTimestamp; }
     /// False if the broker has not shown the topic's settings, which were not checked then.
     [[nodiscard]] bool knows_settings() const { return knows_settings_; }
     /// The topic has a compaction strategy under which a later record can lose.
     [[nodiscard]] bool has_ranks() const { return strategy_.is_ranked(); }
+    /// The topic has a PRIMARY KEY and several partitions, so a key is valid in only one of them.
+    [[nodiscard]] bool skips_misplaced() const { return skips_misplaced_; }
+    /// The number of values that were skipped for that reason.
+    [[nodiscard]] std::uint64_t misplaced_count() const { return misplaced_count_; }
     /// How long compaction keeps a deletion.
     [[nodiscard]] std::int64_t delete_retention_ms() const { return delete_retention_ms_; }
 
@@ -60,9 +64,11 @@ class TopicReader {
     };
 
     [[nodiscard]] port::Task<Result<std::size_t>> describe();
+    [[nodiscard]] port::Task<Result<void>> load_strategy();
     [[nodiscard]] port::Task<Result<void>> check_settings();
     [[nodiscard]] port::Task<Result<void>> check_shape();
-    [[nodiscard]] port::Task<Result<void>> check_epochs();
+    [[nodiscard]] port::Task<Result<void>> check_epochs(Instant deadline);
+    [[nodiscard]] port::Task<Result<void>> recheck();
     void assign();
     [[nodiscard]] Result<void> check_answer(const client::Fetched& fetched) const;
     [[nodiscard]] bool has_new_epoch(const client::Fetched& fetched) const;
@@ -81,6 +87,9 @@ class TopicReader {
     std::vector<Freshness> freshness_;
     CompactionStrategy strategy_;
     bool knows_settings_ = false;
+    bool skips_misplaced_ = false;
+    std::uint64_t misplaced_count_ = 0;
+    Instant recheck_at_;
     std::int64_t delete_retention_ms_ = 86'400'000;
     /// When the topic was last seen with this id and these partitions.
     Timestamp shape_time_;

@@ -19,6 +19,7 @@ constexpr std::uint16_t kVersion = 1;
 constexpr std::uint16_t kRanksVersion = 2;
 constexpr std::size_t kVersionAt = 4;
 constexpr std::size_t kFieldsAt = 6;
+constexpr std::size_t kSkipsMisplacedAt = 7;
 constexpr std::size_t kCrcAt = kHeaderBytes - sizeof(std::uint32_t);
 
 constexpr std::uint32_t kNameBytesMax = 255;
@@ -62,6 +63,7 @@ std::array<std::uint8_t, kHeaderBytes> write_header(const Header& header) {
     std::array<std::uint8_t, kHeaderBytes> bytes{};
     std::ranges::copy(as_bytes(kMagic), bytes.begin());
     store_little_endian(&bytes[kVersionAt], header.has_ranks ? kRanksVersion : kVersion);
+    bytes[kSkipsMisplacedAt] = header.skips_misplaced ? 1 : 0;
     visit_fields(header,
                  [&](auto field, std::size_t at) { store_little_endian(&bytes[at], field); });
     store_little_endian(&bytes[kCrcAt], codec::crc32c(ByteView(bytes).first(kCrcAt)));
@@ -76,7 +78,8 @@ Result<Header> read_header(ByteView bytes) {
     if (load_little_endian<std::uint32_t>(&bytes[kCrcAt]) != codec::crc32c(bytes.first(kCrcAt))) {
         return unexpected(Error::kDamaged);
     }
-    Header header{.has_ranks = version == kRanksVersion};
+    Header header{.has_ranks = version == kRanksVersion,
+                  .skips_misplaced = bytes[kSkipsMisplacedAt] != 0};
     visit_fields(header, [&]<class T>(T& field, std::size_t at) {
         field = load_little_endian<T>(&bytes[at]);
     });

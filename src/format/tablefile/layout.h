@@ -31,6 +31,8 @@ struct Header {
     std::uint64_t entry_bytes = 0;
     /// The topic has a ranked compaction strategy.
     bool has_ranks = false;
+    /// Records outside their key's partition were skipped, as SQL does for a PRIMARY KEY.
+    bool skips_misplaced = false;
 };
 
 [[nodiscard]] std::array<std::uint8_t, kHeaderBytes> write_header(const Header& header);
@@ -47,6 +49,9 @@ struct Position {
     LeaderEpoch epoch = kNoEpoch;
     bool operator==(const Position&) const = default;
 };
+
+/// `Progress::as_of` of a file that an open transaction has held back since it was built.
+inline constexpr Timestamp kNeverCurrent{0};
 
 struct Progress {
     /// Every record that was committed before this time has been read.

@@ -132,7 +132,8 @@ std::optional<TableWriter> TableWriter::plan(Description description, Rows rows,
         .partition_count = static_cast<std::uint32_t>(description.progress.partitions.size()),
         .name_bytes = static_cast<std::uint32_t>(description.topic.size()),
         .function_bytes = static_cast<std::uint32_t>(writer.function_.size()),
-        .has_ranks = description.has_ranks};
+        .has_ranks = description.has_ranks,
+        .skips_misplaced = description.skips_misplaced};
     const auto view =
         hashing::PerfectHash::view(writer.function_, description.builder, writer.header_.key_count);
     DLOG_ASSERT(view.has_value(), description.builder, writer.header_.key_count);

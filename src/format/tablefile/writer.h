@@ -24,6 +24,7 @@ struct Description {
     hashing::Builder builder = hashing::Builder::kPtHash;
     hashing::Secret secret;
     bool has_ranks = false;
+    bool skips_misplaced = false;
 };
 
 /// Knows each row's place before the first byte is written.

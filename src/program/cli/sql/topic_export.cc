@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/joined.h"
+#include "base/key_partition.h"
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -118,6 +120,17 @@ std::int64_t number_at(const client::SqlRow& row, std::size_t column) {
     return number;
 }
 
+std::string misplaced_condition() {
+    return "starts_with(coalesce(_error, ''), " + in_quotes(kWrongPartitionError, '\'') + ")";
+}
+
+/// Returns SQL that is true if a record's value has a top-level member outside `columns`.
+std::string undeclared_condition(const std::vector<std::string>& columns) {
+    const auto literal = [](const std::string& name) { return in_quotes(name, '\''); };
+    return "CASE WHEN _error IS NULL AND json_valid(_value) THEN NOT list_has_all([" +
+           joined(columns, ", ", literal) + "], json_keys(_value)) END";
+}
+
 /// One run of the command. A step that fails prints why and returns the exit code as its error.
 class Export {
   public:
@@ -141,6 +154,7 @@ class Export {
         for (const Part& part : parts) DLOG_CO_TRY(co_await write(part));
         DLOG_CO_TRY(publish());
         clear_progress();
+        for (const std::string& omission : omissions_) tell(kOk, "left out " + omission);
         if (rows_ < record_count_) {
             tell(kOk, "compaction removed " + counted(record_count_ - rows_, "record") +
                           " before the export could read them");
@@ -223,8 +237,7 @@ class Export {
         DLOG_CO_TRY_ASSIGN(const Reply probe,
                            co_await ask(records + ", _value, _error" + from_ + " LIMIT 0"));
         if (probe.failure && probe.failure->sqlstate != "42703") co_return fail(*probe.failure);
-        if (probe.failure)
-            co_return std::vector<Part>{{.name = part_name(0, 0), .query = "SELECT *" + from_}};
+        if (probe.failure) co_return co_await find_rows();
 
         DLOG_CO_TRY_ASSIGN(const Reply all,
                            co_await ask("BEGIN READ ONLY; SELECT *" + from_ + " LIMIT 0"));
@@ -242,9 +255,46 @@ class Export {
                                             from_ + " GROUP BY 1 ORDER BY 1",
                                         keep));
         if (found.failure) co_return fail(*found.failure);
-        const char* const own =
-            std::ranges::equal(all.columns, kRawColumns) ? ", _value" : ", *, _error";
+        const bool is_raw = std::ranges::equal(all.columns, kRawColumns);
+        if (!is_raw) DLOG_CO_TRY(co_await count_omissions(undeclared_condition(all.columns)));
+        const char* const own = is_raw ? ", _value" : ", *, _error";
         co_return parts_of(records + own + from_, stretches, plan_.records_per_file);
+    }
+
+    /// Returns the single part of a table with a PRIMARY KEY, or of a view.
+    Step<std::vector<Part>> find_rows() {
+        Part part{.name = part_name(0, 0), .query = "SELECT *" + from_};
+        DLOG_CO_TRY_ASSIGN(const Reply probe,
+                           co_await ask("SELECT _error, _rest" + from_ + " LIMIT 0"));
+        if (probe.failure && probe.failure->sqlstate != "42703") co_return fail(*probe.failure);
+        if (probe.failure) co_return std::vector{part};
+        DLOG_CO_TRY_ASSIGN(const Reply begun, co_await ask("BEGIN READ ONLY"));
+        if (begun.failure) co_return fail(*begun.failure);
+        DLOG_CO_TRY(co_await count_omissions("_rest IS NOT NULL"));
+        part.query += " WHERE NOT " + misplaced_condition();
+        co_return std::vector{part};
+    }
+
+    /// Fills `omissions_`. `undeclared` is the condition for a record with undeclared members.
+    Step<void> count_omissions(std::string undeclared) {
+        const RowWatcher note = [this](const client::SqlRow& row) {
+            const auto add = [&](std::size_t column, const char* before, const char* after) {
+                const auto count = static_cast<std::uint64_t>(number_at(row, column));
+                if (count > 0) omissions_.push_back(before + counted(count, "record") + after);
+            };
+            add(0, "", " in the wrong partition");
+            add(1, "values of ", " that do not fit their columns: see _error in SQL");
+            add(2, "undeclared members of ", ": add columns for them");
+        };
+        DLOG_CO_TRY_ASSIGN(
+            const Reply reply,
+            co_await ask("SELECT count(*) FILTER (WHERE " + misplaced_condition() +
+                             "), count(_error) FILTER (WHERE NOT " + misplaced_condition() +
+                             "), count(*) FILTER (WHERE _error IS NULL AND " + undeclared + ")" +
+                             from_,
+                         note));
+        if (reply.failure) co_return fail(*reply.failure);
+        co_return {};
     }
 
     Step<void> write(Part part) {
@@ -282,6 +332,7 @@ class Export {
     const std::string from_;
     const bool shows_progress_;
     std::optional<Instant> shown_at_;
+    std::vector<std::string> omissions_;
     std::size_t part_count_ = 0;
     /// At the export's moment; 0 for a table with a PRIMARY KEY or a view.
     std::uint64_t record_count_ = 0;

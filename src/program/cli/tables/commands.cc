@@ -112,7 +112,9 @@ std::string summary_text(const Summary& summary) {
          {"tail", summary.is_tail_ignored ? std::string(kTailIgnored)
                                           : size_text(summary.change_bytes) + " of later changes"},
          {"checksum", hex(summary.checksum, 8)},
-         {"as of", utc_text(summary.progress.as_of)},
+         {"as of", summary.progress.as_of == tablefile::kNeverCurrent
+                       ? "unknown: an open transaction held records back"
+                       : utc_text(summary.progress.as_of)},
          {"offsets", joined(summary.progress.partitions, " ", offset_text)},
          {"lag", std::to_string(summary.progress.lag())}});
 }
@@ -139,6 +141,11 @@ class Narrator final : public mapped::Listener {
         }
         const auto summary = summarize(path_);
         if (!summary) return say(summary.error().text);
+        if (summary->progress.as_of == tablefile::kNeverCurrent) {
+            say("an open transaction holds back " +
+                plural(static_cast<std::uint64_t>(summary->progress.lag()), "offset") +
+                " of topic " + topic_);
+        }
         static_cast<void>(write_out(is_json_ ? table_summary_json(*summary)
                                              : printable(path_) + ": " +
                                                    plural(summary->header.key_count, "key") + ", " +
@@ -148,6 +155,12 @@ class Narrator final : public mapped::Listener {
     void lacks_settings() override {
         say("cannot see the settings of topic " + topic_ +
             ", which should be compacted and not encrypted");
+    }
+
+    void skips_misplaced() override {
+        say("skipping records of topic " + topic_ +
+            " that are in the wrong partition\n  produce with Java's partitioner, which librdkafka "
+            "calls murmur2_random");
     }
 
     void rebuilds(const mapped::Error& reason) override {

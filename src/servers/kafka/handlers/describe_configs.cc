@@ -51,14 +51,18 @@ bool is_asked(const DescribeConfigsRequest::DescribeConfigsResource& asked, std:
            std::ranges::find(*asked.configuration_keys, name) != asked.configuration_keys->end();
 }
 
-/// A reader needs a topic's compaction strategy to understand its records. So a request for these
-/// settings alone needs only the right to describe the topic.
-bool may_know_strategy(const Request& request,
-                       const DescribeConfigsRequest::DescribeConfigsResource& asked) {
+/// A reader needs these settings to interpret a topic's records, so DESCRIBE is enough for them.
+/// The request has to include the strategy: requests for Kafka's settings alone follow its rules.
+bool may_read_table_settings(const Request& request,
+                             const DescribeConfigsRequest::DescribeConfigsResource& asked) {
     const auto& keys = asked.configuration_keys;
-    return asked.resource_type == kTopicResource && keys && !keys->empty() &&
-           std::ranges::all_of(
-               *keys, [](std::string_view key) { return key.starts_with(kStrategySetting); }) &&
+    const auto is_strategy = [](std::string_view key) { return key.starts_with(kStrategySetting); };
+    const auto is_for_readers = [&](std::string_view key) {
+        return is_strategy(key) || key == "cleanup.policy" || key == "delete.retention.ms" ||
+               key == "encryption" || key == "schema";
+    };
+    return asked.resource_type == kTopicResource && keys &&
+           std::ranges::any_of(*keys, is_strategy) && std::ranges::all_of(*keys, is_for_readers) &&
            may(request, access::Operation::kDescribe, access::ResourceType::kTopic,
                asked.resource_name);
 }
@@ -323,7 +327,7 @@ port::Task<Response> handle_describe_configs(Request request) {
         answer.resource_type = asked.resource_type;
         answer.resource_name = asked.resource_name;
         const auto type = static_cast<metadata::ConfigResource>(asked.resource_type);
-        const ErrorCode denied = may_know_strategy(request, asked)
+        const ErrorCode denied = may_read_table_settings(request, asked)
                                      ? ErrorCode::kNone
                                      : check_config_access(request, type, asked.resource_name);
         if (denied != ErrorCode::kNone) {
