@@ -89,6 +89,18 @@ def test_kills_while_files_are_made_change_no_answer(node):
     assert ask(node, SUMS) == wanted
 
 
+def test_a_crash_of_the_column_builder_ends_no_session(node):
+    fill(node, 130_000)
+    assert node.column_builders == []
+    with psycopg.connect(host="127.0.0.1", port=node.postgres_port, user="ann", autocommit=True) as session:
+        session.execute("CREATE INDEX ON events (id)")
+        eventually(lambda: node.column_builders, "the builder has started")
+        os.kill(node.column_builders[0], signal.SIGKILL)
+        eventually(lambda: files(node, "*.sorted"), "the next builder has done the jobs")
+        assert session.execute("SELECT word FROM events WHERE id = 4711").fetchall() == [("w11",)]
+    assert node.metric("dlog_sql_engines_lost_total") == 0
+
+
 @pytest.mark.full
 def test_records_that_are_deleted_leave_the_files(node):
     fill(node, 130_000, ", columns = 'always'")

@@ -77,6 +77,12 @@ def children_of(pid: int) -> list[int]:
     return found
 
 
+def is_column_builder(pid: int) -> bool:
+    with contextlib.suppress(OSError):  # The process has just ended.
+        return b"is-builder=1" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()
+    return False
+
+
 def suspend(pid: int) -> None:
     """Sends SIGSTOP and waits for its effect: the other threads run until the one that gets the signal is scheduled."""
 
@@ -162,7 +168,11 @@ class Node:
     @property
     def engines(self) -> list[int]:
         """The processes that run its SQL."""
-        return children_of(self.pid)
+        return [pid for pid in children_of(self.pid) if not is_column_builder(pid)]
+
+    @property
+    def column_builders(self) -> list[int]:
+        return list(filter(is_column_builder, children_of(self.pid)))
 
     def command(self) -> list[str]:
         flags = {

@@ -17,18 +17,18 @@ using std::chrono::nanoseconds;
 /// The pause after a turn without a job.
 constexpr std::chrono::milliseconds kIdlePause(500);
 
-nanoseconds cpu_time_of_thread() {
-    timespec time{};
-    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return std::chrono::seconds(time.tv_sec) + nanoseconds(time.tv_nsec);
-}
-
 std::int64_t now_ms() {
     const auto now = std::chrono::steady_clock::now().time_since_epoch();
     return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
 }
 
 }  // namespace
+
+nanoseconds cpu_time_of_thread() {
+    timespec time{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return std::chrono::seconds(time.tv_sec) + nanoseconds(time.tv_nsec);
+}
 
 nanoseconds rest_after(nanoseconds worked, std::uint32_t percent) {
     DLOG_ASSERT(percent >= 1 && percent <= 100, percent);

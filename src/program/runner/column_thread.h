@@ -51,6 +51,7 @@ class ColumnThread {
     std::thread thread_;
 };
 
+[[nodiscard]] std::chrono::nanoseconds cpu_time_of_thread();
 /// How long to sleep after `worked`, so that the work has this share of the time.
 [[nodiscard]] std::chrono::nanoseconds rest_after(std::chrono::nanoseconds worked,
                                                   std::uint32_t percent);

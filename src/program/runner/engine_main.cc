@@ -28,6 +28,7 @@
 #include "remote/frame_stream.h"
 #include "remote/node_link.h"
 #include "remote/remote_log.h"
+#include "runner/build_jobs.h"
 #include "runner/column_thread.h"
 #include "runner/query_threads.h"
 #include "runner/sessions.h"
@@ -160,6 +161,16 @@ std::unique_ptr<runner::ColumnThread> keep_columns(
             .complain = complain});
 }
 
+/// Returns an empty function unless this process is the column builder.
+runner::TableFiles::Build serve_builds(engine::Engine& engine, const channel::StartOptions& options,
+                                       const runner::TableKeeper::FindLog& find_log) {
+    if (!options.engine.is_builder) return {};
+    const auto jobs = std::make_shared<runner::BuildJobs>(engine, options.columns_cpu_percent);
+    return [jobs, find_log](std::string_view request, const std::atomic<bool>& is_unwanted) {
+        return jobs->run(find_log(0), request, is_unwanted);
+    };
+}
+
 /// Serves each core on a thread of its own, and returns when the node has gone.
 void serve(std::deque<runner::Sessions>& cores, runner::QueryThreads& queries,
            runner::TableFiles& files) {
@@ -216,8 +227,8 @@ int main(int count, char** arguments) {
     answers::Apis apis(options->engine.memory_bytes);
     runner::QueryThreads queries(options->statements_max);
     runner::Ticker ticker(runner::kShortMost);
-    runner::TableFiles files(*engine);
     const auto find_log = keeper_logs(logs, remote::NodePages(memory));
+    runner::TableFiles files(*engine, serve_builds(*engine, *options, find_log));
     const auto keeper = keep_tables(*engine, find_log, clients.front());
     const auto columns = keep_columns(*engine, options->columns_cpu_percent, find_log, *keeper,
                                       remote::NodePages(memory), clients.front());

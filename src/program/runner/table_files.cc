@@ -94,16 +94,24 @@ TableFiles::CopyPtr TableFiles::copy_for(const channel::TableCopyCall& call) {
         known->second->asked_at = Clock::now();
         return known->second;
     }
+    // The builder has one requester, so a new job means that it has abandoned the others.
+    if (build_ && call.at == 0) drop_all();
     if (is_stopping_ || call.at != 0 || copies_.size() >= kCopiesMost) return nullptr;
     const CopyPtr copy = copies_.emplace(call.number, std::make_shared<Copy>()).first->second;
     threads_.add({}, [this, copy, topic_id = call.topic_id, version = call.version] {
-        auto file = engine_.copy_table(topic_id, version, copy->is_unwanted);
+        auto file = build_ ? build_(version, copy->is_unwanted)
+                           : engine_.copy_table(topic_id, version, copy->is_unwanted);
         const std::lock_guard lock(mutex_);
         copy->file = std::move(file);
         copy->is_made = true;
         made_.notify_all();
     });
     return copy;
+}
+
+void TableFiles::drop_all() {
+    for (const auto& [number, copy] : copies_) copy->is_unwanted = true;
+    copies_.clear();
 }
 
 void TableFiles::drop_idle() {
@@ -119,7 +127,7 @@ void TableFiles::stop() {
     {
         const std::lock_guard lock(mutex_);
         is_stopping_ = true;
-        for (const auto& [number, copy] : copies_) copy->is_unwanted = true;
+        drop_all();
         made_.notify_all();
     }
     (void)threads_.finish(std::chrono::hours(1));

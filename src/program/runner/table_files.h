@@ -1,6 +1,7 @@
 /// Gives other nodes copies of the files in which this engine keeps the rows of tables.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
@@ -10,6 +11,8 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string_view>
+#include <utility>
 
 #include "base/buffer.h"
 #include "channel/messages/copies.h"
@@ -21,7 +24,11 @@ namespace dlog::runner {
 /// Any thread may call it.
 class TableFiles {
   public:
-    explicit TableFiles(engine::Engine& engine) : engine_(engine) {}
+    /// In the column builder, this takes the place of `Engine::copy_table`.
+    using Build = std::function<std::unique_ptr<engine::TableCopy>(
+        std::string_view request, const std::atomic<bool>& is_unwanted)>;
+    explicit TableFiles(engine::Engine& engine, Build build = {})
+        : engine_(engine), build_(std::move(build)) {}
 
     /// Nothing to refuse.
     using Reply = std::move_only_function<void(std::optional<Buffer> answer)>;
@@ -42,10 +49,13 @@ class TableFiles {
     [[nodiscard]] std::optional<Buffer> next_piece(const channel::TableCopyCall& call);
     /// Begins the copy if the call is the first one for it. Null if there is none, or no room.
     [[nodiscard]] CopyPtr copy_for(const channel::TableCopyCall& call);
+    /// Needs the mutex.
+    void drop_all();
 
     static constexpr std::size_t kCopiesMost = 2;
 
     engine::Engine& engine_;
+    const Build build_;
     std::mutex mutex_;
     std::condition_variable made_;
     std::map<std::int64_t, CopyPtr> copies_;

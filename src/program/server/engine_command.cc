@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "channel/start_options.h"
+#include "columnar/build_request.h"
 #include "node/engine_folders.h"
 #include "page/layout.h"
 #include "server/own_program.h"
@@ -60,14 +61,18 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
     const std::size_t thread_count =
         statements_max + channel::kWaitingStatementsMost + 2 * core_count + 5;
     const std::string folder = node::engine_folder(config.text("data.dir"), rights);
+    const bool is_builder = rights == columnar::kBuilderName;
     channel::StartOptions options{
         .engine = {.memory_bytes = memory_bytes,
                    .spill_folder = folder + kSpill,
                    .tables_folder = folder + kTables,
                    .threads = static_cast<std::uint32_t>(core_count),
-                   .columns_folder = folder + node::kColumnsFolder,
+                   .columns_folder = is_builder ? iceberg_folder(config.text("data.dir"))
+                                                : folder + node::kColumnsFolder,
                    .columns_bytes = config.integer("sql.columns.bytes"),
-                   .serves_always = rights.empty()},
+                   .serves_always = rights.empty(),
+                   .uses_builder = rights.empty(),
+                   .is_builder = is_builder},
         // DuckDB may take as much again for lists and texts.
         .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes,
         .columns_cpu_percent = columns_cpu_percent(config),
@@ -101,6 +106,9 @@ void clean_engine_folders(const std::string& data_dir, const std::optional<std::
     namespace fs = std::filesystem;
     std::error_code ignored;  // The next call tries again.
     fs::remove_all(node::engine_folder(data_dir, rights.value_or("")) + kSpill, ignored);
+    if (!rights || *rights == columnar::kBuilderName) {
+        fs::remove_all(node::engine_folder(data_dir, columnar::kBuilderName), ignored);
+    }
     const auto oldest = fs::file_time_type::clock::now() - kUnusedMost;
     for (fs::directory_iterator next(data_dir + node::kEnginesFolder, ignored);
          next != fs::directory_iterator(); next.increment(ignored)) {

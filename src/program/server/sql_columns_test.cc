@@ -354,6 +354,29 @@ TEST_CASE("an engine for other rights gets column files from the one for all, if
     node.call(2, rule);
     CHECK(node.ask() == "hello");
     CHECK(std::get<channel::Truth>(node.ask_log(question).message).is_true);
+
+    // It cannot use the column builder, which may read every topic.
+    ++question.copy;
+    question.version = columnar::BuildRequest{"t", {.topic_id = id, .offsets = {0, 4}}}.text();
+    node.script = offer_copies;
+    CHECK_FALSE(std::get<channel::Truth>(node.ask_log(question).message).is_true);
+}
+
+TEST_CASE("the column builder starts for a job of the engine for all rights, and ends when idle") {
+    ColumnNode node(offer_copies, {.engines_most = 2}, false);
+    channel::FindCopy job;
+    job.topic = "t";
+    job.topic_id = node.create("t", {{"columns", "always"}});
+    job.version = columnar::BuildRequest{"t", {.topic_id = job.topic_id, .offsets = {0, 4}}}.text();
+    node.wait(60);
+    CHECK(node.starts == 1);
+    const auto requester = node.engine;
+    CHECK(std::get<channel::Truth>(node.ask_log(job).message).is_true);
+    CHECK(node.rights == columnar::kBuilderName);
+    CHECK(is<channel::Batches>(node.ask_log(read_of("t", job.topic_id, 1))));
+    node.wait(400);
+    CHECK(node.engine->is_dead);
+    CHECK_FALSE(requester->is_dead);
 }
 
 }  // namespace

@@ -20,6 +20,8 @@ void visit_all(Options& options, Visit visit) {
     visit("columns-folder", options.engine.columns_folder);
     visit("columns-bytes", options.engine.columns_bytes);
     visit("serves-always", options.engine.serves_always);
+    visit("uses-builder", options.engine.uses_builder);
+    visit("is-builder", options.engine.is_builder);
     visit("column-group-rows", options.engine.column_group_rows);
     visit("columns-cpu-percent", options.columns_cpu_percent);
     visit("process-bytes", options.process_bytes);

@@ -25,11 +25,13 @@ constexpr std::int64_t kMissPauseMs = 2'000;
 /// Holds its file, so that the file stays on disk.
 class ColumnFileCopy final : public engine::TableCopy {
   public:
-    explicit ColumnFileCopy(ColumnFilePtr file)
-        : file_(std::move(file)), stream_(file_->path(), std::ios::binary) {}
+    ColumnFileCopy(std::string head, ColumnFilePtr file)
+        : file_(std::move(file)), piece_(std::move(head)) {
+        if (file_) stream_.open(file_->path(), std::ios::binary);
+    }
 
     engine::Result<std::optional<std::string_view>> next() override {
-        if (!std::exchange(has_named_, true)) return piece_ = file_->name().text();
+        if (!std::exchange(has_named_, true)) return piece_;
         piece_.resize(kColumnCopyPieceBytes);
         stream_.read(piece_.data(), kColumnCopyPieceBytes);
         piece_.resize(static_cast<std::size_t>(stream_.gcount()));
@@ -44,15 +46,6 @@ class ColumnFileCopy final : public engine::TableCopy {
     std::string piece_;
     bool has_named_ = false;
 };
-
-/// Returns nothing at the end, after an error, and if the work is given up.
-std::optional<std::string_view> next_piece(engine::TableCopy& copy, const Target& target) {
-    while (target.pause()) {
-        const std::optional<std::string_view> piece = copy.next().value_or(std::nullopt);
-        if (!piece || !piece->empty()) return piece;
-    }
-    return std::nullopt;
-}
 
 /// Whether the log has all records of the file, and the same ones.
 bool fits_log(const Target& target, const FileName& name) {
@@ -86,11 +79,7 @@ std::optional<std::int64_t> replaced_bytes(const Target& target, const FileName&
 bool receive(engine::TableCopy& copy, const Target& target, const FileName& name) {
     const std::optional<std::int64_t> replaced = replaced_bytes(target, name);
     if (!replaced || !fits_log(target, name)) return false;
-    NewColumnFile file(target.store, name, *replaced);
-    while (const auto piece = next_piece(copy, target)) value_or_raise(file.append(*piece));
-    if (file.bytes() == 0 || file.name() != name) return false;
-    (void)value_or_raise(file.finish());
-    return true;
+    return receive_file(copy, target.store, name, *replaced, target.pause) != nullptr;
 }
 
 std::vector<Stretch> find_gaps(const Target& target, bool wants_all) {
@@ -115,7 +104,28 @@ std::unique_ptr<engine::TableCopy> copy_requested(ColumnStore& store, const std:
                                                   const columnar::CopyRequest& request) {
     ColumnFilePtr file = find_requested(store, topic_id, request);
     if (!file || !store.check_bytes(file)) return nullptr;
-    return std::make_unique<ColumnFileCopy>(std::move(file));
+    return stream_file(file->name().text(), file);
+}
+
+std::unique_ptr<engine::TableCopy> stream_file(std::string head, ColumnFilePtr file) {
+    return std::make_unique<ColumnFileCopy>(std::move(head), std::move(file));
+}
+
+std::optional<std::string_view> next_piece(engine::TableCopy& copy,
+                                           const std::function<bool()>& pause) {
+    while (pause()) {
+        const std::optional<std::string_view> piece = copy.next().value_or(std::nullopt);
+        if (!piece || !piece->empty()) return piece;
+    }
+    return std::nullopt;
+}
+
+ColumnFilePtr receive_file(engine::TableCopy& copy, ColumnStore& store, const FileName& name,
+                           std::int64_t replaced_bytes, const std::function<bool()>& pause) {
+    NewColumnFile file(store, name, replaced_bytes);
+    while (const auto piece = next_piece(copy, pause)) value_or_raise(file.append(*piece));
+    if (file.bytes() == 0 || file.name() != name) return nullptr;
+    return value_or_raise(file.finish());
 }
 
 bool ColumnCopies::fetch(const Target& target, std::int64_t offset) {
@@ -125,7 +135,7 @@ bool ColumnCopies::fetch(const Target& target, std::int64_t offset) {
     const std::int64_t least = std::max(offset, offset == refused_.first ? refused_.end : 0) + 1;
     const auto copy = target.log.find_copy(target.topic, request.text(), least);
     if (!copy) return false;
-    const auto name = columnar::parse_file_name(next_piece(*copy, target).value_or(""));
+    const auto name = columnar::parse_file_name(next_piece(*copy, target.pause).value_or(""));
     if (!name || name->topic_id != target.topic->id || !request.fits(*name)) return false;
     if (receive(*copy, target, *name)) return true;
     refused_ = {offset, name->offsets.end};

@@ -23,6 +23,19 @@ namespace dlog::duck {
 [[nodiscard]] std::unique_ptr<engine::TableCopy> copy_requested(
     ColumnStore& store, const std::string& topic_id, const columnar::CopyRequest& request);
 
+/// Returns `head` as the first piece, and then the file's bytes, if there is a file.
+[[nodiscard]] std::unique_ptr<engine::TableCopy> stream_file(std::string head, ColumnFilePtr file);
+/// Waits for the next bytes. Returns nothing at the end, after an error, or if `pause` returns
+/// false.
+[[nodiscard]] std::optional<std::string_view> next_piece(engine::TableCopy& copy,
+                                                         const std::function<bool()>& pause);
+/// Adds the rest of `copy` to the store. Returns null if the bytes do not match the name's
+/// checksum. Throws if the store cannot write them.
+[[nodiscard]] ColumnFilePtr receive_file(engine::TableCopy& copy, ColumnStore& store,
+                                         const columnar::FileName& name,
+                                         std::int64_t replaced_bytes,
+                                         const std::function<bool()>& pause);
+
 /// Fetches the files of one partition from other engines. Its functions return whether the store
 /// has a new file, and throw if the store cannot write it. For one thread at a time.
 class ColumnCopies {

@@ -6,11 +6,12 @@
 #include <optional>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/result.h"
 #include "columnar/jobs.h"
+#include "duck/column_builder.h"
 #include "duck/column_copies.h"
 #include "duck/column_layout.h"
-#include "duck/column_maker.h"
 #include "duck/errors.h"
 #include "duck/iceberg_tables.h"
 #include "duck/table_indexes.h"
@@ -89,6 +90,16 @@ struct VisitedPartition {
 
     [[nodiscard]] Stretch offsets() const { return {range.first, range.end}; }
     [[nodiscard]] bool takes_jobs() const { return turn.now_ms >= visits.jobs_due_ms; }
+    [[nodiscard]] columnar::FileName name_for(Stretch covered) const {
+        DLOG_ASSERT(!covered.is_empty() && range.epoch >= 0, covered.first, covered.end,
+                    range.epoch);
+        return {.topic_id = visits.topic->id,
+                .partition = partition,
+                .offsets = covered,
+                .epoch = range.epoch,
+                .columns = visits.wanted.columns,
+                .generation = visits.topic->cleanup_generation};
+    }
 };
 
 /// Returns the first current file that has no sorted copy of the column, or null.
@@ -113,7 +124,8 @@ class Keeper final : public engine::ColumnKeeper {
           serves_always_(options.serves_always),
           store_(std::move(store)),
           connect_(std::move(connect)),
-          iceberg_(store_, connect_, sizes_.group) {}
+          builder_(options, connect_),
+          iceberg_(store_, connect_, builder_) {}
 
     engine::Result<bool> keep(const Turn& turn) override {
         store_->make_room();
@@ -315,19 +327,10 @@ class Keeper final : public engine::ColumnKeeper {
         };
         if (!job && std::ranges::none_of(wanted.sorted_ids, is_missing)) return false;
 
-        const auto session = connect_(place.turn.log);
-        begin_transaction(*session);
-        const ColumnMaker maker{.context = session->context(),
-                                .store = *store_,
-                                .topic = place.visits.topic,
-                                .partition = place.partition,
-                                .epoch = place.range.epoch,
-                                .group_rows = sizes_.group,
-                                .pause = place.turn.pause};
-        if (!job) return sort_next(maker, wanted, files);
+        if (!job) return sort_next(place, files);
         if (job->kind == Job::Kind::kMake) {
-            made_rows_ += maker.make(place.turn.log,
-                                     place.visits.copies[place.partition].aligned(job->offsets));
+            const Stretch offsets = place.visits.copies[place.partition].aligned(job->offsets);
+            made_rows_ += build(place, place.name_for(offsets), {});
             return true;
         }
         std::erase_if(files, [&](const ColumnFilePtr& file) {
@@ -337,20 +340,34 @@ class Keeper final : public engine::ColumnKeeper {
         if (files.front()->name().offsets.first < place.range.first) store_->remove(files.front());
         // A damaged file is gone now, and the next job makes it again.
         if (std::ranges::all_of(files, [&](const auto& file) { return store_->check_bytes(file); }))
-            merged_rows_ += maker.merge(files, job->offsets);
+            merged_rows_ += build(place, place.name_for(job->offsets), files);
         return true;
     }
 
+    /// Returns the number of rows in the new file.
+    std::int64_t build(const VisitedPartition& place, columnar::FileName target,
+                       std::vector<ColumnFilePtr> inputs) {
+        ColumnJob job{
+            .topic = place.visits.topic, .target = std::move(target), .inputs = std::move(inputs)};
+        if (job.target.sorted_by == 0)
+            for (const ColumnFilePtr& input : job.inputs) job.replaced_bytes += input->bytes();
+        return builder_.build(job, *store_, place.turn.log, place.turn.pause).row_count;
+    }
+
     /// Makes one sorted copy that is missing. Returns false if none is.
-    bool sort_next(const ColumnMaker& maker, const WantedFiles& wanted,
-                   const std::vector<ColumnFilePtr>& files) {
-        for (const FileColumn& column : file_columns(maker.context, *maker.topic)) {
+    bool sort_next(const VisitedPartition& place, const std::vector<ColumnFilePtr>& files) {
+        const WantedFiles& wanted = place.visits.wanted;
+        const auto session = connect_(place.turn.log);
+        begin_transaction(*session);
+        for (const FileColumn& column : file_columns(session->context(), *place.visits.topic)) {
             if (!std::ranges::binary_search(wanted.sorted, column.source) ||
                 !is_sortable(column.type))
                 continue;
             const ColumnFilePtr file = find_unsorted(files, wanted, column.id);
             if (!file) continue;
-            if (store_->check_bytes(file)) merged_rows_ += maker.sort(*file, column);
+            columnar::FileName target = file->name();
+            target.sorted_by = column.id;
+            if (store_->check_bytes(file)) merged_rows_ += build(place, std::move(target), {file});
             return true;
         }
         return false;
@@ -360,6 +377,7 @@ class Keeper final : public engine::ColumnKeeper {
     const bool serves_always_;
     const std::shared_ptr<ColumnStore> store_;
     const Connect connect_;
+    const ColumnBuilder builder_;
     IcebergTables iceberg_;
     std::map<std::string, Visits> topics_;  ///< by id
     std::int64_t topics_version_ = -1;

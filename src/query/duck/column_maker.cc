@@ -12,7 +12,6 @@
 namespace dlog::duck {
 namespace {
 
-using columnar::FileName;
 using columnar::Stretch;
 using duckdb::Value;
 
@@ -52,16 +51,6 @@ std::unique_ptr<FileWriter> make_writer(duckdb::ClientContext& context,
 
 GroupWriter::Append append_to(NewColumnFile& file) {
     return [&file](std::string_view bytes) { value_or_raise(file.append(bytes)); };
-}
-
-FileName name_for(const ColumnMaker& maker, Stretch offsets) {
-    DLOG_ASSERT(!offsets.is_empty() && maker.epoch >= 0, offsets.first, offsets.end, maker.epoch);
-    return {.topic_id = maker.topic->id,
-            .partition = maker.partition,
-            .offsets = offsets,
-            .epoch = maker.epoch,
-            .columns = hash_of_columns(*maker.topic),
-            .generation = maker.topic->cleanup_generation};
 }
 
 /// Hands these columns of the file's rows at `offsets` to `take`, in order.
@@ -114,7 +103,8 @@ void GroupWriter::finish() {
     append_(writer_->take());
 }
 
-std::int64_t ColumnMaker::make(engine::Log& log, Stretch offsets) const {
+BuiltFile ColumnMaker::make(engine::Log& log) const {
+    const Stretch offsets = target.offsets;
     const std::vector<FileColumn> columns = file_columns(context, *topic);
     std::vector<Source> sources;
     for (const FileColumn& column : columns) sources.push_back(column.source);
@@ -124,12 +114,12 @@ std::int64_t ColumnMaker::make(engine::Log& log, Stretch offsets) const {
     const auto offset_place =
         static_cast<std::size_t>(std::ranges::find(sources, Source::kOffset) - sources.begin());
 
-    NewColumnFile file(store, name_for(*this, offsets));
+    NewColumnFile file(store, target, replaced_bytes);
     GroupWriter writer(context, columns, group_rows, append_to(file), pause);
     RecordColumns records(context, topic, std::move(sources), std::move(declared));
-    records.open(partition,
+    records.open(target.partition,
                  log.read({.topic = topic,
-                           .partition = partition,
+                           .partition = target.partition,
                            .range = {.first = offsets.first, .end = offsets.end},
                            .needs_headers = true}),
                  {});
@@ -142,15 +132,13 @@ std::int64_t ColumnMaker::make(engine::Log& log, Stretch offsets) const {
         break;
     }
     writer.finish();
-    value_or_raise(file.finish());
-    return writer.row_count();
+    return {.file = value_or_raise(file.finish()), .row_count = writer.row_count()};
 }
 
-std::int64_t ColumnMaker::merge(const std::vector<ColumnFilePtr>& files, Stretch offsets) const {
+BuiltFile ColumnMaker::merge(const std::vector<ColumnFilePtr>& files) const {
+    const Stretch offsets = target.offsets;
     const std::vector<FileColumn> columns = file_columns(context, *topic);
-    std::int64_t replaced_bytes = 0;
-    for (const ColumnFilePtr& each : files) replaced_bytes += each->bytes();
-    NewColumnFile file(store, name_for(*this, offsets), replaced_bytes);
+    NewColumnFile file(store, target, replaced_bytes);
     GroupWriter writer(context, columns, group_rows, append_to(file), pause);
     std::int64_t next = offsets.first;
     for (const ColumnFilePtr& each : files) {
@@ -160,32 +148,31 @@ std::int64_t ColumnMaker::merge(const std::vector<ColumnFilePtr>& files, Stretch
         read_rows(context, *each, part, columns,
                   [&](duckdb::DataChunk& rows) { writer.add(rows); });
         // The new checksum must not vouch for bytes that changed while they were read.
-        if (!store.check_bytes(each)) throw duckdb::IOException("a column file is damaged");
+        if (!each->is_intact()) throw duckdb::IOException("a column file is damaged");
         next = part.end;
     }
     DLOG_ASSERT(next == offsets.end, next, offsets.end);
     writer.finish();
-    value_or_raise(file.finish());
-    return writer.row_count();
+    return {.file = value_or_raise(file.finish()), .row_count = writer.row_count()};
 }
 
-std::int64_t ColumnMaker::sort(const ColumnFile& file, const FileColumn& column) const {
-    const std::vector<FileColumn> columns{column,
+BuiltFile ColumnMaker::sort(const ColumnFile& file) const {
+    const std::vector<FileColumn> all = file_columns(context, *topic);
+    const auto column = std::ranges::find(all, target.sorted_by, &FileColumn::id);
+    DLOG_ASSERT(column != all.end(), target.sorted_by);
+    const std::vector<FileColumn> columns{*column,
                                           {.name = "_offset",
                                            .type = duckdb::LogicalType::BIGINT,
                                            .id = field_id(*topic, Source::kOffset),
                                            .source = Source::kOffset}};
-    FileName name = file.name();
-    name.sorted_by = column.id;
-    NewColumnFile copy(store, std::move(name));
+    NewColumnFile copy(store, target);
     SortedCopyBuilder builder(context, file.name().offsets);
     read_rows(context, file, file.name().offsets, columns,
               [&](duckdb::DataChunk& rows) { builder.add(rows); });
     const std::string_view bytes = builder.finish();
     for (std::size_t at = 0; at < bytes.size(); at += kSyncPieceBytes)
         value_or_raise(copy.append(bytes.substr(at, kSyncPieceBytes)));
-    value_or_raise(copy.finish());
-    return builder.row_count();
+    return {.file = value_or_raise(copy.finish()), .row_count = builder.row_count()};
 }
 
 }  // namespace dlog::duck

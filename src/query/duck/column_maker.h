@@ -46,25 +46,32 @@ class GroupWriter {
     std::size_t row_bytes_ = 0;
 };
 
-/// Each function adds one file to the store, and returns the number of its rows. They throw as
+struct BuiltFile {
+    ColumnFilePtr file;
+    std::int64_t row_count = 0;
+    /// Only for a keyed table: the records that the rows were made of, by partition.
+    std::vector<engine::OffsetRange> ranges = {};
+};
+
+/// Each function adds the file `target` to the store. They throw as
 /// `GroupWriter` does, and then leave nothing behind.
 struct ColumnMaker {
     /// It has a transaction.
     duckdb::ClientContext& context;
     ColumnStore& store;
     engine::TopicPtr topic;
-    std::int32_t partition = 0;
-    /// The epoch that the partition ends in. The files that are read were checked against it.
-    std::int32_t epoch = 0;
+    columnar::FileName target;
+    /// As for `NewColumnFile`.
+    std::int64_t replaced_bytes = 0;
     std::int64_t group_rows = 0;
     Pause pause;
 
     /// The file ends earlier if the records are large.
-    std::int64_t make(engine::Log& log, columnar::Stretch offsets) const;
-    /// `files` have the topic's present columns and cover `offsets`, in order.
-    std::int64_t merge(const std::vector<ColumnFilePtr>& files, columnar::Stretch offsets) const;
+    BuiltFile make(engine::Log& log) const;
+    /// `files` have the topic's present columns and cover the target's offsets, in order.
+    BuiltFile merge(const std::vector<ColumnFilePtr>& files) const;
     /// `file` has the topic's present columns.
-    std::int64_t sort(const ColumnFile& file, const FileColumn& column) const;
+    BuiltFile sort(const ColumnFile& file) const;
 };
 
 }  // namespace dlog::duck

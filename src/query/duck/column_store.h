@@ -36,6 +36,8 @@ class ColumnFile {
     [[nodiscard]] const std::string& path() const { return path_; }
     [[nodiscard]] std::int64_t bytes() const { return stamp_.bytes; }
     [[nodiscard]] bool is_sorted_copy() const { return name_.sorted_by != 0; }
+    /// Whether the bytes match the checksum in the name.
+    [[nodiscard]] bool is_intact();
     /// Says that it is in use, so others make room first.
     void touch() { used_at_ = Clock::now(); }
 
@@ -50,7 +52,6 @@ class ColumnFile {
         bool operator==(const Stamp&) const = default;
     };
     [[nodiscard]] static Stamp stamp_of(const std::string& path);
-    [[nodiscard]] bool is_intact();
 
     const columnar::FileName name_;
     const std::string path_;

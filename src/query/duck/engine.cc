@@ -8,6 +8,7 @@
 #include "duck/builtin.h"
 #include "duck/catalog.h"
 #include "duck/client_functions.h"
+#include "duck/column_builder.h"
 #include "duck/column_copies.h"
 #include "duck/column_keeper.h"
 #include "duck/cypher_functions.h"
@@ -50,7 +51,7 @@ class DuckEngine : public engine::Engine {
   public:
     explicit DuckEngine(const engine::Options& options)
         : options_(options), database_(open(options)), views_(make_views()) {
-        if (options.columns_folder.empty()) return;
+        if (options.columns_folder.empty() || options.is_builder) return;
         columns_ = std::make_shared<ColumnStore>(options.columns_folder, options.columns_bytes);
         columns_->make_room();
         if (options.columns_bytes == 0) return;
@@ -114,6 +115,13 @@ class DuckEngine : public engine::Engine {
     }
 
     engine::ColumnKeeper* column_keeper() override { return column_keeper_.get(); }
+
+    std::unique_ptr<engine::TableCopy> build_column_file(engine::Log& log, std::string_view request,
+                                                         const Pause& pause) override {
+        const ColumnBuilder builder(options_,
+                                    [this](engine::Log& source) { return connect_keeper(source); });
+        return builder.serve(request, log, pause);
+    }
 
   private:
     /// After an internal error DuckDB refuses every statement. It holds nothing that lasts. Needs

@@ -50,8 +50,8 @@ struct IcebergTables::Visit {
 };
 
 IcebergTables::IcebergTables(std::shared_ptr<ColumnStore> store, Connect connect,
-                             std::int64_t group_rows)
-    : store_(std::move(store)), connect_(std::move(connect)), group_rows_(group_rows) {
+                             const ColumnBuilder& builder)
+    : store_(std::move(store)), connect_(std::move(connect)), builder_(builder) {
     std::error_code ignored;  // Without a folder, the first snapshot fails and says why.
     folder_ = std::filesystem::absolute(store_->folder(), ignored).lexically_normal();
     for (const auto& entry : std::filesystem::directory_iterator(folder_, ignored)) {
@@ -158,8 +158,14 @@ void IcebergTables::write_rows_if_due(Visit& visit) {
     if (visit.turn.now_ms < table.rows_due_ms || is_too_wide(*table.topic)) return;
     if (find_rows(visit).ends == each_of(visit.ranges, &OffsetRange::end)) return;
     table.rows_due_ms = visit.turn.now_ms + kRowsFailedPauseMs;
-    const TableFile written = write_table_file(*connect_(visit.turn.log), *store_, *table.topic,
-                                               group_rows_, visit.turn.pause);
+    ColumnJob job{.topic = table.topic,
+                  .target = {.topic_id = table.topic->id,
+                             .partition = kRowsPartition,
+                             .offsets = {0, engine::sum_of_ends(visit.ranges)},
+                             .columns = hash_of_table(*table.topic)}};
+    for (const ColumnFilePtr& old : store_->files(table.topic->id, kRowsPartition))
+        job.replaced_bytes += old->bytes();
+    const BuiltFile written = builder_.build(job, *store_, visit.turn.log, visit.turn.pause);
     table.rows_due_ms = visit.turn.now_ms + kRowsPauseLeastMs + written.row_count / kRowsPerPauseMs;
     visit.ranges = table.written = written.ranges;
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "duck/column_builder.h"
 #include "duck/column_store.h"
 #include "duck/iceberg_snapshots.h"
 #include "duck/table_file.h"
@@ -21,7 +22,8 @@ namespace dlog::duck {
 class IcebergTables {
   public:
     /// Takes the tables of an earlier process out of the catalog: their files are not checked yet.
-    IcebergTables(std::shared_ptr<ColumnStore> store, Connect connect, std::int64_t group_rows);
+    IcebergTables(std::shared_ptr<ColumnStore> store, Connect connect,
+                  const ColumnBuilder& builder);
 
     /// Withdraws the tables of all other topics.
     void set_topics(std::span<const engine::TopicPtr> topics);
@@ -56,7 +58,7 @@ class IcebergTables {
 
     const std::shared_ptr<ColumnStore> store_;
     const Connect connect_;
-    const std::int64_t group_rows_;
+    const ColumnBuilder& builder_;
     std::string folder_;                   ///< the store's, as an absolute path
     std::map<std::string, Table> tables_;  ///< by the topic's id
     /// The paths of an earlier process's snapshots, which may still have readers.

@@ -78,8 +78,9 @@ std::uint32_t hash_of_table(const engine::Topic& topic) {
     return codec::extend_crc32c(hash_of_columns(topic), as_bytes(keys));
 }
 
-TableFile write_table_file(DuckSession& session, ColumnStore& store, const engine::Topic& topic,
-                           std::int64_t group_rows, const Pause& pause) {
+BuiltFile write_table_file(DuckSession& session, ColumnStore& store, const engine::Topic& topic,
+                           std::int64_t replaced_bytes, std::int64_t group_rows,
+                           const Pause& pause) {
     DLOG_ASSERT(topic.is_keyed() && topic.secrecy.empty(), topic.name);
     duckdb::ClientContext& context = session.context();
     begin_transaction(session);
@@ -89,9 +90,6 @@ TableFile write_table_file(DuckSession& session, ColumnStore& store, const engin
         ranges = pin_table(context, topic);
         columns = table_columns(context, topic);
     });
-    std::int64_t replaced_bytes = 0;
-    for (const ColumnFilePtr& old : store.files(topic.id, kRowsPartition))
-        replaced_bytes += old->bytes();
     NewColumnFile file(store,
                        {.topic_id = topic.id,
                         .partition = kRowsPartition,
@@ -109,8 +107,9 @@ TableFile write_table_file(DuckSession& session, ColumnStore& store, const engin
         writer.add(*rows);
     }
     writer.finish();
-    value_or_raise(file.finish());
-    return {.ranges = std::move(ranges), .row_count = writer.row_count()};
+    return {.file = value_or_raise(file.finish()),
+            .row_count = writer.row_count(),
+            .ranges = std::move(ranges)};
 }
 
 }  // namespace dlog::duck

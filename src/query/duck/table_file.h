@@ -31,15 +31,10 @@ void begin_transaction(DuckSession& session);
 /// Like `hash_of_columns`, but it also changes with the PRIMARY KEY.
 [[nodiscard]] std::uint32_t hash_of_table(const engine::Topic& topic);
 
-struct TableFile {
-    /// The records that the rows were made of, by partition.
-    std::vector<engine::OffsetRange> ranges;
-    std::int64_t row_count = 0;
-};
-
 /// Adds a file with the present rows to the store. `session` is new, and of no use afterwards.
 /// Throws as `GroupWriter` does.
-TableFile write_table_file(DuckSession& session, ColumnStore& store, const engine::Topic& topic,
-                           std::int64_t group_rows, const Pause& pause);
+BuiltFile write_table_file(DuckSession& session, ColumnStore& store, const engine::Topic& topic,
+                           std::int64_t replaced_bytes, std::int64_t group_rows,
+                           const Pause& pause);
 
 }  // namespace dlog::duck

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -162,6 +163,10 @@ struct Options {
     bool serves_always = true;
     /// The rows of a row group in a column file. The sizes of files follow from it.
     std::int64_t column_group_rows = 122'880;
+    /// The column builder writes this engine's column files (columnar/build_request.h).
+    bool uses_builder = false;
+    /// This engine is the column builder. It only reads `columns_folder`.
+    bool is_builder = false;
 };
 
 /// The memory that tables with a PRIMARY KEY take beside their files.
@@ -210,6 +215,11 @@ class Engine {
     [[nodiscard]] virtual TableMemory table_memory() { return {}; }
     /// Null if the engine has no folder for column files.
     [[nodiscard]] virtual ColumnKeeper* column_keeper() { return nullptr; }
+    /// Runs a `columnar::BuildRequest`, one at a time. `pause` is as in `ColumnKeeper::Turn`.
+    [[nodiscard]] virtual std::unique_ptr<TableCopy> build_column_file(
+        Log& /*log*/, std::string_view /*request*/, const std::function<bool()>& /*pause*/) {
+        return nullptr;
+    }
 };
 
 /// Defined by the room `duck`. Takes about 100 ms.

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "columnar/build_request.h"
 #include "port/spawn.h"
 #include "sql/rights.h"
 
@@ -167,9 +168,15 @@ port::Task<void> EngineHost::end_process(Duration patience) {
     const std::string reason = process_.reset();
     if (is_stopping_) co_return;
     const std::string_view rights = shown_rights(rights_);
-    if (patience == Duration{}) {
+    const bool is_lost = patience == Duration{};
+    if (is_lost && !is_ready_) failures_.push_back(first().ports.clock.now());
+    if (rights_ == columnar::kBuilderName) {
+        if (is_lost) {
+            first().ports.log.warn("the column builder has ended: the next job starts it again",
+                                   {{"reason", reason}, {"end", how}});
+        }
+    } else if (is_lost) {
         ++loss_count_;
-        if (!is_ready_) failures_.push_back(first().ports.clock.now());
         first().ports.log.warn(
             "the SQL engine has ended, and its sessions with it: the next one starts it again",
             {{"rights", rights},

@@ -91,7 +91,9 @@ wire::Error EngineLane::end_error() const {
 bool EngineLane::receive_start(const channel::Started& started) {
     if (home_.is_ready.exchange(true)) return false;
     const std::string_view rights = shown_rights(rights_);
-    if (started.has_landlock) {
+    if (is_builder()) {
+        core_.ports.log.info("the column builder has started");
+    } else if (started.has_landlock) {
         core_.ports.log.info("the SQL engine has started",
                              {{"user", home_.first_user},
                               {"rights", rights},
@@ -229,6 +231,7 @@ port::Task<std::optional<FromEngine>> EngineLane::ask_engine(channel::ToEngine q
 }
 
 port::Task<std::optional<Buffer>> EngineLane::ask_copies(Buffer question) {
+    if (is_builder()) used_at_ = core_.ports.clock.now();
     auto answer = co_await ask_engine(channel::AskCopies(), std::move(question), kCopyAnswerMost);
     const auto* const copies = answer ? std::get_if<channel::Copies>(&answer->message) : nullptr;
     if (copies == nullptr || copies->is_refused) co_return std::nullopt;

@@ -13,6 +13,7 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "columnar/build_request.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/net.h"
@@ -106,7 +107,8 @@ class EngineLane {
     [[nodiscard]] const channel::ColumnUsage& column_usage() const { return column_usage_; }
     /// The process makes column files although nobody runs SQL.
     [[nodiscard]] bool is_standing() const { return home_.is_standing && rights_.empty(); }
-    /// When it was opened, or its last session ended.
+    [[nodiscard]] bool is_builder() const { return rights_ == columnar::kBuilderName; }
+    /// When it was opened, its last session ended, or the column builder got its last call.
     [[nodiscard]] Instant used_at() const { return used_at_; }
     /// The process has gone, or will at once.
     [[nodiscard]] bool has_ended() const { return link_.has_ended() || home_.process.is_killed(); }

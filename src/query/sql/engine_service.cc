@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "channel/messages/copies.h"
+#include "columnar/build_request.h"
 #include "node/on.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -52,7 +53,7 @@ EngineService::EngineService(std::vector<node::Core*> cores, InnerAccess access,
            .cleaning = cleaning_folders_,
            .have_columns = settings_.runner.has_columns}),
       views_(first(), settings_.access, *this) {
-    for (std::size_t i = 0; i < settings_.runner.engines_most; ++i) {
+    for (std::size_t i = 0; i <= settings_.runner.engines_most; ++i) {
         hosts_.push_back(std::make_unique<EngineHost>(settings_));
     }
 }
@@ -146,10 +147,12 @@ EngineHost* EngineService::find_host(const std::string& rights) const {
 }
 
 std::vector<EngineHost*> EngineService::hosts_for(const std::string& rights) const {
+    if (rights == columnar::kBuilderName) return {hosts_.back().get()};
+    const std::size_t count = settings_.runner.engines_most;
     // The first is kept for those who may do everything, so that nobody can lock the owner out.
-    if (rights.empty() || hosts_.size() == 1) return {hosts_.front().get()};
+    if (rights.empty() || count == 1) return {hosts_.front().get()};
     std::vector<EngineHost*> hosts;
-    for (std::size_t i = 1; i < hosts_.size(); ++i) hosts.push_back(hosts_[i].get());
+    for (std::size_t i = 1; i < count; ++i) hosts.push_back(hosts_[i].get());
     return hosts;
 }
 
@@ -170,11 +173,26 @@ port::Task<std::optional<Buffer>> EngineService::answer(port::Spawn& home, Buffe
     }
     const auto wrapped = replicas::decode_body<channel::EngineCall>(question.view());
     if (!wrapped) co_return std::nullopt;
+    if (wrapped->rights == columnar::kBuilderName) {
+        co_return co_await call_builder(settings_.cores.at(home.core().value),
+                                        question.slice_of(wrapped->call));
+    }
     LanePtr lane = find_lane(home.core(), wrapped->rights);
     // Users who may do everything could change the topic itself, so their engine can be trusted.
     if (lane == nullptr) lane = find_lane(home.core(), {});
     if (lane == nullptr) co_return std::nullopt;
     co_return co_await lane->ask_copies(question.slice_of(wrapped->call));
+}
+
+port::Task<std::optional<Buffer>> EngineService::call_builder(node::Core* core, Buffer call) {
+    LanePtr lane = hosts_.back()->lane(core->id());
+    // Later calls start nothing, so a job that crashes the builder fails and its topic backs off.
+    if (replicas::decode_body<channel::TablePositionCall>(call.view())) {
+        lane =
+            (co_await lane_of(core, columnar::kBuilderName, "the node itself")).value_or(nullptr);
+    }
+    if (lane == nullptr) co_return std::nullopt;
+    co_return co_await lane->ask_copies(std::move(call));
 }
 
 void EngineService::view_changed(CoreId core) {
@@ -256,7 +274,7 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
     std::uint64_t tail_bytes = 0;
     ColumnCounts columns = is_first ? ended_counts_ : ColumnCounts();
     for (const auto& host : hosts_) {
-        if (is_first && host->has_process()) ++engines;
+        if (is_first && host->has_process() && host != hosts_.back()) ++engines;
         if (is_first) losses += host->loss_count();
         if (const LanePtr& lane = host->lane(core); lane != nullptr) {
             columns.add_running(lane->column_usage());

@@ -61,6 +61,8 @@ class EngineService final : public Service {
     /// Like `find_lane`, but starts a process if there is none.
     [[nodiscard]] port::Task<wire::Result<LanePtr>> lane_of(node::Core* core, std::string rights,
                                                             std::string user);
+    /// Passes a call to the column builder. The first call of a job starts it.
+    [[nodiscard]] port::Task<std::optional<Buffer>> call_builder(node::Core* core, Buffer call);
 
     // These run on the first core.
 
@@ -87,6 +89,7 @@ class EngineService final : public Service {
     ColumnCounts ended_counts_;
     const EngineSettings settings_;
     SharedServices services_;
+    /// One for each engine, and a last one for the column builder.
     std::vector<std::unique_ptr<EngineHost>> hosts_;
 
     // These belong to the first core.

@@ -46,7 +46,7 @@ bool KeeperCalls::ask(FromEngine question) {
                    FindCopy, ReadCopy, EndCopy>(question.message))
         return false;
     const bool is_owner = calls_ && calls_->rights().caller().is_owner;
-    if (lane_.is_standing() && !is_owner && !lane_.has_ended()) {
+    if ((lane_.is_standing() || lane_.is_builder()) && !is_owner && !lane_.has_ended()) {
         read_as(Rights(lane_.core(), {.is_owner = true}));
     }
     const std::optional<engine::Error> refusal = refusal_of(question.message);

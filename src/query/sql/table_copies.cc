@@ -23,6 +23,11 @@ constexpr int kWaitsMost = 600;
 
 std::vector<NodeId> TableCopy::sources() const {
     std::vector<NodeId> nodes;
+    if (is_build_) {
+        // The builder reads with all privileges.
+        if (wanted_.rights.empty()) nodes.push_back(core_.config.node_id);
+        return nodes;
+    }
     // This node's engine for all rights may have column files that an engine for others lacks.
     if (is_column_file_ && !wanted_.rights.empty()) nodes.push_back(core_.config.node_id);
     if (core_.view == nullptr || access_.ask == nullptr) return nodes;
@@ -37,6 +42,7 @@ port::Task<std::optional<Buffer>> TableCopy::ask(NodeId node, Buffer call,
     const bool is_here = node == core_.config.node_id;
     channel::EngineCall wrapped;
     if (!is_here) wrapped.rights = wanted_.rights;
+    if (is_build_) wrapped.rights = columnar::kBuilderName;
     wrapped.call = call.view();
     Buffer body = replicas::encode_body(std::move(wrapped));
     if (is_here) co_return co_await access_.ask_here(core_.id(), std::move(body));
@@ -73,13 +79,14 @@ port::Task<engine::Result<std::optional<Buffer>>> TableCopy::next() {
     const auto piece = replicas::decode_body<channel::TableCopyAnswer>(answer->view());
     if (!piece) co_return fail("its answer cannot be read");
     if (piece->is_waiting) {
-        if (++waits_ > kWaitsMost) co_return fail("it takes too long");
+        // A build may take any time, depending on sql.columns.cpu.percent.
+        if (!is_build_ && ++waits_ > kWaitsMost) co_return fail("it takes too long");
         co_return Buffer();
     }
     size_ += static_cast<std::int64_t>(piece->bytes.size());
     if (!piece->bytes.empty()) co_return answer->slice_of(piece->bytes);
     // Column files are many, so only a metric counts them.
-    if (is_column_file_) co_return std::nullopt;
+    if (is_column_file_ || is_build_) co_return std::nullopt;
     core_.ports.log.info(
         "a table begins with another node's copy of its rows",
         {{"table", wanted_.topic}, {"from", source_}, {"offset", position_}, {"bytes", size_}});
@@ -88,7 +95,8 @@ port::Task<engine::Result<std::optional<Buffer>>> TableCopy::next() {
 
 std::unexpected<engine::Error> TableCopy::fail(const char* reason) const {
     core_.ports.log.warn(
-        is_column_file_
+        is_build_ ? "the column builder did not deliver a file: the job is retried"
+        : is_column_file_
             ? "a column file could not be copied: it is made from the topic"
             : "a table's rows could not be copied from another node: they are read from the topic",
         {{"table", wanted_.topic}, {"from", source_}, {"reason", reason}});

@@ -9,6 +9,7 @@
 
 #include "base/buffer.h"
 #include "base/ids.h"
+#include "columnar/build_request.h"
 #include "columnar/copy_request.h"
 #include "engine/error.h"
 #include "node/core.h"
@@ -52,6 +53,8 @@ class TableCopy {
     const InnerAccess& access_;
     const WantedCopy wanted_;
     const bool is_column_file_ = columnar::parse_copy_request(wanted_.version).has_value();
+    /// The file comes from this node's column builder.
+    const bool is_build_ = columnar::parse_build_request(wanted_.version).has_value();
     NodeId source_;
     std::int64_t position_ = -1;  ///< how far the source has the topic's records
     std::int64_t number_ = 0;     ///< of the copy, drawn by chance

@@ -1,0 +1,36 @@
+/// Runs the jobs of the column builder one at a time, within its share of a core.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string_view>
+
+#include "engine/engine.h"
+
+namespace dlog::runner {
+
+/// Any thread may call it.
+class BuildJobs {
+  public:
+    /// `cpu_percent` is from 1 to 100.
+    BuildJobs(engine::Engine& engine, std::uint32_t cpu_percent)
+        : engine_(engine), cpu_percent_(cpu_percent) {}
+
+    /// As `Engine::build_column_file`.
+    [[nodiscard]] std::unique_ptr<engine::TableCopy> run(engine::Log& log, std::string_view request,
+                                                         const std::atomic<bool>& is_unwanted);
+
+  private:
+    using Clock = std::chrono::steady_clock;
+
+    engine::Engine& engine_;
+    const std::uint32_t cpu_percent_;
+    std::mutex mutex_;
+    /// The end of the pause that pays for the CPU time used so far.
+    Clock::time_point resume_at_;
+};
+
+}  // namespace dlog::runner
