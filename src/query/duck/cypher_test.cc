@@ -266,8 +266,7 @@ TEST_CASE("paths of any length and shortest paths are found, and there is an end
 
 TEST_CASE("case conversion and trimming cover all of Unicode") {
     Social graph;
-    CHECK(graph("RETURN toUpper('grüß'), toLower('ÉЖ'), trim('\u2003a\u3000')") ==
-          "\"GRÜSS\"|\"éж\"|\"a\"\n");
+    CHECK(graph("RETURN toUpper('grüß'), toLower('ÉЖ'), trim('\u2003a\u3000')") == "GRÜSS|éж|a\n");
 }
 
 TEST_CASE("=~ matches whole strings, in SQL and where a query changes the graph") {
