@@ -238,7 +238,7 @@ Task<Response> test_access(const Question* question) {
         access->rules.verdict(policy, tested, *operation, ResourceType::kTopic, *topic);
     // The rules do not decide about the logs that nodes keep for themselves.
     const bool is_allowed =
-        kafka::may({access->rules, policy, tested}, *operation, ResourceType::kTopic, *topic);
+        access->rules.may(policy, tested, *operation, ResourceType::kTopic, *topic);
     const bool is_by_rules = is_allowed == verdict.is_allowed;
     co_return web::json_answer(json_object(
         {{"is_allowed", json_bool(is_allowed)},

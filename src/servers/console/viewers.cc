@@ -35,8 +35,7 @@ monitor::Sight sight_of(const node::Core& core, const access::Caller& caller) {
         return {};
     const auto test_of = [&](ResourceType type) {
         return [view = core.view, policy, caller, type](std::string_view name) {
-            return kafka::may({view->state().rules(), *policy, caller}, Operation::kDescribe, type,
-                              name);
+            return view->state().rules().may(*policy, caller, Operation::kDescribe, type, name);
         };
     };
     // A rule for a topic of today says nothing about an earlier one of the same name.

@@ -9,8 +9,8 @@ RequestRights::RequestRights(const Request& request)
     : view_(request.core->view), policy_(request.core->config.access), caller_(*request.caller) {}
 
 bool RequestRights::may_describe(std::string_view topic) const {
-    return may({view_->state().rules(), policy_, caller_}, access::Operation::kDescribe,
-               access::ResourceType::kTopic, topic);
+    return view_->state().rules().may(policy_, caller_, access::Operation::kDescribe,
+                                      access::ResourceType::kTopic, topic);
 }
 
 }  // namespace dlog::kafka

@@ -50,8 +50,8 @@ Response reword(Response plain) {
 
 bool may_access_topic(const node::Core& core, const access::Caller& caller, Operation operation,
                       std::string_view topic) {
-    return kafka::may({core.view->state().rules(), core.config.access, caller}, operation,
-                      access::ResourceType::kTopic, topic);
+    return core.view->state().rules().may(core.config.access, caller, operation,
+                                          access::ResourceType::kTopic, topic);
 }
 
 Response list_tables(const node::Core& core, const access::Caller& caller) {

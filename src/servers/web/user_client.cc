@@ -68,8 +68,7 @@ port::Task<void> UserClient::close() {
 
 bool may(const node::Core& core, const access::Caller& caller, access::Operation operation,
          access::ResourceType type, std::string_view name) {
-    return kafka::may({core.view->state().rules(), core.config.access, caller}, operation, type,
-                      name);
+    return core.view->state().rules().may(core.config.access, caller, operation, type, name);
 }
 
 http::Response refusal_of(const client::Error& error) {
