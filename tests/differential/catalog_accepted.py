@@ -16,6 +16,8 @@ class Accepted:
         return bool(re.match(self.routine, str(difference.routine)) and re.search(self.line, str(difference)))
 
 
+LONG_OVERLAY = Accepted("overlay", "^accepts.*integer out of range", "Positions have 64 bits, so they do not overflow.")
+
 ACCEPTED: dict[str, list[Accepted]] = {
     "json": [
     ],
@@ -24,10 +26,26 @@ ACCEPTED: dict[str, list[Accepted]] = {
     "arrays": [
     ],
     "times": [
+        Accepted(r"[-+]\((date, int4|int4, date)", "^accepts.*date out of range", "DLog's dates have a wider range."),
+        Accepted(r"avg\(interval", r"^value.*(20:37:14\.0|12:00:00\.000001)",
+                 "PostgreSQL divides in floating point, and rounds the fraction of a day to six digits."),
+        Accepted(r"mode\(interval", "'1 mon'; PostgreSQL: '30 days'", "The two intervals are equal."),
+        Accepted(r"to_char\(timestamptz", r"^value.*'TZ'\)", "ICU has no abbreviations, so TZ is the zone's offset."),
     ],
     "bytes": [
+        LONG_OVERLAY,
+        Accepted(r"::bit\([a-z]", "^value", "A cast to bit without a length keeps all bits, as in DuckDB."),
+        Accepted("::bytea", r"^accepts: 'a\\x61'", "This is the format of bytes in records."),
     ],
     "text": [
+        LONG_OVERLAY,
+        Accepted(r"regexp_|!?~\*?\(|substring", r"^value.*[^\x00-\x7f].*'(\\[wsy]|\[\[:upper:)",
+                 'Character classes are ASCII, as in PostgreSQL with DLog\'s lc_ctype "C". The test uses C.UTF-8.'),
+        Accepted(r".*\(bpchar", r"^value.*('b  '::bpchar|PostgreSQL: '. ')",
+                 "An open bug (docs/plan.md): char(n) is text, so it is not padded and its trailing spaces count."),
+        Accepted("chr", r"^accepts: chr\('0'", "Text may contain NUL, since records may."),
+        Accepted("like escape", "^accepts: NULL", "The escape character is not checked if the text is NULL."),
+        Accepted("right", "^value.*'-2147483648'", "PostgreSQL overflows when it negates the count."),
     ],
     "numbers": [
     ],

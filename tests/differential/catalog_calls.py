@@ -139,6 +139,8 @@ def functions(postgres: psycopg.Connection, names: dict[int, str]) -> Iterator[R
         places = ", ".join(f"{{{i}}}" for i in range(len(types)))
         template = SYNTAX.get((name, len(types)), f"{name}({places})")
         template = template.replace("count()", "count(*)")
+        if name == "string_agg":  # DLog takes only a constant separator.
+            template, types = "string_agg({0}, ',')", types[:1]
         if aggregate_kind == "h" or (aggregate_kind == "o" and "float8[]" in types):
             continue
         if aggregate_kind == "o":

@@ -10,6 +10,7 @@
 #include "forms/calendar.h"
 #include "forms/fields.h"
 #include "forms/time_input.h"
+#include "forms/zones.h"
 #include "wire/report.h"
 
 namespace dlog::answers {
@@ -20,18 +21,6 @@ constexpr std::string_view kTimeZone = "timezone";
 /// A statement that has more notices loses the later ones.
 constexpr std::size_t kNoticesMax = 1'000;
 constexpr std::int32_t kHourS = 3'600;
-
-class FixedZone final : public engine::TimeZone {
-  public:
-    FixedZone(std::string name, std::int32_t offset_s)
-        : name_(std::move(name)), offset_s_(offset_s) {}
-    [[nodiscard]] const std::string& name() const override { return name_; }
-    [[nodiscard]] std::int32_t offset_s(std::int64_t /*utc_us*/) override { return offset_s_; }
-
-  private:
-    const std::string name_;
-    const std::int32_t offset_s_;
-};
 
 /// The engine has fixed zones only for whole hours. For other offsets, in minutes, it gets a place
 /// whose clocks have shown them all year since 1987.
@@ -70,22 +59,6 @@ std::optional<std::int32_t> plain_offset_s(std::string_view value) {
     return static_cast<std::int32_t>(std::lround(*hours * kHourS));
 }
 
-/// "UTC-2", "<+02>-02" or "-02:00": POSIX counts westwards, so all three are ahead of UTC.
-std::optional<std::int32_t> posix_offset_s(std::string_view value) {
-    forms::Scanner text(value);
-    if (text.take('<')) {
-        text.take_while([](char c) { return c != '>'; });
-        text.take('>');
-    } else {
-        text.take_while([](char c) { return lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z'; });
-    }
-    const bool is_ahead = text.take('-');
-    if (!is_ahead) text.take('+');
-    const auto seconds = forms::parse_offset(text.rest());
-    if (!seconds) return std::nullopt;
-    return is_ahead ? *seconds : -*seconds;
-}
-
 /// "<+02>-02", as PostgreSQL names it.
 std::string posix_name(std::int32_t offset_s) {
     char text[forms::kPrintedBytesMax];
@@ -108,10 +81,11 @@ engine::Result<SessionClient::Zone> SessionClient::find_zone(std::string_view va
         .sqlstate = "22023",
         .message = "invalid value for parameter \"TimeZone\": \"" + std::string(value) + '"'};
     const auto plain = plain_offset_s(value);
-    if (const auto offset_s = plain ? plain : posix_offset_s(value)) {
+    if (const auto offset_s = plain ? plain : forms::posix_offset_s(value)) {
         const std::string name = plain ? posix_name(*plain) : upper_ascii(value);
         if (auto in_engine = engine_zone_at(*offset_s)) {
-            return Zone{name, *std::move(in_engine), std::make_shared<FixedZone>(name, *offset_s)};
+            return Zone{name, *std::move(in_engine),
+                        std::make_shared<forms::FixedZone>(name, *offset_s)};
         }
         invalid.hint = "No zone has this offset all year. Use the name of a place: Asia/Tehran.";
     } else if (const auto rules = zones_ == nullptr ? nullptr : zones_->find(value)) {

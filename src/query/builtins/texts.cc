@@ -287,6 +287,32 @@ Result<std::string> overlay(std::string_view text, Unit unit, std::string_view p
         .append(text.substr(place_of(text, unit, end)));
 }
 
+Result<std::string_view> split_part(std::string_view text, std::string_view delimiter,
+                                    std::int64_t number) {
+    if (number == 0) return fail("22023", "field position must not be zero");
+    if (delimiter.empty()) return number == 1 || number == -1 ? text : "";
+    const auto skip_field = [&](std::string_view& rest) {
+        const std::size_t end = rest.find(delimiter);
+        if (end != rest.npos) rest.remove_prefix(end + delimiter.size());
+        return end != rest.npos;
+    };
+    if (number < 0) {
+        number += 2;
+        for (std::string_view rest = text; skip_field(rest);) ++number;
+    }
+    while (number > 1 && skip_field(text)) --number;
+    return number == 1 ? text.substr(0, text.find(delimiter)) : "";
+}
+
+std::string reverse(std::string_view text) {
+    std::string reversed(text);
+    while (!text.empty()) {
+        const std::string_view character = take_character(text).bytes;
+        character.copy(&reversed[text.size()], character.size());
+    }
+    return reversed;
+}
+
 Result<std::vector<std::string_view>> split(std::string_view text,
                                             std::optional<std::string_view> delimiter,
                                             HasRoom has_room) {

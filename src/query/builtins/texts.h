@@ -52,4 +52,10 @@ inline constexpr std::size_t kElementBytes = 64;
 /// `pg_size_bytes`
 [[nodiscard]] Result<std::int64_t> parse_size(std::string_view text);
 
+/// The field with this number, from 1 on. A negative number counts from the end.
+[[nodiscard]] Result<std::string_view> split_part(std::string_view text, std::string_view delimiter,
+                                                  std::int64_t number);
+/// Reverses code points, not graphemes.
+[[nodiscard]] std::string reverse(std::string_view text);
+
 }  // namespace dlog::builtins

@@ -13,6 +13,7 @@
 #include "builtins/texts.h"
 #include "duck/builtin_operators.h"
 #include "duck/builtin_signature.h"
+#include "duck/corrected_functions.h"
 #include "duck/jsonb_type.h"
 #include "duck/memory_limit.h"
 #include "duck/postgres_text.h"
@@ -22,7 +23,6 @@ namespace dlog::duck {
 namespace {
 
 using duckdb::ClientContext;
-using duckdb::FlatVector;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::ScalarFunction;
@@ -35,8 +35,8 @@ using Lines = std::map<std::string_view, std::vector<const Builtin*>>;
 
 template <class Use>
 void for_each_line(const Use& use) {
-    for (const auto table :
-         {json_builtins(), text_builtins(), time_builtins(), array_builtins(), number_builtins()})
+    for (const auto table : {json_builtins(), text_builtins(), time_builtins(), calendar_builtins(),
+                             modifier_builtins(), array_builtins(), number_builtins()})
         for (const Builtin& builtin : table) use(builtin);
 }
 
@@ -73,33 +73,11 @@ struct LastRegexp : duckdb::FunctionLocalState {
     std::optional<builtins::Regexp> regexp;
 };
 
-/// Finding the session's zone takes long, so all local times of a chunk are cast at once.
-class LocalTimes {
-  public:
-    void add(std::size_t row, const Value& time) {
-        if (!times_) times_ = std::make_unique<Vector>(LogicalType::TIMESTAMP);
-        times_->SetValue(rows_.size(), time);
-        rows_.push_back(row);
-    }
-    void write(const Call& call, Vector& result) {
-        if (!times_) return;
-        Vector moments(LogicalType::TIMESTAMP_TZ);
-        duckdb::VectorOperations::Cast(call.context(), *times_, moments, rows_.size());
-        for (std::size_t i = 0; i < rows_.size(); ++i)
-            result.SetValue(rows_[i], moments.GetValue(i));
-    }
-
-  private:
-    std::unique_ptr<Vector> times_;
-    std::vector<std::size_t> rows_;
-};
-
 void run_builtin(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& result) {
     const auto& bound = state.expr.Cast<duckdb::BoundFunctionExpression>();
     const Builtin& builtin = *static_cast<const ChosenOverload&>(*bound.bind_info).builtin;
     const LogicalType& type = result.GetType();
     Call call(input, state, type);
-    LocalTimes local_times;
     const auto write = [&](std::size_t row) {
         if (state.HasContext() && call.context().IsInterrupted())
             throw duckdb::InterruptException();
@@ -110,15 +88,12 @@ void run_builtin(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vecto
         if (value.IsNull()) return false;
         if (type.InternalType() == duckdb::PhysicalType::VARCHAR)
             set_text(result, row, duckdb::StringValue::Get(value));
-        else if (type.id() == LogicalTypeId::TIMESTAMP_TZ && value.type() != type)
-            local_times.add(row, value);
         else
             result.SetValue(row, value);
         return true;
     };
     result.SetVectorType(duckdb::VectorType::FLAT_VECTOR);
     fill(input, result, write, (builtin.traits & Builtin::kVolatile) != 0);
-    local_times.write(call, result);
 }
 
 duckdb::optional_ptr<duckdb::ScalarFunctionCatalogEntry> find_scalar_function(
@@ -236,15 +211,19 @@ std::vector<std::optional<std::string>> Call::texts(std::size_t i) const {
 }
 
 std::optional<builtins::Moment> Call::moment(std::size_t i) {
-    const std::int64_t micros = integer(i);
-    if (!Value::IsFinite(duckdb::timestamp_t(micros))) return std::nullopt;
-    if (type(i).id() == LogicalTypeId::TIMESTAMP) return builtins::Moment{.local_micros = micros};
-    if (!local_times_) {
-        local_times_ = std::make_unique<Vector>(LogicalType::TIMESTAMP, input_.size());
-        duckdb::VectorOperations::Cast(context(), input_.data[i], *local_times_, input_.size());
-        local_times_->Flatten(input_.size());
+    if (type(i).id() == LogicalTypeId::DATE) {
+        const auto date = at<duckdb::date_t>(i);
+        if (!duckdb::Date::IsFinite(date)) return std::nullopt;
+        return builtins::Moment{value_or_raise(builtins::make_timestamp(date.days, 0))};
     }
-    const std::int64_t local = FlatVector::GetData<std::int64_t>(*local_times_)[row_];
+    if (type(i).id() == LogicalTypeId::TIME_TZ) {
+        const auto zoned = at<duckdb::dtime_tz_t>(i);
+        return builtins::Moment{zoned.time().micros, zoned.offset()};
+    }
+    const std::int64_t micros = integer(i);
+    if (!is_finite_time(micros)) return std::nullopt;
+    if (type(i).id() != LogicalTypeId::TIMESTAMP_TZ) return builtins::Moment{micros};
+    const std::int64_t local = to_local(zones().session(), micros);
     return builtins::Moment{
         .local_micros = local,
         .offset = static_cast<std::int32_t>((local - micros) / builtins::kSecondMicros)};
@@ -260,6 +239,17 @@ const builtins::Regexp& Call::regexp(std::string_view pattern, std::string_view 
         last.flags = flags;
     }
     return *last.regexp;
+}
+
+ZoneLookup& Call::zones() {
+    return zones_ ? *zones_ : zones_.emplace(context());
+}
+
+Value Call::time(std::int64_t micros) const {
+    if (result_.id() == LogicalTypeId::TIME) return Value::TIME(duckdb::dtime_t(micros));
+    if (result_.id() == LogicalTypeId::TIMESTAMP)
+        return Value::TIMESTAMP(duckdb::timestamp_t(micros));
+    return Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(micros));
 }
 
 Value Call::list(duckdb::vector<Value> elements) const {
@@ -288,7 +278,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_builtin(ClientContext& context,
                                                       ScalarFunction& function,
                                                       BoundArguments& arguments) {
     Signature(builtin.signature).apply(context, function, arguments);
-    function.SetFunctionCallback(run_builtin);
+    function.SetFunctionCallback(builtin.run_chunk == nullptr ? run_builtin : builtin.run_chunk);
     function.SetFallible();
     if ((builtin.traits & Builtin::kVolatile) != 0)
         function.SetStability(duckdb::FunctionStability::VOLATILE);
@@ -333,6 +323,7 @@ void add_builtins(duckdb::DatabaseInstance& database) {
             if ((builtin.traits & Builtin::kOverload) != 0) add_overload(context, builtin);
         });
         add_builtin_operators(context);
+        correct_functions(context);
         add_jsonb_type(context);
     });
 }

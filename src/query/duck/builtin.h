@@ -14,6 +14,7 @@
 #include "builtins/times.h"
 #include "duck/duckdb.h"
 #include "duck/errors.h"
+#include "duck/time_zones.h"
 
 namespace dlog::builtins {
 class Regexp;
@@ -57,11 +58,15 @@ class Call {
     [[nodiscard]] std::optional<std::string> printed(std::size_t i) const;
     /// The elements of a `text[]`.
     [[nodiscard]] std::vector<std::optional<std::string>> texts(std::size_t i) const;
-    /// A `timestamp`, or a `timestamptz` in the session's zone. Nothing for an infinity.
+    /// Any date or time; a `timestamptz` in the session's zone. Nothing for an infinity.
     [[nodiscard]] std::optional<builtins::Moment> moment(std::size_t i);
     /// The last pattern is kept, since rows ask for the same one.
     [[nodiscard]] const builtins::Regexp& regexp(std::string_view pattern, std::string_view flags);
 
+    [[nodiscard]] ZoneLookup& zones();
+
+    /// The result of a function that returns a `time`, a `timestamp` or a `timestamptz`.
+    [[nodiscard]] duckdb::Value time(std::int64_t micros) const;
     /// The result of a function that returns a list.
     [[nodiscard]] duckdb::Value list(duckdb::vector<duckdb::Value> elements) const;
 
@@ -75,7 +80,7 @@ class Call {
     duckdb::ExpressionState& state_;
     duckdb::LogicalType result_;
     std::vector<duckdb::UnifiedVectorFormat> cells_;
-    std::unique_ptr<duckdb::Vector> local_times_;
+    std::optional<ZoneLookup> zones_;
     std::size_t row_ = 0;
 };
 
@@ -95,12 +100,13 @@ struct Builtin {
     /// list of a `key` and a `value`. Of the lines that fit a call equally well, the first is
     /// taken. If none fits, DuckDB's function of that name is.
     std::string_view signature;
-    /// A TIMESTAMP in the place of a TIMESTAMPTZ is a time in the session's zone.
     duckdb::Value (*run)(Call& call);
     int traits = 0;
     /// Returns the name of DuckDB's function if that is to take the call, else null. It may change
     /// the arguments for it. An empty name replaces the call by its first argument.
     const char* (*delegate)(BoundArguments& arguments) = nullptr;
+    /// Replaces `run` where a `Value` for each row would cost much more than the function.
+    void (*run_chunk)(duckdb::DataChunk&, duckdb::ExpressionState&, duckdb::Vector&) = nullptr;
 };
 
 using enum Builtin::Trait;
@@ -108,6 +114,8 @@ using enum Builtin::Trait;
 std::span<const Builtin> json_builtins();
 std::span<const Builtin> text_builtins();
 std::span<const Builtin> time_builtins();
+std::span<const Builtin> calendar_builtins();
+std::span<const Builtin> modifier_builtins();
 std::span<const Builtin> array_builtins();
 std::span<const Builtin> number_builtins();
 
@@ -141,6 +149,11 @@ inline duckdb::Value text_value(std::optional<std::string_view> text) {
 template <class Text>
 duckdb::Value text_value(engine::Result<Text> text) {
     return duckdb::Value(std::string(value_or_raise(std::move(text))));
+}
+
+inline duckdb::Value interval_value(const engine::Result<builtins::Interval>& result) {
+    const builtins::Interval interval = value_or_raise(result);
+    return duckdb::Value::INTERVAL(interval.months, interval.days, interval.micros);
 }
 
 inline duckdb::Value count_value(std::size_t count) {

@@ -38,8 +38,10 @@ constexpr NamedType kSignatureTypes[] = {
     {"float4", Id::FLOAT, "real"},
     {"float", Id::DOUBLE, "double precision"},
     {"bytea", Id::BLOB, "bytea"},
+    {"bit", Id::BIT, "bit"},
     {"date", Id::DATE, "date"},
     {"time", Id::TIME, "time without time zone"},
+    {"timetz", Id::TIME_TZ, "time with time zone"},
     {"timestamp", Id::TIMESTAMP, "timestamp without time zone"},
     {"timestamptz", Id::TIMESTAMP_TZ, "timestamp with time zone"},
     {"interval", Id::INTERVAL, "interval"},
@@ -81,6 +83,7 @@ std::optional<int> cost_as(std::string_view parameter, const duckdb::Expression&
     if (parameter == "int") return cost_if(type.IsIntegral(), kSame);
     if (parameter == "numeric") return cost_if(type.IsNumeric(), kNear);
     if (parameter == "float") return cost_if(type.IsNumeric(), kFar);
+    if (parameter == "timetz") return cost_if(id == Id::TIME, kNear);
     const bool is_stamp =
         id == Id::TIMESTAMP_SEC || id == Id::TIMESTAMP_MS || id == Id::TIMESTAMP_NS;
     if (parameter == "timestamp") return is_stamp ? kSame : cost_if(id == Id::DATE, kFar);

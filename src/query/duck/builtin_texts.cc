@@ -304,6 +304,13 @@ constexpr Builtin kTextBuiltins[] = {
     {"substr", "bytea int int? -> bytea", text_substring},
     {"overlay", "text text int int? -> text", overlay},
     {"overlay", "bytea bytea int int? -> bytea", overlay},
+    {"split_part", "text text int -> text",
+     [](Call& call) {
+         return text_value(builtins::split_part(call.text(0), call.text(1), call.integer(2)));
+     }},
+    {"reverse", "text -> text", [](Call& call) { return Value(builtins::reverse(call.text(0))); }},
+    // For `correct_text_casts`
+    {"output_text", "any -> text", [](Call& call) { return Value(*call.printed(0)); }},
     {"string_to_array", "text text text? -> text[]", split, kTakesNull},
     {"string_to_table", "text text text? -> text[]", split, kTakesNull | kSet},
     {"length", "text -> int4", nullptr, 0, [](BoundArguments& /*arguments*/) { return "length"; }},

@@ -16,15 +16,6 @@ using builtins::kDayMicros;
 using builtins::kSecondMicros;
 using duckdb::Value;
 
-Value interval_value(const engine::Result<builtins::Interval>& result) {
-    const builtins::Interval interval = value_or_raise(result);
-    return Value::INTERVAL(interval.months, interval.days, interval.micros);
-}
-
-Value moment_value(std::int64_t utc_micros) {
-    return Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(utc_micros));
-}
-
 /// Returns false for an empty template, which gives NULL.
 bool has_template(const Call& call) {
     constexpr std::size_t kGrowthMost = 10;  // J becomes nine digits
@@ -45,8 +36,8 @@ Value interval_text(const Call& call, const builtins::Interval& interval) {
 
 Value to_timestamp(Call& call) {
     const auto moment = value_or_raise(builtins::parse_moment(call.text(0), call.text(1)));
-    if (moment.offset) return moment_value(moment.local_micros - *moment.offset * kSecondMicros);
-    return Value::TIMESTAMP(duckdb::timestamp_t(moment.local_micros));
+    if (moment.offset) return call.time(moment.local_micros - *moment.offset * kSecondMicros);
+    return call.time(to_utc(call.zones().session(), moment.local_micros));
 }
 
 Value to_date(Call& call) {
@@ -56,15 +47,12 @@ Value to_date(Call& call) {
 }
 
 Value date_bin(Call& call) {
-    const auto is_finite = [&](std::size_t i) {
-        return Value::IsFinite(duckdb::timestamp_t(call.integer(i)));
-    };
-    if (!is_finite(1)) return call.value(1);
-    if (!is_finite(2)) raise({.sqlstate = "22008", .message = "origin out of range"});
+    if (!is_finite_time(call.integer(1))) return call.value(1);
+    if (!is_finite_time(call.integer(2)))
+        raise({.sqlstate = "22008", .message = "origin out of range"});
     const std::int64_t micros =
         value_or_raise(builtins::date_bin(call.interval(0), call.integer(1), call.integer(2)));
-    if (call.result_type().id() == duckdb::LogicalTypeId::TIMESTAMP_TZ) return moment_value(micros);
-    return Value::TIMESTAMP(duckdb::timestamp_t(micros));
+    return call.time(micros);
 }
 
 Value make_interval(Call& call) {
@@ -96,7 +84,18 @@ Value add_days(Call& call) {
 const char* end_of_period(BoundArguments& arguments) {
     if (arguments[1]->return_type.id() == duckdb::LogicalTypeId::INTERVAL) return "+";
     std::swap(arguments[0], arguments[1]);
-    return "cast_to_type";
+    return "";
+}
+
+Value periods_overlap(Call& call) {
+    const auto bound = [&](std::size_t i) -> std::optional<std::int64_t> {
+        if (call.is_null(i) || call.type(i).id() != duckdb::LogicalTypeId::TIME_TZ)
+            return call.optional_integer(i);
+        return static_cast<std::int64_t>(
+            call.value(i).GetValueUnsafe<duckdb::dtime_tz_t>().sort_key());
+    };
+    const auto result = builtins::overlaps({bound(0), bound(1)}, {bound(2), bound(3)});
+    return result ? Value::BOOLEAN(*result) : Value();
 }
 
 std::int64_t now_micros() {
@@ -116,7 +115,7 @@ struct StatementTime : duckdb::ClientContextState {
 Value statement_timestamp(Call& call) {
     const auto time = call.context().registered_state->GetOrCreate<StatementTime>("statement_time");
     const std::lock_guard lock(time->mutex);
-    return moment_value(time->micros);
+    return call.time(time->micros);
 }
 
 Value sleep(const Call& call, double seconds) {
@@ -162,10 +161,18 @@ constexpr Builtin kTimeBuiltins[] = {
      [](Call& call) { return interval_value(builtins::justify_interval(call.interval(0))); }},
     // For OVERLAPS
     {"period_end", "any any -> timestamp", nullptr, 0, end_of_period},
+    {"overlaps", "timestamptz timestamptz timestamptz timestamptz -> bool", periods_overlap,
+     kTakesNull},
+    {"overlaps", "timestamp timestamp timestamp timestamp -> bool", periods_overlap, kTakesNull},
+    {"overlaps", "time time time time -> bool", periods_overlap, kTakesNull},
+    {"overlaps", "timetz timetz timetz timetz -> bool", periods_overlap, kTakesNull},
+    {"-", "time time -> interval",
+     [](Call& call) { return Value::INTERVAL(0, 0, call.integer(0) - call.integer(1)); },
+     kOverload},
     {"+", "date int -> date", add_days<0, 1>, kOverload},
     {"+", "int date -> date", add_days<1, 1>, kOverload},
     {"-", "date int -> date", add_days<0, -1>, kOverload},
-    {"clock_timestamp", "-> timestamptz", [](Call& /*call*/) { return moment_value(now_micros()); },
+    {"clock_timestamp", "-> timestamptz", [](Call& call) { return call.time(now_micros()); },
      kVolatile},
     {"statement_timestamp", "-> timestamptz", statement_timestamp, kStable},
     {"pg_sleep", "float -> text", [](Call& call) { return sleep(call, call.real(0)); }, kVolatile},

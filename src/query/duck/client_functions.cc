@@ -1,20 +1,17 @@
 #include "duck/client_functions.h"
 
 #include <algorithm>
-#include <array>
-#include <limits>
 #include <utility>
 #include <vector>
 
-#include <duckdb/function/cast/cast_function_set.hpp>
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 #include <duckdb/parser/parsed_data/create_table_function_info.hpp>
 
 #include "base/ascii.h"
 #include "duck/errors.h"
 #include "duck/session.h"
+#include "duck/time_zones.h"
 #include "duck/vectors.h"
-#include "forms/calendar.h"
 #include "forms/setting_facts.h"
 #include "forms/types.h"
 
@@ -25,99 +22,11 @@ using duckdb::ClientContext;
 using duckdb::LogicalType;
 using duckdb::Value;
 
-// ---- Time zones
-
-constexpr const char* kTimeZone = "TimeZone";
-
-/// DuckDB shows its rules of zones only in the cast from TIMESTAMPTZ to TIMESTAMP.
-class IcuZone final : public engine::TimeZone {
-  public:
-    /// The zone of that session.
-    explicit IcuZone(ClientContext& context) : cast_(nullptr) {
-        Value name;
-        context.TryGetCurrentSetting(kTimeZone, name);
-        name_ = name.ToString();
-        duckdb::GetCastFunctionInput input(context);
-        cast_ = duckdb::CastFunctionSet::Get(context).GetCastFunction(
-            LogicalType::TIMESTAMP_TZ, LogicalType::TIMESTAMP, input);
-    }
-
-    const std::string& name() const override { return name_; }
-
-    /// No zone changes its clocks twice in a day, so most days have one offset.
-    std::int32_t offset_s(std::int64_t utc_us) override {
-        constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max() - 4 * forms::kDayUs;
-        utc_us = std::clamp(utc_us, -kMost, kMost);
-        const std::int64_t number = utc_us / forms::kDayUs - (utc_us % forms::kDayUs < 0 ? 1 : 0);
-        Day& day = days_[static_cast<std::size_t>(number) % days_.size()];
-        if (day.number != number)
-            day = {number, ask(number * forms::kDayUs), ask((number + 1) * forms::kDayUs)};
-        return day.first_s == day.last_s ? day.first_s : ask(utc_us);
-    }
-
-  private:
-    struct Day {
-        std::int64_t number = std::numeric_limits<std::int64_t>::min();
-        std::int32_t first_s = 0;
-        std::int32_t last_s = 0;
-    };
-
-    std::int32_t ask(std::int64_t utc_us) {
-        duckdb::Vector utc(Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(utc_us)));
-        duckdb::Vector local(LogicalType::TIMESTAMP, 1);
-        duckdb::CastParameters parameters(cast_.cast_data.get(), false, nullptr, nullptr);
-        try {
-            cast_.function(utc, local, 1, parameters);
-        } catch (const std::exception&) {
-            return 0;  // The time is beyond the calendar, and is shown in UTC.
-        }
-        const std::int64_t local_us = local.GetValue(0).GetValue<duckdb::timestamp_t>().value;
-        return static_cast<std::int32_t>((local_us - utc_us) / forms::kSecondUs);
-    }
-
-    std::string name_;
-    duckdb::BoundCastInfo cast_;
-    std::array<Day, 512> days_;
-};
-
-class SessionZones final : public engine::TimeZones {
-  public:
-    explicit SessionZones(ClientContext& context) : context_(context) {}
-
-    std::shared_ptr<engine::TimeZone> find(std::string_view name) override {
-        try {
-            // The session's own may be running a statement.
-            const duckdb::Connection other(*context_.db);
-            Value spelt{std::string(name)};
-            option().set_function(*other.context, duckdb::SetScope::SESSION, spelt);
-            put(*other.context, std::move(spelt));
-            return zone_of(*other.context);
-        } catch (const std::exception&) {
-            return nullptr;
-        }
-    }
-    void use(const std::string& name) override { put(context_, Value(name)); }
-
-  private:
-    duckdb::ExtensionOption option() const {
-        duckdb::ExtensionOption found;
-        duckdb::DBConfig::GetConfig(context_).TryGetExtensionOption(kTimeZone, found);
-        return found;
-    }
-    /// Does what SET does, without the time that a statement takes.
-    void put(ClientContext& context, Value name) const {
-        duckdb::ClientConfig::GetConfig(context).user_settings.SetUserSetting(
-            option().setting_index.GetIndex(), std::move(name));
-    }
-
-    ClientContext& context_;
-};
-
 // ---- Functions
 
 std::optional<std::string> setting_of(ClientContext& context, std::string_view name) {
     if (auto* const client = client_of(context)) return client->setting(name);
-    if (equal_ignoring_case(name, kTimeZone)) return zone_of(context)->name();
+    if (equal_ignoring_case(name, "TimeZone")) return zone_of(context)->name();
     const forms::SettingFacts* const facts = forms::find_setting(name);
     return facts == nullptr ? std::nullopt : std::optional(std::string(facts->value));
 }
@@ -326,7 +235,7 @@ void add_client_function(ClientContext& context, duckdb::ScalarFunctionSet funct
 
 void DuckSession::set_client(engine::Client* client) {
     state().client = client;
-    if (client != nullptr) client->set_time_zones(std::make_unique<SessionZones>(context()));
+    if (client != nullptr) client->set_time_zones(session_zones(context()));
 }
 
 engine::Client* client_of(ClientContext& context) {
@@ -341,10 +250,6 @@ forms::Style style_of(ClientContext& context) {
         style.set_interval_style(client->setting("intervalstyle").value_or(""));
     }
     return style;
-}
-
-std::shared_ptr<engine::TimeZone> zone_of(ClientContext& context) {
-    return std::make_shared<IcuZone>(context);
 }
 
 void add_client_functions(duckdb::DatabaseInstance& database) {

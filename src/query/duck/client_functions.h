@@ -2,8 +2,6 @@
 /// statements and its cursors. A session without a client has the default of each setting.
 #pragma once
 
-#include <memory>
-
 #include "duck/duckdb.h"
 #include "engine/client.h"
 #include "forms/style.h"
@@ -19,7 +17,5 @@ engine::Client* client_of(duckdb::ClientContext& context);
 
 /// Says how the session reads dates and intervals. It has no zone.
 forms::Style style_of(duckdb::ClientContext& context);
-/// The zone that the session is in now.
-std::shared_ptr<engine::TimeZone> zone_of(duckdb::ClientContext& context);
 
 }  // namespace dlog::duck

@@ -4,6 +4,8 @@
 #include <duckdb/main/valid_checker.hpp>
 #include <duckdb/storage/object_cache.hpp>
 
+#include <duckdb/main/extension_helper.hpp>
+
 #include "duck/asof_joins.h"
 #include "duck/builtin.h"
 #include "duck/catalog.h"
@@ -26,6 +28,7 @@
 #include "duck/numeric_operators.h"
 #include "duck/past.h"
 #include "duck/pg_catalog.h"
+#include "duck/postgres_casts.h"
 #include "duck/postgres_types.h"
 #include "duck/row_comparisons.h"
 #include "duck/row_function.h"
@@ -207,8 +210,11 @@ class DuckEngine : public engine::Engine {
         register_nested_bounds(config);
         register_shortcuts(config);
         register_keyed_tables(config);
+        config.options.load_extensions = false;
         auto database =
             std::make_shared<duckdb::DuckDB>("dlog:" + std::string(LogCatalog::kDatabase), &config);
+        add_postgres_casts(*database->instance);
+        duckdb::ExtensionHelper::LoadAllExtensions(*database);
         encrypt_spill_files(*database->instance);
         install_functions(*database->instance);
         duckdb::DBConfig::GetConfig(*database->instance)

@@ -94,7 +94,7 @@ std::optional<PointInTime> statement_time(ClientContext& context,
                                     : value->type() == LogicalType::INTEGER ||
                                           value->type() == LogicalType::BIGINT);
     if (!fits) return std::nullopt;
-    return point_of(duckdb::BoundAtClause(statement.unit, *value));
+    return point_of(context, duckdb::BoundAtClause(statement.unit, *value));
 }
 
 /// Reads DuckDB's tree of a statement. Its functions return false if that is something else.

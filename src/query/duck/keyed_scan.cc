@@ -17,6 +17,7 @@
 
 #include "base/assert.h"
 #include "base/sorted.h"
+#include "duck/corrected_functions.h"
 #include "duck/decimals.h"
 #include "duck/errors.h"
 #include "duck/fixed_values.h"
@@ -29,6 +30,7 @@
 #include "duck/past.h"
 #include "duck/plan_copies.h"
 #include "duck/plan_rules.h"
+#include "duck/postgres_casts.h"
 #include "duck/read_checks.h"
 #include "duck/row_comparisons.h"
 #include "duck/row_locks.h"
@@ -370,6 +372,8 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     correct_nested_nulls(input.binder, *statement.plan);
     cast_row_fields(input.context, *statement.plan);
     read_literals(input.context, *statement.plan);
+    correct_text_casts(input.context, *statement.plan);
+    reject_unordered_extremes(*statement.plan);
     correct_decimal_casts(*statement.plan);
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);

@@ -53,7 +53,8 @@ duckdb::TableFunction KeyedTable::GetScanFunction(
     duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::FunctionData>& bind_data,
     const duckdb::EntryLookupInfo& lookup) {
     auto function = GetScanFunction(context, bind_data);
-    if (const auto at = lookup.GetAtClause()) bind_data->Cast<KeyedScanData>().at = point_of(*at);
+    if (const auto at = lookup.GetAtClause())
+        bind_data->Cast<KeyedScanData>().at = point_of(context, *at);
     if (!topic()->live.error.empty() && !bind_data->Cast<KeyedScanData>().at) {
         // Only its readers may learn the reason.
         (void)LogTransaction::of(context, catalog).snapshot(topic());

@@ -1,8 +1,6 @@
 #include "duck/literals.h"
 
 #include <algorithm>
-#include <expected>
-#include <optional>
 #include <utility>
 
 #include <duckdb/common/types/decimal.hpp>
@@ -10,18 +8,14 @@
 
 #include "base/ascii.h"
 #include "base/sql_normal_form.h"
-#include "base/sql_reader.h"
-#include "base/trim.h"
-#include "duck/client_functions.h"
 #include "duck/decimals.h"
 #include "duck/errors.h"
 #include "duck/json_values.h"
 #include "duck/numeric.h"
 #include "duck/plan_expressions.h"
+#include "duck/postgres_casts.h"
 #include "duck/postgres_text.h"
 #include "duck/values.h"
-#include "forms/binary.h"
-#include "forms/time_input.h"
 
 namespace dlog::duck {
 namespace {
@@ -29,51 +23,6 @@ namespace {
 using duckdb::ExpressionClass;
 using duckdb::LogicalTypeId;
 using duckdb::Value;
-
-constexpr std::string_view kHexLiteralDigits = "0123456789abcdefABCDEF";
-
-/// Returns nothing for a text that is not PostgreSQL's, since DuckDB may know it.
-template <class T>
-std::optional<T> checked(std::expected<T, forms::TimeFault> read, const std::string& text) {
-    if (read) return *read;
-    if (read.error() == forms::TimeFault::kSyntax) return std::nullopt;
-    raise({.sqlstate = "22008",
-           .message = "date/time field value out of range: \"" + text.substr(0, 100) + '"'});
-}
-
-/// As in PostgreSQL, a type without a zone ignores the offset: Java's driver always sends one.
-std::optional<Value> time_literal(const forms::Moment& moment, LogicalTypeId type) {
-    const auto local_us = moment.local_us();
-    if (type == LogicalTypeId::TIMESTAMP_TZ && local_us) {
-        if (moment.offset_s)
-            return Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(*moment.utc_us(nullptr)));
-        // DuckDB's cast knows the zones, also that of the session.
-        const std::string local = duckdb::Timestamp::ToString(duckdb::timestamp_t(*local_us));
-        return Value(moment.zone.empty() ? local : local + ' ' + std::string(moment.zone));
-    }
-    if (!moment.zone.empty()) return std::nullopt;
-    if (type == LogicalTypeId::DATE) {
-        if (!moment.days) return std::nullopt;
-        return Value::DATE(duckdb::date_t(*moment.days));
-    }
-    if (type == LogicalTypeId::TIME || type == LogicalTypeId::TIME_TZ) {
-        if (!moment.time_us) return std::nullopt;
-        const duckdb::dtime_t time(*moment.time_us);
-        if (type == LogicalTypeId::TIME) return Value::TIME(time);
-        if (moment.offset_s) return Value::TIMETZ(duckdb::dtime_tz_t(time, *moment.offset_s));
-        return Value(Value::TIME(time).ToString());
-    }
-    if (!local_us) return std::nullopt;
-    const Value timestamp = Value::TIMESTAMP(duckdb::timestamp_t(*local_us));
-    return type == LogicalTypeId::TIMESTAMP ? timestamp : Value(timestamp.ToString());
-}
-
-std::optional<Value> boolean_literal(const std::string& text) {
-    const std::string word = lower_ascii(trim(text));
-    if (word == "on" || word == "yes" || word == "y" || word == "1") return Value::BOOLEAN(true);
-    if (word == "off" || word == "no" || word == "n" || word == "0") return Value::BOOLEAN(false);
-    return std::nullopt;
-}
 
 Value decimal_literal(const std::string& text, const duckdb::LogicalType& type) {
     std::string number = without_exponent(text);
@@ -116,35 +65,13 @@ Value literal_of(duckdb::ClientContext& context, const Value& text,
         return parameter_of(context, characters, type);
     if (type.IsJSONType()) expect_valid_json(characters);
     if (type.IsIntegral()) reject_fraction(characters, type);
-    // Anything else may be in DuckDB's own form, as '\x61\x62' and '\xFF.' are.
-    if (type.id() == duckdb::LogicalTypeId::BLOB && characters.starts_with("\\x") &&
-        characters.size() % 2 == 0 &&
-        characters.find_first_not_of(kHexLiteralDigits, 2) == std::string::npos)
-        return Value::BLOB_RAW(*forms::parse_bytes(characters));
-    switch (type.id()) {
-        case LogicalTypeId::DECIMAL:
-            return decimal_literal(characters, type);
-        case LogicalTypeId::BOOLEAN:
-            return boolean_literal(characters).value_or(text);
-        case LogicalTypeId::INTERVAL: {
-            const auto read =
-                checked(parse_interval(characters, style_of(context).intervals), characters);
-            return read ? Value::INTERVAL(read->months, read->days, read->time_us) : text;
-        }
-        case LogicalTypeId::DATE:
-        case LogicalTypeId::TIME:
-        case LogicalTypeId::TIME_TZ:
-        case LogicalTypeId::TIMESTAMP:
-        case LogicalTypeId::TIMESTAMP_SEC:
-        case LogicalTypeId::TIMESTAMP_MS:
-        case LogicalTypeId::TIMESTAMP_TZ: {
-            const auto read =
-                checked(parse_moment(characters, style_of(context).order), characters);
-            return read ? time_literal(*read, type.id()).value_or(text) : text;
-        }
-        default:
-            return text;
-    }
+    if (type.id() == LogicalTypeId::DECIMAL) return decimal_literal(characters, type);
+    if (!has_postgres_input(type)) return text;
+    // Value::CastAs would lose the SQLSTATE of an error.
+    duckdb::Vector source(text);
+    duckdb::Vector result(type, 1);
+    duckdb::VectorOperations::Cast(context, source, result, 1);
+    return result.GetValue(0);
 }
 
 void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
@@ -186,29 +113,6 @@ std::string normalized(std::string_view statement) {
         refuse("a literal with non-ASCII whitespace cannot follow an unquoted name with \"$\"",
                "Put that name in double quotes.");
     return *std::move(normal);
-}
-
-std::string spell_bytes(const std::string& statement) {
-    if (!statement.contains("\\x")) return statement;
-    std::string spelt;
-    const char* copied = statement.data();
-    for (SqlReader reader(statement); !reader.is_at_end();) {
-        const SqlToken token = reader.peek();
-        reader.skip();
-        if (!token.text.starts_with('\'') || !reader.take_sign(':') || !reader.take_sign(':') ||
-            !reader.take({"bytea"}))
-            continue;
-        const std::string value = token.value();
-        if (!value.starts_with("\\x") || value.size() % 2 != 0 ||
-            value.find_first_not_of(kHexLiteralDigits, 2) != std::string::npos)
-            continue;
-        spelt.append(copied, token.text.data()).append("'");
-        for (std::size_t byte = 2; byte < value.size(); byte += 2)
-            spelt.append("\\x").append(value, byte, 2);
-        spelt += '\'';
-        copied = token.text.data() + token.text.size();
-    }
-    return spelt.append(copied, statement.data() + statement.size());
 }
 
 }  // namespace dlog::duck

@@ -28,8 +28,4 @@ void refuse_long_numbers(const std::string& statement);
 /// Applies `normalize_sql`, as is required for all user text that DuckDB parses. Throws.
 std::string normalized(std::string_view statement);
 
-/// Writes '\x6162'::BYTEA as '\x61\x62'::BYTEA in a statement: DuckDB's parser reads the bytes at
-/// once, and takes two digits after each "\x".
-std::string spell_bytes(const std::string& statement);
-
 }  // namespace dlog::duck

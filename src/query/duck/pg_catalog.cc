@@ -64,9 +64,10 @@ constexpr std::array<Derived, 19> kDerived = {{
         FROM dlog_roles() r WHERE NOT rolcanlogin)"},
     {"pg_auth_members", "dlog_role_members"},
     {"pg_timezone_names", "pg_timezone_names"},
-    // ICU has other names of a zone where PostgreSQL has its abbreviation.
-    {"pg_timezone_abbrevs", "pg_timezone_names", R"(SELECT name AS abbrev, utc_offset, is_dst
-        FROM pg_timezone_names() WHERE regexp_full_match(name, '[A-Z]{3}'))"},
+    {"pg_timezone_abbrevs", "pg_timezone_names", R"(SELECT abbrev,
+        "pg:timezone"(abbrev, now()) - "pg:timezone"('UTC', now()) AS utc_offset, is_dst
+        FROM (SELECT unnest("pg:zone_abbreviations"(is_dst)) AS abbrev, is_dst
+              FROM (VALUES (false), (true)) kinds(is_dst)))"},
     {"enabled_roles", "dlog_roles",
      "SELECT rolname AS role_name FROM dlog_roles() WHERE pg_has_role(oid, 'USAGE')"},
     {"applicable_roles", "dlog_roles", R"(SELECT a.rolname AS grantee, b.rolname AS role_name,

@@ -286,7 +286,6 @@ std::optional<Value> cast(ClientContext& context, const Value& value, const Logi
     if (is_inexact_cast(value.type(), type)) return std::nullopt;
     std::string reason;
     const bool fits = literal_of(context, value, type).TryCastAs(context, type, result, &reason);
-    // DuckDB makes a text NULL that is no TIMESTAMPTZ, and says that it fits.
     if (!fits || result.IsNull()) return std::nullopt;
     return result;
 }

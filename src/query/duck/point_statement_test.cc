@@ -99,11 +99,11 @@ TEST_CASE("a text that is no time with a zone is refused, whichever way it comes
     TestingSession sql(log);
     REQUIRE(sql("CREATE TABLE meetings (id BIGINT PRIMARY KEY, start TIMESTAMPTZ)") == "");
     REQUIRE(sql("INSERT INTO meetings VALUES (1, '2024-02-28 10:00:00+03')") == "");
-    CHECK(sql("INSERT INTO meetings VALUES (2, 'soon')").substr(0, 5) == "22P02");
-    CHECK(sql("INSERT INTO meetings VALUES (2, $1)", {"soon"}).substr(0, 5) == "22P02");
-    CHECK(sql("UPDATE meetings SET start = 'soon' WHERE id = 1").substr(0, 5) == "22P02");
-    CHECK(sql("SELECT $1::TIMESTAMPTZ", {"soon"}).substr(0, 5) == "22P02");
-    CHECK(sql("SELECT len($1::TIMESTAMPTZ[])", {"{soon}"}).substr(0, 5) == "22P02");
+    CHECK(sql("INSERT INTO meetings VALUES (2, 'soon')").substr(0, 5) == "22007");
+    CHECK(sql("INSERT INTO meetings VALUES (2, $1)", {"soon"}).substr(0, 5) == "22007");
+    CHECK(sql("UPDATE meetings SET start = 'soon' WHERE id = 1").substr(0, 5) == "22007");
+    CHECK(sql("SELECT $1::TIMESTAMPTZ", {"soon"}).substr(0, 5) == "22007");
+    CHECK(sql("SELECT len($1::TIMESTAMPTZ[])", {"{soon}"}).substr(0, 5) == "22007");
     CHECK(sql("SELECT len($1::TIMESTAMPTZ[])", {"{2024-02-28,NULL}"}) == "2\n");
     CHECK(sql("SELECT count(start) FROM meetings") == "1\n");
 }

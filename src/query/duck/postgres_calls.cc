@@ -9,9 +9,11 @@
 #include "base/ascii.h"
 #include "base/sql_reader.h"
 #include "builtins/spelling.h"
+#include "builtins/time_units.h"
 #include "duck/builtin.h"
 #include "duck/builtin_operators.h"
 #include "duck/row_constructors.h"
+#include "duck/type_modifiers.h"
 
 namespace dlog::duck {
 namespace {
@@ -29,7 +31,11 @@ struct Formula {
 };
 
 constexpr Formula kFormulas[] = {
-    {"btrim", 1, "trim($1)"},
+    // By default, DuckDB trims all of Unicode's spaces.
+    {"trim", 1, "trim($1, ' ')"},
+    {"ltrim", 1, "ltrim($1, ' ')"},
+    {"rtrim", 1, "rtrim($1, ' ')"},
+    {"btrim", 1, "trim($1, ' ')"},
     {"btrim", 2, "trim($1, $2)"},
     {"lpad", 2, "lpad($1, $2, ' ')"},
     {"rpad", 2, "rpad($1, $2, ' ')"},
@@ -46,7 +52,6 @@ constexpr Formula kFormulas[] = {
     {"|/", 1, "sqrt($1)"},
     {"||/", 1, "cbrt($1)"},
     {"#", 2, "xor($1, $2)"},
-    {"date_trunc", 3, "timezone($3, date_trunc($1, timezone($3, $2::TIMESTAMPTZ)))"},
     {"timeofday", 0, R"("pg:to_char"("pg:clock_timestamp"(), 'Dy Mon DD HH24:MI:SS.US YYYY TZ'))"},
     {"jsonb_exists", 2, R"("pg:?"($1, $2))"},
     {"jsonb_exists_any", 2, R"("pg:?|"($1, $2))"},
@@ -61,10 +66,7 @@ constexpr Formula kFormulas[] = {
     {"float8", 1, "$1::DOUBLE"},
     {"timestamptz", 1, "$1::TIMESTAMPTZ"},
     // The end of a period may be an interval.
-    {"overlaps", 4,
-     R"(least($1, "pg:period_end"($1, $2)) = least($3, "pg:period_end"($3, $4)) OR
-        (least($1, "pg:period_end"($1, $2)) < greatest($3, "pg:period_end"($3, $4)) AND
-         least($3, "pg:period_end"($3, $4)) < greatest($1, "pg:period_end"($1, $2))))"},
+    {"overlaps", 4, R"("pg:overlaps"($1, "pg:period_end"($1, $2), $3, "pg:period_end"($3, $4)))"},
 };
 
 /// Returns the most times that one argument is used.
@@ -223,31 +225,21 @@ std::size_t translate_nested_text(duckdb::CastExpression& cast) {
 
 // ---- Times
 
-/// `extract` gives a numeric and `date_part` a float, and the seconds of both have their fraction.
-std::size_t translate_date_part(ParsedPtr& expression, bool is_extract) {
-    auto& call = expression->Cast<FunctionExpression>();
-    const Value* const given = call.children.size() == 2 ? constant_in(*call.children[0]) : nullptr;
-    if (given == nullptr) return 0;
-    const std::string unit = lower_ascii(given->ToString());
-    std::string sql = "date_part($1, $2)::DECIMAL(18,0)";
-    const char* const micros = "date_part('microseconds', $2)::DECIMAL(9,0)";
-    if (unit == "s" || unit.starts_with("sec")) sql = micros + std::string(" * 0.000001");
-    if (unit == "ms" || unit.starts_with("msec") || unit.starts_with("millis"))
-        sql = micros + std::string(" * 0.001");
-    if (unit == "epoch") sql = "date_part($1, $2)::DECIMAL(24,6)";
-    if (unit == "julian" || (unit == "epoch" && !is_extract)) return 0;
-    return apply_formula(expression, is_extract ? sql : '(' + sql + ")::DOUBLE",
-                         std::move(call.children));
-}
-
-/// A century begins with a year that ends in 01, and in DuckDB with one that ends in 00.
-std::size_t translate_date_trunc(ParsedPtr& expression) {
-    auto& call = expression->Cast<FunctionExpression>();
-    const Value* const given = constant_in(*call.children[0]);
-    const std::string unit = given == nullptr ? "" : lower_ascii(given->ToString());
-    if (!unit.starts_with("cent") && !unit.starts_with("millenn")) return 0;
-    return apply_formula(expression, "date_trunc($1, $2 - INTERVAL 1 YEAR) + INTERVAL 1 YEAR",
-                         std::move(call.children));
+/// `extract` gives a numeric whose scale depends on the unit, and `date_part` a float.
+std::string date_part_formula(const ParsedExpression& unit_name, bool is_extract) {
+    using builtins::TimeUnit;
+    const Value* const given = constant_in(unit_name);
+    const auto unit = given == nullptr ? std::nullopt : builtins::find_time_unit(given->ToString());
+    // DuckDB has more units, such as yearweek.
+    if (given != nullptr && !unit)
+        return is_extract ? "date_part($1, $2)::DECIMAL(18,0)" : "date_part($1, $2)::DOUBLE";
+    if (!is_extract || !unit) return R"("pg:date_part"($1, $2))";
+    const std::string field = R"("pg:extract"($1, $2))";
+    if (unit == TimeUnit::kSecond) return field + "::DECIMAL(9,0) * 0.000001";
+    if (unit == TimeUnit::kMillisecond) return field + "::DECIMAL(9,0) * 0.001";
+    if (unit == TimeUnit::kEpoch) return '(' + field + "::DECIMAL(19,0) * 0.000001)::DECIMAL(24,6)";
+    if (unit == TimeUnit::kJulian) return "\"pg:/\"(" + field + "::DECIMAL(19,0), 86400000000)";
+    return field + "::DECIMAL(18,0)";
 }
 
 /// make_interval(days => 3)
@@ -329,6 +321,21 @@ std::size_t translate_aggregate(ParsedPtr& expression) {
     return 1;
 }
 
+/// DuckDB's nth_value() returns NULL for a position below 1.
+std::size_t translate_window(ParsedPtr& expression) {
+    auto& call = expression->Cast<duckdb::WindowExpression>();
+    if (call.function_name != "nth_value" || call.children.size() != 2)
+        return translate_aggregate<duckdb::WindowExpression>(expression);
+    const Value* const given = constant_in(*call.children[1]);
+    if (given != nullptr && given->type().IsIntegral() && given->GetValue<double>() > 0) return 0;
+    ParsedArguments position;
+    position.push_back(std::move(call.children[1]));
+    return apply_formula(call.children[1],
+                         "CASE WHEN $1::BIGINT < 1 THEN error('argument of nth_value must be "
+                         "greater than zero') ELSE $1::BIGINT END",
+                         std::move(position));
+}
+
 void replace_star_by_row(ParsedPtr& operand) {
     if (operand->GetExpressionClass() != ExpressionClass::STAR) return;
     const std::string table = operand->Cast<duckdb::StarExpression>().relation_name;
@@ -369,10 +376,12 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
     if (name == "regexp_full_match") return translate_match(expression, text);
     if (count >= 2 && (name.ends_with("like_escape") || name.contains("~~")) && name != "~~~")
         return translate_like(expression, text);
-    if (name == "date_part")
-        return translate_date_part(expression,
-                                   builtins::is_word_at(text, location_of(call), "extract"));
-    if (name == "date_trunc" && count == 2) return translate_date_trunc(expression);
+    if ((name == "date_part" || name == "extract") && count == 2) {
+        const bool is_extract =
+            name == "extract" || builtins::is_word_at(text, location_of(call), "extract");
+        const std::string sql = date_part_formula(*call.children[0], is_extract);
+        return apply_formula(expression, sql, std::move(call.children));
+    }
     if (const std::size_t growth = translate_aggregate<FunctionExpression>(expression))
         return growth;
     for (const Formula& formula : kFormulas)
@@ -406,13 +415,17 @@ FunctionExpression* as_postgres_call(ParsedExpression& expression, std::string_v
 std::size_t translate_expression(ParsedPtr& expression, std::string_view text) {
     if (as_postgres_call(*expression, text) != nullptr) return translate_call(expression, text);
     if (expression->GetExpressionClass() == ExpressionClass::WINDOW)
-        return translate_aggregate<duckdb::WindowExpression>(expression);
+        return translate_window(expression);
     if (expression->GetExpressionClass() == ExpressionClass::BETWEEN)
         return translate_between(expression, text);
     using enum duckdb::ExpressionType;
     const duckdb::ExpressionType type = expression->GetExpressionType();
-    if (type == OPERATOR_CAST)
-        return translate_nested_text(expression->Cast<duckdb::CastExpression>());
+    if (type == OPERATOR_CAST) {
+        const std::size_t growth =
+            translate_nested_text(expression->Cast<duckdb::CastExpression>());
+        apply_type_modifier(expression->Cast<duckdb::CastExpression>(), text);
+        return growth;
+    }
     if (type == ARRAY_EXTRACT || type == ARRAY_SLICE)
         return translate_subscripts(expression->Cast<duckdb::OperatorExpression>());
     if (type == OPERATOR_IS_NULL || type == OPERATOR_IS_NOT_NULL)

@@ -1,6 +1,7 @@
 #include "duck/postgres_text.h"
 
 #include "duck/numeric.h"
+#include "duck/time_zones.h"
 #include "forms/arrays.h"
 #include "forms/binary.h"
 #include "forms/calendar.h"
@@ -47,9 +48,11 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
         case LogicalTypeId::DATE:
             return {text, forms::print_date(text, value.GetValueUnsafe<std::int32_t>())};
         case LogicalTypeId::TIMESTAMP:
+            return {text,
+                    forms::print_timestamp(text, value.GetValueUnsafe<std::int64_t>(), false)};
         case LogicalTypeId::TIMESTAMP_TZ:
-            return {text, forms::print_timestamp(text, value.GetValueUnsafe<std::int64_t>(),
-                                                 value.type().id() == LogicalTypeId::TIMESTAMP_TZ)};
+            return {text, forms::print_timestamp(text, value.GetValueUnsafe<std::int64_t>(), true,
+                                                 {.zone = zone_of(context)})};
         case LogicalTypeId::BOOLEAN:
             return value.GetValue<bool>() ? "t" : "f";
         case LogicalTypeId::FLOAT:

@@ -8,7 +8,7 @@
 
 namespace dlog::duck {
 
-/// The text of a value that is not null, in PostgreSQL's default style and in UTC.
+/// The text of a value that is not null, in PostgreSQL's default style and the session's zone.
 std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& value);
 
 /// Whether the text begins as PostgreSQL's arrays do, and not as DuckDB's lists.

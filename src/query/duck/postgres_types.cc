@@ -15,6 +15,7 @@
 #include "duck/errors.h"
 #include "duck/numeric.h"
 #include "duck/postgres_text.h"
+#include "duck/time_zones.h"
 #include "duck/values.h"
 #include "duck/vectors.h"
 #include "forms/binary.h"

@@ -156,7 +156,8 @@ duckdb::TableFunction LogTable::GetScanFunction(ClientContext& context,
                                                 duckdb::unique_ptr<duckdb::FunctionData>& bind_data,
                                                 const duckdb::EntryLookupInfo& lookup) {
     auto function = GetScanFunction(context, bind_data);
-    if (const auto at = lookup.GetAtClause()) bind_data->Cast<ScanData>().at = point_of(*at);
+    if (const auto at = lookup.GetAtClause())
+        bind_data->Cast<ScanData>().at = point_of(context, *at);
     return function;
 }
 

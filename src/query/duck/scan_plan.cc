@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "duck/errors.h"
+#include "duck/literals.h"
 #include "duck/past.h"
 #include "duck/transaction.h"
 
@@ -265,7 +266,7 @@ std::int64_t PointInTime::offset_in(const engine::Topic& topic, std::int32_t par
     return offsets.at(static_cast<std::size_t>(partition));
 }
 
-PointInTime point_of(const duckdb::BoundAtClause& at) {
+PointInTime point_of(duckdb::ClientContext& context, const duckdb::BoundAtClause& at) {
     const bool is_offset = duckdb::StringUtil::CIEquals(at.Unit(), "version");
     if (!is_offset && !duckdb::StringUtil::CIEquals(at.Unit(), "timestamp"))
         raise({.sqlstate = "42601", .message = "AT takes TIMESTAMP or VERSION, not " + at.Unit()});
@@ -285,7 +286,8 @@ PointInTime point_of(const duckdb::BoundAtClause& at) {
     if (is_offset)
         return {true,
                 at.GetValue().DefaultCastAs(duckdb::LogicalType::BIGINT).GetValue<std::int64_t>()};
-    const auto time = at.GetValue().DefaultCastAs(duckdb::LogicalType::TIMESTAMP_TZ);
+    const duckdb::LogicalType type = duckdb::LogicalType::TIMESTAMP_TZ;
+    const auto time = literal_of(context, at.GetValue(), type).CastAs(context, type);
     return {false, duckdb::TimestampValue::Get(time).value};
 }
 

@@ -35,7 +35,7 @@ struct PointInTime {
     bool operator==(const PointInTime&) const = default;
 };
 
-PointInTime point_of(const duckdb::BoundAtClause& at);
+PointInTime point_of(duckdb::ClientContext& context, const duckdb::BoundAtClause& at);
 
 /// Set if the statement needs only some records at the ends of partitions.
 struct Ends {

@@ -108,7 +108,7 @@ Result<std::unique_ptr<engine::Statement>> DuckSession::prepare(std::string_view
     try {
         if (auto control = prepare_transaction_statement(*this, text)) return control;
         // First of all, since DuckDB's parser would refuse the text or read it otherwise.
-        const std::string sql = mark_row_locks(expand_models(spell_bytes(normalized(text))));
+        const std::string sql = mark_row_locks(expand_models(normalized(text)));
         refuse_long_numbers(sql);
         if (auto definition = prepare_ddl(*this, sql)) return definition;
         if (auto live = prepare_live_statement(*this, sql)) return live;

@@ -133,12 +133,7 @@ std::string array_as_json(const duckdb::Value& list) {
          .message = "malformed " + std::string(what) + " literal: \"" + text.substr(0, 100) + '"'});
 }
 
-/// DuckDB's strict cast refuses a UUID without hyphens, which PostgreSQL takes and psycopg sends.
-bool is_strict(const LogicalType& type) {
-    return type.id() != LogicalTypeId::UUID;
-}
-
-/// All at once: to cast one text to a time with a zone takes 50 us, most of it to find the zone.
+/// Binds the cast only once.
 /// False if one of them does not fit.
 bool cast_together(duckdb::ClientContext& context,
                    const std::vector<std::optional<std::string>>& texts, const LogicalType& type,
@@ -153,8 +148,7 @@ bool cast_together(duckdb::ClientContext& context,
             duckdb::FlatVector::SetNull(from, i, true);
     }
     std::string reason;
-    if (!duckdb::VectorOperations::TryCast(context, from, to, texts.size(), &reason,
-                                           is_strict(type)))
+    if (!duckdb::VectorOperations::TryCast(context, from, to, texts.size(), &reason, true))
         return false;
     for (std::size_t i = 0; i < texts.size(); ++i) {
         values.push_back(to.GetValue(i));
@@ -178,10 +172,8 @@ duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text
         element = levels.emplace_back(&duckdb::ListType::GetChildType(*element));
     }
     duckdb::vector<duckdb::Value> values;
-    // DuckDB reads some texts of these otherwise, and does not fail.
-    const bool is_own =
-        element->id() == LogicalTypeId::BLOB || element->id() == LogicalTypeId::INTERVAL;
-    if (is_own || array->elements.empty() ||
+    // The strict cast to BLOB reads the format of records.
+    if (element->id() == LogicalTypeId::BLOB || array->elements.empty() ||
         !cast_together(context, array->elements, *element, values)) {
         // Casting one by one shows which value does not fit.
         values.clear();
@@ -257,8 +249,7 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
     duckdb::Value value;
     std::string reason;
     const bool fits = literal_of(context, duckdb::Value(*text), type)
-                          .TryCastAs(context, type, value, &reason, is_strict(type));
-    // DuckDB makes a text NULL that is no TIMESTAMPTZ, and says that it fits.
+                          .TryCastAs(context, type, value, &reason, true);
     if (!fits || (value.IsNull() && type.id() != LogicalTypeId::SQLNULL))
         raise({.sqlstate = is_number(*text, type) ? "22003" : "22P02",
                .message = "invalid value for a parameter of type " + type.ToString() + ": \"" +

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/hex.h"
 #include "forms/arrays.h"
@@ -32,16 +33,14 @@ bool put_if(std::string& to, const Maybe& number) {
 }
 
 bool append_uuid(std::string& to, std::string_view text) {
-    std::string digits = "\\x";
-    std::ranges::copy_if(text, std::back_inserter(digits), [](char c) { return c != '-'; });
-    const auto bytes = parse_bytes(digits);
-    if (bytes) to += *bytes;
-    return bytes && bytes->size() == kUuidBytes;
+    const auto bytes = parse_uuid(text);
+    if (bytes) to.append(bytes->begin(), bytes->end());
+    return bytes.has_value();
 }
 
 bool append_moment(std::string& to, Type type, std::string_view text, const Style& style) {
     const auto moment = parse_moment(text, style.order);
-    if (!moment) return false;
+    if (!moment || !moment->zone.empty()) return false;
     if (type == Type::kTime) return put_if(to, moment->time_us);
     if (type == Type::kDate) {
         if (moment->days) put(to, binary_date(*moment->days));
@@ -349,11 +348,36 @@ std::optional<std::string> text_of_array(const PgType& type, std::string_view by
     return array_text(array, type.delimiter());
 }
 
+std::optional<bool> parse_boolean(std::string_view text) {
+    text = trim(text, kBlanks);
+    const auto abbreviates = [&](std::string_view word) {
+        return equal_ignoring_case(text, word.substr(0, text.size()));
+    };
+    const bool is_true = std::ranges::any_of(std::array{"true", "yes", "on", "1"}, abbreviates);
+    const bool is_false = std::ranges::any_of(std::array{"false", "no", "off", "0"}, abbreviates);
+    return is_true == is_false ? std::nullopt : std::optional(is_true);
+}
+
+std::optional<std::array<std::uint8_t, 16>> parse_uuid(std::string_view text) {
+    Scanner scanner(text);
+    const bool has_braces = scanner.take('{');
+    std::array<std::uint8_t, kUuidBytes> bytes{};
+    for (std::size_t i = 0; i < bytes.size(); ++i) {
+        if (i > 0 && i % 2 == 0) scanner.take('-');
+        const int high = hex_value(scanner.peek());
+        const int low = hex_value(scanner.peek(1));
+        if (high < 0 || low < 0) return std::nullopt;
+        bytes[i] = static_cast<std::uint8_t>(high << 4 | low);
+        scanner.take_some(2);
+    }
+    return scanner.rest() == (has_braces ? "}" : "") ? std::optional(bytes) : std::nullopt;
+}
+
 std::optional<std::string> parse_bytes(std::string_view text) {
     std::string bytes;
     if (text.starts_with("\\x")) {
-        if (text.size() % 2 != 0) return std::nullopt;
-        for (std::size_t at = 2; at < text.size(); at += 2) {
+        for (std::size_t at = 2; (at = text.find_first_not_of(kBlanks, at)) != text.npos; at += 2) {
+            if (at + 1 == text.size()) return std::nullopt;
             const int high = hex_value(text[at]);
             const int low = hex_value(text[at + 1]);
             if (high < 0 || low < 0) return std::nullopt;

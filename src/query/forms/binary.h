@@ -2,6 +2,7 @@
 /// PostgreSQL's types).
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -34,5 +35,10 @@ namespace dlog::forms {
 /// Reads `\x4142`, or the older form in which a backslash stands before three octal digits.
 [[nodiscard]] std::optional<std::string> parse_bytes(std::string_view text);
 [[nodiscard]] std::string bytes_text(std::string_view bytes, const Style& style = {});
+
+/// Takes any unambiguous start of true, yes, on, 1 and their opposites.
+[[nodiscard]] std::optional<bool> parse_boolean(std::string_view text);
+/// Braces are optional, and so is a hyphen after each group of four digits.
+[[nodiscard]] std::optional<std::array<std::uint8_t, 16>> parse_uuid(std::string_view text);
 
 }  // namespace dlog::forms

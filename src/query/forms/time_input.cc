@@ -10,6 +10,7 @@
 #include "base/calendar.h"
 #include "base/result.h"
 #include "forms/fields.h"
+#include "forms/zones.h"
 
 namespace dlog::forms {
 
@@ -71,7 +72,9 @@ class MomentParser {
 
     std::expected<Moment, TimeFault> parse() {
         while (true) {
-            text_.take_while([](char c) { return c == ',' || kBlanks.contains(c); });
+            // DuckDB writes "(BC)".
+            text_.take_while(
+                [](char c) { return c == ',' || c == '(' || c == ')' || kBlanks.contains(c); });
             if (text_.at_end()) break;
             const char c = text_.peek();
             DLOG_TRY(is_digit(c) ? read_number() : is_letter(c) ? read_word() : read_offset());
@@ -122,6 +125,7 @@ class MomentParser {
             return {};
         }
         DLOG_TRY(add_to_date(digits));
+        if (has_date() && text_.peek() == '-') return kSyntax;  // a fourth part, not an offset
         skip_separator();
         return {};
     }
@@ -142,7 +146,8 @@ class MomentParser {
         const std::string_view word = text_.take_while(is_letter);
         const auto is = [&](std::string_view other) { return equal_ignoring_case(word, other); };
         const auto names = [&](std::string_view name) { return is_short_for(word, name); };
-        if (is("t") || is("ad") || std::ranges::any_of(kWeekdays, names)) return {};
+        if (is("t")) return is_digit(text_.peek()) || is_digit(text_.peek(1)) ? Read() : kSyntax;
+        if (is("ad") || std::ranges::any_of(kWeekdays, names)) return {};
         if (is("bc")) {
             is_before_christ_ = true;
             return {};
@@ -161,12 +166,10 @@ class MomentParser {
             return {};
         }
         if (moment_.offset_s || !moment_.zone.empty()) return kSyntax;
-        if (is("z") || is("utc") || is("gmt") || is("zulu")) {
-            moment_.offset_s = 0;
-        } else {
-            const auto more = text_.take_while([](char c) { return !kBlanks.contains(c); });
-            moment_.zone = rest.substr(0, word.size() + more.size());
-        }
+        const auto more = text_.take_while([](char c) { return c != ')' && !kBlanks.contains(c); });
+        const std::string_view zone = rest.substr(0, word.size() + more.size());
+        moment_.offset_s = fixed_offset_s(zone);
+        if (!moment_.offset_s) moment_.zone = zone;
         return {};
     }
 
@@ -282,10 +285,15 @@ class IntervalParser {
         return amount;
     }
 
+    Read use_once(const Unit* unit) {
+        if (unit == nullptr || std::exchange(is_used_[unit - kUnits], true)) return kSyntax;
+        return {};
+    }
+
     /// A fraction of a unit goes to the smaller ones, with 30 days a month. That of a year goes
     /// only to months.
     Read add(const Amount& amount, const Unit* unit) {
-        if (unit == nullptr) return kSyntax;
+        DLOG_TRY(use_once(unit));
         const Wide whole = Wide{amount.sign} * amount.whole;
         const double fraction = amount.sign * amount.fraction;
         const double days = fraction * static_cast<double>(unit->months == 1 ? 30 : unit->days);
@@ -327,6 +335,7 @@ class IntervalParser {
         DLOG_TRY_ASSIGN(Amount amount, read_amount());
         if (text_.peek() == ':' && amount.fraction == 0) {
             DLOG_TRY_ASSIGN(const std::int64_t us, read_clock(text_, amount.whole));
+            for (const char* const unit : {"h", "m", "s"}) DLOG_TRY(use_once(find_unit(unit)));
             sums_.us += amount.sign * us;
             return {};
         }
@@ -349,6 +358,7 @@ class IntervalParser {
 
     Scanner text_;
     Sums sums_;
+    bool is_used_[std::size(kUnits)] = {};
     bool has_part_ = false;
     bool is_ago_ = false;
 };
@@ -370,11 +380,7 @@ std::optional<std::int64_t> Moment::utc_us(engine::TimeZone* usual) const {
     if (!local || !zone.empty()) return std::nullopt;
     if (is_infinity(*local) || is_minus_infinity(*local)) return local;
     if (offset_s || usual == nullptr) return *local - offset_s.value_or(0) * kSecondUs;
-    // Around a change of the clocks, a time that comes twice has the later offset, and one that is
-    // left out the earlier (appendix B.2).
-    const std::int32_t later_s = usual->offset_s(*local + kDayUs);
-    const bool is_later = usual->offset_s(*local - later_s * kSecondUs) == later_s;
-    return *local - (is_later ? later_s : usual->offset_s(*local - kDayUs)) * kSecondUs;
+    return *local - offset_at_local(*usual, *local) * kSecondUs;
 }
 
 std::expected<Moment, TimeFault> parse_moment(std::string_view text, DateOrder order) {

@@ -1,0 +1,20 @@
+/// PostgreSQL's casts of dates, times, intervals, booleans, bytes and UUIDs from and to text.
+/// Records keep DuckDB's formats: its default casts, which take no session, are unchanged.
+#pragma once
+
+#include "duck/duckdb.h"
+
+namespace dlog::duck {
+
+/// Registers the casts from text, and those between times that need the session's zone. The first
+/// registration of a cast wins, so this must run before the ICU extension is loaded.
+void add_postgres_casts(duckdb::DatabaseInstance& database);
+
+/// Whether `add_postgres_casts` replaces the cast from text to this type.
+bool has_postgres_input(const duckdb::LogicalType& type);
+
+/// Replaces the casts to text in a plan. They are not registered, because DuckDB also uses the
+/// registered ones for the members of nested values that go into records.
+void correct_text_casts(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
+
+}  // namespace dlog::duck
