@@ -104,8 +104,8 @@ def call(node: Node, api: str, version: int, **values) -> None:
     exchange(node.port, frame(codec, codec.write(values)))
 
 
-def create(node: Node, name: str, settings: dict[str, str], partitions: int = 1) -> None:
-    topic = {"Name": name, "NumPartitions": partitions, "ReplicationFactor": 1,
+def create(node: Node, name: str, settings: dict[str, str]) -> None:
+    topic = {"Name": name, "NumPartitions": 1, "ReplicationFactor": 1,
              "Configs": [{"Name": key, "Value": value} for key, value in settings.items()]}
     with Client(node.bootstrap) as client:
         (created,) = client.ask("CreateTopics", 7, Topics=[topic])["Topics"]
@@ -143,18 +143,18 @@ def batch(count: int, value_bytes: int = 1, header: bytes = b"", headers: int = 
     return wire.Batch(codec=codec, count=count, body=body, timestamp_ms=int(time.time() * 1000)).encode()
 
 
-def produce(node: Node, topic: str, batches: list[bytes], partitions: int = 1) -> None:
-    data = [{"Index": i % partitions, "Records": one} for i, one in enumerate(batches)]
+def produce(node: Node, topic: str, batches: list[bytes]) -> None:
+    data = [{"Records": one} for one in batches]
     call(node, "Produce", 9, Acks=1, TimeoutMs=60_000, TopicData=[{"Name": topic, "PartitionData": data}])
 
 
 def records(settings: dict[str, str], node: Node):
     unmet = b"\x16dlog-expect\x029"
     shapes = {
-        "3500 records": [batch(3_500)], "130000 records": [batch(130_000)], "500000 records": [batch(500_000)],
+        "2500 records": [batch(2_500)], "130000 records": [batch(130_000)], "500000 records": [batch(500_000)],
         "100 MB inflated": [batch(100, 1 << 20)], "7 million headers": [batch(1, 1, b"\0\0", 7_000_000)],
         "60000 conflicts": [batch(60_000, 1, unmet, 1, "none")], "inflated conflicts": [batch(100, 1 << 20, unmet, 1)],
-        "many batches": [batch(1)] * ELEMENTS,
+        "many batches": [batch(1)] * ELEMENTS, "250000 headers": [batch(1, 1, b"\0\0", 250_000)],
     }
     for number, (shape, batches) in enumerate(shapes.items()):
         topic = f"t{number}"
@@ -179,6 +179,27 @@ def snapshot(node: Node):
         call(node, "CreateAcls", 3, Creations=rules)
     node.wait_for_log("a snapshot of the cluster's metadata was taken")
     yield "20 MB of rules"
+    anything = {"ResourceTypeFilter": 1, "ResourceNameFilter": None, "PatternTypeFilter": 1, "PrincipalFilter": None,
+                "HostFilter": None, "Operation": 1, "PermissionType": 1}
+    call(node, "DescribeAcls", 3, **anything)
+    yield "DescribeAcls of them"
+    call(node, "DeleteAcls", 3, Filters=[{**anything, "HostFilter": "10.0.0.1"}] * 60)
+    yield "DeleteAcls with 60 filters"
+
+
+def many_resources(node: Node):
+    count = 3_000
+    call(node, "Metadata", 12, Topics=[{"Name": f"n{i}"} for i in range(count)], AllowAutoTopicCreation=True)
+    yield f"Metadata creates {count} topics"
+    data = [{"Name": f"n{i}", "PartitionData": [{"Records": batch(1)}]} for i in range(count)]
+    call(node, "Produce", 9, Acks=1, TopicData=data)
+    yield "Produce to them"
+    for kind, resources in ((2, count), (32, ELEMENTS)):
+        named = [{"ResourceType": kind, "ResourceName": f"n{i}"} for i in range(resources)]
+        call(node, "DescribeConfigs", 4, Resources=named, IncludeDocumentation=True, IncludeSynonyms=True)
+        yield f"DescribeConfigs of {resources} resources"
+    call(node, "DeleteTopics", 5, TopicNames=[f"n{i}" for i in range(count)])
+    yield "DeleteTopics"
 
 
 def sasl(node: Node):
@@ -246,7 +267,7 @@ def cases() -> dict:
               "compacted": {"cleanup.policy": "compact"},
               "ranked": {"cleanup.policy": "compact", "compaction.strategy": "timestamp"}}
     found |= {f"{kind} records": functools.partial(records, settings) for kind, settings in topics.items()}
-    return found | {case.__name__: case for case in (tagged_fields, snapshot, sasl, postgres, web)}
+    return found | {case.__name__: case for case in (tagged_fields, many_resources, snapshot, sasl, postgres, web)}
 
 
 def wait_until_idle(node: Node) -> None:
@@ -258,7 +279,8 @@ def wait_until_idle(node: Node) -> None:
 
 
 def measure(case, probe: pathlib.Path) -> list[tuple[float, str]]:
-    settings = {"cores": "1", "offsets-topic-num-partitions": "1", "group-initial-rebalance-delay-ms": "0"}
+    settings = {"cores": "1", "offsets-topic-num-partitions": "1", "group-initial-rebalance-delay-ms": "0",
+                "super-users": "User:ANONYMOUS"}
     port = free_port()
     if case is sasl:
         settings["listen"] = f"SASL_PLAINTEXT://127.0.0.1:{port}"

@@ -350,10 +350,10 @@ def test_a_group_id_longer_than_a_string_closes_the_connection_as_in_kafka(node,
     assert heartbeat(coordinated, b"g" * 32_767, b"m", 0, count_of(1) + compact(b"t")) == 0
 
 
-def test_a_subscription_to_a_million_topics_is_refused_and_its_group_goes_on(coordinated):
+def test_a_subscription_to_megabytes_of_topics_is_refused_and_its_group_goes_on(coordinated):
     assert heartbeat(coordinated, b"g", b"m", 0, count_of(1) + compact(b"t")) == 0
-    million = count_of(1_000_000) + b"".join(compact(b"topic-%d" % i) for i in range(1_000_000))
-    assert heartbeat(coordinated, b"g", b"other", 0, million) == RECORD_LIST_TOO_LARGE
+    many = count_of(30_000) + b"".join(compact(b"topic-%0100d" % i) for i in range(30_000))
+    assert heartbeat(coordinated, b"g", b"other", 0, many) == RECORD_LIST_TOO_LARGE
     assert heartbeat(coordinated, b"g", b"m", 1) == 0
 
 
@@ -369,13 +369,13 @@ def test_a_classic_member_with_megabytes_to_say_is_refused(coordinated):
     assert join(b"x" * 1000) == 0
 
 
-def test_a_commit_of_a_million_offsets_is_refused_whole(coordinated):
+def test_a_commit_of_megabytes_of_offsets_is_refused_whole(coordinated):
     def commit(count: int) -> int:
-        offsets = struct.pack(">iqh", 0, 7, 0) * count
-        body = text("simple") + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1)
+        offsets = (struct.pack(">iq", 0, 7) + text("m" * 255)) * count
+        body = text("g" * 255) + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1)
         reader = coordinated.call(OFFSET_COMMIT, 2, body + text("t") + struct.pack(">i", count) + offsets)
         reader.take(4 + 3 + 4 + 4)
         return reader.number("h")
 
-    assert commit(1_000_000) == INVALID_COMMIT_OFFSET_SIZE
+    assert commit(32_700) == INVALID_COMMIT_OFFSET_SIZE
     assert commit(1) == 0

@@ -109,7 +109,8 @@ std::size_t change_count(const Part& part) {
     if constexpr (requires { part.resources; }) add(part.resources);
     if constexpr (requires { part.changes; }) add(part.changes);
     if constexpr (requires { part.creations; }) add(part.creations);
-    if constexpr (requires { part.filters; }) add(part.filters);
+    // A filter is compared with all rules.
+    if constexpr (requires { part.filters; }) count += 16 * part.filters.size();
     if constexpr (requires { part.alterations; }) add(part.alterations);
     if constexpr (requires { part.operations; }) add(part.operations);
     if constexpr (requires { part.upsertions; }) add(part.upsertions);

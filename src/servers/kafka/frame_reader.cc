@@ -121,12 +121,17 @@ port::Task<std::expected<Frame, FrameEnd>> FrameReader::next_large(std::size_t l
     const std::size_t have = std::min(unread() - kLengthBytes, length);
     frame.memory = co_await budget_.take(length, user_);
     budgeted_bytes_ = length;
-    frame.bytes = Buffer::allocate(std::min(length, std::max(first_step_bytes_, have)));
+    const auto allocate_step = [length](std::size_t size) {
+        // A longer copy would stall the loop. Pages take no memory until they are written.
+        constexpr std::size_t kCopiedBytesMax = 16 << 20;
+        return Buffer::allocate(size > kCopiedBytesMax ? length : std::min(length, size));
+    };
+    frame.bytes = allocate_step(std::max(first_step_bytes_, have));
     std::memcpy(frame.bytes.mutable_data(), block_.data() + begin_ + kLengthBytes, have);
     begin_ += kLengthBytes + have;
     for (std::size_t filled = have; filled < length;) {
         if (filled == frame.bytes.size()) {
-            Buffer larger = Buffer::allocate(std::min(length, filled * 4));
+            Buffer larger = allocate_step(filled * 4);
             std::memcpy(larger.mutable_data(), frame.bytes.data(), filled);
             frame.bytes = std::move(larger);
         }

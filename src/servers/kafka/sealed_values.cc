@@ -68,7 +68,7 @@ SealedBatch seal_with(sealing::Sealer& sealer, ByteView batch, sealing::Sealer::
 
 /// The batch is compressed again, at its codec's default level.
 std::size_t sealing_weight(const record::BatchHeader& header) {
-    return header.compression() == codec::Compression::kGzip ? 256 : 12;
+    return header.compression() == codec::Compression::kGzip ? 256 : 32;
 }
 
 bool is_cheap_to_open(ByteView batch, const record::BatchHeader& header,
@@ -122,7 +122,7 @@ Task<bool> learn_value_keys(node::Core* owner, partition::PartitionPtr partition
 
 std::size_t sealing_cost(const record::BatchHeader& header, std::size_t records_bytes) {
     // The derivation of a record's key, if it is not cached.
-    constexpr std::size_t kRecordCost = 4096;
+    constexpr std::size_t kRecordCost = 6144;
     return static_cast<std::size_t>(header.record_count) * kRecordCost +
            records_bytes * sealing_weight(header);
 }

@@ -13,6 +13,7 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
 #include "node/core.h"
+#include "port/turn.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_acls.h"
 #include "protocol/messages/describe_acls.h"
@@ -56,6 +57,27 @@ metadata::DeleteAcls::Filter filter_in(Filter& asked) {
                         .permission = asked.permission_type}};
 }
 
+void list_rules(std::vector<access::Rule> rules, protocol::DescribeAclsResponse& response) {
+    std::map<std::tuple<access::ResourceType, access::PatternType, std::string>, std::size_t>
+        places;
+    for (access::Rule& rule : rules) {
+        const auto [place, is_new] =
+            places.emplace(std::tuple(rule.resource_type, rule.pattern_type, rule.resource_name),
+                           response.resources.size());
+        if (is_new) {
+            response.resources.push_back({.resource_type = number(rule.resource_type),
+                                          .resource_name = std::move(rule.resource_name),
+                                          .pattern_type = number(rule.pattern_type),
+                                          .acls = {}});
+        }
+        response.resources[place->second].acls.push_back(
+            {.principal = std::move(rule.principal),
+             .host = std::move(rule.host),
+             .operation = number(rule.operation),
+             .permission_type = number(rule.permission)});
+    }
+}
+
 }  // namespace
 
 port::Task<Response> handle_describe_acls(Request request) {
@@ -73,25 +95,21 @@ port::Task<Response> handle_describe_acls(Request request) {
         response.error_message = std::move(filter.error());
         co_return respond(request, response);
     }
-    std::map<std::tuple<access::ResourceType, access::PatternType, std::string>, std::size_t>
-        places;
-    for (access::Rule& rule : core.view->state().rules().matching(*filter)) {
-        const auto [place, is_new] =
-            places.emplace(std::tuple(rule.resource_type, rule.pattern_type, rule.resource_name),
-                           response.resources.size());
-        if (is_new) {
-            response.resources.push_back({.resource_type = number(rule.resource_type),
-                                          .resource_name = std::move(rule.resource_name),
-                                          .pattern_type = number(rule.pattern_type),
-                                          .acls = {}});
-        }
-        response.resources[place->second].acls.push_back(
-            {.principal = std::move(rule.principal),
-             .host = std::move(rule.host),
-             .operation = number(rule.operation),
-             .permission_type = number(rule.permission)});
+    constexpr std::size_t kOnLoopRulesMax = 4096;
+    const node::ViewPtr view = core.view;
+    const access::Rules& rules = view->state().rules();
+    complete_response(request, response);
+    Response encoded;
+    const auto describe = [&] {
+        list_rules(rules.matching(*filter), response);
+        encoded = encode_response(request, std::exchange(response, {}));
+    };
+    if (rules.size() <= kOnLoopRulesMax) {
+        describe();
+    } else {
+        co_await core.ports.spawn.offload(describe);
     }
-    co_return respond(request, response);
+    co_return encoded;
 }
 
 port::Task<Response> handle_create_acls(Request request) {
@@ -114,6 +132,7 @@ port::Task<Response> handle_create_acls(Request request) {
                                                 .permission = asked.permission_type}});
     }
     for (const auto& [names, numbers] : wanted.creations) {
+        co_await port::yield_if_due(core.ports);
         const auto rule = access::make_rule(names, numbers);
         if (rule) note_rule(request, *rule);
     }
@@ -152,6 +171,7 @@ port::Task<Response> handle_delete_acls(Request request) {
         if (result.error_code != ErrorCode::kNone) continue;
         if (is_last) result.error_message = kLastRule;
         for (access::Rule& rule : deleted.rules) {
+            co_await port::yield_if_due(core.ports);
             note_rule(request, rule);
             result.matching_acls.push_back({.error_message = std::nullopt,
                                             .resource_type = number(rule.resource_type),

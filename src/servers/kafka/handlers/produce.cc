@@ -406,6 +406,12 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
         return reject_produce(answer, ErrorCode::kInvalidRecord,
                               "A partition of a produce request has exactly one record batch.");
     }
+    // Kafka's clients name a partition once.
+    constexpr std::size_t kRepetitionsMax = 1024;
+    if (work.parts.size() >= work.view->state().partition_count() + kRepetitionsMax) {
+        return reject_produce(answer, ErrorCode::kInvalidRequest,
+                              "The request repeats its partitions too often.");
+    }
     ProducePart part;
     part.topic_id = topic->topic->id;
     part.topic = topic;
