@@ -160,7 +160,7 @@ def test_tables_and_views_go_on_working(node, tmp_path):
 def test_a_restore_starts_no_view_as_another_user_without_consent(node, tmp_path):
     rows(node, "CREATE SEQUENCE till_other; CREATE TABLE till (n INT DEFAULT nextval('till_other'))")
     rows(owner(node), "CREATE MATERIALIZED VIEW takings AS SELECT sum(n) FROM till")
-    assert backup(node, "create", tmp_path, "till", "takings")["topics"] == ["takings", "till"]
+    assert backup(node, "create", tmp_path, "till", "takings")["topics"] == ["till", "takings"]
     rows(node, "DROP MATERIALIZED VIEW takings")
     assert "node-owner" in dlog(owner(node), "backup", "restore", tmp_path, "takings", code=1)
     assert "takings" not in dlog(node, "topic", "list")

@@ -23,9 +23,9 @@ using engine::Privilege;
 constexpr std::string_view kTransparentFunctions[] = {
     "cypher dlog_view generate_series json_each json_tree pg_timezone_names query_table range "
     "repeat repeat_row sparql summary unnest"};
-/// Prefixes of the scalar functions that describe other objects.
-constexpr std::array kDescribingFunctions = {
-    "pg_get_", "has_", "to_reg", "obj_description", "col_description", "getvariable"};
+/// Prefixes of the scalar functions and types that describe other objects.
+constexpr std::array kDescribingNames = {
+    "pg_get_", "has_", "to_reg", "obj_description", "col_description", "getvariable", "regclass"};
 
 std::optional<Privilege> privilege_for(duckdb::CatalogEntry& entry) {
     using enum duckdb::CatalogType;
@@ -38,7 +38,7 @@ std::optional<Privilege> privilege_for(duckdb::CatalogEntry& entry) {
     };
     const bool reads_session = entry.type == TABLE_FUNCTION_ENTRY
                                    ? !is_listed(kTransparentFunctions, entry.name)
-                                   : std::ranges::any_of(kDescribingFunctions, is_prefix);
+                                   : std::ranges::any_of(kDescribingNames, is_prefix);
     if (reads_session || (entry.temporary && !entry.internal)) return Privilege::kSession;
     return std::nullopt;
 }

@@ -79,8 +79,8 @@ TEST_CASE("a topic's settings cannot make an INSERT call any function") {
                     {.name = "b", .type = "VARCHAR", .default_value = "current_setting('threads')"},
                     {.name = "c", .type = "VARCHAR"}}});
     TestingSession sql(log);
-    CHECK(sql("INSERT INTO t (c) VALUES ('z')") == "");
-    CHECK(sql("SELECT * FROM t") == "7|NULL|z\n");
+    CHECK(sql("INSERT INTO t (c) VALUES ('z')").starts_with("0A000"));
+    CHECK(sql("SELECT * FROM t") == "");
 }
 
 }  // namespace

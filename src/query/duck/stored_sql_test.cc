@@ -203,8 +203,8 @@ TEST_CASE_FIXTURE(StoredSql, "a view reads only what its author may read") {
     for (const std::string query :
          {"FROM victim", "SELECT (SELECT count(*) FROM victim)", "FROM query_table('victim')",
           "WITH c AS (FROM victim) FROM c", "FROM bob_inner", "FROM temp.notes", "FROM pg_class",
-          "FROM duckdb_tables()", "SELECT pg_get_viewdef(1)", "FROM (DESCRIBE victim)",
-          "FROM cypher('g', 'MATCH (a) RETURN a.n')",
+          "FROM duckdb_tables()", "SELECT pg_get_viewdef(1)", "SELECT 'victim'::regclass",
+          "FROM (DESCRIBE victim)", "FROM cypher('g', 'MATCH (a) RETURN a.n')",
           "FROM sparql('f', 'SELECT * { ?s ?p ?o }')"}) {
         add_as_bob({.name = "v", .view = query});
         CHECK_MESSAGE(sql("FROM v").contains("the author of \"v\" may not read"), query);

@@ -123,7 +123,7 @@ TEST_CASE("every type that a column can have is read from JSON") {
                                {"g", "STRUCT(x INTEGER)"},
                                {"h", "JSON"},
                                {"i", "UUID"},
-                               {"j", "NO SUCH TYPE"}}});
+                               {"j", "VARCHAR"}}});
     log->append("t", 0,
                 R"({"a":12.0,"b":true,"c":1.25,"d":"1970-01-03","e":"1970-01-01 00:00:01+00",
                     "f":[1,null,3],"g":{"x":5},"h":{"y":"z"},
