@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cstdint>
 #include <cstdlib>
+#include <limits>
 #include <utility>
 #include <vector>
 
@@ -384,6 +385,18 @@ class NumberReader {
     char sign_ = 0;
 };
 
+/// PostgreSQL rounds the binary value of a float, with ties to even. `digits` identifies its type.
+Decimal round_float(const Decimal& number, std::size_t digits, int places) {
+    const std::string shortest = number.text();
+    const double binary = digits == std::numeric_limits<float>::digits10
+                              ? static_cast<double>(std::strtof(shortest.c_str(), nullptr))
+                              : std::strtod(shortest.c_str(), nullptr);
+    char text[std::numeric_limits<double>::max_exponent10 + 32];
+    const char* const end =
+        std::to_chars(text, std::end(text), binary, std::chars_format::fixed, places).ptr;
+    return Decimal::parse({text, end}).value_or(number);
+}
+
 }  // namespace
 
 Result<std::string> format_number(std::string_view number, std::string_view pattern,
@@ -391,6 +404,7 @@ Result<std::string> format_number(std::string_view number, std::string_view patt
     DLOG_TRY_ASSIGN(Template shape, parse_template(pattern));
     std::optional<Decimal> value = Decimal::parse(number);
     if (shape.has(kExponent)) return scientific(value, shape);
+    if (shape.has(kRoman) && value && digits) value = round_float(*value, *digits, 0);
     if (shape.has(kRoman)) return Writer(shape, roman(value), false).write();
     const bool is_negative = number.starts_with('-');
     if (!value) return Writer(shape, std::string(number.substr(is_negative)), is_negative).write();
@@ -398,6 +412,7 @@ Result<std::string> format_number(std::string_view number, std::string_view patt
     if (digits) {
         const std::size_t used = std::min(std::max<std::size_t>(value->whole.size(), 1), *digits);
         shape.fraction = std::min(shape.fraction, static_cast<int>(*digits - used));
+        value = round_float(*value, *digits, shape.fraction);
     }
     value->round(count_of(shape.fraction));
     // A float keeps its sign if it is rounded to zero.

@@ -145,9 +145,7 @@ Value round_to_places(Call& call) {
     return Value(number.text());
 }
 
-// ---- Powers and logarithms of `numeric`, in IEEE 754 quadruple precision (33 digits)
-
-using Quad = __float128;
+// ---- Powers and logarithms of `numeric`
 
 /// Whether PostgreSQL chooses the overload for `numeric`, and not that for `double precision`.
 bool are_numeric(const BoundArguments& arguments) {
@@ -157,26 +155,14 @@ bool are_numeric(const BoundArguments& arguments) {
                                [](auto& each) { return is_postgres_numeric(each->return_type); });
 }
 
-Quad quad_one(const LogicalType& type) {
-    return static_cast<Quad>(units_of(duckdb::Hugeint::POWERS_OF_TEN[decimal_scale(type)]));
-}
-
 Quad quad_at(const Call& call, std::size_t i) {
     return static_cast<Quad>(units_of(duckdb::IntegralValue::Get(call.value(i)))) /
-           quad_one(call.type(i));
+           quad_power_of_ten(decimal_scale(call.type(i)));
 }
 
-/// Rounds to NUMERIC's scale, and to the 30 significant digits that are reliable.
 Value numeric_value(const Call& call, Quad number) {
     const LogicalType& type = call.result_type();
-    Quad units = number * quad_one(type);
-    std::optional<Units> rounded;
-    if (__builtin_fabsf128(units) < 1.5e38Q) {
-        Units step = 1;
-        for (; __builtin_fabsf128(units) >= 1e30Q; units /= 10) step *= 10;
-        rounded = static_cast<Units>(__builtin_roundf128(units)) * step;
-    }
-    return Value::DECIMAL(checked_decimal(rounded, type), duckdb::DecimalType::GetWidth(type),
+    return Value::DECIMAL(rounded_decimal(number, type), duckdb::DecimalType::GetWidth(type),
                           duckdb::DecimalType::GetScale(type));
 }
 
@@ -250,8 +236,8 @@ Value width_bucket(Call& call) {
     if (call.type(0).IsFloating())
         return bucket_number(call.real(0), call.real(1), call.real(2), count);
     // Integers in the finest unit keep the boundaries exact.
-    const Quad one =
-        std::max({quad_one(call.type(0)), quad_one(call.type(1)), quad_one(call.type(2))});
+    const Quad one = quad_power_of_ten(std::max(
+        {decimal_scale(call.type(0)), decimal_scale(call.type(1)), decimal_scale(call.type(2))}));
     const auto units = [&](std::size_t i) { return __builtin_roundf128(quad_at(call, i) * one); };
     return bucket_number(units(0), units(1), units(2), count);
 }

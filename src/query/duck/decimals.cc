@@ -7,15 +7,13 @@
 
 #include <duckdb/common/types/decimal.hpp>
 #include <duckdb/common/vector_operations/unary_executor.hpp>
-#include <duckdb/function/cast_rules.hpp>
-#include <duckdb/planner/expression/bound_cast_expression.hpp>
+#include <duckdb/function/cast/cast_function_set.hpp>
 
+#include "duck/jsonb_type.h"
 #include "duck/literals.h"
 #include "duck/numeric.h"
-#include "duck/plan_expressions.h"
 #include "duck/vectors.h"
 #include "duck/whole_units.h"
-#include "forms/numbers.h"
 
 namespace dlog::duck {
 namespace {
@@ -77,30 +75,18 @@ bool cast_to_decimal(Vector& source, Vector& result, idx_t count,
             is_exact && !source.GetType().IsFloating() && text && has_too_many_decimals(number);
         // TRY_CAST gives NULL for it.
         if (is_lost && parameters.error_message == nullptr) refuse_decimals(number);
+        if (is_lost) *parameters.error_message = "too many decimal places for NUMERIC";
         is_good = is_good && !is_lost;
         if (text && !is_lost)
             set_text(numbers, row, number);
         else
             duckdb::FlatVector::SetNull(numbers, row, true);
     }
+    if (source.GetVectorType() == duckdb::VectorType::CONSTANT_VECTOR)
+        numbers.SetVectorType(duckdb::VectorType::CONSTANT_VECTOR);
     return duckdb::VectorOperations::DefaultTryCast(numbers, result, count,
                                                     parameters.error_message, parameters.strict) &&
            is_good;
-}
-
-/// PostgreSQL writes no zeros that nobody wrote.
-bool cast_to_text(Vector& source, Vector& result, idx_t count,
-                  duckdb::CastParameters& /*parameters*/) {
-    Vector texts(LogicalType::VARCHAR, count);
-    duckdb::VectorOperations::DefaultCast(source, texts, count);
-    const Texts cells(texts, count);
-    for (idx_t row = 0; row < count; ++row) {
-        if (const auto text = cells.at(row))
-            set_text(result, row, without_zeros(*text));
-        else
-            duckdb::FlatVector::SetNull(result, row, true);
-    }
-    return true;
 }
 
 template <class Stored, class Float>
@@ -127,26 +113,12 @@ bool cast_decimal_to_float(Vector& source, Vector& result, idx_t count,
 }
 
 template <class Float>
-duckdb::BoundCastInfo bind_decimal_to_float(duckdb::BindCastInput& /*input*/,
-                                            const LogicalType& from, const LogicalType& /*to*/) {
+duckdb::cast_function_t decimal_to_float(const LogicalType& from) {
     const std::size_t bytes = duckdb::GetTypeIdSize(from.InternalType());
     if (bytes == 2) return cast_decimal_to_float<std::int16_t, Float>;
     if (bytes == 4) return cast_decimal_to_float<std::int32_t, Float>;
     if (bytes == 8) return cast_decimal_to_float<std::int64_t, Float>;
     return cast_decimal_to_float<duckdb::hugeint_t, Float>;
-}
-
-/// DuckDB writes "1.0" and "inf" where PostgreSQL writes "1" and "Infinity".
-template <class Float>
-bool cast_float_to_text(Vector& source, Vector& result, idx_t count,
-                        duckdb::CastParameters& /*parameters*/) {
-    duckdb::UnaryExecutor::Execute<Float, duckdb::string_t>(
-        source, result, count, [&](Float number) {
-            char text[forms::kFloatBytesMax];
-            const auto size = static_cast<idx_t>(forms::print_float(text, number) - text);
-            return duckdb::StringVector::AddString(result, text, size);
-        });
-    return true;
 }
 
 /// DuckDB would round '1.5'. TRY_CAST, which PostgreSQL lacks, still does.
@@ -159,16 +131,14 @@ bool cast_text_to_integer(Vector& source, Vector& result, idx_t count,
                                                     parameters.strict);
 }
 
-/// Null if DuckDB's own cast is right.
-duckdb::cast_function_t correct_cast(const LogicalType& from, const LogicalType& to) {
-    if (to == LogicalType::VARCHAR && from.IsFloating())
-        return from.id() == LogicalTypeId::FLOAT ? cast_float_to_text<float>
-                                                 : cast_float_to_text<double>;
-    if (from == LogicalType::VARCHAR && to.IsIntegral() && !to.HasAlias())
-        return cast_text_to_integer;
-    if (to.id() == LogicalTypeId::VARCHAR) return is_numeric(from) ? cast_to_text : nullptr;
-    const bool is_text = from.id() == LogicalTypeId::VARCHAR && to.id() == LogicalTypeId::DECIMAL;
-    return is_text || is_inexact_cast(from, to) ? cast_to_decimal : nullptr;
+/// Returns null where DuckDB's own cast is right.
+duckdb::BoundCastInfo bind_number_cast(duckdb::BindCastInput& /*input*/, const LogicalType& from,
+                                       const LogicalType& to) {
+    if (to.id() == LogicalTypeId::FLOAT) return decimal_to_float<float>(from);
+    if (to.id() == LogicalTypeId::DOUBLE) return decimal_to_float<double>(from);
+    if (to.IsIntegral()) return cast_text_to_integer;
+    return from.id() == LogicalTypeId::VARCHAR || is_inexact_cast(from, to) ? cast_to_decimal
+                                                                            : nullptr;
 }
 
 }  // namespace
@@ -234,22 +204,17 @@ bool is_inexact_cast(const LogicalType& from, const LogicalType& to) {
     return from.IsFloating();
 }
 
-void add_decimal_casts(duckdb::DatabaseInstance& database) {
-    const auto add = [&](const LogicalType& to, duckdb::bind_cast_function_t bind) {
-        duckdb::DBConfig::GetConfig(database).GetCastFunctions().RegisterCastFunction(
-            LogicalTypeId::DECIMAL, to, bind, duckdb::CastRules::ImplicitCast(numeric_type(), to));
+void add_number_casts(duckdb::DatabaseInstance& database) {
+    using enum LogicalTypeId;
+    const auto add = [&](const LogicalType& from, const LogicalType& to) {
+        duckdb::CastFunctionSet::Get(database).RegisterCastFunction(
+            from, to, bind_number_cast,
+            duckdb::CastFunctionSet::ImplicitCastCost(database, from, to));
     };
-    add(LogicalType::FLOAT, bind_decimal_to_float<float>);
-    add(LogicalType::DOUBLE, bind_decimal_to_float<double>);
-}
-
-void correct_decimal_casts(duckdb::LogicalOperator& plan) {
-    for_each_expression(plan, [](duckdb::unique_ptr<duckdb::Expression>& expression) {
-        if (expression->GetExpressionClass() != duckdb::ExpressionClass::BOUND_CAST) return;
-        auto& cast = expression->Cast<duckdb::BoundCastExpression>();
-        if (const auto correct = correct_cast(cast.source_type(), cast.return_type))
-            cast.bound_cast = duckdb::BoundCastInfo(correct);
-    });
+    for (const LogicalTypeId to : {FLOAT, DOUBLE}) add(DECIMAL, to);
+    for (const LogicalTypeId to : {SMALLINT, INTEGER, BIGINT}) add(VARCHAR, to);
+    for (const LogicalTypeId from : {VARCHAR, FLOAT, DOUBLE, DECIMAL}) add(from, DECIMAL);
+    for (const LogicalType& from : {LogicalType::JSON(), jsonb_type()}) add(from, DECIMAL);
 }
 
 }  // namespace dlog::duck

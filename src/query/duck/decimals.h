@@ -21,12 +21,10 @@ std::optional<duckdb::Value> decimal_of(std::string_view text);
 /// PostgreSQL's, or loses digits that NUMERIC must keep.
 bool is_inexact_cast(const duckdb::LogicalType& from, const duckdb::LogicalType& to);
 
-/// Registers correctly rounded casts from DECIMAL to REAL and DOUBLE. DuckDB converts the integer
-/// part and the fraction separately, and so turns a NUMERIC 1.14 into 1.1400000000000001.
-void add_decimal_casts(duckdb::DatabaseInstance& database);
-
-/// Has a plan's casts of decimals give what PostgreSQL's would: a DOUBLE has 15 digits there, and
-/// DuckDB adds some that nobody wrote. Casts to NUMERIC (duck/numeric.h) fail if digits are lost.
-void correct_decimal_casts(duckdb::LogicalOperator& plan);
+/// Registers PostgreSQL's casts where DuckDB's give another value:
+/// - A DOUBLE has 15 digits as a DECIMAL, and a cast to NUMERIC fails if it would lose digits.
+/// - A DECIMAL becomes the nearest DOUBLE. DuckDB turns a NUMERIC 1.14 into 1.1400000000000001.
+/// - A string with a fraction is not an integer.
+void add_number_casts(duckdb::DatabaseInstance& database);
 
 }  // namespace dlog::duck

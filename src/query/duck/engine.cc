@@ -164,7 +164,7 @@ class DuckEngine : public engine::Engine {
         reserve_server_names(database);
         add_scan_function(database);
         add_builtins(database);
-        add_decimal_casts(database);
+        add_number_casts(database);
         add_document_functions(database);
         add_cypher_functions(database);
         add_changes_function(database);

@@ -18,7 +18,6 @@
 #include "base/assert.h"
 #include "base/sorted.h"
 #include "duck/corrected_functions.h"
-#include "duck/decimals.h"
 #include "duck/errors.h"
 #include "duck/fixed_values.h"
 #include "duck/index_scan.h"
@@ -374,7 +373,6 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     read_literals(input.context, *statement.plan);
     correct_text_casts(input.context, *statement.plan);
     reject_unordered_extremes(*statement.plan);
-    correct_decimal_casts(*statement.plan);
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);
 }

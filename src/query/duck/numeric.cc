@@ -91,8 +91,8 @@ std::string with_zero(std::string_view number) {
 // large. DuckDB has no hook for this rule, so these definitions interpose its two entry points.
 // numeric_test.cc fails if a new build of DuckDB binds them internally.
 
-duckdb::LogicalType duckdb::LogicalType::ForceMaxLogicalType(const LogicalType& left,
-                                                             const LogicalType& right) {
+[[gnu::visibility("default")]] duckdb::LogicalType duckdb::LogicalType::ForceMaxLogicalType(
+    const LogicalType& left, const LogicalType& right) {
     static auto* const original = dlog::duck::interposed<decltype(ForceMaxLogicalType)>(
         "_ZN6duckdb11LogicalType19ForceMaxLogicalTypeERKS0_S2_");
     LogicalType common = original(left, right);
@@ -101,9 +101,8 @@ duckdb::LogicalType duckdb::LogicalType::ForceMaxLogicalType(const LogicalType& 
     return DecimalType::GetScale(common) == scale ? common : DECIMAL(dlog::duck::kWidth, scale);
 }
 
-bool duckdb::LogicalType::TryGetMaxLogicalTypeUnchecked(const LogicalType& left,
-                                                        const LogicalType& right,
-                                                        LogicalType& result) {
+[[gnu::visibility("default")]] bool duckdb::LogicalType::TryGetMaxLogicalTypeUnchecked(
+    const LogicalType& left, const LogicalType& right, LogicalType& result) {
     static auto* const original = dlog::duck::interposed<decltype(TryGetMaxLogicalTypeUnchecked)>(
         "_ZN6duckdb11LogicalType29TryGetMaxLogicalTypeUncheckedERKS0_S2_RS0_");
     LogicalType common;  // `result` may alias an operand

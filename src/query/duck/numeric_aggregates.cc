@@ -29,6 +29,32 @@ struct [[gnu::packed]] SumAndCount {
         sum = addend;
         count += rows;
     }
+    void merge(const SumAndCount& other) { add(other.sum, other.count); }
+};
+
+/// Exact for 2^63 values of 38 digits, so the textbook formula for the variance does not cancel.
+struct [[gnu::packed]] Moments {
+    using Wide = _BitInt(384);
+
+    Wide sum;
+    Wide squares;
+    std::int64_t count;
+
+    void add(Units value, std::int64_t rows) { merge({value, Wide{value} * value, rows}); }
+    void merge(const Moments& other) {
+        sum += other.sum;
+        squares += other.squares;
+        count += other.count;
+    }
+    /// The sum of the squared deviations from the mean. `count` is not zero.
+    [[nodiscard]] Quad squared_deviations() const {
+        const Wide exact = squares * count - sum * sum;
+        Quad result = 0;
+        for (int shift = 320; shift >= 0; shift -= 64)
+            result =
+                result * 0x1p64Q + static_cast<Quad>(static_cast<std::uint64_t>(exact >> shift));
+        return result / static_cast<Quad>(count);
+    }
 };
 
 struct InputScale : duckdb::FunctionData {
@@ -65,7 +91,7 @@ struct SumOperation {
     }
     template <class State, class>
     static void Combine(const State& source, State& target, duckdb::AggregateInputData& /*data*/) {
-        target.add(source.sum, source.count);
+        target.merge(source);
     }
     template <class Output, class State>
     static void Finalize(State& state, Output& sum, duckdb::AggregateFinalizeData& data) {
@@ -82,6 +108,20 @@ struct AverageOperation : SumOperation {
         const sparql::Scaled sum{state.sum, data.input.bind_data->Cast<InputScale>().scale};
         average =
             checked_decimal(sparql::quotient_of(sum, {state.count}, decimal_scale(type)), type);
+    }
+};
+
+template <bool is_sample, bool is_deviation>
+struct VarianceOperation : SumOperation {
+    template <class Output, class State>
+    static void Finalize(State& state, Output& result, duckdb::AggregateFinalizeData& data) {
+        const std::int64_t degrees_of_freedom = state.count - (is_sample ? 1 : 0);
+        if (degrees_of_freedom <= 0) return data.ReturnNull();
+        const Quad one = quad_power_of_ten(data.input.bind_data->Cast<InputScale>().scale);
+        const Quad variance =
+            state.squared_deviations() / static_cast<Quad>(degrees_of_freedom) / one / one;
+        result = rounded_decimal(is_deviation ? __builtin_sqrtf128(variance) : variance,
+                                 data.result.GetType());
     }
 };
 // NOLINTEND(readability-identifier-naming)
@@ -120,6 +160,28 @@ duckdb::vector<AggregateFunction>& aggregates_named(duckdb::ClientContext& conte
         .functions.functions;
 }
 
+duckdb::unique_ptr<duckdb::FunctionData> bind_variance(duckdb::ClientContext& /*context*/,
+                                                       AggregateFunction& function,
+                                                       BoundArguments& arguments) {
+    const int scale = decimal_scale(arguments[0]->return_type);
+    function.arguments[0] = widest_decimal(scale);
+    function.SetReturnType(quotient_type(function.arguments[0]));
+    return duckdb::make_uniq<InputScale>(scale);
+}
+
+template <bool is_sample, bool is_deviation>
+void add_exact_variance(duckdb::ClientContext& context, const char* name) {
+    for (const LogicalTypeId input : {LogicalTypeId::HUGEINT, LogicalTypeId::DECIMAL}) {
+        auto function =
+            AggregateFunction::UnaryAggregate<Moments, hugeint_t, hugeint_t,
+                                              VarianceOperation<is_sample, is_deviation>>(
+                input, LogicalTypeId::DECIMAL);
+        function.name = name;
+        function.SetBindCallback(bind_variance);
+        aggregates_named(context, name).push_back(std::move(function));
+    }
+}
+
 }  // namespace
 
 void define_numeric_aggregates(duckdb::ClientContext& context) {
@@ -130,6 +192,12 @@ void define_numeric_aggregates(duckdb::ClientContext& context) {
             if (input.IsNumeric() && !input.IsFloating()) average.SetBindCallback(bind_average);
         }
     }
+    for (const char* const name : {"variance", "var_samp"})
+        add_exact_variance<true, false>(context, name);
+    for (const char* const name : {"stddev", "stddev_samp"})
+        add_exact_variance<true, true>(context, name);
+    add_exact_variance<false, false>(context, "var_pop");
+    add_exact_variance<false, true>(context, "stddev_pop");
     auto& sums = aggregates_named(context, "sum");
     for (AggregateFunction& sum : sums) {
         if (sum.arguments.at(0).id() == LogicalTypeId::SMALLINT)

@@ -110,6 +110,21 @@ hugeint_t checked_decimal(std::optional<Units> result, const LogicalType& type) 
            .hint = "Cast an operand to double precision for an approximate result."});
 }
 
+Quad quad_power_of_ten(int exponent) {
+    return static_cast<Quad>(units_of(duckdb::Hugeint::POWERS_OF_TEN[exponent]));
+}
+
+hugeint_t rounded_decimal(Quad number, const LogicalType& type) {
+    Quad units = number * quad_power_of_ten(decimal_scale(type));
+    std::optional<Units> rounded;
+    if (__builtin_fabsf128(units) < 1.5e38Q) {
+        Units step = 1;
+        for (; __builtin_fabsf128(units) >= 1e30Q; units /= 10) step *= 10;
+        rounded = static_cast<Units>(__builtin_roundf128(units)) * step;
+    }
+    return checked_decimal(rounded, type);
+}
+
 bool bind_decimal_division(std::string_view name, ScalarFunction& function,
                            const BoundArguments& operands) {
     bool is_decimal = false;

@@ -20,6 +20,12 @@ duckdb::LogicalType quotient_type(const duckdb::LogicalType& dividend);
 /// Raises 22003 unless there is a result and it has at most 38 digits.
 duckdb::hugeint_t checked_decimal(std::optional<Units> result, const duckdb::LogicalType& type);
 
+/// IEEE 754 quadruple precision (33 digits), for irrational results.
+using Quad = __float128;
+Quad quad_power_of_ten(int exponent);
+/// Rounds to the type's scale, and to the 30 significant digits that are reliable. Raises 22003.
+duckdb::hugeint_t rounded_decimal(Quad number, const duckdb::LogicalType& type);
+
 /// Binds `/`, `//` or `%` in decimal arithmetic. Returns false, and changes nothing, if DuckDB's
 /// own operator is right for the operands.
 bool bind_decimal_division(std::string_view name, duckdb::ScalarFunction& function,

@@ -42,6 +42,8 @@ TEST_CASE_FIXTURE(Prices, "sum and avg have PostgreSQL's types") {
           "9223372036854775804.666666666666666667\n");
     CHECK(sql("SELECT avg(price) OVER (ORDER BY id) FROM prices ORDER BY id") ==
           "1\n1.005\n1.005\n");
+    CHECK(sql("SELECT variance(price), stddev_pop(9223372036854775807 - n) FROM prices") ==
+          "0.00005|0.5\n");
     CHECK(sql("SELECT num_nulls(avg(price), sum(n), sum(r)) FROM prices WHERE id = 4") == "3\n");
     CHECK(sql("SELECT pg_typeof(sum(r)), pg_typeof(avg(r)), pg_typeof(max(r * 2)) FROM prices") ==
           "real|double precision|double precision\n");
@@ -80,6 +82,8 @@ TEST_CASE_FIXTURE(Prices, "powers and logarithms of numeric are decimal") {
 
 TEST_CASE_FIXTURE(Prices, "numbers convert to and from text as in PostgreSQL") {
     CHECK(sql("SELECT 1::float8::text, 'x' || 'inf'::real") == "1|xInfinity\n");
+    CHECK(sql("SELECT to_char(2.5::float8, 'FM9'), to_char(1.005::float8, 'FM9.00')") ==
+          "2|1.00\n");
     CHECK(sqlstate("SELECT price::text::int FROM prices") == "22P02");
 }
 

@@ -258,7 +258,8 @@ bool has_postgres_input(const LogicalType& type) {
 
 void correct_text_casts(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
     using enum LogicalTypeId;
-    static constexpr LogicalTypeId kSources[] = {DATE, TIMESTAMP, TIMESTAMP_TZ, INTERVAL, BLOB};
+    static constexpr LogicalTypeId kSources[] = {DATE, TIMESTAMP, TIMESTAMP_TZ, INTERVAL,
+                                                 BLOB, FLOAT,     DOUBLE,       DECIMAL};
     for_each_expression(plan, [&](BoundPtr& expression) {
         if (expression->GetExpressionClass() != duckdb::ExpressionClass::BOUND_CAST ||
             expression->return_type != VARCHAR)
