@@ -98,12 +98,12 @@ def test_slow_views_do_not_keep_their_owner_from_dropping_them():
 def test_a_dump_has_views_behind_what_they_read():
     with Node() as node, connect(node) as sql:
         sql.execute("CREATE TABLE z (n INT) WITH (partitions = 2)")
-        sql.execute("CREATE VIEW zz (renamed) AS SELECT n FROM z")
+        sql.execute("CREATE VIEW zz (renamed) AS WITH w AS (SELECT n FROM z) SELECT cbrt(n) FROM w")
         sql.execute("CREATE MATERIALIZED VIEW m AS SELECT n, count(*) FROM z GROUP BY n")
         sql.execute("CREATE MATERIALIZED VIEW a AS SELECT max(n) FROM m")
         sql.execute("CREATE CONTINUOUS QUERY q INTO y AS FROM z")
         dump = subprocess.run(
-            ["pg_dump", "-h", node.host, "-p", str(node.postgres_port), "dlog"],
+            ["pg_dump", "--verbose", "-h", node.host, "-p", str(node.postgres_port), "dlog"],
             capture_output=True,
             text=True,
             timeout=PATIENCE_S,

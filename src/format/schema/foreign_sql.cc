@@ -78,28 +78,41 @@ bool is_quick_to_parse(std::string_view sql) {
     return true;
 }
 
-bool is_plain_query(std::string_view sql) {
+bool is_small_query(std::string_view sql) {
     constexpr std::size_t kBytesMost = 8192;
     constexpr int kDepthMost = 8;
     // `CASE x WHEN` copies x for each WHEN.
     constexpr int kChoicesMost = 16;
+    constexpr int kWithsMost = 2;
     const auto text = sql.size() <= kBytesMost ? self_contained(sql) : std::nullopt;
     if (!text || !is_quick_to_parse(*text)) return false;
     int depth = 0;
     int choices = 0;
+    int withs = 0;
     SqlLexer lexer(*text);
+    for (SqlToken token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
+        withs += token.is("with") ? 1 : 0;
+        depth += token.is_sign('(') ? 1 : token.is_sign(')') ? -1 : 0;
+        choices += token.is("when") ? 1 : 0;
+        if (depth > kDepthMost || choices > kChoicesMost || token.is("pivot") || token.is("for") ||
+            withs > kWithsMost)
+            return false;
+    }
+    return true;
+}
+
+bool is_plain_query(std::string_view sql) {
+    if (!is_small_query(sql)) return false;
+    const std::string text = self_contained(sql).value();
+    SqlLexer lexer(text);
     SqlToken previous;
     for (SqlToken token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
         const bool is_call =
             token.is_sign('(') && (previous.kind == Kind::kWord || previous.kind == Kind::kName);
         if (is_call && !kPlainCalls.contains(' ' + lower_ascii(previous.value()) + ' '))
             return false;
+        if (token.is("with")) return false;
         previous = token;
-        depth += token.is_sign('(') ? 1 : token.is_sign(')') ? -1 : 0;
-        choices += token.is("when") ? 1 : 0;
-        if (depth > kDepthMost || choices > kChoicesMost || token.is("pivot") || token.is("for") ||
-            token.is("with"))
-            return false;
     }
     return true;
 }

@@ -16,8 +16,9 @@ namespace dlog::schema {
 /// for each WHEN, and cannot be interrupted.
 [[nodiscard]] bool is_quick_to_parse(std::string_view sql);
 
-/// Whether a query is so short and flat, and calls such plain functions, that it takes no time to
-/// parse it and to compute its constants.
+/// Whether a query is so short and flat that it takes no time to parse it.
+[[nodiscard]] bool is_small_query(std::string_view sql);
+/// Whether it is small, and calls such plain functions that its constants take no time either.
 [[nodiscard]] bool is_plain_query(std::string_view sql);
 
 }  // namespace dlog::schema

@@ -268,10 +268,12 @@ bool read_query(RelationSource& source) {
     const auto shown = normal ? schema::self_contained(*normal) : std::nullopt;
     const std::string text = shown.value_or("SELECT 'the text of this view cannot be shown'");
     source.qualified_view = text;
-    if (!shown || !schema::is_plain_query(text)) {
+    if (!shown || !schema::is_small_query(text)) {
         source.view_columns.emplace();
         return false;
     }
+    const bool is_plain = schema::is_plain_query(text);
+    if (!is_plain) source.view_columns.emplace();
     double copies = 1;
     std::set<std::size_t, std::greater<>> bare_names;
     try {
@@ -291,13 +293,15 @@ bool read_query(RelationSource& source) {
         };
         walk.visit(*query);
         source.view_columns.emplace();
-        sql.translate(*query);
-        copies = CopyEstimate().of(*query);
+        if (is_plain) {
+            sql.translate(*query);
+            copies = CopyEstimate().of(*query);
+        }
     } catch (const std::exception&) {
         return false;
     }
     for (const std::size_t place : bare_names) source.qualified_view.insert(place, "public.");
-    return copies <= kCopiesMost;
+    return is_plain && copies <= kCopiesMost;
 }
 
 /// A materialized view has its columns already. Its query needs the schemas of its tables.

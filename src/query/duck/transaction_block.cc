@@ -286,7 +286,7 @@ void TransactionBlock::roll_back_to(std::size_t depth) {
 namespace {
 
 /// A dump has no topic settings, because PostgreSQL could not load them. pg_dump locks each table
-/// that it dumps, and prints the server's notices.
+/// that it dumps, and prints the server's notices with --verbose.
 void warn_of_incomplete_dump(engine::Client* client, const engine::Topic& table) {
     if (table.partition_count == 1 && !table.strategy.is_ranked() && table.secrecy.empty()) return;
     if (client == nullptr || client->setting("application_name") != "pg_dump") return;
