@@ -243,3 +243,12 @@ def test_the_copy_stops_if_the_old_table_is_truncated(node, retention_ms):
         session.execute(f"TRUNCATE {old}")
         assert "was truncated" in dlog(*words, at=node, code=1)
         session.execute(f"INSERT INTO {old} VALUES (2)")
+
+
+def test_the_copy_does_not_resume_if_tombstones_may_have_expired(node):
+    create(node, "brief", "delete.retention.ms=0")
+    dlog("kv", "put", "brief", "a", "1", at=node)
+    words = ("topic", "repartition", "brief", "stale", "-p", 2)
+    dlog(*words, "--no-takeover", at=node)
+    dlog("kv", "erase", "brief", "a", at=node)
+    assert "may have missed deletions" in dlog(*words, at=node, code=1)

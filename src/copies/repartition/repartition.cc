@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/split.h"
 #include "client/admin.h"
 #include "client/copies.h"
 #include "client/groups.h"
@@ -270,7 +271,8 @@ class Copier final : client::DeliveryListener {
     }
 
     /// Finds where to go on. The offsets name the new topic's id, since a topic that is deleted
-    /// and made again begins anew. The id is followed by the old partition's start offset.
+    /// and made again begins anew. The id is followed by the old partition's start offset and the
+    /// time.
     Task<Result<void>> resume() {
         const Instant deadline = cluster_.default_deadline();
         DLOG_CO_TRY_ASSIGN(starts_, co_await list_starts());
@@ -280,6 +282,7 @@ class Copier final : client::DeliveryListener {
             return one.topic != plan_.from || !one.metadata.starts_with(target_id_text());
         });
         if (saved.size() == starts_.size()) {
+            Timestamp committed_at = now();
             std::ranges::sort(saved, {}, &client::CommittedOffset::partition);
             for (const client::CommittedOffset& one : saved) {
                 Offset& start = starts_.at(sources_.size());
@@ -288,12 +291,13 @@ class Copier final : client::DeliveryListener {
                                       " lacks" + kBeginAgain);
                 }
                 // Earlier versions stored only the id.
-                if (const auto at = one.metadata.find(' '); at != std::string::npos) {
-                    start.value = metadata::parse_integer(one.metadata.substr(at + 1)).value_or(0);
+                if (const auto parts = split_at(one.metadata, ' '); parts.size() == 3) {
+                    start.value = metadata::parse_integer(parts[1]).value_or(0);
+                    committed_at.ms = metadata::parse_integer(parts[2]).value_or(0);
                 }
                 sources_.emplace_back(cluster_, plan_.from, one.partition, one.offset);
             }
-            co_return {};
+            co_return co_await check_pause(committed_at);
         }
         DLOG_CO_TRY_ASSIGN(const Offsets written,
                            co_await list_target_ends(client::Isolation::kReadUncommitted));
@@ -309,6 +313,16 @@ class Copier final : client::DeliveryListener {
         co_return co_await commit();
     }
 
+    /// Compaction may have removed tombstones that were written since the last commit (KIP-534).
+    Task<Result<void>> check_pause(Timestamp committed_at) {
+        DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadUncommitted));
+        const auto kept_ms = tombstone_retention_ms(topics_.source);
+        if (behind() == 0 || !kept_ms || committed_at.ms >= now().ms - *kept_ms) co_return {};
+        co_return refused("the copy has paused for longer than the delete.retention.ms of " +
+                          plan_.from + ", and may have missed deletions" + kBeginAgain);
+    }
+
+    [[nodiscard]] Timestamp now() const { return cluster_.ports().clock.wall_now(); }
     [[nodiscard]] std::string target_id_text() const {
         return metadata::topic_id_hex(topics_.target_id);
     }
@@ -389,7 +403,8 @@ class Copier final : client::DeliveryListener {
         for (const Source& source : sources_) {
             const Offset start = starts_.at(offsets.size());
             offsets.push_back({plan_.from, source.partition(), source.position(),
-                               target_id_text() + ' ' + std::to_string(start.value)});
+                               target_id_text() + ' ' + std::to_string(start.value) + ' ' +
+                                   std::to_string(now().ms)});
         }
         client::Transactions& transactions = producer_.transactions();
         DLOG_CO_TRY(co_await transactions.send_offsets(writer_of(plan_.to), {}, std::move(offsets),

@@ -36,6 +36,11 @@ bool has_primary_key(const transfer::Settings& settings) {
     return columns && schema::has_key(*columns);
 }
 
+std::string_view cleanup_policy_of(const transfer::TopicDefinition& topic) {
+    const std::string_view own = value_in(topic.settings, "cleanup.policy");
+    return own.empty() ? value_in(topic.inherited, "cleanup.policy") : own;
+}
+
 transfer::Settings settings_during_copy(const transfer::TopicDefinition& source,
                                         const std::string& name, std::string_view origin) {
     transfer::Settings settings = source.settings;
@@ -69,10 +74,15 @@ std::string writer_of(const std::string& target) {
 
 bool is_truncated(const transfer::TopicDefinition& source, Offset old_start, Offset start,
                   Offset copied_end) {
-    const bool has_retention = value_in(source.settings, "cleanup.policy") != "compact" &&
+    const bool has_retention = cleanup_policy_of(source) != "compact" &&
                                (transfer::number_of(source, "retention.ms") >= 0 ||
                                 transfer::number_of(source, "retention.bytes") >= 0);
     return start > old_start && (!has_retention || start >= copied_end);
+}
+
+std::optional<std::int64_t> tombstone_retention_ms(const transfer::TopicDefinition& source) {
+    if (!cleanup_policy_of(source).contains("compact")) return std::nullopt;
+    return transfer::number_of(source, "delete.retention.ms");
 }
 
 client::NewTopic target_of(const transfer::TopicDefinition& source, std::string name,

@@ -23,6 +23,10 @@ namespace dlog::repartition {
 [[nodiscard]] bool is_truncated(const transfer::TopicDefinition& source, Offset old_start,
                                 Offset start, Offset copied_end);
 
+/// Returns nothing if the topic is not compacted.
+[[nodiscard]] std::optional<std::int64_t> tombstone_retention_ms(
+    const transfer::TopicDefinition& source);
+
 /// The new topic while it is filled: it takes old timestamps, and records that fit no schema.
 /// `origin` is its `mirror.origin`.
 [[nodiscard]] client::NewTopic target_of(const transfer::TopicDefinition& source, std::string name,
