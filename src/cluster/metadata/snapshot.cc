@@ -204,10 +204,9 @@ struct Growth {
 std::int64_t snapshot_bytes(const State& state) {
     std::vector<Record> records;
     add_cluster(records, state);
-    // Behind the topics, a default cleanup policy would raise their cleanup generations.
-    add_configs(records, state);
     add_membership(records, state.membership());
     add_nodes(records, state);
+    add_configs(records, state);
     add_quotas(records, state);
     add_access(records, state);
     std::int64_t bytes = 0;
@@ -245,12 +244,13 @@ std::expected<void, std::string> check_growth(const State& state, std::span<cons
 std::vector<Record> snapshot_records(const State& state) {
     std::vector<Record> records(1, Record(SnapshotRecord{}));
     add_cluster(records, state);
+    // After the topics, a default cleanup policy would raise their cleanup generations.
+    add_configs(records, state);
     const std::span changes(state.membership());
     add_membership(records, changes.first(state.founding_changes()));
     for (const auto& [name, topic] : state.topics()) record_topic(records, *topic);
     add_membership(records, changes.subspan(state.founding_changes()));
     add_nodes(records, state);
-    add_configs(records, state);
     add_quotas(records, state);
     add_access(records, state);
     std::get<SnapshotRecord>(records.front()).records =
