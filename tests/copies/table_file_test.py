@@ -1,5 +1,6 @@
 """dlog table, against real nodes."""
 
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -266,22 +267,29 @@ def test_a_file_is_built_again_if_the_log_has_lost_its_records(tmp_path, file):
 
 
 @pytest.mark.full
-def test_a_file_is_built_again_if_a_whole_cluster_is_restored_from_copies(tmp_path, file):
-    with NodeCluster(tmp_path / "cluster", 1) as cluster:
-        (own,) = cluster.nodes.values()
-        create(own, "lossy")
-        write(own, "lossy", {"a": "1"})
-        own.stop()
-        shutil.copytree(own.data, tmp_path / "before")
-        own.start()
-        write(own, "lossy", {"x": "lost"})
-        dlog("table", "build", "lossy", file, at=own)
-        own.stop()
-        shutil.rmtree(own.data)
-        shutil.copytree(tmp_path / "before", own.data)
-        own.start()
-        write(own, "lossy", {"b": "2", "c": "3"})
-        with Follower(own, "lossy", file):
+@pytest.mark.parametrize("size", [1, 3])
+def test_a_file_is_built_again_if_a_whole_cluster_is_restored_from_copies(tmp_path, file, size):
+    def restart_after(change) -> None:
+        for one in cluster.nodes.values():
+            one.kill()
+        for number, one in cluster.nodes.items():
+            change(one.data, tmp_path / f"copy{number}")
+        with concurrent.futures.ThreadPoolExecutor(size) as starts:
+            list(starts.map(Node.start, cluster.nodes.values()))
+
+    def restore(data, copy) -> None:
+        shutil.rmtree(data)
+        copy.rename(data)
+
+    with NodeCluster(tmp_path / "cluster", size) as cluster:
+        create(cluster, "lossy")
+        write(cluster, "lossy", {"a": "1"})
+        restart_after(lambda data, copy: shutil.copytree(data, copy, ignore=shutil.ignore_patterns("*.sock")))
+        write(cluster, "lossy", {"x": "lost"})
+        dlog("table", "build", "lossy", file, at=cluster)
+        restart_after(restore)
+        write(cluster, "lossy", {"b": "2", "c": "3"})
+        with Follower(cluster, "lossy", file):
             wait_until_current(file)
             assert sorted(values(file, "abcx")) == list("abc")
 

@@ -29,6 +29,9 @@ namespace {
 
 /// How long a follower waits whose records could not be read.
 constexpr Duration kLoadRetry = seconds(1);
+/// Terms skip up to the clock (`GroupOptions::skip_limit`). A sole replica on a new disk has to
+/// exceed them, even if the clock was set back by this many seconds.
+constexpr std::int32_t kClockMarginS = 3600;
 static_assert(record::kBatchBytesMost <= raft::kFrameRecordsMax);
 
 constexpr std::size_t kEpochScanBytes = 1 << 20;
@@ -122,7 +125,8 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
         state = first_state(epochs, start, services.self);
         // No other node knows its last term.
         if (is_alone && services.refilling_since) {
-            state.ballot.term = std::max(state.ballot.term, *services.refilling_since);
+            state.ballot.term =
+                std::max(state.ballot.term, *services.refilling_since + kClockMarginS);
         }
         const auto noted =
             co_await services.journal.note(raft::GroupNote{.group = id, .state = state});

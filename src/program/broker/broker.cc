@@ -135,9 +135,6 @@ namespace {
 constexpr std::int64_t kActivationPatience = 7;
 /// Replicas that missed a rescue can restart ten times before they reach its terms.
 constexpr std::int32_t kRestartSkipMax = consensus::raft::kRescueTermGap / 10;
-/// A sole replica on a new disk begins at `node::first_epoch`, which has to exceed all skipped
-/// terms even if the clock is set back by this many seconds.
-constexpr std::int32_t kClockMarginS = 3600;
 
 /// A restarted standalone node uses the current second as its epoch. Waits until that second has
 /// passed, so that the next start gets a later epoch even from an old copy of the data directory.
@@ -160,7 +157,7 @@ replicas::Config cluster_config(const node::NodeConfig& node, Timestamp now) {
     config.groups.election_retry = Duration{node.election.ns * 3 / 4};
     config.groups.activation = node.activation * kActivationPatience;
     config.groups.restart_skip = static_cast<std::int32_t>(now.ms % kRestartSkipMax);
-    config.groups.skip_limit = LeaderEpoch(node::first_epoch(now).value - kClockMarginS);
+    config.groups.skip_limit = node::first_epoch(now);
     config.yields_for = metadata::kClientBackoff;
     return config;
 }
