@@ -166,6 +166,7 @@ def test_hostile_arguments_are_refused(dlog):
         ("json_build_array(VARIADIC ARRAY[1])", "0A000"),
         ("(ARRAY[[1, 2]])[1:1][1:1]", "0A000"),
         ("jsonb_object(ARRAY[['a', '1'], ['b', '2']])", "42883"),
+        ("'[0:1]={1,2}'::int[]", "0A000"),
         (r"'aa' ~ '(a)\1'", "0A000"),
     ]:
         assert answer(dlog, "SELECT " + expression) == "error " + state, expression

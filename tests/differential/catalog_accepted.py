@@ -20,10 +20,17 @@ LONG_OVERLAY = Accepted("overlay", "^accepts.*integer out of range", "Positions 
 
 ACCEPTED: dict[str, list[Accepted]] = {
     "json": [
+        Accepted(r"::json\(", r"^accepts.*(,\]|NaN|Infinity).*\[columns\]",
+                 "DuckDB's cast is lenient. Literals and stored values are checked."),
+        Accepted("::jsonb", "^accepts.*u0000", "Text may contain NUL, since records may."),
+        Accepted("json_strip_nulls", "^value.*u00e4", "Strings keep their escapes, and are equal."),
+        Accepted("percentile_disc", "^value", "An open bug (docs/plan.md): it sorts jsonb as text."),
     ],
     "rows": [
     ],
     "arrays": [
+        Accepted("array_agg", "^accepts.*cannot accumulate", "Nested arrays may be NULL or differ in length."),
+        Accepted("array_position", "^rejects.*initial position", "PostgreSQL skips this check if nothing can match."),
     ],
     "times": [
         Accepted(r"[-+]\((date, int4|int4, date)", "^accepts.*date out of range", "DLog's dates have a wider range."),

@@ -173,8 +173,16 @@ Value threshold_bucket(Call& call) {
     if (std::ranges::any_of(thresholds, &Value::IsNull))
         raise({.sqlstate = "22004", .message = "thresholds array must not contain NULLs"});
     const Value operand = call.value(0);
-    return count_value(static_cast<std::size_t>(
-        std::ranges::count_if(thresholds, [&](const Value& each) { return each <= operand; })));
+    // A binary search, as in PostgreSQL, so that unsorted thresholds give the same result.
+    std::size_t low = 0;
+    for (std::size_t high = thresholds.size(); low < high;) {
+        const std::size_t middle = (low + high) / 2;
+        if (operand < thresholds[middle])
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return count_value(low);
 }
 
 /// `subscript(index, container)` uses the container only for its type.
@@ -195,22 +203,14 @@ const char* flatten_dimensions(BoundArguments& arguments) {
     return count == 2 ? "flatten" : "";
 }
 
-/// PostgreSQL 15 §8.16.6
-std::string composite_text(duckdb::ClientContext& context, const Value& value) {
-    if (value.type().id() != LogicalTypeId::STRUCT) return postgres_text(context, value);
-    std::string text;
-    for (const Value& field : duckdb::StructValue::GetChildren(value)) {
-        text += text.empty() ? '(' : ',';
-        if (field.IsNull()) continue;
-        const std::string part = composite_text(context, field);
-        expect_room_for_value(text.size() + 2 * part.size());
-        const bool is_quoted =
-            part.empty() || part.find_first_of("\"\\(), \t\n\v\f\r") != part.npos;
-        if (is_quoted) text += '"';
-        for (const char c : part) text.append(c == '"' || c == '\\' ? 2 : 1, c);
-        if (is_quoted) text += '"';
-    }
-    return text + ')';
+/// IS NULL or IS NOT NULL of a row.
+template <bool wants_null>
+Value all_fields_are(Call& call) {
+    const auto is_wanted = [](const Value& value) { return value.IsNull() == wants_null; };
+    const Value row = call.value(0);
+    if (row.IsNull() || row.type().id() != LogicalTypeId::STRUCT)
+        return Value::BOOLEAN(is_wanted(row));
+    return Value::BOOLEAN(std::ranges::all_of(duckdb::StructValue::GetChildren(row), is_wanted));
 }
 
 const char* unless_array_or_row(BoundArguments& arguments) {
@@ -229,6 +229,8 @@ Value with_element(Call& call) {
 }
 
 constexpr Builtin kArrayBuiltins[] = {
+    {"row_is_null", "any -> bool", all_fields_are<true>, kTakesNull},
+    {"row_is_not_null", "any -> bool", all_fields_are<false>, kTakesNull},
     {"unnest_input", "any -> any", nullptr, 0, flatten_dimensions},
     {"nested_text", "any -> text",
      [](Call& call) { return Value(composite_text(call.context(), call.value(0))); }, 0,

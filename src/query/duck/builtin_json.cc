@@ -113,7 +113,8 @@ Value to_json(Call& call) {
 Value array_of(const Call& call, const duckdb::vector<Value>& elements, bool has_lines = false) {
     std::string json = "[";
     for (const Value& element : elements) {
-        if (json.size() > 1) json += has_lines && element.type().IsNested() ? ", \n " : ", ";
+        if (json.size() > 1)
+            json += has_lines && !element.IsNull() && element.type().IsNested() ? ", \n " : ", ";
         append_json(json, call.context(), element);
     }
     return json_result(call, json + ']');
@@ -318,7 +319,7 @@ Value jsonb_set(Call& call) {
 Value set_lax(Call& call) {
     if (call.is_null(0) || call.is_null(1) || (call.size() > 3 && call.is_null(3))) return Value();
     const std::string_view treatment = call.size() > 4 ? call.text_or(4, "") : "use_json_null";
-    if (!treatment.empty() && (!call.is_null(2) || treatment == "use_json_null"))
+    if ((call.size() < 5 || !call.is_null(4)) && (!call.is_null(2) || treatment == "use_json_null"))
         return jsonb_set(call);
     if (treatment == "delete_key") return edited(call, Edit::kDelete);
     if (treatment == "return_target") return text_value(call.text(0));
@@ -333,7 +334,31 @@ Value strip_nulls(Call& call) {
     return json_result(call, builtins::without_nulls(call.text(0)));
 }
 
+/// greatest() and least(). DuckDB's would compare the texts.
+template <bool wants_greatest>
+Value extreme_jsonb(Call& call) {
+    std::optional<std::string_view> best;
+    std::string best_key;
+    for (std::size_t i = 0; i < call.size(); ++i) {
+        if (call.is_null(i)) continue;
+        std::string key = builtins::sort_key(call.text(i));
+        if (best && (wants_greatest ? key <= best_key : key >= best_key)) continue;
+        best = call.text(i);
+        best_key = std::move(key);
+    }
+    return text_value(best);
+}
+
+template <bool wants_greatest>
+const char* unless_jsonb(BoundArguments& arguments) {
+    for (const auto& argument : arguments)
+        if (is_jsonb(argument->return_type)) return nullptr;
+    return wants_greatest ? "greatest" : "least";
+}
+
 constexpr Builtin kJsonBuiltins[] = {
+    {"greatest", "jsonb... -> jsonb", extreme_jsonb<true>, kTakesNull, unless_jsonb<true>},
+    {"least", "jsonb... -> jsonb", extreme_jsonb<false>, kTakesNull, unless_jsonb<false>},
     {"->", "json text -> json", member, 0, reject_path},
     {"->", "json int -> json", json_element},
     {"->", "jsonb text -> jsonb", member},

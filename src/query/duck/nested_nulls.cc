@@ -65,25 +65,6 @@ BoundPtr test_all_fields(BoundArguments fields, ExpressionType type) {
     return all;
 }
 
-/// Returns no fields, and leaves the expression intact, if it is not a row.
-BoundArguments take_row_fields(duckdb::ClientContext& context, Expression& row) {
-    if (row.return_type.id() != duckdb::LogicalTypeId::STRUCT) return {};
-    if (auto* const fields = call_arguments(row, "row")) return std::move(*fields);
-    if (auto* const columns = whole_row_columns(row)) return std::move(*columns);
-    if (row.GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF ||
-        !duckdb::StructType::IsUnnamed(row.return_type))
-        return {};
-    BoundArguments fields;
-    while (fields.size() < duckdb::StructType::GetChildCount(row.return_type)) {
-        BoundArguments arguments;
-        arguments.push_back(row.Copy());
-        arguments.push_back(
-            duckdb::make_uniq<BoundConstantExpression>(Value::BIGINT(std::ssize(fields) + 1)));
-        fields.push_back(bind_function(context, "struct_extract_at", std::move(arguments)));
-    }
-    return fields;
-}
-
 JoinType join_type_of(const LogicalOperator& plan) {
     const bool is_join =
         plan.type == Operator::LOGICAL_COMPARISON_JOIN || plan.type == Operator::LOGICAL_ANY_JOIN ||
@@ -152,11 +133,21 @@ class NullRewriter {
             for (const idx_t table : plan.GetTableIndex()) nullable_tables_.insert(table);
         if (type == ExpressionType::OPERATOR_IS_NULL ||
             type == ExpressionType::OPERATOR_IS_NOT_NULL) {
-            Expression& row = *expression->Cast<duckdb::BoundOperatorExpression>().children.at(0);
-            if (BoundArguments fields = take_row_fields(binder_.context, row); !fields.empty()) {
-                for (BoundPtr& field : fields) visit(plan, field);
-                expression = test_all_fields(std::move(fields), type);
+            auto& operands = expression->Cast<duckdb::BoundOperatorExpression>().children;
+            BoundArguments* fields = call_arguments(*operands.at(0), "row");
+            if (fields == nullptr) fields = whole_row_columns(*operands[0]);
+            if (fields != nullptr && !fields->empty()) {
+                for (BoundPtr& field : *fields) visit(plan, field);
+                expression = test_all_fields(std::move(*fields), type);
                 return;
+            }
+            const LogicalType& operand = operands[0]->return_type;
+            if (operand.id() == duckdb::LogicalTypeId::STRUCT &&
+                duckdb::StructType::IsUnnamed(operand)) {
+                const char* const name =
+                    type == ExpressionType::OPERATOR_IS_NULL ? "row_is_null" : "row_is_not_null";
+                expression =
+                    bind_function(binder_.context, builtin_name(name), std::move(operands));
             }
         }
         duckdb::ExpressionIterator::EnumerateChildren(*expression,

@@ -1,5 +1,6 @@
 #include "duck/postgres_text.h"
 
+#include "duck/memory_limit.h"
 #include "duck/numeric.h"
 #include "duck/time_zones.h"
 #include "forms/arrays.h"
@@ -68,9 +69,29 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
             return forms::bytes_text(duckdb::StringValue::Get(value));
         case LogicalTypeId::VARCHAR:
             return duckdb::StringValue::Get(value);
+        case LogicalTypeId::STRUCT:
+            if (duckdb::StructType::IsUnnamed(value.type())) return composite_text(context, value);
+            [[fallthrough]];
         default:
             return value.CastAs(context, duckdb::LogicalType::VARCHAR).ToString();
     }
+}
+
+std::string composite_text(duckdb::ClientContext& context, const duckdb::Value& value) {
+    if (value.type().id() != LogicalTypeId::STRUCT) return postgres_text(context, value);
+    std::string text;
+    for (const duckdb::Value& field : duckdb::StructValue::GetChildren(value)) {
+        text += text.empty() ? '(' : ',';
+        if (field.IsNull()) continue;
+        const std::string part = composite_text(context, field);
+        expect_room_for_value(text.size() + 2 * part.size());
+        const bool is_quoted =
+            part.empty() || part.find_first_of("\"\\(), \t\n\v\f\r") != part.npos;
+        if (is_quoted) text += '"';
+        for (const char c : part) text.append(c == '"' || c == '\\' ? 2 : 1, c);
+        if (is_quoted) text += '"';
+    }
+    return text + ')';
 }
 
 bool is_array_text(std::string_view text) {

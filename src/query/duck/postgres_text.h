@@ -14,4 +14,7 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
 /// Whether the text begins as PostgreSQL's arrays do, and not as DuckDB's lists.
 bool is_array_text(std::string_view text);
 
+/// Like `postgres_text`, but also prints a named STRUCT as a row (PostgreSQL 15 §8.16.6).
+std::string composite_text(duckdb::ClientContext& context, const duckdb::Value& value);
+
 }  // namespace dlog::duck

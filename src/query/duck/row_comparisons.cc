@@ -71,6 +71,8 @@ void compare_pairs(duckdb::ClientContext& context, BoundComparisonExpression& co
 }
 
 void split_nested_between(BoundPtr& expression) {
+    duckdb::ExpressionIterator::EnumerateChildren(
+        *expression, [](BoundPtr& child) { split_nested_between(child); });
     if (expression->GetExpressionClass() != ExpressionClass::BOUND_BETWEEN) return;
     auto& between = expression->Cast<duckdb::BoundBetweenExpression>();
     if (!between.input->return_type.IsNested() || between.input->IsVolatile()) return;
@@ -93,7 +95,8 @@ void split_nested_between(duckdb::TableFilter& filter) {
 void split_nested_bounds(duckdb::OptimizerExtensionInput& input,
                          duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
     for (auto& child : plan->children) split_nested_bounds(input, child);
-    for (BoundPtr& expression : plan->expressions) split_nested_between(expression);
+    duckdb::LogicalOperatorVisitor::EnumerateExpressions(
+        *plan, [](BoundPtr* expression) { split_nested_between(*expression); });
     if (plan->type != Operator::LOGICAL_GET) return;
     for (auto& [column, filter] : plan->Cast<duckdb::LogicalGet>().table_filters.filters)
         split_nested_between(*filter);

@@ -90,6 +90,9 @@ Shape shape_of(const LogicalType& type) {
         case LogicalTypeId::BLOB:
             return {Type::kBytes, type};
         case LogicalTypeId::STRUCT:
+            // As JSON, all fields of a row would have the same empty name.
+            if (duckdb::StructType::IsUnnamed(type)) return {Type::kText, type};
+            [[fallthrough]];
         case LogicalTypeId::MAP:
         case LogicalTypeId::UNION:
         case LogicalTypeId::LIST:
@@ -162,6 +165,10 @@ duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text
     const LogicalType* element = &duckdb::ListType::GetChildType(type);
     const auto array = forms::parse_array(text, element->GetAlias() == "BOX" ? ';' : ',');
     if (!array) raise_malformed("array", text);
+    const std::string_view bounds = std::string_view(text).substr(0, text.find('{'));
+    for (std::size_t at = bounds.find(':'); at != bounds.npos; at = bounds.find(':', at + 1))
+        if (!bounds.substr(0, at).ends_with("[1"))
+            refuse("the lower bound of an array must be 1", "Remove the bounds before the braces.");
     // The types of the elements in each dimension.
     std::vector<const LogicalType*> levels = {element};
     while (levels.size() < array->sizes.size()) {
@@ -310,7 +317,7 @@ void ChunkView::show(duckdb::ClientContext& context, Column& column, duckdb::Vec
     }
     column.texts.assign(count, {});
     const bool is_written =
-        column.stored.id() == LogicalTypeId::LIST || column.stored.id() == LogicalTypeId::INTERVAL;
+        column.stored.IsNested() || column.stored.id() == LogicalTypeId::INTERVAL;
     const bool is_corrected =
         vector.GetType().id() == LogicalTypeId::DECIMAL || column.stored.IsJSONType();
     if (is_written || is_corrected) column.written.resize(count);
