@@ -52,6 +52,7 @@ class Translator {
         DLOG_TRY(read_options());
         result_ = std::string("(?") + (flags_.ignores_case ? "i" : "") +
                   (flags_.has_lines ? "m" : "") + (flags_.stops_at_newline ? "-s)" : "s)");
+        options_size_ = result_.size();
         while (!rest_.empty()) {
             if (flags_.is_literal)
                 write_literal(take_character(rest_).code);
@@ -93,8 +94,9 @@ class Translator {
             skip_past(')');
         } else if (take("(?=") || take("(?!") || take("(?<=") || take("(?<!")) {
             return unsupported("lookahead and lookbehind");
-        } else if (take("[[:<:]]") || take("[[:>:]]")) {
-            result_ += "\\b";
+        } else if (const bool is_start = take("[[:<:]]") || take("\\m");
+                   is_start || take("[[:>:]]") || take("\\M")) {
+            return write_word_edge(is_start);
         } else if (take("[")) {
             return read_brackets();
         } else if (take("\\")) {
@@ -104,6 +106,18 @@ class Translator {
             result_ += c;
             is_lazy_ = is_lazy_ || (std::string_view("*+?}").contains(c) && rest_.starts_with('?'));
         }
+        return {};
+    }
+
+    /// RE2's \b matches both ends of a word, so the adjacent atom has to tell them apart.
+    Done write_word_edge(bool is_start) {
+        const bool is_ambiguous =
+            is_start ? rest_.empty() || rest_.starts_with('.') || rest_.starts_with("(.")
+                     : result_.size() == options_size_ || result_.ends_with('.') ||
+                           result_.ends_with(".)");
+        if (is_ambiguous)
+            return unsupported("\\m or \\M without an adjacent word character, such as \\w");
+        result_ += "\\b";
         return {};
     }
 
@@ -153,8 +167,8 @@ class Translator {
         const char c = character.bytes[0];
         constexpr std::string_view kLetters = "abBefnrtv";
         constexpr std::string_view kMeant = "\a\b\\\033\f\n\r\t\v";
-        constexpr std::string_view kConstraints = "AZmMyY";
-        constexpr std::string_view kOfRe2 = "AzbbbB";
+        constexpr std::string_view kConstraints = "AZyY";
+        constexpr std::string_view kOfRe2 = "AzbB";
         if (c == 'x') return read_code(1, 8, 16);
         if (c == 'u' || c == 'U') return read_code(c == 'u' ? 4 : 8, c == 'u' ? 4 : 8, 16);
         if (c == '0') return read_code(0, 2, 8);
@@ -175,6 +189,7 @@ class Translator {
     std::string_view rest_;
     Flags flags_;
     std::string result_;
+    std::size_t options_size_ = 0;  ///< at the start of `result_`
     bool is_lazy_ = false;
 };
 

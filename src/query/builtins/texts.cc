@@ -265,7 +265,7 @@ std::string initcap(std::string_view upper, std::string_view lower) {
         const Character capital = take_character(upper);
         const Character small = take_character(lower);
         text += is_in_word ? small.bytes : capital.bytes;
-        is_in_word = capital.code != small.code || is_digit(small.bytes[0]);
+        is_in_word = capital.code != small.code || small.code == U'ß' || is_digit(small.bytes[0]);
     }
     return text;
 }

@@ -80,11 +80,14 @@ void extract_fields(duckdb::DataChunk& input, duckdb::ExpressionState& state,
     });
 }
 
-/// DuckDB is right for units up to a year, and can turn their comparisons into ranges.
+/// DuckDB is right for units up to a year, and can turn their comparisons into ranges. But with a
+/// zone, it moves the first of two ambiguous hours to the second.
 const char* if_short_unit(BoundArguments& arguments) {
     const std::string* const name = literal_in(*arguments[0]);
     const auto unit = name == nullptr ? std::nullopt : builtins::find_time_unit(*name);
-    const bool is_short = unit && *unit <= TimeUnit::kYear;
+    const bool has_zone = arguments[1]->return_type.id() == LogicalTypeId::TIMESTAMP_TZ;
+    const bool is_short =
+        unit && *unit <= TimeUnit::kYear && (!has_zone || *unit >= TimeUnit::kDay);
     return is_short && arguments.size() == 2 && !is_untyped(*arguments[1]) ? "date_trunc" : nullptr;
 }
 

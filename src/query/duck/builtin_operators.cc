@@ -85,6 +85,10 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_joining(ClientContext& context,
         auto& other = operands.at(1 - i);
         if (is_jsonb(one.return_type) && (holds_json(other->return_type) || is_untyped(*other)))
             return bind_builtin(context, *find_builtin("jsonb_concat"), function, operands);
+        if (const auto* literal = literal_in(*other);
+            literal && one.return_type == LogicalType::BLOB)
+            other = duckdb::make_uniq<duckdb::BoundConstantExpression>(
+                parameter_of(context, *literal, one.return_type));
         if (is_list(one) && !is_list(*other)) make_list(context, other, one.return_type);
     }
     if (is_list(*operands[0]) || is_list(*operands[1]))

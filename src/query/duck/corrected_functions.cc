@@ -201,6 +201,17 @@ void correct_upper(ScalarFunction& function) {
     });
 }
 
+void check_aggregate_call(const std::string& name, const BoundArguments& arguments) {
+    if (arguments.empty()) return;
+    const duckdb::Expression& first = *arguments[0];
+    if ((name == "min" || name == "max") && has_own_order(first.return_type))
+        refuse(name + '(' + postgres_name(first.return_type) + ") is not supported",
+               "Use ORDER BY with LIMIT 1.");
+    if (name == "string_agg" && first.GetExpressionClass() == duckdb::ExpressionClass::BOUND_CAST &&
+        first.Cast<duckdb::BoundCastExpression>().child->return_type == LogicalType::BLOB)
+        refuse("string_agg(bytea) is not supported", "Aggregate encode(value, 'hex').");
+}
+
 }  // namespace
 
 void correct_functions(ClientContext& context) {
@@ -217,18 +228,15 @@ void correct_functions(ClientContext& context) {
     correct_upper(exact_overload(context, "upper", {LogicalType::VARCHAR}));
 }
 
-void reject_unordered_extremes(duckdb::LogicalOperator& plan) {
+void check_aggregates(duckdb::LogicalOperator& plan) {
     for_each_expression(plan, [](const BoundPtr& expression) {
-        const duckdb::AggregateFunction* function = nullptr;
-        if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_AGGREGATE)
-            function = &expression->Cast<duckdb::BoundAggregateExpression>().function;
-        if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_WINDOW)
-            function = expression->Cast<duckdb::BoundWindowExpression>().aggregate.get();
-        if (function != nullptr && (function->name == "min" || function->name == "max") &&
-            has_own_order(expression->return_type))
-            refuse(function->name + '(' + postgres_name(expression->return_type) +
-                       ") is not supported",
-                   "Use ORDER BY with LIMIT 1.");
+        if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_AGGREGATE) {
+            const auto& call = expression->Cast<duckdb::BoundAggregateExpression>();
+            check_aggregate_call(call.function.name, call.children);
+        } else if (expression->GetExpressionType() == duckdb::ExpressionType::WINDOW_AGGREGATE) {
+            const auto& call = expression->Cast<duckdb::BoundWindowExpression>();
+            check_aggregate_call(call.aggregate->name, call.children);
+        }
     });
 }
 

@@ -9,7 +9,8 @@ namespace dlog::duck {
 /// Within a transaction.
 void correct_functions(duckdb::ClientContext& context);
 
-/// Throws for min() and max() of `timetz` and `bit`, which DuckDB compares by their stored bytes.
-void reject_unordered_extremes(duckdb::LogicalOperator& plan);
+/// Throws for min() and max() of `timetz` and `bit`, which DuckDB compares by their stored bytes,
+/// and for string_agg() of `bytea`, which it casts to text.
+void check_aggregates(duckdb::LogicalOperator& plan);
 
 }  // namespace dlog::duck

@@ -371,8 +371,8 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     correct_nested_nulls(input.binder, *statement.plan);
     cast_row_fields(input.context, *statement.plan);
     read_literals(input.context, *statement.plan);
+    check_aggregates(*statement.plan);
     correct_text_casts(input.context, *statement.plan);
-    reject_unordered_extremes(*statement.plan);
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);
 }

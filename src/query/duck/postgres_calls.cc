@@ -7,6 +7,7 @@
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 
 #include "base/ascii.h"
+#include "base/hex.h"
 #include "base/sql_reader.h"
 #include "builtins/spelling.h"
 #include "builtins/time_units.h"
@@ -52,6 +53,7 @@ constexpr Formula kFormulas[] = {
     {"|/", 1, "sqrt($1)"},
     {"||/", 1, "cbrt($1)"},
     {"#", 2, "xor($1, $2)"},
+    {"age", 1, "age(current_date::TIMESTAMP, $1)"},  // DuckDB takes the date in UTC.
     {"timeofday", 0, R"("pg:to_char"("pg:clock_timestamp"(), 'Dy Mon DD HH24:MI:SS.US YYYY TZ'))"},
     {"jsonb_exists", 2, R"("pg:?"($1, $2))"},
     {"jsonb_exists_any", 2, R"("pg:?|"($1, $2))"},
@@ -441,6 +443,25 @@ void translate_unnest(FunctionExpression& call) {
     if (call.children.size() != 1 || !call.GetQueryLocation().IsValid() || call.HasParameter())
         return;
     call.children[0] = make_call(builtin_name("unnest_input"), std::move(call.children[0]));
+}
+
+void translate_bit_string(duckdb::ConstantExpression& constant, std::string_view text) {
+    const std::string start =
+        lower_ascii(text.substr(std::min(location_of(constant), text.size()), 2));
+    if (start != "b'" && start != "x'") return;
+    const std::string written = constant.value.ToString();
+    if (!written.starts_with(start[0])) return;
+    if (written.size() == 1) refuse("empty bit strings are not supported");
+    const int width = start[0] == 'x' ? 4 : 1;
+    std::string bits;
+    for (const char c : written.substr(1)) {
+        const int digit = hex_value(c);
+        if (digit < 0 || digit >= 1 << width)
+            raise({.sqlstate = "22P02", .message = "invalid digit in a bit string"},
+                  constant.GetQueryLocation());
+        for (int bit = width - 1; bit >= 0; --bit) bits += (digit >> bit & 1) != 0 ? '1' : '0';
+    }
+    constant.value = Value::BIT(bits);
 }
 
 void expect_growth(std::size_t growth) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include <duckdb/parser/expression/constant_expression.hpp>
 #include <duckdb/parser/expression/function_expression.hpp>
 
 #include "duck/duckdb.h"
@@ -32,6 +33,9 @@ std::size_t translate_expression(ParsedPtr& expression, std::string_view text);
 
 /// Makes a call of unnest() return the elements of all dimensions.
 void translate_unnest(duckdb::FunctionExpression& call);
+
+/// DuckDB's parser reads B'101' and X'1f' as the texts "b101" and "x1f".
+void translate_bit_string(duckdb::ConstantExpression& constant, std::string_view text);
 
 /// Throws if an expression would grow by too large a factor.
 void expect_growth(std::size_t growth);

@@ -65,6 +65,10 @@ TEST_CASE("times are computed as in PostgreSQL") {
         {"extract(year FROM '0044-03-15 BC'::date)", "-44"},
         {"SELECT date_part(u, to_timestamp(1.5)) FROM (VALUES ('epoch')) t(u)", "1.5"},
         {"date_trunc('c', '2000-06-01'::timestamp)", "1901-01-01 00:00:00"},
+        {"date_trunc('hour', '2024-11-03 05:30Z'::timestamptz)", "2024-11-03 01:00:00-04"},
+        {"age(current_date::timestamp)", "00:00:00"},
+        {"max('10:00+02'::timetz)", "0A000"},
+        {"'2024-01/02'::date", "22007"},
         {"make_timestamptz(2024, 13, 1, 0, 0, 0)", "22008"},
         {"'infinity'::date - current_date", "22008"},
         {"(time '1:00', NULL::time) OVERLAPS (time '2:00', time '3:00')", "NULL"},
@@ -84,6 +88,12 @@ TEST_CASE("a cast applies the length or precision of its type") {
 
 TEST_CASE("strings are computed as in PostgreSQL") {
     check_in_new_york({
+        {"initcap('straße')", "Straße"},
+        {"B'10' || X'a'", "101010"},
+        {R"('a'::bytea || '\x62')", R"(\x6162)"},
+        {"string_agg('a'::bytea, ',')", "0A000"},
+        {R"(regexp_replace('ab', '\m', 'X', 'g'))", "0A000"},
+        {R"('a b' ~ '\mb\M')", "true"},
         {"upper('straße')", "STRAßE"},
         {"length(trim(chr(160) || ' '))", "1"},
         {"split_part('abc', '', 1)", "abc"},

@@ -76,7 +76,9 @@ class Translator {
     }
 
     void visit(ParsedPtr& expression, Place place = Place::kElsewhere) {
-        if (!expression || expression->GetExpressionClass() == ExpressionClass::CONSTANT) return;
+        if (!expression) return;
+        if (expression->GetExpressionClass() == ExpressionClass::CONSTANT)
+            return translate_bit_string(expression->Cast<duckdb::ConstantExpression>(), text_);
         if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF)
             return name_value(expression->Cast<duckdb::ColumnRefExpression>());
         const std::size_t beside = std::exchange(growth_, 1);

@@ -93,11 +93,13 @@ class MomentParser {
         return {};
     }
 
-    /// Goes on to the next part of a date if a sign stands between the two.
-    void skip_separator() {
+    /// Goes on to the next part of a date. Both separators must be the same sign, or none.
+    Read skip_separator() {
+        if (has_date()) return text_.peek() == '-' ? kSyntax : Read();  // not an offset
         const bool is_between = std::string_view("-/.").contains(text_.peek()) &&
                                 (is_digit(text_.peek(1)) || is_letter(text_.peek(1)));
-        if (is_between && !has_date()) text_.take_some(1);
+        const char sign = is_between ? text_.take_some(1)[0] : ' ';
+        return std::exchange(separator_, sign).value_or(sign) == sign ? Read() : kSyntax;
     }
 
     Read set_time(std::int64_t time_us) {
@@ -125,9 +127,7 @@ class MomentParser {
             return {};
         }
         DLOG_TRY(add_to_date(digits));
-        if (has_date() && text_.peek() == '-') return kSyntax;  // a fourth part, not an offset
-        skip_separator();
-        return {};
+        return skip_separator();
     }
 
     Read read_offset() {
@@ -147,23 +147,23 @@ class MomentParser {
         const auto is = [&](std::string_view other) { return equal_ignoring_case(word, other); };
         const auto names = [&](std::string_view name) { return is_short_for(word, name); };
         if (is("t")) return is_digit(text_.peek()) || is_digit(text_.peek(1)) ? Read() : kSyntax;
-        if (is("ad") || std::ranges::any_of(kWeekdays, names)) return {};
-        if (is("bc")) {
-            is_before_christ_ = true;
-            return {};
+        if (std::ranges::any_of(kWeekdays, names))
+            return std::exchange(has_weekday_, true) ? kSyntax : Read();
+        if (is("ad") || is("bc")) {
+            is_before_christ_ = is("bc");
+            return std::exchange(has_era_, true) ? kSyntax : Read();
         }
         if (is("am") || is("pm")) {
-            if (!moment_.time_us) return kSyntax;
+            if (!moment_.time_us || std::exchange(has_meridiem_, true)) return kSyntax;
             if (*moment_.time_us >= 13 * kHourUs) return kRange;
             *moment_.time_us = *moment_.time_us % (12 * kHourUs) + (is("pm") ? 12 * kHourUs : 0);
             return {};
         }
         if (const auto* const month = std::ranges::find_if(kMonths, names);
             month != kMonths.end()) {
-            if (month_ > 0 || has_date()) return kSyntax;
+            if (month_ > 0 || count_ >= 2) return kSyntax;
             month_ = month - kMonths.begin() + 1;
-            skip_separator();
-            return {};
+            return skip_separator();
         }
         if (moment_.offset_s || !moment_.zone.empty()) return kSyntax;
         const auto more = text_.take_while([](char c) { return c != ')' && !kBlanks.contains(c); });
@@ -203,7 +203,11 @@ class MomentParser {
     std::array<std::string_view, 3> numbers_;
     std::size_t count_ = 0;
     std::int64_t month_ = 0;  ///< if it came by its name
+    std::optional<char> separator_;
     bool is_before_christ_ = false;
+    bool has_era_ = false;
+    bool has_weekday_ = false;
+    bool has_meridiem_ = false;
 };
 
 // ---- Intervals
