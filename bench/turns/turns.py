@@ -80,7 +80,7 @@ class Flood(Codec):
         """Up to the limit, the elements differ in their names and partitions."""
         name, index = "@" * 7, 0x23232323
         one = (self.flood(self.parts(field), (), 0, name, index) if self.is_struct(field)
-               else self.field(self.item(field), (), 0, name, index))
+               else self.field({**self.item(field), "name": "Index", "default": None}, (), 0, name, index))
         if count > ELEMENTS:
             return self.write_size(count, False) + one * count
         return self.write_size(count, False) + b"".join(
@@ -155,6 +155,7 @@ def records(settings: dict[str, str], node: Node):
         "100 MB inflated": [batch(100, 1 << 20)], "7 million headers": [batch(1, 1, b"\0\0", 7_000_000)],
         "60000 conflicts": [batch(60_000, 1, unmet, 1, "none")], "inflated conflicts": [batch(100, 1 << 20, unmet, 1)],
         "many batches": [batch(1)] * ELEMENTS, "250000 headers": [batch(1, 1, b"\0\0", 250_000)],
+        "7000 records of 1000 headers": [batch(7_000, 1, b"\0\0", 1_000)],
     }
     for number, (shape, batches) in enumerate(shapes.items()):
         topic = f"t{number}"
@@ -260,7 +261,8 @@ def web(node: Node):
 
 def cases() -> dict:
     with Node() as node, Client(node.bootstrap) as client:
-        served = client.versions()
+        listed = client.ask("ApiVersions", 3, ClientSoftwareName="dlog", ClientSoftwareVersion="1")["ApiKeys"]
+    served = {api["ApiKey"]: api["MaxVersion"] for api in listed}
     found = {api.name: functools.partial(generated, api.name, VERSIONS.get(api.name, served[api.key]))
              for api in apis() if api.key in served}
     topics = {"plain": {}, "encrypted": {"encryption": "per-key"}, "verified": {"verification": "true"},

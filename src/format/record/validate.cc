@@ -114,6 +114,7 @@ class LargeRecord {
         DLOG_TRY(read(codec::read_varint, fields.header_count));
         if (fields.header_count < 0) return unexpected(Error::kCorruptRecord);
         for (std::int32_t index = 0; index < fields.header_count; ++index) {
+            index += skip_whole_headers(fields.header_count - index - 1, fields);
             std::int32_t key_size = 0;
             std::int32_t value_size = 0;
             DLOG_TRY(read(codec::read_varint, key_size));
@@ -132,6 +133,29 @@ class LargeRecord {
     }
 
   private:
+    /// Skips up to `count` headers that lie within the window, several times faster than field by
+    /// field. Returns how many.
+    std::int32_t skip_whole_headers(std::int32_t count, RecordFields& fields) {
+        const std::uint8_t* const begin = window_.bytes().data();
+        const std::uint8_t* const end = begin + std::min(window_.bytes().size(), left_);
+        const std::uint8_t* at = begin;
+        std::int32_t skipped = 0;
+        for (; skipped < count; ++skipped) {
+            const std::uint8_t* bytes = nullptr;
+            std::int32_t size = 0;
+            const std::uint8_t* next = record::skip_sized(at, end, bytes, size);
+            if (next == nullptr || size < 0) break;
+            if (is_expect_header({bytes, static_cast<std::size_t>(size)}))
+                fields.is_conditional = true;
+            next = record::skip_sized(next, end, bytes, size);
+            if (next == nullptr) break;
+            at = next;
+        }
+        window_.consume(static_cast<std::size_t>(at - begin));
+        left_ -= static_cast<std::size_t>(at - begin);
+        return skipped;
+    }
+
     template <class Reader, class Value>
     Result<void> read(Reader reader, Value& value) {
         DLOG_TRY(window_.want(codec::kVarlongBytesMax));

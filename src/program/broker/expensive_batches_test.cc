@@ -11,6 +11,7 @@
 #include "kafka/loop_budget.h"
 #include "protocol/messages/forget_keys.h"
 #include "protocol/messages/list_offsets.h"
+#include "protocol/messages/renew_delegation_token.h"
 #include "record/expectation.h"
 
 namespace dlog::broker::testing {
@@ -263,6 +264,15 @@ TEST_CASE("a request with too many elements closes its connection") {
         request.topics[0].partitions.resize(2 * kafka::kRequestElementsBase);
         co_await send(wire, 12, request);
         CHECK_FALSE((co_await receive<protocol::FetchResponse>(wire, 12, 1)).has_value());
+    });
+}
+
+TEST_CASE("a request with megabytes of credentials closes its connection") {
+    Cluster().run([](Wire& wire) -> Task<void> {
+        const std::string password(1 << 20, 'x');
+        co_await send(wire, 2, protocol::RenewDelegationTokenRequest{.hmac = as_bytes(password)});
+        CHECK_FALSE(
+            (co_await receive<protocol::RenewDelegationTokenResponse>(wire, 2, 1)).has_value());
     });
 }
 

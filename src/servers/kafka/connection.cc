@@ -55,6 +55,23 @@ bool is_of_sign_in(std::int16_t api_key) {
            key == protocol::ApiKey::kApiVersions;
 }
 
+/// The handlers of these APIs copy byte fields, which the decoder's element limit does not count.
+std::size_t request_bytes_max_of(std::int16_t api_key) {
+    switch (static_cast<protocol::ApiKey>(api_key)) {
+        case protocol::ApiKey::kSaslAuthenticate:
+        case protocol::ApiKey::kAlterUserScramCredentials:
+        case protocol::ApiKey::kRenewDelegationToken:
+        case protocol::ApiKey::kExpireDelegationToken:
+            return 1 << 20;
+        case protocol::ApiKey::kImportSecrets:
+        case protocol::ApiKey::kAppendLeaves:
+        case protocol::ApiKey::kForgetKeys:
+            return 8 << 20;
+        default:
+            return SIZE_MAX;
+    }
+}
+
 port::Task<Response> route_request(Request request) {
     if (request.api->is_for_controller || is_unclean_election(request))
         return answer_by_controller(std::move(request));
@@ -324,6 +341,11 @@ std::optional<Request> ClientConnection::parse(Frame frame) {
     const bool is_served = request.api->serves(request.version);
     if (!is_served && key != kApiVersionsKey) {
         close_because("this version of the API is not served", &request);
+        return std::nullopt;
+    }
+    if (const std::size_t most = request_bytes_max_of(key); frame.bytes.size() > most) {
+        close_because("a request of this API may have " + std::to_string(most) + " bytes",
+                      &request);
         return std::nullopt;
     }
     protocol::Reader rest(reader.rest().subspan(id_bytes));

@@ -127,7 +127,7 @@ std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& p
 
 /// Bounds the record errors of the whole response. Without the list, a client fails the batch.
 void limit_record_errors(ProducePart& part, const ProduceWork& work) {
-    constexpr std::size_t kListedMax = 65'536;
+    constexpr std::size_t kListedMax = 32'768;
     auto& errors = part.answer->record_errors;
     if (errors.size() > 1 && errors.size() * work.frame_bytes > kListedMax * part.batch.size()) {
         errors.clear();
