@@ -1,0 +1,75 @@
+"""Python client for DLog. Start with `dlog.connect`, or with `dlog.aio.connect` for asyncio."""
+
+from ._admin import Admin, Partition
+from ._client import Client, connect
+from ._consumer import Consumer, Record
+from ._encoding import encode_key, partition_for
+from ._facts import Fact, FactChange, Facts
+from ._producer import Position, Producer, TransactionalProducer
+from ._receipt import Receipt, verify
+from ._result import Result
+from ._sql import SqlTransaction
+from ._subscription import Change, Subscription
+from ._table import ABSENT, Entry, Table, Watch
+from ._terms import Term, entity
+from .errors import (
+    AlreadyExistsError,
+    AuthenticationError,
+    ConflictError,
+    Error,
+    FencedError,
+    ForkError,
+    NotFoundError,
+    OutcomeUnknownError,
+    PermissionDeniedError,
+    ReceiptUnavailableError,
+    RequestError,
+    TlsError,
+    UnavailableError,
+    UsageError,
+    VerificationError,
+)
+
+__all__ = [
+    "ABSENT",
+    "Admin",
+    "AlreadyExistsError",
+    "AuthenticationError",
+    "Change",
+    "Client",
+    "ConflictError",
+    "Consumer",
+    "Entry",
+    "Error",
+    "Fact",
+    "FactChange",
+    "Facts",
+    "FencedError",
+    "ForkError",
+    "NotFoundError",
+    "OutcomeUnknownError",
+    "Partition",
+    "PermissionDeniedError",
+    "Position",
+    "Producer",
+    "Receipt",
+    "ReceiptUnavailableError",
+    "Record",
+    "RequestError",
+    "Result",
+    "SqlTransaction",
+    "Subscription",
+    "Table",
+    "Term",
+    "TlsError",
+    "TransactionalProducer",
+    "UnavailableError",
+    "UsageError",
+    "VerificationError",
+    "Watch",
+    "connect",
+    "encode_key",
+    "entity",
+    "partition_for",
+    "verify",
+]

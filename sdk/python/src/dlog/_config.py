@@ -1,0 +1,176 @@
+"""Resolves arguments, environment variables and CLI profiles into settings for the three protocols."""
+
+import math
+import os
+import re
+import ssl
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from .errors import UsageError
+
+_ADDRESS = re.compile(r"(?:(https?)://)?(?:\[([0-9a-fA-F:.]+)\]|([\w.-]+)):([0-9]{1,5})/?")
+_STANDARD_KAFKA_PORTS = (9092, 9093)
+_STANDARD_PORTS = {"postgres": 5432, "http": 9644}
+_PROTOCOLS = {
+    (False, False): "plaintext",
+    (False, True): "ssl",
+    (True, False): "sasl_plaintext",
+    (True, True): "sasl_ssl",
+}
+
+
+class Address(NamedTuple):
+    host: str
+    port: int
+    scheme: str | None = None
+
+
+def parse_addresses(text: str) -> list[Address]:
+    addresses = []
+    for part in text.split(","):
+        match = _ADDRESS.fullmatch(part.strip())
+        if not match or not 0 < int(match[4]) < 65536:
+            raise UsageError(f"invalid address {part!r}: expected HOST:PORT, or several separated by commas")
+        addresses.append(Address(match[2] or match[3], int(match[4]), match[1]))
+    return addresses
+
+
+def read_profile(name: str) -> dict[str, str]:
+    if not re.fullmatch(r"[\w-][\w.-]{0,63}", name, re.ASCII):
+        raise UsageError(f"invalid profile name {name!r}: use letters, digits, '-', '_' and '.'")
+    base = Path(os.environ.get("XDG_CONFIG_HOME", ""))
+    path = (base if base.is_absolute() else Path.home() / ".config") / "dlog" / f"{name}.conf"
+    try:
+        lines = path.read_bytes().decode().split("\n")
+    except (OSError, UnicodeError) as error:
+        raise UsageError(f"cannot read profile {name!r}: {error}; create it with `dlog profile add`") from error
+    settings = {}
+    for number, line in enumerate(lines, 1):
+        if line.strip() and not line.lstrip().startswith("#"):
+            setting, equals, value = line.partition("=")
+            if not equals:
+                raise UsageError(f"line {number} of {path} is not NAME=VALUE")
+            settings[setting.strip()] = value if setting.strip() == "sasl.password" else value.strip()
+    return settings
+
+
+def _read_password(path: Path) -> str:
+    try:
+        if os.name == "posix" and path.stat().st_mode & 0o007:
+            raise UsageError(f"other users can access the password file {path}; run `chmod 600` on it")
+        return path.read_bytes().decode().removesuffix("\n").removesuffix("\r")
+    except (OSError, UnicodeError) as error:
+        raise UsageError(f"cannot read the password file {path}: {error}") from error
+
+
+def resolve(profile: str | None, given: Mapping[str, Any], tls: bool) -> dict[str, Any]:
+    """Returns librdkafka settings. As in the CLI, arguments override the profile, which overrides the environment."""
+    name = os.environ.get("DLOG_PROFILE") if profile is None else profile
+    settings: dict[str, Any] = read_profile(name) if name else {}
+    if given.keys() & {"sasl.username", "sasl.password"}:
+        # The profile's password belongs to the profile's user.
+        settings.pop("sasl.password", None)
+        settings.pop("sasl.password.file", None)
+    settings.update(given)
+    settings.setdefault("bootstrap.servers", os.environ.get("DLOG_BOOTSTRAP") or "127.0.0.1:9092")
+    if settings.keys() & {"sasl.token.file", "sasl.tokenauth"}:
+        raise UsageError("the Python client does not support token authentication; use a password")
+    protocol = settings.get("security.protocol", "plaintext").lower()
+    if protocol not in _PROTOCOLS.values():
+        raise UsageError(f"security.protocol must be one of {', '.join(_PROTOCOLS.values())}")
+    tls = tls or protocol.endswith("ssl") or any(key.startswith("ssl.") for key in settings)
+    sasl = protocol.startswith("sasl") or any(key.startswith("sasl.") for key in settings)
+    settings["security.protocol"] = _PROTOCOLS[sasl, tls]
+    if certificate := settings.get("ssl.certificate.location"):
+        settings.setdefault("ssl.key.location", certificate)
+    if sasl:
+        settings.setdefault("sasl.mechanism", settings.pop("sasl.mechanisms", "SCRAM-SHA-256"))
+        if file := settings.pop("sasl.password.file", None):
+            settings["sasl.password"] = _read_password(Path(file))
+        settings.setdefault("sasl.password", os.environ.get("DLOG_PASSWORD"))
+        if not settings.get("sasl.username") or not settings["sasl.password"]:
+            raise UsageError("authentication needs user=, and password= or DLOG_PASSWORD")
+        if re.match(r"\s", settings["sasl.password"], re.ASCII):
+            raise UsageError("librdkafka cannot send a password that starts with whitespace; change the password")
+    return settings
+
+
+@dataclass(frozen=True)
+class Config:
+    settings: dict[str, Any] = field(repr=False)
+    listeners: Mapping[str, str | None]
+    timeout: float
+    query_timeout: float
+
+    def __post_init__(self) -> None:
+        if not (1 <= self.timeout <= 900 and self.query_timeout > 0):
+            raise UsageError("timeout must be between 1 and 900 seconds, and query_timeout must be positive")
+        for text in (self.bootstrap, *filter(None, self.listeners.values())):
+            parse_addresses(text)
+
+    @property
+    def bootstrap(self) -> str:
+        return str(self.settings["bootstrap.servers"])
+
+    @property
+    def tls(self) -> bool:
+        return str(self.settings["security.protocol"]).endswith("ssl")
+
+    @property
+    def checks_host(self) -> bool:
+        return str(self.settings.get("ssl.endpoint.identification.algorithm", "https")).lower() != "none"
+
+    def addresses(self, listener: str) -> list[Address]:
+        if text := self.listeners[listener]:
+            return parse_addresses(text)
+        # If Kafka has a custom port, the standard ports of that host probably belong to another cluster.
+        hosts = [host for host, port, _ in parse_addresses(self.bootstrap) if port in _STANDARD_KAFKA_PORTS]
+        if not hosts:
+            raise UsageError(f'{self.bootstrap} is not a standard port; pass {listener}="HOST:PORT" to dlog.connect()')
+        return [Address(host, _STANDARD_PORTS[listener]) for host in dict.fromkeys(hosts)]
+
+    def kafka(self, defaults: Mapping[str, Any]) -> dict[str, Any]:
+        common = {
+            "client.id": "dlog-python",
+            "log_level": 0,
+            "socket.keepalive.enable": True,
+            "reconnect.backoff.max.ms": 1000,
+        }
+        return {**common, **defaults, **self.settings}
+
+    def libpq(self) -> dict[str, Any]:
+        addresses = self.addresses("postgres")
+        options = {
+            "host": ",".join(address.host for address in addresses),
+            "port": ",".join(str(address.port) for address in addresses),
+            "dbname": "dlog",
+            "user": self.settings.get("sasl.username", "ANONYMOUS"),
+            "password": self.settings.get("sasl.password"),
+            "application_name": "dlog-python",
+            "client_encoding": "UTF8",
+            "connect_timeout": math.ceil(self.timeout / len(addresses)),
+            "keepalives_idle": math.ceil(self.timeout),
+            "keepalives_interval": 5,
+            "keepalives_count": 3,
+            "gssencmode": "disable",
+        }
+        if not self.tls:
+            # An unauthenticated server must not be able to request the password in clear text.
+            return options | {"sslmode": "disable", "require_auth": "none,scram-sha-256"}
+        return options | {
+            "sslmode": "verify-full" if self.checks_host else "verify-ca",
+            # The OpenSSL that is bundled with psycopg does not know this system's trust store.
+            "sslrootcert": self.settings.get("ssl.ca.location") or ssl.get_default_verify_paths().cafile or "system",
+            "sslcert": self.settings.get("ssl.certificate.location"),
+            "sslkey": self.settings.get("ssl.key.location"),
+        }
+
+    def ssl_context(self) -> ssl.SSLContext:
+        context = ssl.create_default_context(cafile=self.settings.get("ssl.ca.location"))
+        context.check_hostname = self.checks_host
+        if certificate := self.settings.get("ssl.certificate.location"):
+            context.load_cert_chain(certificate, self.settings["ssl.key.location"])
+        return context

@@ -1,0 +1,303 @@
+"""Producers: batched, transactional, and one acknowledged record at a time."""
+
+import collections
+import contextlib
+import time
+import warnings
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import datetime
+from typing import Any, NamedTuple, Self
+
+import confluent_kafka
+from confluent_kafka import KafkaError, KafkaException
+
+from . import errors
+from ._config import Config
+from ._consumer import Consumer, Record, next_offsets
+from ._encoding import Key, Value, encode_value, key_bytes, to_milliseconds
+from ._kafka import translate, translating
+from ._resource import WAKE_INTERVAL_S, Poolable, Resource
+
+Headers = Mapping[str, str | bytes | None] | Sequence[tuple[str, str | bytes | None]]
+
+# librdkafka looks for expired records only once a second.
+_EXPIRY_MARGIN_S = 2
+
+
+class Position(NamedTuple):
+    """The place of a record in the log."""
+
+    topic: str
+    partition: int
+    offset: int
+
+
+def encode_headers(headers: Headers | None) -> list[tuple[str, bytes | None]]:
+    pairs = headers.items() if isinstance(headers, Mapping) else headers or ()
+    return [(name, encode_value(value)) for name, value in pairs]
+
+
+class _Reports:
+    """Collects librdkafka's callbacks. It is separate from the producer to avoid a reference cycle."""
+
+    def __init__(self) -> None:
+        self.failure: errors.Error | None = None
+        self.failure_count = 0
+        self.has_failed = False
+        self.delivered: Any = None
+        self.connection_errors: collections.deque[KafkaError] = collections.deque(maxlen=16)
+
+    def on_delivery(self, error: KafkaError | None, record: Record) -> None:
+        if error is None:
+            self.delivered = record
+            return
+        self.failure_count += 1
+        self.has_failed |= error.code() != KafkaError._PURGE_QUEUE
+        failure = translate(error, f"write to {record.topic()!r}", writes=True)
+        # Records that librdkafka purges are a consequence of another failure, which is the one to report.
+        if self.failure is None or str(self.failure.code).startswith("_PURGE"):
+            self.failure = failure
+
+    def take_failure(self) -> errors.Error | None:
+        failure, count = self.failure, self.failure_count
+        self.failure, self.failure_count = None, 0
+        if failure and count > 1:
+            failure.add_note(f"{count} records failed in total.")
+        return failure
+
+
+class Producer(Poolable):
+    """Writes records in batches, in order and without duplicates. Use it from one thread at a time."""
+
+    _handle: Any = None
+
+    def __init__(self, parent: Resource, config: Config, settings: Mapping[str, Any]) -> None:
+        super().__init__(parent)
+        self._timeout = config.timeout
+        defaults = {
+            "enable.idempotence": True,
+            "partitioner": "murmur2_random",
+            "message.timeout.ms": int(config.timeout * 1000),
+            "topic.metadata.propagation.max.ms": int(min(config.timeout / 4, 5) * 1000),
+            "topic.metadata.refresh.interval.ms": 10_000,
+            "queue.buffering.max.kbytes": 64 * 1024,
+            "delivery.report.only.error": True,
+        }
+        self._settings = {**config.kafka(defaults), **settings}
+        self._open()
+
+    def _open(self) -> None:
+        self._reports = _Reports()
+        callbacks = {"on_delivery": self._reports.on_delivery, "error_cb": self._reports.connection_errors.append}
+        with translating("create a producer"):
+            self._handle = confluent_kafka.Producer({**self._settings, **callbacks})
+
+    @property
+    def kafka(self) -> confluent_kafka.Producer:
+        """The underlying producer."""
+        handle: confluent_kafka.Producer = self._handle
+        self._check()
+        return handle
+
+    # Keyword-only parameters would be clearer, but CPython does not specialize calls to such functions.
+    def send(
+        self,
+        topic: str,
+        value: Value,
+        key: Key | bytes | None = None,
+        headers: Headers | None = None,
+        partition: int | None = None,
+        timestamp: datetime | None = None,
+    ) -> None:
+        """Queues a record, and blocks only while the queue is full. `flush` and `close` report delivery errors."""
+        if headers is None and partition is None and timestamp is None and not self._closed:
+            try:
+                self._handle.produce(topic, value, key)
+                return
+            except (TypeError, ValueError, BufferError, KafkaException):
+                pass  # Nothing was queued. The general path encodes, waits or reports.
+        while not self.try_send(topic, value, key, headers, partition, timestamp):
+            self.kafka.poll(WAKE_INTERVAL_S)
+
+    def try_send(
+        self,
+        topic: str,
+        value: Value,
+        key: Key | bytes | None = None,
+        headers: Headers | None = None,
+        partition: int | None = None,
+        timestamp: datetime | None = None,
+    ) -> bool:
+        """Like `send`, but returns False if the queue is full."""
+        handle: Any = self.kafka
+        try:
+            handle.produce(
+                topic,
+                encode_value(value),
+                None if key is None else key_bytes(key),
+                -1 if partition is None else partition,
+                timestamp=0 if timestamp is None else to_milliseconds(timestamp),
+                headers=encode_headers(headers) if headers else None,
+            )
+        except BufferError:
+            if len(handle) == 0:
+                raise errors.UsageError("the record is larger than queue.buffering.max.kbytes") from None
+            # Acknowledged records occupy the queue until their reports are served.
+            queued = len(handle)
+            handle.poll(0)
+            return len(handle) < queued and self.try_send(topic, value, key, headers, partition, timestamp)
+        except (TypeError, ValueError, OverflowError, KafkaException):
+            handle.poll(0)
+            # An earlier failure explains why a transactional producer rejects further records.
+            if isinstance(self, TransactionalProducer) and self._reports.failure:
+                raise self._reports.failure from None
+            with translating(f"write to {topic!r}"):
+                raise
+        return True
+
+    def flush(self) -> None:
+        """Waits until all queued records are acknowledged. Raises the first delivery error since the last flush."""
+        self._flush(self.kafka)
+
+    def _flush(self, handle: confluent_kafka.Producer) -> None:
+        deadline = time.monotonic() + self._timeout + _EXPIRY_MARGIN_S
+        with translating("write records", writes=True):
+            while pending := handle.flush(WAKE_INTERVAL_S):
+                if time.monotonic() > deadline:
+                    raise errors.OutcomeUnknownError(f"{pending} records were not acknowledged and may be written")
+        if failure := self._reports.take_failure():
+            raise failure
+
+    def _release(self) -> None:
+        handle, self._handle = self._handle, None
+        if handle is not None:
+            self._flush(handle)
+
+    def __del__(self) -> None:
+        if self._handle is not None and not self._closed and type(self) is Producer and len(self._handle):
+            warnings.warn("a dlog.Producer was not closed; records may be lost", RuntimeWarning, stacklevel=1)
+
+
+class Writer(Producer):
+    """Has one record in flight, because the node rejects the whole batch of a conditional or invalid record."""
+
+    def __init__(self, parent: Resource, config: Config, settings: Mapping[str, Any]) -> None:
+        super().__init__(parent, config, {**settings, "linger.ms": 0, "delivery.report.only.error": False})
+
+    def wait_until_connected(self, address: str) -> None:
+        """Fails as soon as the cause is known, whereas librdkafka would retry forever."""
+        deadline = time.monotonic() + self._timeout
+        seen = self._reports.connection_errors
+        while time.monotonic() < deadline and all(error.code() != KafkaError._ALL_BROKERS_DOWN for error in seen):
+            with contextlib.suppress(KafkaException):
+                if self.kafka.cluster_id(WAKE_INTERVAL_S):
+                    return
+            with translating(f"connect to {address}"):
+                self.kafka.poll(0)
+            for error in seen:
+                failure = translate(error, f"connect to {address}")
+                if isinstance(failure, errors.AuthenticationError | errors.TlsError):
+                    raise failure
+        reason = seen[0].str() if seen else f"no response within {self._timeout:g} s"
+        raise errors.UnavailableError(
+            f"cannot connect to {address}: {reason}. "
+            "Check that the node is running, and whether it requires TLS or a password."
+        )
+
+    def _refresh(self, topic: str) -> None:
+        """A topic may have been recreated with another partition count, and a table ignores misplaced records."""
+        deadline = time.monotonic() + self._timeout
+        while True:
+            try:
+                with translating(f"write to {topic!r}"):
+                    self.kafka.list_topics(topic, self._timeout / 4)
+                return
+            except errors.UnavailableError:
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(WAKE_INTERVAL_S)
+
+    def write(self, topic: str, value: Value, key: Key | bytes | None, **options: Any) -> Position:
+        if key is not None:
+            key = key_bytes(key)
+            self._refresh(topic)
+        try:
+            self.send(topic, value, key, **options)
+            self.flush()
+        except BaseException as error:
+            # The record may still be in flight, and its report must not reach the next borrower.
+            if not (isinstance(error, errors.RequestError) and error.code == "INVALID_RECORD"):
+                self.close()
+            raise
+        record, self._reports.delivered = self._reports.delivered, None
+        return Position(topic, record.partition(), record.offset())
+
+    def _release(self) -> None:
+        self._handle = None
+
+
+class TransactionalProducer(Producer):
+    """Writes records and consumer offsets atomically. It fences earlier producers with the same ID."""
+
+    def __init__(self, parent: Resource, config: Config, transactional_id: str, settings: Mapping[str, Any]) -> None:
+        own = {"transactional.id": transactional_id, "transaction.timeout.ms": int(max(60, config.timeout) * 1000)}
+        super().__init__(parent, config, {**own, **settings})
+
+    def _open(self) -> None:
+        super()._open()
+        with translating(f"initialize the transactional ID {self._settings['transactional.id']!r}"):
+            self.kafka.init_transactions(self._timeout)
+
+    @contextlib.contextmanager
+    def transaction(self) -> Iterator[Self]:
+        """Commits at the end of the block, or aborts on an exception.
+
+        The producer is closed after a FencedError, an OutcomeUnknownError or a failed abort.
+        """
+        with translating("begin a transaction"):
+            self.kafka.begin_transaction()
+        try:
+            yield self
+            self.flush()
+        except BaseException:
+            self._abort()
+            raise
+        try:
+            with translating("commit the transaction", writes=True):
+                self.kafka.commit_transaction(self._timeout)
+        except errors.RequestError:
+            self._abort()
+            raise
+        except BaseException:
+            self.close()
+            raise
+
+    def flush(self) -> None:
+        """Waits until the transaction's records are acknowledged. They stay invisible until the commit."""
+        try:
+            super().flush()
+        except errors.OutcomeUnknownError as error:
+            raise errors.UnavailableError(
+                "records were not acknowledged; the transaction is not committed", error.code
+            ) from error
+
+    def send_offsets(self, consumer: Consumer, records: Iterable[Record]) -> None:
+        """Marks `records`, the result of the consumer's latest poll, as processed if the transaction commits."""
+        consumer._require_group()
+        if offsets := next_offsets(records):
+            with translating("add offsets to the transaction"):
+                self.kafka.send_offsets_to_transaction(offsets, consumer.kafka.consumer_group_metadata(), self._timeout)
+
+    def _abort(self) -> None:
+        try:
+            self.kafka.abort_transaction(self._timeout)
+            if self._reports.has_failed:
+                # librdkafka leaves a gap in the sequence numbers, which would fail the next transaction. The abort
+                # has just shown that this producer still owns the ID.
+                self._open()
+            self._reports.take_failure()
+        except (KafkaException, errors.Error):
+            self.close()  # The node aborts the transaction when it times out.
+
+    def _release(self) -> None:
+        self._handle = None

@@ -1,0 +1,200 @@
+"""Query results as Arrow streams."""
+
+import collections
+import contextlib
+import html
+import json
+from collections.abc import Generator, Iterator
+from typing import TYPE_CHECKING, Any
+
+import psycopg
+import pyarrow as pa
+
+from ._resource import Resource
+from .errors import UsageError
+
+if TYPE_CHECKING:
+    import pandas
+    import polars
+
+Row = dict[str, Any]
+
+# A smaller result is complete, and its connection is free, when the query call returns.
+_PREFETCH_BYTES = 1 << 20
+_PREVIEW_ROWS = 10
+_PREVIEW_WIDTH = 60
+_JSON_OIDS = (114, 3802)
+_TYPES_BY_OID = {
+    16: pa.bool_(),
+    20: pa.int64(),
+    21: pa.int16(),
+    23: pa.int32(),
+    25: pa.string(),
+    701: pa.float64(),
+    1043: pa.string(),
+}
+
+
+def _to_array(values: list[Any], oid: int) -> pa.Array:
+    """A JSON column gets a native type if its values are scalars of one type, and is JSON text otherwise."""
+    kinds = {type(value) for value in values if value is not None}
+    if oid not in _JSON_OIDS or kinds <= {int, float} or kinds in ({str}, {bool}):
+        with contextlib.suppress(pa.ArrowException, OverflowError):
+            return pa.array(values, _TYPES_BY_OID.get(oid))
+    return pa.array([None if value is None else json.dumps(value, ensure_ascii=False, default=str) for value in values])
+
+
+def polars_frame(data: "pa.Table | pa.RecordBatch") -> "polars.DataFrame":
+    """Converts intervals, which Polars does not have, to durations."""
+    import polars
+
+    for index, column in enumerate(data.schema):
+        if pa.types.is_interval(column.type):
+            intervals = data.column(index).to_pylist()
+            if any(each and each.months for each in intervals):
+                raise UsageError(f"Polars cannot represent the months in {column.name!r}; cast the column in SQL")
+            microseconds = [each and each.days * 86_400_000_000 + each.nanoseconds // 1000 for each in intervals]
+            data = data.set_column(index, column.name, pa.array(microseconds, pa.duration("us")))
+    return polars.DataFrame(data)
+
+
+class Result(Resource):
+    """The rows of a statement.
+
+    `rows`, `scalar` and the `to_*` methods keep the result in memory and can be called repeatedly. Unless one of them
+    was called first, iteration, `batches` and `__arrow_c_stream__` stream it once, in constant memory.
+    """
+
+    schema: pa.Schema
+    rowcount: int | None = None
+    """The number of rows that `execute` changed or returned, if the node reports it."""
+
+    def __init__(self, source: Generator[pa.RecordBatch, None, None]) -> None:
+        super().__init__(None)
+        self._source = source
+        self._buffer: collections.deque[pa.RecordBatch] = collections.deque()
+        self._table: pa.Table | None = None
+        self._tuples: list[Any] | None = None
+        self._consumed = False
+        self._total: int | None = None
+        size = 0
+        for batch in source:
+            self._buffer.append(batch)
+            size += batch.nbytes
+            if size > _PREFETCH_BYTES:
+                break
+        else:
+            self._total = sum(map(len, self._buffer))
+        self.schema = self._buffer[0].schema
+        self._head = pa.Table.from_batches(self._buffer).slice(0, _PREVIEW_ROWS)
+
+    @classmethod
+    def _from_cursor(cls, cursor: psycopg.Cursor[Any]) -> "Result":
+        columns = cursor.description or []
+        tuples = cursor.fetchall() if columns else []
+        arrays = [_to_array([row[index] for row in tuples], column.type_code) for index, column in enumerate(columns)]
+        result = cls(batch for batch in [pa.record_batch(arrays, names=[column.name for column in columns])])
+        result.to_arrow()
+        result._tuples = tuples
+        result.rowcount = cursor.rowcount if cursor.rowcount >= 0 else None
+        return result
+
+    def _release(self) -> None:
+        # If another thread is inside the generator, that thread closes it after its current batch.
+        with contextlib.suppress(ValueError):
+            self._source.close()
+
+    @property
+    def columns(self) -> list[str]:
+        """The column names, in order."""
+        return list(self.schema.names)
+
+    def batches(self) -> Iterator[pa.RecordBatch]:
+        """Yields record batches as they arrive. Abandoning the iterator cancels the query."""
+        if self._table is not None:
+            yield from self._table.to_batches()
+            return
+        if self._consumed:
+            raise UsageError("this result was already streamed; call to_arrow() first to read it more than once")
+        self._consumed = True
+        try:
+            while True:
+                self._check()
+                batch = self._buffer.popleft() if self._buffer else next(self._source, None)
+                if batch is None:
+                    self._check()  # A concurrent close() must not look like the end of the result.
+                    return
+                if len(batch):
+                    yield batch
+        finally:
+            if not self._forked:
+                self._release()
+
+    def __arrow_c_stream__(self, requested_schema: object = None) -> object:
+        return pa.RecordBatchReader.from_batches(self.schema, self.batches()).__arrow_c_stream__(requested_schema)
+
+    def to_arrow(self) -> pa.Table:
+        """Returns all rows as an Arrow table."""
+        if self._table is None:
+            self._table = pa.Table.from_batches(list(self.batches()), self.schema)
+            self._total = len(self._table)
+        return self._table
+
+    def to_polars(self) -> "polars.DataFrame":
+        """Returns all rows as a Polars DataFrame."""
+        return polars_frame(self.to_arrow())
+
+    def to_pandas(self) -> "pandas.DataFrame":
+        """Returns all rows as a pandas DataFrame with Arrow dtypes, so integers with NULLs stay exact."""
+        import pandas
+
+        return self.to_arrow().to_pandas(types_mapper=pandas.ArrowDtype)
+
+    def __iter__(self) -> Iterator[Row]:
+        columns = self.columns
+        if len(set(columns)) < len(columns):
+            raise UsageError(f"the column names {columns} are not unique; rename them with AS")
+        if self._tuples is not None:
+            return (dict(zip(columns, row, strict=True)) for row in self._tuples)
+        return (row for batch in self.batches() for row in batch.to_pylist())
+
+    def rows(self) -> list[Row]:
+        """Returns all rows as dictionaries."""
+        self.to_arrow()
+        return list(self)
+
+    def scalar(self) -> Any:
+        """Returns the value of a result that has exactly one row and one column."""
+        if (shape := self.to_arrow().shape) != (1, 1):
+            raise UsageError(f"scalar() needs one row and one column, but the result has {shape[0]} and {shape[1]}")
+        return self.rows()[0][self.columns[0]]
+
+    def _preview(self) -> tuple[list[list[str]], str]:
+        def cell(value: pa.Scalar) -> str:
+            try:
+                text = str(value) if value.is_valid else "NULL"
+            except (OverflowError, ValueError):  # Python has no date for 'infinity'.
+                text = "<out of range>"
+            return text if len(text) <= _PREVIEW_WIDTH else text[: _PREVIEW_WIDTH - 1] + "…"
+
+        rows = [list(map(cell, row)) for row in zip(*self._head.columns, strict=True)]
+        if not self.columns:
+            return rows, "OK" if self.rowcount is None else f"OK, {self.rowcount} affected"
+        if self._total == len(rows):
+            return rows, "(1 row)" if len(rows) == 1 else f"({len(rows)} rows)"
+        return rows, f"(first {len(rows)} rows" + (")" if self._total is None else f" of {self._total:,})")
+
+    def __repr__(self) -> str:
+        rows, summary = self._preview()
+        lines = [self.columns, *rows] if self.columns else []
+        widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
+        return "\n".join([*("  ".join(map(str.ljust, line, widths)).rstrip() for line in lines), summary])
+
+    def _repr_html_(self) -> str:
+        def line(tag: str, cells: list[str]) -> str:
+            return "<tr>" + "".join(f"<{tag}>{html.escape(cell)}</{tag}>" for cell in cells) + "</tr>"
+
+        rows, summary = self._preview()
+        head = line("th", self.columns) + line("td", list(map(str, self.schema.types)))
+        body = "".join(line("td", row) for row in rows)
+        return f"<table><thead>{head}</thead><tbody>{body}</tbody></table><small>{summary}</small>"

@@ -1,0 +1,287 @@
+"""SQL sessions over psycopg: deadlines, error translation, Arrow transfer and transactions."""
+
+import contextlib
+import contextvars
+import io
+import selectors
+import threading
+import time
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import Any, TypeVar
+
+import psycopg
+import pyarrow as pa
+from psycopg.abc import PQGen
+from psycopg.pq import TransactionStatus
+from psycopg.types.numeric import FloatDumper
+
+from . import errors
+from ._config import Config
+from ._encoding import require_aware
+from ._resource import Poolable, Resource
+from ._result import Result
+
+Parameters = Sequence[Any] | Mapping[str, Any] | None
+T = TypeVar("T")
+
+# The asyncio client sets this event when the calling task is cancelled.
+cancellation: contextvars.ContextVar[threading.Event | None] = contextvars.ContextVar("cancellation", default=None)
+
+# By SQLSTATE, or else by its class.
+_CLASSES: dict[str, type[errors.Error]] = {
+    "08": errors.UnavailableError,
+    "08007": errors.OutcomeUnknownError,
+    "28": errors.AuthenticationError,
+    "40001": errors.ConflictError,
+    "40003": errors.OutcomeUnknownError,
+    "40P01": errors.ConflictError,
+    "42501": errors.PermissionDeniedError,
+    "42710": errors.AlreadyExistsError,
+    "42P01": errors.NotFoundError,
+    "42P07": errors.AlreadyExistsError,
+    "53300": errors.UnavailableError,
+    "57": errors.UnavailableError,
+    "57014": errors.RequestError,
+}
+
+
+def _without_nul(text: str) -> str:
+    if "\0" in text:  # libpq would silently truncate the statement.
+        raise errors.UsageError("SQL text cannot contain a NUL character")
+    return text
+
+
+def identifier(name: str) -> str:
+    return '"' + name.replace('"', '""') + '"'
+
+
+def literal(value: str | datetime | None) -> str:
+    if value is None:
+        return "NULL"
+    if isinstance(value, str):
+        return "'" + value.replace("'", "''") + "'"
+    return f"TIMESTAMPTZ '{require_aware(value).astimezone(UTC).isoformat(' ')}'"
+
+
+def at_clause(at: datetime | None) -> str:
+    return "" if at is None else f" AT (TIMESTAMP => {literal(require_aware(at))})"
+
+
+def translate(error: psycopg.Error, *, commits: bool = False) -> errors.Error:
+    """`commits` means that the statement may have taken effect if the connection was lost."""
+    state, message = error.sqlstate, str(error).strip()
+    if state:
+        kind = _CLASSES.get(state) or _CLASSES.get(state[:2], errors.RequestError)
+    else:
+        kind = errors.UnavailableError if isinstance(error, psycopg.OperationalError) else errors.UsageError
+    if kind is errors.UnavailableError and commits:
+        return errors.OutcomeUnknownError(
+            f"the statement was not acknowledged and may have been committed: {message}", state
+        )
+    return kind(message, state)
+
+
+Connection = TypeVar("Connection", bound=psycopg.Connection[Any])
+
+
+def open_connection(kind: type[Connection], config: Config, **options: Any) -> Connection:
+    try:
+        return kind.connect(autocommit=True, prepare_threshold=None, **config.libpq(), **options)
+    except psycopg.Error as error:
+        # libpq reports no SQLSTATE for a failed connection attempt.
+        message = f"cannot connect to the PostgreSQL listener: {error}"
+        if "password" in message or "authentication" in message:
+            raise errors.AuthenticationError(message) from error
+        if "certificate" in message or "support SSL" in message:
+            raise errors.TlsError(message) from error
+        raise errors.UnavailableError(message) from error
+
+
+class _GuardedConnection(psycopg.Connection[Any]):
+    """Bounds each wait for the server. statement_timeout cannot do that if the node itself is frozen."""
+
+    timeout = float("inf")
+    interrupted = False
+
+    def wait(self, gen: PQGen[T], *args: Any, **kwargs: Any) -> T:
+        try:
+            return super().wait(self._guard(gen), *args, **kwargs)
+        except TimeoutError as error:
+            self.close()  # The node cancels the statement when its client disconnects.
+            raise psycopg.OperationalError(str(error)) from None
+
+    def _guard(self, operation: PQGen[T]) -> PQGen[T]:
+        deadline = time.monotonic() + self.timeout
+        cancelled = cancellation.get()
+        try:
+            state = next(operation)
+            while True:
+                # psycopg resumes the generator ten times a second, even if the socket is not ready.
+                state = operation.send((yield state))
+                if self.interrupted or (cancelled and cancelled.is_set()):
+                    raise TimeoutError("the statement was interrupted by the client")
+                if time.monotonic() > deadline:
+                    raise TimeoutError(f"no response within the timeout of {self.timeout:g} s")
+        except StopIteration as end:
+            result: T = end.value
+            return result
+
+
+class _TypedFloatDumper(FloatDumper):
+    """A bare literal such as 0.1 would be a DECIMAL."""
+
+    def quote(self, obj: float) -> bytes:
+        return f"'{float(obj)!r}'::float8".encode()
+
+
+class _ChunkFile(io.RawIOBase):
+    """Presents the chunks of COPY TO STDOUT as a file for Arrow's reader."""
+
+    def __init__(self, next_chunk: Callable[[], Any]) -> None:
+        self._chunks = iter(next_chunk, b"")
+        self._rest = memoryview(b"")
+
+    def readable(self) -> bool:
+        return True
+
+    def read(self, size: int = -1) -> bytes:
+        parts = []
+        while size:
+            self._rest = self._rest or memoryview(next(self._chunks, b""))
+            if not self._rest:
+                break
+            part = self._rest[:size] if size > 0 else self._rest
+            self._rest = self._rest[len(part) :]
+            size -= len(part)
+            parts.append(part)
+        return b"".join(parts)
+
+
+class Session(Poolable):
+    """One connection. Any thread may close it, which interrupts the running statement."""
+
+    def __init__(self, parent: Resource, config: Config, *, read_only: bool = False) -> None:
+        parent._check()
+        self._config = config
+        self._has_settings = False
+        self._lock = threading.RLock()
+        options = "-c default_transaction_read_only=on" if read_only else ""
+        self.connection = open_connection(_GuardedConnection, config, options=options)
+        super().__init__(parent)
+        # A node starts without its listener if PostgreSQL itself has the default port.
+        if not config.listeners["postgres"] and "DLog" not in self.look_up("SELECT version()")[0][0]:
+            self.close()
+            raise errors.UsageError('port 5432 is not served by DLog; pass postgres="HOST:PORT" to dlog.connect()')
+
+    def _release(self) -> None:
+        self.connection.interrupted = True
+        with self._lock:
+            self.connection.close()
+
+    @property
+    def status(self) -> TransactionStatus:
+        return self.connection.info.transaction_status
+
+    def is_readable(self, timeout: float) -> bool:
+        with selectors.DefaultSelector() as selector:
+            selector.register(self.connection.fileno(), selectors.EVENT_READ)
+            return bool(selector.select(timeout))
+
+    def _is_reusable(self) -> bool:
+        if self._closed or self._has_settings:
+            return False
+        with self._lock:
+            # An idle connection becomes readable when the node closes it.
+            return self.status == TransactionStatus.IDLE and not self.is_readable(0)
+
+    @contextlib.contextmanager
+    def using(self, *, commits: bool = False, timeout: float | None = None) -> Iterator[None]:
+        self._check()
+        with self._lock:
+            self.connection.timeout = timeout or self._config.query_timeout
+            try:
+                yield
+            except psycopg.Error as error:
+                raise translate(error, commits=commits) from error
+            except (TypeError, UnicodeEncodeError) as error:
+                raise errors.UsageError(f"invalid statement or parameters: {error}") from error
+
+    def bind(self, query: str, parameters: Parameters) -> str:
+        """Inserts quoted parameters on the client, because COPY and SUBSCRIBE accept none."""
+        cursor = psycopg.ClientCursor(self.connection)
+        cursor.adapters.register_dumper(float, _TypedFloatDumper)
+        return cursor.mogrify(_without_nul(query).rstrip("; \t\r\n"), parameters)
+
+    def execute(self, statement: str, parameters: Parameters = None) -> Result:
+        autocommit = self.status == TransactionStatus.IDLE
+        with self.using(commits=autocommit):
+            cursor = self.connection.execute(_without_nul(statement), parameters)
+            tags = [each.statusmessage for each in cursor.results()]
+            self._has_settings |= "SET" in tags
+            if autocommit and (self.status != TransactionStatus.IDLE or set(tags) == {"SET"}):
+                raise errors.UsageError("BEGIN and SET do not outlast execute(); use client.sql_transaction()")
+            return Result._from_cursor(cursor)
+
+    def look_up(self, query: str, *parameters: object) -> list[Any]:
+        """Runs one of the client's own read-only queries, whose parameters are $1, $2 and so on."""
+        with self.using(timeout=self._config.timeout):
+            return psycopg.RawCursor(self.connection).execute(_without_nul(query), parameters).fetchall()
+
+    def read_arrow(self, query: str, parameters: Parameters) -> Generator[pa.RecordBatch, None, None]:
+        """Yields an empty batch that carries the schema, and then the result."""
+        with contextlib.ExitStack() as stack:
+            with self.using():
+                statement = f"COPY ({self.bind(query, parameters)}\n) TO STDOUT (FORMAT arrow)"
+                file = _ChunkFile(stack.enter_context(self.connection.cursor().copy(statement)).read)
+            try:
+                with self.using():
+                    reader = pa.ipc.open_stream(file)
+                batch = pa.RecordBatch.from_pylist([], schema=reader.schema)
+                while batch is not None:
+                    yield batch
+                    with self.using():
+                        batch = next(reader, None)
+                with self.using():
+                    file.read()  # Only the end of COPY confirms that the result is complete.
+            finally:
+                if self.status == TransactionStatus.ACTIVE:
+                    self.close()
+
+    @contextlib.contextmanager
+    def transaction(self) -> Iterator["SqlTransaction"]:
+        with self.using(timeout=self._config.timeout):
+            self.connection.execute("BEGIN")
+        transaction = SqlTransaction(self)
+        try:
+            yield transaction
+            self._check()
+            if self.status != TransactionStatus.INTRANS:
+                raise errors.UsageError("cannot commit: a statement in the block has failed or ended the transaction")
+            with self.using(commits=True):
+                self.connection.execute("COMMIT")
+        finally:
+            transaction.close()
+            if self.status != TransactionStatus.IDLE:
+                with contextlib.suppress(errors.Error), self.using(timeout=self._config.timeout):
+                    self.connection.execute("ROLLBACK")
+
+
+class SqlTransaction(Resource):
+    """Statements that share one snapshot and commit together."""
+
+    def __init__(self, session: Session) -> None:
+        super().__init__(session)
+        self._session = session
+
+    def execute(self, statement: str, parameters: Parameters = None) -> Result:
+        """Like `Client.execute`."""
+        self._check()
+        return self._session.execute(statement, parameters)
+
+    def query_sql(self, query: str, parameters: Parameters = None) -> Result:
+        """Like `Client.query_sql`, but reads the whole result, so that the next statement can run."""
+        self._check()
+        result = Result(self._session.read_arrow(query, parameters))
+        result.to_arrow()
+        return result

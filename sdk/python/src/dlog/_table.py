@@ -1,0 +1,168 @@
+"""Compacted topics as key-value stores. Reads use SQL, and writes use (conditional) records."""
+
+import collections
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, Final
+
+from ._consumer import Consumer
+from ._encoding import Key, encode_key, from_json, from_milliseconds, partition_for
+from ._resource import Stream
+from ._sql import at_clause, identifier, literal
+from .errors import ConflictError, PermissionDeniedError, RequestError, UsageError
+
+if TYPE_CHECKING:
+    from ._client import Client
+
+ABSENT: Final = -1
+"""The version of a key that has no value."""
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A key's value and version. The entry of a missing key is false: its value is None and its version ABSENT."""
+
+    key: str
+    value: Any = None
+    version: int = ABSENT
+    time: datetime | None = field(default=None, repr=False, compare=False)
+
+    def __bool__(self) -> bool:
+        return self.version != ABSENT
+
+
+class Table:
+    """A key-value view of a compacted topic. Values are dictionaries if it has columns, and strings otherwise."""
+
+    def __init__(self, client: "Client", name: str) -> None:
+        try:
+            settings = client.admin.settings(name)
+        except PermissionDeniedError as error:
+            error.add_note(f"A table needs: dlog acl add --allow USER --operation describe-configs --topic {name}")
+            raise
+        if "compact" not in settings.get("cleanup.policy", ""):
+            raise UsageError(f"{name!r} is not a key-value table: it needs a PRIMARY KEY or cleanup.policy=compact")
+        if (settings.get("compaction.strategy") or "offset") != "offset":
+            raise UsageError(f"{name!r} has a compaction.strategy, so a put might not take effect; use SQL instead")
+        self.name = name
+        self._client = client
+        self._has_columns = bool(settings.get("schema"))
+        self._value_sql = "dlog_row(_dlog_table, _rest)"
+        if settings.get("model") == "document":
+            (column,) = (row for row in client.query_sql(f"DESCRIBE {identifier(name)}") if not row["key"])
+            self._has_columns = False
+            self._value_sql = f"{identifier(column['column_name'])}::VARCHAR"
+        self._has_primary_key = False
+        try:
+            client._look_up(f"SELECT _value FROM {identifier(name)} LIMIT 0")
+        except RequestError as error:
+            if error.code != "42703":  # undefined_column
+                raise
+            self._has_primary_key = True
+
+    def __repr__(self) -> str:
+        return f"<dlog.Table {self.name!r}>"
+
+    def _select(self, condition: str, at: datetime | None) -> str:
+        source = f"{identifier(self.name)} AS _dlog_table{at_clause(at)}"
+        rest = f"_offset AS o, epoch_ms(_timestamp) AS ms FROM {source} WHERE {condition}"
+        if self._has_primary_key:
+            # A record in the wrong partition has a _key too, but is not the value of that key.
+            placed = "NOT starts_with(coalesce(_error, ''), 'the key belongs in partition ')"
+            return f"SELECT _key AS k, {self._value_sql} AS v, {rest} AND {placed} ORDER BY k"
+        newest = f"SELECT DISTINCT ON (_key) _key AS k, _value AS v, {rest} ORDER BY _key, _offset DESC"
+        return f"SELECT * FROM ({newest}) WHERE v IS NOT NULL ORDER BY k"
+
+    def _entry(self, key: str, text: str | None, offset: int, milliseconds: int) -> Entry:
+        time = from_milliseconds(milliseconds)
+        if text is None:
+            return Entry(key, time=time)
+        try:
+            return Entry(key, from_json(text) if self._has_columns else text, offset, time)
+        except ValueError:  # Without schema.validation, other clients can write anything.
+            return Entry(key, text, offset, time)
+
+    def get(self, key: Key, *, at: datetime | None = None) -> Entry:
+        """Returns the key's entry, now or at an earlier time."""
+        text = encode_key(key)
+        rows = self._client._look_up(self._select("_key = $1", at), text)
+        return self._entry(*rows[0]) if rows else Entry(text)
+
+    def get_many(self, keys: Iterable[Key], *, at: datetime | None = None) -> list[Entry]:
+        """Returns an entry for each key, in the same order and from one snapshot."""
+        texts = [encode_key(key) for key in keys]
+        rows = self._client._look_up(self._select("_key IN (SELECT unnest($1::VARCHAR[]))", at), texts)
+        found = {row[0]: self._entry(*row) for row in rows}
+        return [found.get(text, Entry(text)) for text in texts]
+
+    def scan(self, prefix: str = "", *, at: datetime | None = None) -> Iterator[Entry]:
+        """Streams the entries whose encoded key starts with `prefix`, ordered by that text."""
+        with self._client.query_sql(self._select(f"starts_with(_key, {literal(prefix)})", at)) as result:
+            for row in result:
+                yield self._entry(*row.values())
+
+    def put(self, key: Key, value: Mapping[str, Any] | str, *, if_version: int | None = None) -> int:
+        """Replaces the whole value and returns its version.
+
+        With `if_version` this is a compare-and-set, which raises ConflictError if the key has another version.
+        """
+        if not isinstance(value, Mapping if self._has_columns else str):
+            expected = "a mapping of columns" if self._has_columns else "a string"
+            raise UsageError(f"a value of {self.name!r} must be {expected}, not {type(value).__name__}")
+        return self._write(encode_key(key), value, if_version)
+
+    def delete(self, key: Key, *, if_version: int | None = None) -> None:
+        """Deletes the key, if it exists. `if_version` works as in `put`."""
+        self._write(encode_key(key), None, if_version)
+
+    def _write(self, key: str, value: Mapping[str, Any] | str | None, version: int | None) -> int:
+        if version is not None and (type(version) is not int or not ABSENT <= version < 2**63):
+            raise UsageError(f"if_version must be an entry's version or dlog.ABSENT, not {version!r}")
+        headers = None if version is None else {"dlog-expect": str(version)}
+        try:
+            with self._client._table_writers.borrow() as writer:
+                return writer.write(self.name, value, key, headers=headers).offset
+        except RequestError as error:
+            if version is None or error.code != "INVALID_RECORD":
+                raise
+            # Conflicts and schema violations share this code, and librdkafka drops the node's message.
+            validates = self._client.admin.settings(self.name).get("schema.validation") == "true"
+            if validates and self.get(key).version == version:
+                error.add_note("The value violates the schema, or an open transaction has written the key.")
+                raise
+            raise ConflictError(
+                f"key {key!r} of {self.name!r} is not at version {version}; read it again", error.code
+            ) from error
+
+    def watch(self, key: Key) -> "Watch":
+        """Yields the key's current entry, and then each committed change as it was written."""
+        text = encode_key(key)
+        # The offsets are read before the value, so that no change falls between them.
+        ends = self._client.admin.offsets(self.name)
+        if self._has_primary_key:
+            partition = partition_for(text, len(ends))
+            ends = {partition: ends[partition]}
+        return Watch(self, self.get(text), ends)
+
+
+class Watch(Stream[Entry]):
+    """The entries of one key over time. It continues after a failover."""
+
+    def __init__(self, table: Table, current: Entry, offsets: Mapping[int, int]) -> None:
+        super().__init__(table._client)
+        self._table = table
+        self._first = current
+        self._pending = collections.deque([current])
+        self._consumer = Consumer(self, table._client._config, None, {})
+        self._consumer._assign(table.name, offsets)
+
+    def _read(self, timeout: float, limit: int) -> list[Entry]:
+        if not self._pending:
+            key = self._first.key.encode()
+            for record in self._consumer.poll(timeout):
+                offset, value = record.offset() or 0, record.value()
+                if record.key() == key and offset > self._first.version:
+                    text = None if value is None else value.decode(errors="backslashreplace")
+                    self._pending.append(self._table._entry(self._first.key, text, offset, record.timestamp()[1]))
+        return [self._pending.popleft() for _ in range(min(limit, len(self._pending)))]

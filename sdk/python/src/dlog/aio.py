@@ -1,0 +1,333 @@
+"""The asyncio client: `async with await dlog.aio.connect(...) as client`.
+
+Methods take the same arguments as their blocking counterparts, which they run in the event loop's default executor.
+Waiting on a stream occupies no thread, and cancelling the wait loses no item. Cancelling a statement interrupts it on
+the node. A cancelled write may still take effect.
+"""
+
+import asyncio
+import contextlib
+import functools
+import itertools
+import threading
+import time
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
+from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+
+import pyarrow as pa
+
+import dlog
+
+from . import _resource, _sql
+
+__all__ = [
+    "Admin",
+    "Client",
+    "Consumer",
+    "Facts",
+    "Producer",
+    "Result",
+    "SqlTransaction",
+    "Stream",
+    "Subscription",
+    "Table",
+    "TransactionalProducer",
+    "Watch",
+    "connect",
+]
+
+P = ParamSpec("P")
+S = TypeVar("S")
+T = TypeVar("T")
+W = TypeVar("W")
+Sync_co = TypeVar("Sync_co", covariant=True)
+Resource_co = TypeVar("Resource_co", bound=_resource.Resource, covariant=True)
+
+_POLL_INTERVAL_S = 0.01
+
+
+async def _run(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+    cancelled = threading.Event()
+
+    def call() -> T:
+        _sql.cancellation.set(cancelled)  # to_thread() runs this in a copy of the context.
+        return function(*args, **kwargs)
+
+    try:
+        return await asyncio.to_thread(call)
+    except asyncio.CancelledError:
+        cancelled.set()
+        raise
+
+
+async def _iterate(items: Iterator[T], step: int) -> AsyncIterator[T]:
+    while chunk := await _run(lambda: list(itertools.islice(items, step))):
+        for item in chunk:
+            yield item
+
+
+@contextlib.asynccontextmanager
+async def _entered(manager: contextlib.AbstractContextManager[T]) -> AsyncIterator[T]:
+    # Every entry needs its exit, even if the task is cancelled while a thread is still entering.
+    entering = asyncio.ensure_future(_run(manager.__enter__))
+    try:
+        yield await asyncio.shield(entering)
+    except BaseException as error:
+        await asyncio.wait([entering])
+        if entering.exception() is None:
+            await asyncio.shield(_run(manager.__exit__, type(error), error, error.__traceback__))
+        raise
+    await asyncio.shield(_run(manager.__exit__, None, None, None))
+
+
+class _Wrapper(Generic[Sync_co]):
+    def __init__(self, sync: Sync_co) -> None:
+        self._sync = sync
+
+    @property
+    def sync(self) -> Sync_co:
+        """The blocking object."""
+        return self._sync
+
+    def __repr__(self) -> str:
+        return repr(self._sync)
+
+
+def _wrapped(
+    method: Callable[Concatenate[S, P], T], wrap: Callable[[T], W]
+) -> Callable[Concatenate[_Wrapper[S], P], Coroutine[Any, Any, W]]:
+    @functools.wraps(method)
+    async def call(self: _Wrapper[S], /, *args: P.args, **kwargs: P.kwargs) -> W:
+        return wrap(await _run(method, self.sync, *args, **kwargs))
+
+    return call
+
+
+def _threaded(method: Callable[Concatenate[S, P], T]) -> Callable[Concatenate[_Wrapper[S], P], Coroutine[Any, Any, T]]:
+    return _wrapped(method, lambda result: result)
+
+
+def _iterated(
+    method: Callable[Concatenate[S, P], Iterator[T]], step: int = 1000
+) -> Callable[Concatenate[_Wrapper[S], P], AsyncIterator[T]]:
+    @functools.wraps(method)
+    def call(self: _Wrapper[S], /, *args: P.args, **kwargs: P.kwargs) -> AsyncIterator[T]:
+        return _iterate(method(self.sync, *args, **kwargs), step)
+
+    return call
+
+
+def _until_accepted(
+    method: Callable[Concatenate[S, P], bool],
+) -> Callable[Concatenate[_Wrapper[S], P], Coroutine[Any, Any, None]]:
+    async def call(self: _Wrapper[S], /, *args: P.args, **kwargs: P.kwargs) -> None:
+        while not method(self.sync, *args, **kwargs):
+            await asyncio.sleep(_POLL_INTERVAL_S)
+
+    return call
+
+
+class _Closing(_Wrapper[Resource_co]):
+    async def close(self) -> None:
+        """Releases the connections."""
+        await asyncio.shield(_run(self.sync.close))
+
+    async def __aenter__(self) -> Self:
+        self.sync.__enter__()
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        await asyncio.shield(_run(self.sync.__exit__, kind, error, traceback))
+
+
+class Stream(_Closing[_resource.Stream[T]]):
+    """An endless sequence for `async for`, which ends when the stream is closed."""
+
+    async def poll(self, timeout: float = 1.0, limit: int = 1000) -> list[T]:
+        """Returns up to `limit` items as soon as there is one, or an empty list after `timeout` seconds."""
+        deadline = time.monotonic() + timeout
+        await asyncio.sleep(0)  # A busy stream must not starve other tasks.
+        while not (items := self._poll_now(limit)) and time.monotonic() < deadline:
+            await asyncio.sleep(_POLL_INTERVAL_S)
+        return items
+
+    def _poll_now(self, limit: int) -> list[T]:
+        self.sync._check()
+        if not self.sync._lock.acquire(blocking=False):  # Another task is committing.
+            return []
+        try:
+            return self.sync.poll(0, limit)
+        finally:
+            self.sync._lock.release()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> T:
+        try:
+            return (await self.poll(float("inf"), 1))[0]
+        except dlog.UsageError:
+            if self.sync._closed and not self.sync._forked:
+                raise StopAsyncIteration from None
+            raise
+
+
+class Subscription(Stream[dlog.Change]):
+    """See `dlog.Subscription`."""
+
+
+class Watch(Stream[dlog.Entry]):
+    """See `dlog.Watch`."""
+
+
+class Consumer(Stream[dlog.Record]):
+    """See `dlog.Consumer`."""
+
+    sync: dlog.Consumer
+
+    async def commit(self, records: Iterable[dlog.Record]) -> None:
+        await _run(self.sync.commit, records)
+
+    async def rewind(self, records: Iterable[dlog.Record]) -> None:
+        await _run(self.sync.rewind, records)
+
+
+class Producer(_Closing[dlog.Producer]):
+    """See `dlog.Producer`."""
+
+    send = _until_accepted(dlog.Producer.try_send)
+
+    async def flush(self) -> None:
+        await _run(self.sync.flush)
+
+
+class TransactionalProducer(Producer):
+    """See `dlog.TransactionalProducer`."""
+
+    sync: dlog.TransactionalProducer
+
+    @contextlib.asynccontextmanager
+    async def transaction(self) -> AsyncIterator[Self]:
+        async with _entered(self.sync.transaction()):
+            yield self
+
+    async def send_offsets(self, consumer: Consumer, records: Iterable[dlog.Record]) -> None:
+        await _run(self.sync.send_offsets, consumer.sync, records)
+
+
+class Result(_Closing[dlog.Result]):
+    """See `dlog.Result`."""
+
+    rows = _threaded(dlog.Result.rows)
+    scalar = _threaded(dlog.Result.scalar)
+    to_arrow = _threaded(dlog.Result.to_arrow)
+    to_pandas = _threaded(dlog.Result.to_pandas)
+    to_polars = _threaded(dlog.Result.to_polars)
+    batches = _iterated(dlog.Result.batches, 1)
+    __aiter__ = _iterated(dlog.Result.__iter__)
+
+    @property
+    def columns(self) -> list[str]:
+        return self.sync.columns
+
+    @property
+    def rowcount(self) -> int | None:
+        return self.sync.rowcount
+
+    @property
+    def schema(self) -> pa.Schema:
+        return self.sync.schema
+
+    def _repr_html_(self) -> str:
+        return self.sync._repr_html_()
+
+
+class SqlTransaction(_Closing[dlog.SqlTransaction]):
+    """See `dlog.SqlTransaction`."""
+
+    execute = _wrapped(dlog.SqlTransaction.execute, Result)
+    query_sql = _wrapped(dlog.SqlTransaction.query_sql, Result)
+
+
+class Table(_Wrapper[dlog.Table]):
+    """See `dlog.Table`."""
+
+    get = _threaded(dlog.Table.get)
+    get_many = _threaded(dlog.Table.get_many)
+    put = _threaded(dlog.Table.put)
+    delete = _threaded(dlog.Table.delete)
+    scan = _iterated(dlog.Table.scan)
+    watch = _wrapped(dlog.Table.watch, Watch)
+
+
+class Facts(_Wrapper[dlog.Facts]):
+    """See `dlog.Facts`."""
+
+    transact = _threaded(dlog.Facts.transact)
+    entity = _threaded(dlog.Facts.entity)
+    history = _threaded(dlog.Facts.history)
+
+
+class Admin(_Closing[dlog.Admin]):
+    """See `dlog.Admin`."""
+
+    topics = _threaded(dlog.Admin.topics)
+    create_topic = _threaded(dlog.Admin.create_topic)
+    delete_topic = _threaded(dlog.Admin.delete_topic)
+    partitions = _threaded(dlog.Admin.partitions)
+    add_partitions = _threaded(dlog.Admin.add_partitions)
+    settings = _threaded(dlog.Admin.settings)
+    alter_settings = _threaded(dlog.Admin.alter_settings)
+    offsets = _threaded(dlog.Admin.offsets)
+    groups = _threaded(dlog.Admin.groups)
+    group_offsets = _threaded(dlog.Admin.group_offsets)
+    delete_group = _threaded(dlog.Admin.delete_group)
+    create_user = _threaded(dlog.Admin.create_user)
+    delete_user = _threaded(dlog.Admin.delete_user)
+
+
+class Client(_Closing[dlog.Client]):
+    """See `dlog.Client`."""
+
+    produce = _threaded(dlog.Client.produce)
+    producer = _wrapped(dlog.Client.producer, Producer)
+    transactional_producer = _wrapped(dlog.Client.transactional_producer, TransactionalProducer)
+    consume = _iterated(dlog.Client.consume)
+    consumer = _wrapped(dlog.Client.consumer, Consumer)
+    table = _wrapped(dlog.Client.table, Table)
+    facts = _wrapped(dlog.Client.facts, Facts)
+    execute = _wrapped(dlog.Client.execute, Result)
+    query_sql = _wrapped(dlog.Client.query_sql, Result)
+    query_cypher = _wrapped(dlog.Client.query_cypher, Result)
+    query_sparql = _wrapped(dlog.Client.query_sparql, Result)
+    stream_sql = _wrapped(dlog.Client.stream_sql, Subscription)
+    scan = _threaded(dlog.Client.scan)
+    log_keys = _threaded(dlog.Client.log_keys)
+    prove = _threaded(dlog.Client.prove)
+    write_with_proof = _threaded(dlog.Client.write_with_proof)
+    notarize = _threaded(dlog.Client.notarize)
+
+    @property
+    def admin(self) -> Admin:
+        return Admin(self.sync.admin)
+
+    @contextlib.asynccontextmanager
+    async def transaction(self) -> AsyncIterator[TransactionalProducer]:
+        async with _entered(self.sync.transaction()) as producer:
+            yield TransactionalProducer(producer)
+
+    @contextlib.asynccontextmanager
+    async def sql_transaction(self) -> AsyncIterator[SqlTransaction]:
+        async with _entered(self.sync.sql_transaction()) as transaction:
+            yield SqlTransaction(transaction)
+
+
+def _connector(function: Callable[P, dlog.Client]) -> Callable[P, Coroutine[Any, Any, Client]]:
+    @functools.wraps(function)
+    async def call(*args: P.args, **kwargs: P.kwargs) -> Client:
+        return Client(await _run(function, *args, **kwargs))
+
+    return call
+
+
+connect = _connector(dlog.connect)
