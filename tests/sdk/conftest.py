@@ -1,0 +1,52 @@
+"""Fixtures for the Python client. Nodes come from its own `dlog.testing`."""
+
+import subprocess
+import uuid
+
+import pytest
+from dlog.testing import Node
+from node import BINARY, ROOT, node_environment
+from waiting import PATIENCE_S
+
+
+@pytest.fixture(scope="session")
+def node():
+    with Node(program=BINARY, timeout=PATIENCE_S) as node:
+        yield node
+
+
+@pytest.fixture(scope="session")
+def client(node):
+    return node.connect(timeout=PATIENCE_S)
+
+
+@pytest.fixture
+def own_node():
+    """A node that the test may kill."""
+    with Node(program=BINARY, timeout=PATIENCE_S) as node:
+        yield node
+
+
+@pytest.fixture
+def name():
+    return f"t{uuid.uuid4().hex}"
+
+
+@pytest.fixture(scope="session")
+def run(node):
+    """Runs a command that can import the package and reach the shared node, and returns its output."""
+
+    def run(*command, stdin=b"", exit_code=0, cwd=None, **variables):
+        own = {"DLOG_BOOTSTRAP": node.address, "PYTHONPATH": str(ROOT / "sdk/python/src")}
+        done = subprocess.run(
+            command,
+            input=stdin,
+            capture_output=True,
+            timeout=PATIENCE_S,
+            cwd=cwd,
+            env=node_environment() | own | variables,
+        )
+        assert done.returncode == exit_code, (done.stdout + done.stderr).decode()
+        return done.stdout.decode()
+
+    return run
