@@ -45,6 +45,9 @@ def test_a_silent_listener_is_unavailable():
         lambda _: dlog.connect(user="ann", password=" x"),
         lambda _: dlog.connect(ca="no-such-file"),
         lambda _: dlog.connect(settings={"no.such.setting": 1}),
+        lambda _: dlog.connect(postgres="https://127.0.0.1:5432"),
+        lambda _: dlog._config.resolve("", {"ssl.ca.pem": "a certificate"}, True),
+        lambda _: dlog.connect(log_keys=str(dlog._notes.PublicKey("witness", dlog._notes.WITNESS, bytes(32)))),
         lambda _: Node(program="no-such-program"),
         lambda client: client.produce("t", 7),
         lambda client: client.produce("t", "v", key=1.5),
@@ -77,7 +80,7 @@ def test_a_test_node_reports_why_it_cannot_start():
 
 def test_a_forked_child_gets_an_error_reconnects_and_exits_without_harming_the_parent(node, run, name):
     script = f"""if True:
-        import dlog, os, signal, sys
+        import dlog, os, signal, stat, sys
         with dlog.connect(**{node.options}, timeout={PATIENCE_S}) as client:
             client.produce("{name}", "parent")
             producer, consumer = client.producer(), client.consumer("{name}")
@@ -86,6 +89,7 @@ def test_a_forked_child_gets_an_error_reconnects_and_exits_without_harming_the_p
                 transaction.execute("INSERT INTO {name} (_value) VALUES ('sql')")
                 if os.fork() == 0:
                     signal.alarm({PATIENCE_S})
+                    assert not stat.S_ISSOCK(os.fstat(transaction._session.connection.fileno()).st_mode)
                     for call in (lambda: producer.send("t", "v"), lambda: client.execute("SELECT 1"), consumer.poll,
                                  client.admin.topics, result.rows):
                         try:

@@ -270,3 +270,27 @@ def test_asyncio_cancellation_frees_the_thread_and_loses_no_record(node, name):
         assert [record async for record in consumer] == []
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("place", ["-- %s", "/* /* */ %s */", ", '%s'", r", E'\' %s'", ", $a$ $$ %s $a$", 'AS "%s"'])
+def test_a_parameter_cannot_escape_from_a_comment_or_quotes(client, place):
+    for call in (client.query_sql, client.stream_sql):
+        with pytest.raises(dlog.UsageError, match="placeholder cannot"):
+            call(f"SELECT 1 {place}", ["\n, 42 AS injected --"])
+
+
+def test_a_query_is_one_statement(client):
+    assert client.query_sql("SELECT /* ' */ ';%%\\' || %s || 7 %% 4 AS a$$; -- end", ["x"]).scalar() == ";%\\x3"
+    with pytest.raises(dlog.UsageError, match="one query"):
+        client.query_sql("SELECT 1) TO STDOUT (FORMAT arrow); BEGIN READ WRITE; COPY (SELECT 1")
+
+
+def test_a_setting_does_not_reach_the_next_user_of_a_connection(client):
+    for call in (client.query_sql, client.execute):
+        call("SELECT set_config('TimeZone', 'Asia/Tokyo', false)")
+        assert call("SELECT current_setting('TimeZone')").scalar() != "Asia/Tokyo"
+
+
+def test_a_statement_times_out(node):
+    with node.connect(query_timeout=0.1) as client, pytest.raises(dlog.UnavailableError, match="no response"):
+        client.query_sql(f"SELECT pg_sleep({PATIENCE_S})")

@@ -228,3 +228,33 @@ def test_an_unsuitable_topic_is_rejected_before_any_write(client, name):
     with pytest.raises(dlog.UsageError, match="PRIMARY KEY"):
         client.table(name)
     assert client.admin.offsets(name) == {0: 0}
+
+
+def test_keys_that_another_partitioner_has_placed_are_errors(client, name):
+    client.admin.create_topic(name, partitions=2, settings={"cleanup.policy": "compact"})
+    elsewhere = {"partition": 1 - dlog.partition_for("a", 2), "timestamp": datetime.now(UTC) - timedelta(minutes=1)}
+    client.table(name).put("a", "1")
+    table = client.table(name)
+    with table.watch("a") as watch:
+        client.produce(name, "2", "a", **elsewhere)
+        assert [entry.value for entry in take(watch, 2)] == ["1", "2"]
+    for call in (table.get, table.get_many, table.delete, lambda key: table.put(key, "3"), lambda _: [*table.scan()]):
+        with pytest.raises(dlog.Error, match="dlog topic repartition"):
+            call("a")
+    client.produce(name, None, "a", **elsewhere)
+    table.put("a", "4")
+    assert table.get("a").value == "4"
+
+
+def test_a_write_violates_no_constraint(client, name):
+    client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, title TEXT NOT NULL)")
+    for value in ({}, {"title": None}):
+        with pytest.raises(dlog.UsageError, match="NOT NULL"):
+            client.table(name).put(1, value)
+    for number, constraint in enumerate(['CONSTRAINT "a; b" CHECK (n > 0)', "UNIQUE", f"REFERENCES {name}"]):
+        client.execute(f"CREATE TABLE {name}{number} (id INT PRIMARY KEY, n INT {constraint})")
+        with pytest.raises(dlog.UsageError, match="only SQL checks"):
+            client.table(f"{name}{number}").put(1, {"n": 0})
+    client.table(name).put(1, {"title": "red"})
+    with pytest.raises(dlog.UsageError, match="only SQL checks"):
+        client.table(name).delete(1)

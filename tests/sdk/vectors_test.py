@@ -81,7 +81,7 @@ def test_every_changed_byte_and_every_truncation_is_rejected():
             dlog.verify(forged, keys=case["keys"])
 
 
-@pytest.mark.parametrize("keys", ["", [], [""], "not a key"])
+@pytest.mark.parametrize("keys", ["", [], [""], "not a key", iter([])])
 def test_an_empty_or_invalid_trusted_key_does_not_disable_the_check(keys):
     with pytest.raises(dlog.UsageError):
         dlog.verify(VECTORS["receipts.json"][0]["receipt"], keys=keys)

@@ -77,7 +77,8 @@ class Client(Resource):
 
     def __init__(self, config: Config, log_keys: Keys) -> None:
         super().__init__(None)
-        parse_trust(log_keys)
+        if log_keys is not None and not parse_trust(log_keys).logs:
+            raise errors.UsageError("log_keys lists only witnesses, so any key could sign for the log; add its key")
         self._config = config
         self._log_keys = log_keys
         self._producers: set[Producer] = set()

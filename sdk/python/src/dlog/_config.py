@@ -78,6 +78,8 @@ def resolve(profile: str | None, given: Mapping[str, Any], tls: bool) -> dict[st
     settings.setdefault("bootstrap.servers", os.environ.get("DLOG_BOOTSTRAP") or "127.0.0.1:9092")
     if settings.keys() & {"sasl.token.file", "sasl.tokenauth"}:
         raise UsageError("the Python client does not support token authentication; use a password")
+    if kafka_only := settings.keys() & {"ssl.ca.pem", "ssl.crl.location"}:
+        raise UsageError(f"{min(kafka_only)} would not protect PostgreSQL and HTTP connections; only ca=FILE does")
     protocol = settings.get("security.protocol", "plaintext").lower()
     if protocol not in _PROTOCOLS.values():
         raise UsageError(f"security.protocol must be one of {', '.join(_PROTOCOLS.values())}")
@@ -108,8 +110,12 @@ class Config:
     def __post_init__(self) -> None:
         if not (1 <= self.timeout <= 900 and self.query_timeout > 0):
             raise UsageError("timeout must be between 1 and 900 seconds, and query_timeout must be positive")
-        for text in (self.bootstrap, *filter(None, self.listeners.values())):
-            parse_addresses(text)
+        for listener, text in [
+            ("address", self.bootstrap),
+            *((key, text) for key, text in self.listeners.items() if text),
+        ]:
+            if any(address.scheme for address in parse_addresses(text)) and listener != "http":
+                raise UsageError(f"{listener} takes HOST:PORT without a scheme; pass tls=True for encryption")
 
     @property
     def bootstrap(self) -> str:

@@ -8,7 +8,7 @@
 import io
 import os
 import struct
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -167,6 +167,8 @@ def _check_inclusion(node: bytes, index: int, path: list[bytes], checkpoint: _Ch
 
 def parse_trust(keys: Keys) -> Trust:
     trust = Trust()
+    if not isinstance(keys, Collection | None):  # An iterator would be empty, and so trust any key, on its second use.
+        raise UsageError(f"trusted keys must be a string or a list of strings, not {type(keys).__name__}")
     if keys is not None and not keys:
         raise UsageError("the list of trusted keys is empty; pass None to accept the receipt's own key")
     try:

@@ -43,6 +43,9 @@ class Resource:
     def _release(self) -> None:
         """Frees what the subclass owns. It runs once, after the children are closed."""
 
+    def _abandon(self) -> None:
+        """Runs in a forked child instead of `_release`. It must not take locks or write to a connection."""
+
     def close(self) -> None:
         """Releases the connections. Further calls, and calls in a forked child, do nothing."""
         with _registry_lock:
@@ -89,6 +92,7 @@ def _abandon_after_fork() -> None:
         # Leak the object, even at interpreter exit. Destructors would wait for librdkafka threads that do not exist
         # in the child, and would write to sockets that the parent still uses.
         ctypes.pythonapi.Py_IncRef(ctypes.py_object(resource))
+        resource._abandon()
 
 
 if hasattr(os, "register_at_fork"):

@@ -3,6 +3,7 @@
 import contextlib
 import contextvars
 import io
+import os
 import selectors
 import threading
 import time
@@ -19,6 +20,7 @@ from psycopg.types.numeric import FloatDumper
 from . import errors
 from ._config import Config
 from ._encoding import require_aware
+from ._lexer import single_query
 from ._resource import Poolable, Resource
 from ._result import Result
 
@@ -179,6 +181,11 @@ class Session(Poolable):
         with self._lock:
             self.connection.close()
 
+    def _abandon(self) -> None:
+        # The child's copy of the socket would keep the session and its locks alive after the parent has died.
+        with contextlib.suppress(psycopg.Error, OSError), open(os.devnull, "rb") as null:
+            os.dup2(null.fileno(), self.connection.fileno(), inheritable=False)
+
     @property
     def status(self) -> TransactionStatus:
         return self.connection.info.transaction_status
@@ -207,15 +214,21 @@ class Session(Poolable):
             except (TypeError, UnicodeEncodeError) as error:
                 raise errors.UsageError(f"invalid statement or parameters: {error}") from error
 
+    def _note_settings(self, statement: str) -> None:
+        """A changed setting must not reach the next borrower."""
+        self._has_settings |= "set_config" in statement.lower()
+
     def bind(self, query: str, parameters: Parameters) -> str:
-        """Inserts quoted parameters on the client, because COPY and SUBSCRIBE accept none."""
+        """Inserts quoted parameters on the client, because psycopg's COPY and SUBSCRIBE accept none."""
+        self._note_settings(query)
         cursor = psycopg.ClientCursor(self.connection)
         cursor.adapters.register_dumper(float, _TypedFloatDumper)
-        return cursor.mogrify(_without_nul(query).rstrip("; \t\r\n"), parameters)
+        return cursor.mogrify(single_query(_without_nul(query), parameters is not None), parameters)
 
     def execute(self, statement: str, parameters: Parameters = None) -> Result:
         autocommit = self.status == TransactionStatus.IDLE
         with self.using(commits=autocommit):
+            self._note_settings(statement)
             cursor = self.connection.execute(_without_nul(statement), parameters)
             tags = [each.statusmessage for each in cursor.results()]
             self._has_settings |= "SET" in tags

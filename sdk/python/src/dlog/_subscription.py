@@ -31,9 +31,13 @@ class Subscription(Stream[Change]):
         self._session = Session(self, config)
         self._pgconn = self._session.connection.pgconn
         self._loader = Transformer(self._session.connection)
-        with self._session.using():
-            self._pgconn.send_query(f"SUBSCRIBE {self._session.bind(query, parameters)}".encode())
-            self._pgconn.set_single_row_mode()
+        try:
+            with self._session.using():
+                self._pgconn.send_query(f"SUBSCRIBE {self._session.bind(query, parameters)}".encode())
+                self._pgconn.set_single_row_mode()
+        except BaseException:
+            self.close()
+            raise
 
     def _read(self, timeout: float, limit: int) -> list[Change]:
         changes: list[Change] = []

@@ -1,6 +1,7 @@
 """Compacted topics as key-value stores. Reads use SQL, and writes use (conditional) records."""
 
 import collections
+import contextlib
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -8,15 +9,19 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ._consumer import Consumer
 from ._encoding import Key, encode_key, from_json, from_milliseconds, partition_for
+from ._lexer import statement_words
 from ._resource import Stream
 from ._sql import at_clause, identifier, literal
-from .errors import ConflictError, PermissionDeniedError, RequestError, UsageError
+from .errors import ConflictError, PermissionDeniedError, RequestError, UnavailableError, UsageError
 
 if TYPE_CHECKING:
     from ._client import Client
 
 ABSENT: Final = -1
 """The version of a key that has no value."""
+
+_SAMPLED_PARTITIONS_MAX = 16
+_REPAIR = "run dlog topic repartition, and give all producers one partitioner"
 
 
 @dataclass(frozen=True)
@@ -27,6 +32,7 @@ class Entry:
     value: Any = None
     version: int = ABSENT
     time: datetime | None = field(default=None, repr=False, compare=False)
+    partition: int | None = field(default=None, repr=False, compare=False)
 
     def __bool__(self) -> bool:
         return self.version != ABSENT
@@ -49,10 +55,14 @@ class Table:
         self._client = client
         self._has_columns = bool(settings.get("schema"))
         self._value_sql = "dlog_row(_dlog_table, _rest)"
+        self._constraints = statement_words(settings.get("constraints", ""))
+        self._is_sampled = False
+        described = client.query_sql(f"DESCRIBE {identifier(name)}").rows() if self._has_columns else []
+        columns = [column for column in described if not column["key"]]
+        self._required = [column["column_name"] for column in columns if column["null"] == "NO"]
         if settings.get("model") == "document":
-            (column,) = (row for row in client.query_sql(f"DESCRIBE {identifier(name)}") if not row["key"])
             self._has_columns = False
-            self._value_sql = f"{identifier(column['column_name'])}::VARCHAR"
+            self._value_sql = f"{identifier(columns[0]['column_name'])}::VARCHAR"
         self._has_primary_key = False
         try:
             client._look_up(f"SELECT _value FROM {identifier(name)} LIMIT 0")
@@ -66,22 +76,30 @@ class Table:
 
     def _select(self, condition: str, at: datetime | None) -> str:
         source = f"{identifier(self.name)} AS _dlog_table{at_clause(at)}"
-        rest = f"_offset AS o, epoch_ms(_timestamp) AS ms FROM {source} WHERE {condition}"
+        rest = f"_offset AS o, epoch_ms(_timestamp) AS ms, _partition AS p FROM {source} WHERE {condition}"
         if self._has_primary_key:
             # A record in the wrong partition has a _key too, but is not the value of that key.
             placed = "NOT starts_with(coalesce(_error, ''), 'the key belongs in partition ')"
             return f"SELECT _key AS k, {self._value_sql} AS v, {rest} AND {placed} ORDER BY k"
-        newest = f"SELECT DISTINCT ON (_key) _key AS k, _value AS v, {rest} ORDER BY _key, _offset DESC"
-        return f"SELECT * FROM ({newest}) WHERE v IS NOT NULL ORDER BY k"
+        # Offsets do not order the records of different partitions. Only an earlier tombstone in another partition
+        # leaves no doubt about a key's value.
+        return f"""
+            SELECT k, CASE WHEN is_split THEN error('the key ' || k || ' has records in several partitions: {_REPAIR}')
+                ELSE v END AS v, o, ms, p
+            FROM (SELECT *, count(v) OVER w > 1 OR max(ms) FILTER (WHERE v IS NULL) OVER w >= ms AS is_split
+                FROM (SELECT DISTINCT ON (_key, _partition) _key AS k, _value AS v, {rest}
+                    ORDER BY _key, _partition, _offset DESC)
+                WINDOW w AS (PARTITION BY k)) AS entries
+            WHERE entries.v IS NOT NULL ORDER BY k"""
 
-    def _entry(self, key: str, text: str | None, offset: int, milliseconds: int) -> Entry:
+    def _entry(self, key: str, text: str | None, offset: int, milliseconds: int, partition: int | None) -> Entry:
         time = from_milliseconds(milliseconds)
         if text is None:
             return Entry(key, time=time)
         try:
-            return Entry(key, from_json(text) if self._has_columns else text, offset, time)
+            return Entry(key, from_json(text) if self._has_columns else text, offset, time, partition)
         except ValueError:  # Without schema.validation, other clients can write anything.
-            return Entry(key, text, offset, time)
+            return Entry(key, text, offset, time, partition)
 
     def get(self, key: Key, *, at: datetime | None = None) -> Entry:
         """Returns the key's entry, now or at an earlier time."""
@@ -110,15 +128,43 @@ class Table:
         if not isinstance(value, Mapping if self._has_columns else str):
             expected = "a mapping of columns" if self._has_columns else "a string"
             raise UsageError(f"a value of {self.name!r} must be {expected}, not {type(value).__name__}")
+        self._reject_constraints("CHECK", "UNIQUE", "FOREIGN")
+        for column in self._required:
+            if isinstance(value, Mapping) and value.get(column) is None:
+                raise UsageError(f"{self.name!r} needs a value for its NOT NULL column {column!r}")
         return self._write(encode_key(key), value, if_version)
 
     def delete(self, key: Key, *, if_version: int | None = None) -> None:
         """Deletes the key, if it exists. `if_version` works as in `put`."""
+        self._reject_constraints("REFERENCED")
         self._write(encode_key(key), None, if_version)
+
+    def _reject_constraints(self, *kinds: str) -> None:
+        for name, kind, *_ in self._constraints:
+            if kind.upper() in kinds:
+                raise UsageError(f"{self.name!r} has the constraint {name}, which only SQL checks; use execute()")
+
+    def _reject_misplaced_keys(self) -> None:
+        """Samples the last record of some partitions. A tombstone is the way to remove a misplaced key."""
+        ends = self._client.admin.offsets(self.name)
+        if len(ends) == 1:
+            return
+        starts = self._client.admin.offsets(self.name, "beginning")
+        # The last offset may be a transaction marker.
+        sample = {each: max(starts[each], end - 2) for each, end in ends.items() if each < _SAMPLED_PARTITIONS_MAX}
+        newest = {record.partition(): record for record in self._client.consume(self.name, start=sample)}
+        for partition, record in newest.items():
+            key = record.key()
+            if key is not None and record.value() is not None and partition_for(key, len(ends)) != partition:
+                raise UsageError(f"{self.name!r} has keys that another partitioner has placed: {_REPAIR}")
 
     def _write(self, key: str, value: Mapping[str, Any] | str | None, version: int | None) -> int:
         if version is not None and (type(version) is not int or not ABSENT <= version < 2**63):
             raise UsageError(f"if_version must be an entry's version or dlog.ABSENT, not {version!r}")
+        if not self._has_primary_key and not self._is_sampled:
+            with contextlib.suppress(UnavailableError):  # A write does not need the other partitions.
+                self._reject_misplaced_keys()
+            self._is_sampled = True
         headers = None if version is None else {"dlog-expect": str(version)}
         try:
             with self._client._table_writers.borrow() as writer:
@@ -161,8 +207,10 @@ class Watch(Stream[Entry]):
         if not self._pending:
             key = self._first.key.encode()
             for record in self._consumer.poll(timeout):
-                offset, value = record.offset() or 0, record.value()
-                if record.key() == key and offset > self._first.version:
+                partition, offset, value = record.partition(), record.offset() or 0, record.value()
+                if record.key() == key and (partition != self._first.partition or offset > self._first.version):
                     text = None if value is None else value.decode(errors="backslashreplace")
-                    self._pending.append(self._table._entry(self._first.key, text, offset, record.timestamp()[1]))
+                    self._pending.append(
+                        self._table._entry(self._first.key, text, offset, record.timestamp()[1], partition)
+                    )
         return [self._pending.popleft() for _ in range(min(limit, len(self._pending)))]
