@@ -186,6 +186,8 @@ void KeyedRows::read_document(std::string_view value, std::size_t row) {
     const auto& column = *std::ranges::find_if(fields_, [&](const JsonFields::Target& field) {
         return std::ranges::find(key_, field.name, &JsonFields::Target::name) == key_.end();
     });
+    if (column.type.InternalType() != duckdb::PhysicalType::VARCHAR)
+        error_ = column.name + ": a document's column must be JSON or text";
     if (is_jsonb(column.type) && value.data() != nullptr) {
         if (store_jsonb(value, *column.vector, row)) return;
         error_ = column.name + ": the value is no JSON";

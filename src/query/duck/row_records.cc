@@ -73,6 +73,12 @@ JsonRows::JsonRows(const LogTable& table)
 }
 
 void JsonRows::read(ClientContext& context, DataChunk& rows) {
+    if (is_document_ && rows.data[columns_.front().index].GetType().InternalType() !=
+                            duckdb::PhysicalType::VARCHAR) {
+        raise({.sqlstate = "42804",
+               .message = "a document's column must be JSON or text",
+               .hint = "Create the table without model = 'document'."});
+    }
     for (Column& column : columns_)
         column.cells.read(context, rows.data[column.index], rows.size());
 }
