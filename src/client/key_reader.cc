@@ -1,5 +1,6 @@
 #include "client/key_reader.h"
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "base/result.h"
 #include "client/strategy.h"
 #include "protocol/error_code.h"
+#include "schema/columns.h"
 
 namespace dlog::client {
 
@@ -57,6 +59,28 @@ port::Task<Result<KeyAnswer>> read_answer(SqlSession* session) {
     }
 }
 
+/// The start of a query for entries, which `KeyReader::select` continues.
+port::Task<Result<std::string>> select_key_and_value(Cluster* cluster, std::string topic,
+                                                     bool has_rows, Instant deadline) {
+    if (!has_rows) {
+        co_return "SELECT k, CASE WHEN is_split THEN error('the key ' || k || ' has records in "
+                  "several partitions: run dlog topic repartition, and give all producers one "
+                  "partitioner') ELSE v END AS v, ";
+    }
+    std::vector<std::string> names = {"model", "schema"};
+    DLOG_CO_TRY_ASSIGN(SettingValues settings, co_await describe_table_settings(
+                                                   *cluster, topic, std::move(names), deadline));
+    const auto columns =
+        schema::parse_columns(settings["schema"]).value_or(std::vector<schema::Column>());
+    const auto document = std::ranges::find(columns, false, &schema::Column::is_key);
+    if (settings["model"] != "document" || document == columns.end()) {
+        co_return "SELECT _key AS k, dlog_row(_dlog_table, _rest) AS v, ";
+    }
+    // An unreadable document is NULL in SQL, but its key exists and has a version.
+    co_return "SELECT _key AS k, coalesce(" + in_quotes(document->name, '"') +
+        "::VARCHAR, 'null') AS v, ";
+}
+
 }  // namespace
 
 Error error_of(const SqlFailure& failure) {
@@ -97,8 +121,10 @@ port::Task<Result<std::vector<KeyEntry>>> KeyReader::try_get(const std::vector<s
     if (keys->size() == 1 && !as_of) {
         DLOG_CO_TRY(co_await session_->ask_prepared(std::string(kGet), {keys->front()}));
     } else {
-        DLOG_CO_TRY(co_await session_->ask(select("_key IN (SELECT unnest($1::VARCHAR[]))", as_of),
-                                           {array_text(*keys)}));
+        DLOG_CO_TRY_ASSIGN(const std::string start,
+                           co_await select_key_and_value(&cluster_, topic_, has_rows_, deadline));
+        DLOG_CO_TRY(co_await session_->ask(
+            start + select("_key IN (SELECT unnest($1::VARCHAR[]))", as_of), {array_text(*keys)}));
     }
     DLOG_CO_TRY_ASSIGN(KeyAnswer answer, co_await read_answer(session_.get()));
     if (answer.failure) co_return unexpected(error_of(*answer.failure));
@@ -108,7 +134,9 @@ port::Task<Result<std::vector<KeyEntry>>> KeyReader::try_get(const std::vector<s
 port::Task<Result<std::string>> KeyReader::scan_text(std::optional<Timestamp> as_of,
                                                      Instant deadline) {
     DLOG_CO_TRY(co_await prepare(deadline));
-    co_return select("starts_with(_key, $1)", as_of);
+    DLOG_CO_TRY_ASSIGN(const std::string start,
+                       co_await select_key_and_value(&cluster_, topic_, has_rows_, deadline));
+    co_return start + select("starts_with(_key, $1)", as_of);
 }
 
 port::Task<Result<std::optional<std::int32_t>>> KeyReader::partition_of(std::string key,
@@ -127,8 +155,10 @@ port::Task<Result<void>> KeyReader::prepare(Instant deadline) {
                                                                cluster_.config().request_timeout));
     for (const bool has_rows : {false, true}) {
         has_rows_ = has_rows;
-        DLOG_CO_TRY(
-            co_await session->prepare(std::string(kGet), select("_key = $1", std::nullopt)));
+        DLOG_CO_TRY_ASSIGN(const std::string start,
+                           co_await select_key_and_value(&cluster_, topic_, has_rows, deadline));
+        DLOG_CO_TRY(co_await session->prepare(std::string(kGet),
+                                              start + select("_key = $1", std::nullopt)));
         DLOG_CO_TRY_ASSIGN(const KeyAnswer answer, co_await read_answer(session.get()));
         if (!answer.failure) break;
         if (has_rows || answer.failure->sqlstate != kNoColumn) {
@@ -148,7 +178,7 @@ port::Task<Result<void>> KeyReader::prepare(Instant deadline) {
 }
 
 std::string KeyReader::select(std::string_view condition, std::optional<Timestamp> as_of) const {
-    std::string from = " FROM " + in_quotes(topic_, '"') + " AS r";
+    std::string from = " FROM " + in_quotes(topic_, '"') + " AS _dlog_table";
     if (as_of) {
         from += " AT (TIMESTAMP => make_timestamptz(" + std::to_string(as_of->ms * 1000) + "))";
     }
@@ -158,7 +188,7 @@ std::string KeyReader::select(std::string_view condition, std::optional<Timestam
         // A record in the wrong partition has a `_key` too, but is not the value of that key.
         from += " AND NOT starts_with(coalesce(_error, ''), " +
                 in_quotes(kWrongPartitionError, '\'') + ")";
-        return "SELECT _key AS k, dlog_row(r, _rest) AS v, " + place + from + " ORDER BY k";
+        return place + from + " ORDER BY k";
     }
     const std::string newest = "SELECT DISTINCT ON (_key, _partition) _key AS k, _value AS v, " +
                                place + from + " ORDER BY _key, _partition, _offset DESC";
@@ -168,10 +198,7 @@ std::string KeyReader::select(std::string_view condition, std::optional<Timestam
         "SELECT *, count(v) OVER w > 1 OR max(ms) FILTER (WHERE v IS NULL) OVER w >= ms AS "
         "is_split FROM (" +
         newest + ") WINDOW w AS (PARTITION BY k)";
-    return "SELECT k, CASE WHEN is_split THEN error('the key ' || k || ' has records in several "
-           "partitions: run dlog topic repartition, and give all producers one partitioner') ELSE "
-           "v END AS v, o, ms FROM (" +
-           compared + ") AS entries WHERE entries.v IS NOT NULL ORDER BY k";
+    return "o, ms FROM (" + compared + ") AS entries WHERE entries.v IS NOT NULL ORDER BY k";
 }
 
 }  // namespace dlog::client

@@ -79,6 +79,20 @@ def test_a_row_is_a_json_object_and_replaces_the_whole_row(store):
     store("kv", "erase", "users", "9")
     store("sql", "-c", "CREATE DOCUMENTS papers")
     store("kv", "put", "papers", "1", "[1]")
+    assert store("kv", "get", "papers", "1") == "[1]\n"
+    assert store("kv", "scan", "papers").split() == ["1", "[1]"]
+
+
+def test_a_column_does_not_hide_the_row(store):
+    store("sql", "-c", "CREATE TABLE colors (k INT PRIMARY KEY, r INT); INSERT INTO colors VALUES (1, 2)")
+    assert json.loads(store("kv", "get", "colors", "1")) == {"k": 1, "r": 2}
+
+
+def test_a_document_column_that_holds_no_text_is_an_error(store):
+    store("sql", "-c", "CREATE TABLE odd (id INT PRIMARY KEY, doc STRUCT(a INT)) WITH (model = 'document')")
+    assert "must be JSON or text" in store.run("sql", "-c", "INSERT INTO odd VALUES (1, {'a': 1})").stderr
+    store("kv", "put", "odd", "1", '{"a":1}')
+    assert "must be JSON or text" in store("sql", "--format", "csv", "-c", "SELECT _error FROM odd")
 
 
 def test_a_row_is_json_with_all_of_its_digits(store):

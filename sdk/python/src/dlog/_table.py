@@ -62,7 +62,8 @@ class Table:
         self._required = [column["column_name"] for column in columns if column["null"] == "NO"]
         if settings.get("model") == "document":
             self._has_columns = False
-            self._value_sql = f"{identifier(columns[0]['column_name'])}::VARCHAR"
+            # An unreadable document is NULL in SQL, but its key exists and has a version.
+            self._value_sql = f"coalesce({identifier(columns[0]['column_name'])}::VARCHAR, 'null')"
         self._has_primary_key = False
         try:
             client._look_up(f"SELECT _value FROM {identifier(name)} LIMIT 0")
