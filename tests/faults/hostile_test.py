@@ -306,7 +306,7 @@ def test_random_bytes_after_a_valid_header_never_end_the_node(node):
 
 
 FIND_COORDINATOR, JOIN_GROUP, OFFSET_COMMIT, CONSUMER_GROUP_HEARTBEAT = 10, 11, 8, 68
-RECORD_LIST_TOO_LARGE, INVALID_COMMIT_OFFSET_SIZE, COORDINATOR_LOAD_IN_PROGRESS = 18, 28, 14
+RECORD_LIST_TOO_LARGE, COORDINATOR_LOAD_IN_PROGRESS = 18, 14
 
 
 def compact(data: bytes) -> bytes:
@@ -369,13 +369,15 @@ def test_a_classic_member_with_megabytes_to_say_is_refused(coordinated):
     assert join(b"x" * 1000) == 0
 
 
-def test_a_commit_of_megabytes_of_offsets_is_refused_whole(coordinated):
+def test_a_commit_of_a_million_offsets_closes_its_connection(node, coordinated):
     def commit(count: int) -> int:
-        offsets = (struct.pack(">iq", 0, 7) + text("m" * 255)) * count
-        body = text("g" * 255) + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1)
+        offsets = struct.pack(">iqh", 0, 7, 0) * count
+        body = text("simple") + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1)
         reader = coordinated.call(OFFSET_COMMIT, 2, body + text("t") + struct.pack(">i", count) + offsets)
         reader.take(4 + 3 + 4 + 4)
         return reader.number("h")
 
-    assert commit(32_700) == INVALID_COMMIT_OFFSET_SIZE
     assert commit(1) == 0
+    with pytest.raises(ConnectionError):
+        commit(1_000_000)
+    node.wait_for_log("the message has too many elements")

@@ -10,6 +10,7 @@
 #include "kafka/request.h"
 #include "node/core.h"
 #include "node/peer_address.h"
+#include "port/turn.h"
 
 namespace dlog::kafka {
 
@@ -197,6 +198,16 @@ Duration charge_inner_fetch(node::Core& core, const access::Caller& caller,
     charge(guard, limit, static_cast<double>(bytes), quota,
            bytes > 0 ? core.metrics.fetch_throttles : uncounted);
     return quota.throttle;
+}
+
+port::Task<void> share_loop(const Request* request) {
+    const port::Ports& ports = request->core->ports;
+    RequestQuota& quota = *request->quota;
+    if (quota.has_waited && quota.checkpoint >= ports.clock.now()) {
+        quota.busy = quota.busy + (ports.clock.exact_now() - quota.checkpoint);
+    }
+    co_await port::yield_if_due(ports);
+    if (quota.has_waited) quota.checkpoint = ports.clock.exact_now();
 }
 
 std::int32_t throttle_ms(const Request& request, std::size_t fetched_bytes) {

@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "guard/quota_meters.h"
 #include "metadata/client_quotas.h"
+#include "port/task.h"
 
 namespace dlog::access {
 struct Caller;
@@ -59,6 +60,8 @@ struct RequestQuota {
     Instant begun;
     Duration busy;
     bool has_waited = false;
+    /// When `share_loop` last returned.
+    Instant checkpoint;
     /// The response counts against consumer_byte_rate.
     bool is_consuming = false;
     /// Disk space that the request takes beyond its own size. The handler sets it.
@@ -114,5 +117,9 @@ class ClientThrottle {
 /// Ends the request's accounting early, for a response that reports throttle_time_ms, and returns
 /// that time. `fetched_bytes` are the records in the response.
 [[nodiscard]] std::int32_t throttle_ms(const Request& request, std::size_t fetched_bytes = 0);
+
+/// `port::yield_if_due` for a handler on its connection's core. The time between two calls in one
+/// turn of the loop counts against request_percentage.
+[[nodiscard]] port::Task<void> share_loop(const Request* request);
 
 }  // namespace dlog::kafka

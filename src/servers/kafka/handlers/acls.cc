@@ -13,7 +13,6 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
 #include "node/core.h"
-#include "port/turn.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_acls.h"
 #include "protocol/messages/describe_acls.h"
@@ -132,7 +131,7 @@ port::Task<Response> handle_create_acls(Request request) {
                                                 .permission = asked.permission_type}});
     }
     for (const auto& [names, numbers] : wanted.creations) {
-        co_await port::yield_if_due(core.ports);
+        co_await share_loop(&request);
         const auto rule = access::make_rule(names, numbers);
         if (rule) note_rule(request, *rule);
     }
@@ -171,7 +170,7 @@ port::Task<Response> handle_delete_acls(Request request) {
         if (result.error_code != ErrorCode::kNone) continue;
         if (is_last) result.error_message = kLastRule;
         for (access::Rule& rule : deleted.rules) {
-            co_await port::yield_if_due(core.ports);
+            co_await share_loop(&request);
             note_rule(request, rule);
             result.matching_acls.push_back({.error_message = std::nullopt,
                                             .resource_type = number(rule.resource_type),

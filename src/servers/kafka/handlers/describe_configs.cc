@@ -23,7 +23,6 @@
 #include "metadata/topic_name.h"
 #include "node/broker_config.h"
 #include "node/core.h"
-#include "port/turn.h"
 #include "protocol/messages/describe_configs.h"
 
 namespace dlog::kafka {
@@ -321,7 +320,7 @@ port::Task<Response> handle_describe_configs(Request request) {
     });
     DescribeConfigsResponse response;
     for (const auto& asked : body->resources) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         ConfigsResult& answer = response.results.emplace_back();
         answer.error_message = std::nullopt;
         answer.resource_type = asked.resource_type;

@@ -41,7 +41,7 @@ port::Task<Response> handle_describe_groups(Request request) {
     protocol::DescribeGroupsResponse response;
     Backing backing;
     for (const std::string& group_id : body->groups) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         coordinators::GroupAnswer reply = co_await ask_about_group(
             request, group_id, coordination::Describe{.group_id = group_id});
         Described group;
@@ -93,7 +93,7 @@ port::Task<Response> handle_consumer_group_describe(Request request) {
     keep_distinct(body->group_ids, std::identity());
     protocol::ConsumerGroupDescribeResponse response;
     for (const std::string& group_id : body->group_ids) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         coordinators::GroupAnswer reply = co_await ask_about_group(
             request, group_id, coordination::ConsumerDescribe{.group_id = group_id});
         Described group;
@@ -153,7 +153,7 @@ port::Task<Response> handle_delete_groups(Request request) {
     if (!body) co_return undecodable(request, body.error());
     protocol::DeleteGroupsResponse response;
     for (const std::string& group_id : body->groups_names) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         const coordinators::GroupAnswer reply =
             co_await ask_about_group(request, group_id, coordination::Delete{.group_id = group_id});
         if (reply) {

@@ -13,7 +13,6 @@
 #include "kafka/permission.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
-#include "port/turn.h"
 #include "protocol/messages/metadata.h"
 
 namespace dlog::kafka {
@@ -175,13 +174,13 @@ port::Task<Response> handle_metadata(Request request) {
             refusals.merge(co_await create_missing(core, std::move(missing)));
         }
     }
-    co_await port::yield_if_due(request.core->ports);
+    co_await share_loop(&request);
     const node::ViewPtr view = core.view;
     const std::vector<NamedTopic> topics = topics_of(request, *view, *body, is_for_all);
     const PartitionLeaders leaders = co_await see_leaders(core, view, found_among(topics));
     MetadataResponse answer = cluster_answer(request, *view, leaders, *body);
     for (std::size_t i = 0; i < topics.size(); ++i) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         if (topics[i].topic != nullptr) {
             answer.topics.push_back(
                 topic_metadata(request, leaders, *topics[i].topic, with_operations));

@@ -9,7 +9,6 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
 #include "node/core.h"
-#include "port/turn.h"
 #include "protocol/messages/offset_fetch.h"
 
 namespace dlog::kafka {
@@ -166,7 +165,7 @@ port::Task<Response> handle_offset_fetch(Request request) {
     const bool is_by_id = request.version >= kFirstOffsetFetchVersionWithIds;
     keep_distinct(body->groups, &GroupRequest::group_id);
     for (GroupRequest& asked : body->groups) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         response.groups.push_back(
             co_await fetch_group(&request, std::move(asked), is_by_id, body->require_stable));
     }

@@ -16,7 +16,6 @@
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
-#include "port/turn.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
@@ -197,7 +196,7 @@ port::Task<Response> handle_create_topics(Request request) {
                                     .author = author_of(request)};
     metadata::CreateTopicsReply refused;
     for (auto& asked : body->topics) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         metadata::NewTopic topic = new_topic(asked);
         if (!may_change_topic(request, topic.name) || !name_owner(request, topic) ||
             !may_name_origin(request, topic)) {
@@ -212,7 +211,7 @@ port::Task<Response> handle_create_topics(Request request) {
     std::ranges::move(refused, std::back_inserter(reply));
     CreateTopicsResponse response;
     for (auto& [name, outcome] : reply) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         response.topics.push_back(creation_answer(request, std::move(name), std::move(outcome)));
     }
     co_return co_await respond_with_settings(&core.ports.spawn, &request, std::move(response),
@@ -226,13 +225,13 @@ port::Task<Response> handle_delete_topics(Request request) {
     std::vector<metadata::TopicReference> asked;
     for (auto& name : body->topic_names) asked.push_back({.name = std::move(name)});
     for (auto& topic : body->topics) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         asked.push_back({.name = std::move(topic.name).value_or(""), .id = topic.topic_id});
     }
     metadata::DeleteTopics deletion;
     metadata::DeleteTopicsReply refused;
     for (metadata::TopicReference& topic : asked) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         metadata::Refusal refusal = check_topic_change(request, topic);
         if (refusal.code == ErrorCode::kNone) {
             deletion.topics.push_back(std::move(topic));
@@ -246,7 +245,7 @@ port::Task<Response> handle_delete_topics(Request request) {
     std::ranges::move(refused, std::back_inserter(reply));
     DeleteTopicsResponse response;
     for (metadata::DeletedTopic& deleted : reply) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         auto& answer = response.responses.emplace_back();
         // A name that was not given is null where the version has null.
         if (!deleted.name.empty() || request.version < 6) answer.name = std::move(deleted.name);
@@ -267,7 +266,7 @@ port::Task<Response> handle_create_partitions(Request request) {
     metadata::CreatePartitions creation{.validate_only = body->validate_only};
     metadata::CreatePartitionsReply refused;
     for (auto& asked : body->topics) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         metadata::MorePartitions more{.name = std::move(asked.name), .count = asked.count};
         if (asked.assignments) {
             auto& assignments = more.assignments.emplace();
@@ -286,7 +285,7 @@ port::Task<Response> handle_create_partitions(Request request) {
     std::ranges::move(refused, std::back_inserter(reply));
     CreatePartitionsResponse response;
     for (auto& [name, refusal] : reply) {
-        co_await port::yield_if_due(request.core->ports);
+        co_await share_loop(&request);
         auto& answer = response.results.emplace_back();
         answer.name = std::move(name);
         answer.error_code = refusal.code;
