@@ -151,8 +151,9 @@ def test_expressions_that_were_set_by_hand_are_judged_too(node):
         connection.execute("CREATE TABLE secrets AS SELECT 'hidden' AS word")
         schema = "schema=a INT, b TEXT DEFAULT (SELECT max(word) FROM secrets)"
         dlog(node, "topic", "create", "bait", "--config", schema)
+        assert answer(connection, "INSERT INTO bait (a) VALUES (1)") == ["ERROR 0A000"]
+        connection.execute("ALTER TABLE bait ALTER b DROP DEFAULT")
         connection.execute("INSERT INTO bait (a) VALUES (1)")
-        assert answer(connection, "SELECT b FROM bait") == ["None"]
         dlog(node, "topic", "alter", "bait", "--config", "constraints=c CHECK ((SELECT max(word) FROM secrets) > 'h');")
         assert answer(connection, "INSERT INTO bait (a) VALUES (2)") == ["ERROR 0A000"]
 
