@@ -20,6 +20,7 @@
 #include "duck/postgres_calls.h"
 #include "duck/row_constructors.h"
 #include "duck/set_functions.h"
+#include "duck/sql_trees.h"
 
 namespace dlog::duck {
 namespace {
@@ -117,9 +118,38 @@ class Translator {
             const std::string name = is_plain ? "" : column_name(*output);
             const std::size_t before = change_count_;
             visit(output, Place::kOutput);
-            if (change_count_ > before && !name.empty() && name != "regexp_full_match")
+            if (change_count_ > before && !name.empty() && name != "regexp_full_match") {
+                call_keyword(output, name);
                 output->SetAlias(name);
+            }
         }
+    }
+
+    /// DuckDB parses CURRENT_DATE as a column, which an alias of that name would hide.
+    void call_keyword(ParsedPtr& output, const std::string& alias) const {
+        static const duckdb::case_insensitive_map_t<const char*> functions = {
+            {"current_catalog", "current_catalog"},
+            {"current_date", "current_date"},
+            {"current_role", "current_role"},
+            {"current_schema", "current_schema"},
+            {"current_time", "get_current_time"},
+            {"current_timestamp", "get_current_timestamp"},
+            {"current_user", "current_user"},
+            {"localtime", "current_localtime"},
+            {"localtimestamp", "current_localtimestamp"},
+            {"session_user", "session_user"}};
+        const auto function = functions.find(alias);
+        if (function == functions.end()) return;
+        replace_parts(output, [&](const duckdb::ParsedExpression& part) -> ParsedPtr {
+            if (part.GetExpressionClass() != ExpressionClass::COLUMN_REF) return nullptr;
+            const auto& names = part.Cast<duckdb::ColumnRefExpression>().column_names;
+            const duckdb::optional_idx at = part.GetQueryLocation();
+            const bool is_quoted =
+                at.IsValid() && at.GetIndex() < text_.size() && text_[at.GetIndex()] == '"';
+            if (is_quoted || names.size() != 1 || !duckdb::StringUtil::CIEquals(names[0], alias))
+                return nullptr;
+            return call_of(function->second);
+        });
     }
 
     /// In `FROM jsonb_array_elements(x) AS e`, `e` stands for `e.value`.

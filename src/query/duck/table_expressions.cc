@@ -231,8 +231,6 @@ void bind_checked(duckdb::ClientContext& context, std::string_view sql, Judge& j
                   TableTree row) {
     SelectTree select = select_of("SELECT 1", std::move(row));
     select->select_list[0] = read_checked(context, sql, judge);
-    // Under its own name, CURRENT_TIMESTAMP would refer to itself.
-    select->select_list[0]->SetAlias("dlog_checked");
     const auto binder = duckdb::Binder::CreateBinder(context);
     binder->SetCatalogLookupCallback([&](duckdb::CatalogEntry& entry) {
         using enum duckdb::CatalogType;
