@@ -236,7 +236,8 @@ def test_tail_sampling_does_not_copy_a_span_again_after_a_crash(tmp_path):
             node.settings = SAMPLING | {"telemetry-traces-wait-ms": wait_ms}
             node.start()
         eventually(lambda: count(node, "span_name = 'pending'"), equals=1)
-        assert count(node) == 2
+        with connect(node) as sql:
+            assert sql.execute("SELECT count(*) FROM dlog_traces").fetchone() == (2,)
 
 
 @pytest.mark.full
