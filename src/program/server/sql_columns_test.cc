@@ -254,7 +254,8 @@ TEST_CASE("an engine that runs keeps its files, and learns that it has missed a 
     node.wait(1);
     const FromNode listed = node.ask_log(channel::ListTopics());
     CHECK(std::get<channel::TopicList>(listed.message).topics.back().cleanup_generation == 1);
-    node.wait(400);
+    node.engine->die();
+    node.wait(1);
     CHECK(node.files() == Names{names[0]});
 }
 

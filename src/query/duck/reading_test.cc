@@ -245,7 +245,9 @@ TEST_CASE("the search for the last offset ends if compaction empties the partiti
     for (int i = 0; i < 3; ++i) log->append("t", 0, "{}");
     for (const int offset : {0, 2}) log->erase("t", 0, offset);
     TestingSession sql(log);
-    CHECK(sql("SELECT min(_offset), max(_offset) FROM t").contains("40001"));
+    // Outside a transaction, the session retries the statement by itself.
+    REQUIRE(sql("BEGIN") == "");
+    CHECK(sql("SELECT min(_offset), max(_offset) FROM t").substr(0, 5) == "40001");
 }
 
 }  // namespace
