@@ -93,6 +93,12 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_joining(ClientContext& context,
     }
     if (is_list(*operands[0]) || is_list(*operands[1]))
         return bind_builtin(context, *find_builtin("array_cat"), function, operands);
+    for (auto& operand : operands) {
+        if (operand->return_type.id() != LogicalTypeId::STRUCT) continue;
+        BoundArguments row;
+        row.push_back(std::move(operand));
+        operand = bind_function(context, builtin_name("nested_text"), std::move(row));
+    }
     function.SetNullHandling(duckdb::FunctionNullHandling::DEFAULT_NULL_HANDLING);
     return bind_as_duckdb(context, function, operands);
 }

@@ -84,7 +84,7 @@ class Translator {
             return name_value(expression->Cast<duckdb::ColumnRefExpression>());
         const std::size_t beside = std::exchange(growth_, 1);
         if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
-            visit(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
+            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
         const Place inner = place_within(*expression, place);
         const ParsedPtr* const filter =
             expression->GetExpressionClass() == ExpressionClass::FUNCTION
@@ -120,9 +120,24 @@ class Translator {
             visit(output, Place::kOutput);
             if (change_count_ > before && !name.empty() && name != "regexp_full_match") {
                 call_keyword(output, name);
-                output->SetAlias(name);
+                if (!may_hide_outer_column(*output, name)) output->SetAlias(name);
             }
         }
+    }
+
+    /// DuckDB rejects `(SELECT a::TEXT AS a)` if `a` is a column of an outer query.
+    bool may_hide_outer_column(const duckdb::ParsedExpression& output,
+                               const std::string& alias) const {
+        const duckdb::ColumnRefExpression column(alias);
+        return may_be_correlated_ &&
+               has_part(output, [&](const auto& part) { return part.Equals(column); });
+    }
+
+    template <class Part>
+    void visit_correlated(Part& part) {
+        const bool outer = std::exchange(may_be_correlated_, true);
+        visit(part);
+        may_be_correlated_ = outer;
     }
 
     /// DuckDB parses CURRENT_DATE as a column, which an alias of that name would hide.
@@ -137,7 +152,8 @@ class Translator {
             {"current_user", "current_user"},
             {"localtime", "current_localtime"},
             {"localtimestamp", "current_localtimestamp"},
-            {"session_user", "session_user"}};
+            {"session_user", "session_user"},
+            {"user", "user"}};
         const auto function = functions.find(alias);
         if (function == functions.end()) return;
         replace_parts(output, [&](const duckdb::ParsedExpression& part) -> ParsedPtr {
@@ -195,7 +211,7 @@ class Translator {
             case TableReferenceType::JOIN: {
                 auto& join = table->Cast<duckdb::JoinRef>();
                 visit(join.left);
-                visit(join.right);
+                visit_correlated(join.right);
                 return visit(join.condition, Place::kFilter);
             }
             case TableReferenceType::SUBQUERY:
@@ -276,6 +292,7 @@ class Translator {
     /// The aliases in sight that stand for their column `value`.
     std::vector<std::string> value_tables_;
     std::size_t change_count_ = 0;
+    bool may_be_correlated_ = false;
     /// How many times as large the expressions visited so far at this level have become, at most.
     std::size_t growth_ = 1;
 };
