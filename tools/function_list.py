@@ -35,7 +35,7 @@ DIFFERENCES = {
         "A `numeric` result is [rounded to 18 decimal places](sql.md#numbers).",
     "generate_series": "Integers are `bigint` unless the arguments are literals.",
     "date_trunc": "Of a `date` it gives a `timestamp` without a zone.",
-    "bit_length ntile position": "Integers are `bigint`.",
+    "bit_length ntile": "Integers are `bigint`.",
     "factorial": "Up to 33.",
     "lower upper": "They know all letters of Unicode, although texts are sorted by their bytes.",
     "string_agg": "It takes no `bytea`.",

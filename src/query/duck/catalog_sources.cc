@@ -14,6 +14,7 @@
 #include <duckdb/parser/constraints/list.hpp>
 #include <duckdb/parser/expression/between_expression.hpp>
 #include <duckdb/parser/expression/columnref_expression.hpp>
+#include <duckdb/parser/expression/function_expression.hpp>
 #include <duckdb/parser/parsed_data/create_view_info.hpp>
 #include <duckdb/planner/binder.hpp>
 
@@ -21,6 +22,7 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "base/sql_normal_form.h"
+#include "duck/builtin.h"
 #include "duck/postgres_sql.h"
 #include "duck/rules.h"
 #include "duck/sequences.h"
@@ -120,7 +122,15 @@ RelationSource temporary_source(engine::Topic topic) {
 }
 
 RelationSource source_of(const duckdb::ViewCatalogEntry& view) {
-    RelationSource source = temporary_source({.name = view.name, .view = view.query->ToString()});
+    const auto query = view.query->Copy();
+    StatementWalk walk;
+    walk.at_expression = [](const duckdb::unique_ptr<duckdb::ParsedExpression>& part) {
+        if (part->GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return;
+        std::string& name = part->Cast<duckdb::FunctionExpression>().function_name;
+        name = std::string(plain_name(name));
+    };
+    walk.visit(*query);
+    RelationSource source = temporary_source({.name = view.name, .view = query->ToString()});
     source.qualified_view = source.topic->view;
     const auto columns = view.GetColumnInfo();
     auto& fields = source.view_columns.emplace();

@@ -196,6 +196,13 @@ std::optional<duckdb::Value> decimal_of(std::string_view text) {
     return value;
 }
 
+void make_literal_exact(duckdb::Value& literal) {
+    if (literal.type().id() != LogicalTypeId::DOUBLE || literal.IsNull()) return;
+    const std::string digits = without_exponent(literal.ToString());
+    duckdb::Value exact(digits);
+    if (!has_too_many_decimals(digits) && exact.DefaultTryCastAs(numeric_type())) literal = exact;
+}
+
 bool is_inexact_cast(const LogicalType& from, const LogicalType& to) {
     if (to.id() != LogicalTypeId::DECIMAL) return false;
     if (from.id() == LogicalTypeId::DECIMAL)

@@ -17,6 +17,10 @@ std::string without_exponent(std::string_view text);
 /// decimal number, or has more than 38 digits.
 std::optional<duckdb::Value> decimal_of(std::string_view text);
 
+/// DuckDB parses a literal with an exponent as a DOUBLE. Makes it a NUMERIC, as in PostgreSQL, if
+/// it fits. Other values stay as they are.
+void make_literal_exact(duckdb::Value& literal);
+
 /// Whether DuckDB's own cast from a number of one type to the other gives another value than
 /// PostgreSQL's, or loses digits that NUMERIC must keep.
 bool is_inexact_cast(const duckdb::LogicalType& from, const duckdb::LogicalType& to);

@@ -7,6 +7,7 @@
 
 #include <duckdb/catalog/catalog_entry/type_catalog_entry.hpp>
 #include <duckdb/common/type_visitor.hpp>
+#include <duckdb/planner/expression/bound_comparison_expression.hpp>
 
 #include "base/assert.h"
 #include "duck/errors.h"
@@ -110,5 +111,26 @@ std::string with_zero(std::string_view number) {
     // Only the other entry point recurses into nested types through its interposed symbol.
     const bool has_decimal = TypeVisitor::Contains(common, LogicalTypeId::DECIMAL);
     result = has_decimal ? ForceMaxLogicalType(left, right) : std::move(common);
+    return true;
+}
+
+/// PostgreSQL compares a REAL with another type of number as DOUBLE, except in an IN list.
+[[gnu::visibility("default")]] bool duckdb::BoundComparisonExpression::TryBindComparison(
+    ClientContext& context, const LogicalType& left, const LogicalType& right, LogicalType& result,
+    ExpressionType comparison) {
+    static auto* const original = dlog::duck::interposed<decltype(TryBindComparison)>(
+        "_ZN6duckdb25BoundComparisonExpression17TryBindComparisonERNS_13ClientContextERKNS_"
+        "11LogicalTypeES5_RS3_NS_14ExpressionTypeE");
+    // A small integer literal is exact as a REAL, and an index can serve that comparison.
+    const auto loses_digits = [](const LogicalType& type) {
+        return type.id() == LogicalTypeId::INTEGER_LITERAL
+                   ? !IntegerLiteral::FitsInType(type, LogicalType::SMALLINT)
+                   : type.IsNumeric() && !type.IsFloating();
+    };
+    const bool needs_double = (loses_digits(left) || loses_digits(right)) &&
+                              comparison != ExpressionType::COMPARE_IN &&
+                              comparison != ExpressionType::COMPARE_NOT_IN;
+    if (!original(context, left, right, result, comparison)) return false;
+    if (needs_double && result.id() == LogicalTypeId::FLOAT) result = LogicalType::DOUBLE;
     return true;
 }

@@ -4,6 +4,7 @@
 
 #include <duckdb/common/types/decimal.hpp>
 #include <duckdb/common/vector_operations/binary_executor.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
 
 #include "duck/builtin_operators.h"
 #include "duck/numeric.h"
@@ -49,8 +50,17 @@ void bind_decimal_operation(DecimalOperation operation, ScalarFunction& function
 duckdb::unique_ptr<duckdb::FunctionData> bind_product(duckdb::ClientContext& context,
                                                       ScalarFunction& product,
                                                       BoundArguments& factors) {
-    if (!is_numeric(factors[0]->return_type) && !is_numeric(factors[1]->return_type))
+    const int first_scale = decimal_scale(factors[0]->return_type);
+    const int scale = first_scale + decimal_scale(factors[1]->return_type);
+    if (!is_numeric(factors[0]->return_type) && !is_numeric(factors[1]->return_type)) {
+        // DuckDB keeps a product in 18 digits, which is faster, but leaves too few at larger
+        // scales.
+        constexpr int kNarrowScaleMax = 6;
+        if (scale > kNarrowScaleMax && factors[0]->return_type.IsNumeric())
+            factors[0] = duckdb::BoundCastExpression::AddCastToType(context, std::move(factors[0]),
+                                                                    widest_decimal(first_scale));
         return bind_as_duckdb(context, product, factors);
+    }
     bind_decimal_operation(sparql::product_of, product, factors);
     product.SetReturnType(numeric_type());
     // DuckDB's own callbacks read the data of its own bind.
@@ -59,15 +69,18 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_product(duckdb::ClientContext& con
     return nullptr;
 }
 
-duckdb::unique_ptr<duckdb::FunctionData> bind_real_arithmetic(duckdb::ClientContext& context,
-                                                              ScalarFunction& function,
-                                                              BoundArguments& operands) {
-    const auto is_exact = [](const auto& operand) {
-        return operand->return_type.IsNumeric() && !operand->return_type.IsFloating();
+/// DuckDB converts the other operand of a REAL to REAL, and a literal beside a SMALLINT to
+/// SMALLINT.
+template <LogicalTypeId wider>
+duckdb::unique_ptr<duckdb::FunctionData> bind_widened(duckdb::ClientContext& context,
+                                                      ScalarFunction& function,
+                                                      BoundArguments& operands) {
+    const auto is_other_number = [&](const auto& operand) {
+        return operand->return_type.IsNumeric() && operand->return_type != function.arguments[0];
     };
-    if (std::ranges::any_of(operands, is_exact)) {
-        function = functions_named(context, function.name)
-                       .GetFunctionByArguments(context, {LogicalType::DOUBLE, LogicalType::DOUBLE});
+    if (std::ranges::any_of(operands, is_other_number)) {
+        function =
+            functions_named(context, function.name).GetFunctionByArguments(context, {wider, wider});
         return function.HasBindCallback() ? function.GetBindCallback()(context, function, operands)
                                           : nullptr;
     }
@@ -145,8 +158,11 @@ bool bind_decimal_division(std::string_view name, ScalarFunction& function,
 
 void define_numeric_operators(duckdb::ClientContext& context) {
     replace_bind(binary_overload(context, "*", LogicalTypeId::DECIMAL), bind_product);
-    for (const char* const name : {"+", "-", "*", "//"})
-        replace_bind(binary_overload(context, name, LogicalTypeId::FLOAT), bind_real_arithmetic);
+    for (const char* const name : {"+", "-", "*", "//"}) {
+        using enum LogicalTypeId;
+        replace_bind(binary_overload(context, name, FLOAT), bind_widened<DOUBLE>);
+        replace_bind(binary_overload(context, name, SMALLINT), bind_widened<INTEGER>);
+    }
 }
 
 }  // namespace dlog::duck

@@ -32,7 +32,8 @@ bool bind_decimal_division(std::string_view name, duckdb::ScalarFunction& functi
                            const BoundArguments& operands);
 
 /// Makes a product NUMERIC if a factor is: DuckDB would add the scales, and soon have no integer
-/// digits left. Makes arithmetic on a REAL and another type of number DOUBLE.
+/// digits left. Makes arithmetic on a REAL and another type of number DOUBLE, and on a SMALLINT and
+/// a literal INTEGER.
 void define_numeric_operators(duckdb::ClientContext& context);
 
 }  // namespace dlog::duck

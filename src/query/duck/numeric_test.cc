@@ -95,5 +95,12 @@ TEST_CASE_FIXTURE(Prices, "no function rounds to the type of its first argument"
           "3|-4|1\n");
 }
 
+TEST_CASE_FIXTURE(Prices, "operands of different types meet in the wider one") {
+    CHECK(sql("SELECT count(*) FILTER (r = 0.1), count(*) FILTER (r = 0.1::real), count(*) FILTER "
+              "(r IN (0.1, 0.2)) FROM prices") == "0|1|2\n");
+    CHECK(sql("SELECT 4::smallint * 10000, 12345678901.25 * 1.0825 * 1.19, 1e-1 + 2e-1") ==
+          "40000|15903394918.61771875|0.3\n");
+}
+
 }  // namespace
 }  // namespace dlog::engine

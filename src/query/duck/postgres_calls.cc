@@ -47,6 +47,7 @@ constexpr Formula kFormulas[] = {
     {"char_length", 1, "length($1)::INTEGER"},
     {"character_length", 1, "length($1)::INTEGER"},
     {"strpos", 2, "strpos($1, $2)::INTEGER"},
+    {"position", 2, "strpos($1, $2)::INTEGER"},
     {"factorial", 1, "factorial($1::INTEGER)"},
     {"sign", 1, "sign($1)::DECIMAL(1,0)"},
     {"trim_scale", 1, "$1::NUMERIC"},

@@ -16,6 +16,7 @@
 #include "builtins/spelling.h"
 #include "duck/builtin.h"
 #include "duck/column_names.h"
+#include "duck/decimals.h"
 #include "duck/literals.h"
 #include "duck/postgres_calls.h"
 #include "duck/row_constructors.h"
@@ -78,8 +79,11 @@ class Translator {
 
     void visit(ParsedPtr& expression, Place place = Place::kElsewhere) {
         if (!expression) return;
-        if (expression->GetExpressionClass() == ExpressionClass::CONSTANT)
-            return translate_bit_string(expression->Cast<duckdb::ConstantExpression>(), text_);
+        if (expression->GetExpressionClass() == ExpressionClass::CONSTANT) {
+            auto& literal = expression->Cast<duckdb::ConstantExpression>();
+            make_literal_exact(literal.value);
+            return translate_bit_string(literal, text_);
+        }
         if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF)
             return name_value(expression->Cast<duckdb::ColumnRefExpression>());
         const std::size_t beside = std::exchange(growth_, 1);
