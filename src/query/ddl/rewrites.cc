@@ -130,6 +130,17 @@ Done check_members_declared(Database& database, const Table& table, const engine
 /// Fails if SQL cannot copy the table's rows as they are.
 Done check_copy(Database& database, const Table& table, const std::string& change) {
     const bool is_keyed = table.topic->is_keyed();
+    for (const engine::Field& field : table.topic->fields) {
+        const std::string name = lower_ascii(field.name);
+        const bool hides_record =
+            name == "_error" || (is_keyed ? name == "_rest" : name == "_value" || name == "_key");
+        if (!hides_record) continue;
+        DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database, table));
+        if (!is_filled) return {};
+        return refuse("table " + quoted(table.name) + " cannot " + change + ": its column " +
+                          quoted(field.name) + " hides that part of its records",
+                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    }
     const std::string condition =
         is_keyed ? "_error IS NOT NULL" : "_error IS NOT NULL OR _key IS NOT NULL";
     DLOG_TRY_ASSIGN(const bool has_others, has_rows(database, table, condition));
@@ -150,7 +161,9 @@ Done check_inherited_defaults(Database& database, const Table& table) {
 Done copy_table(Database& database, const engine::Topic& from, const Table& to) {
     const std::string source = " FROM public." + quoted(from.name);
     if (from.is_keyed()) return database.copy_rows(to.name, "SELECT *, _rest" + source);
-    const std::string parts = "_timestamp, _headers, _value";
+    std::string parts = "_value";
+    for (const std::string part : {"_timestamp", "_headers"})
+        if (from.find_field(part) == nullptr) parts += ", " + part;
     return database.rewrite("INSERT INTO " + sql_name(to) + " (" + parts + ") SELECT " + parts +
                             source);
 }

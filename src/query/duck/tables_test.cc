@@ -179,6 +179,16 @@ TEST_CASE("an UPDATE keeps the undeclared members of a STRUCT that it does not c
     CHECK(*log->records("t").back().value == R"({"id":1,"n":5,"y":3})");
 }
 
+TEST_CASE("a table copy does not mistake a column for the record part of the same name") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE a AS SELECT 1 AS id, 'x' AS _value") == "");
+    for (const std::string change : {"RENAME TO c", "ADD PRIMARY KEY (id)"})
+        CHECK(sql("ALTER TABLE a " + change).contains("hides that part"));
+    REQUIRE(sql("CREATE TABLE b AS SELECT 1 AS id, 'x' AS _Timestamp, 2 AS _headers") == "");
+    CHECK(sql("ALTER TABLE b RENAME TO c") == "");
+    CHECK(sql("FROM c") == "1|x|2\n");
+}
+
 TEST_CASE("RENAME TO and ADD PRIMARY KEY keep undeclared members") {
     for (const std::string key : {"PRIMARY KEY (n)", "COLUMN id SERIAL PRIMARY KEY"}) {
         const auto log = std::make_shared<TestingLog>();
