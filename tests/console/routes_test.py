@@ -302,6 +302,7 @@ def test_earlier_rights_are_those_that_were_told_then(node):
     question = "/v1/access/test?user=dee&operation=write&topic=c"
     assert ann.get(question)["rule"]["principal"] == "User:dee"
     assert ann.get(f"{question}&at={before}")["rule"] is None
+    assert ann.get("/v1/access/test?user=dee&operation=read&topic=__audit")["reason"] == "own topic"
     # An event has no room for so many.
     dlog(node, "acl", "add", "--allow", "dee", "--operation", "read", *(f"--topic=t{n}" for n in range(3000)))
     assert ann.status(f"/v1/access?at={before}") == 410

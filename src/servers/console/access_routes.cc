@@ -237,13 +237,12 @@ Task<Response> test_access(const Question* question) {
     const access::Verdict verdict =
         access->rules.verdict(policy, tested, *operation, ResourceType::kTopic, *topic);
     // The rules do not decide about the logs that nodes keep for themselves.
-    const bool is_allowed =
-        access->rules.may(policy, tested, *operation, ResourceType::kTopic, *topic);
-    const bool is_by_rules = is_allowed == verdict.is_allowed;
+    const bool is_reserved = !verdict.is_allowed && (metadata::is_for_super_users(*topic) ||
+                                                     *topic == metadata::kMetadataTopicName);
     co_return web::json_answer(json_object(
-        {{"is_allowed", json_bool(is_allowed)},
-         {"reason", json_string(is_by_rules ? reason_name(verdict.reason) : "own topic")},
-         {"rule", is_by_rules && verdict.rule ? access::rule_json(*verdict.rule) : "null"}}));
+        {{"is_allowed", json_bool(verdict.is_allowed)},
+         {"reason", json_string(is_reserved ? "own topic" : reason_name(verdict.reason))},
+         {"rule", verdict.rule ? access::rule_json(*verdict.rule) : "null"}}));
 }
 
 }  // namespace dlog::console
