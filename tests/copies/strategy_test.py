@@ -144,7 +144,7 @@ def describe(node, topic: str, keys: list | None) -> set | None:
     return None if error else names
 
 
-def test_the_right_to_describe_a_topic_shows_its_strategy_and_no_other_setting(node):
+def test_the_right_to_describe_a_topic_shows_only_the_settings_for_readers(node):
     for topic in ("open", "closed"):
         create(node, topic, "compaction.strategy=first", "schema=id BIGINT PRIMARY KEY, secret BIGINT")
     assert "schema" in describe(node, "open", None)
@@ -152,7 +152,11 @@ def test_the_right_to_describe_a_topic_shows_its_strategy_and_no_other_setting(n
     eventually(lambda: describe(node, "open", None) is None, "the rule counts")
     assert describe(node, "open", STRATEGY_KEYS) == set(STRATEGY_KEYS)
     assert describe(node, "open", ["compaction.strategy*", "compaction.strategy,schema"]) == set()
-    for keys in ([], [""], ["schema"], [*STRATEGY_KEYS, "schema"], ["schema", *STRATEGY_KEYS], [*STRATEGY_KEYS, ""]):
+    # SQL's catalog shows the columns with the same privilege.
+    for_readers = [*STRATEGY_KEYS, "schema", "model"]
+    assert describe(node, "open", for_readers) == set(for_readers)
+    assert describe(node, "closed", for_readers) is None
+    for keys in ([], [""], ["schema"], [*for_readers, "sql.authors"], ["view", *for_readers], [*for_readers, ""]):
         assert describe(node, "open", keys) is None, keys
     assert describe(node, "closed", STRATEGY_KEYS) is None
     assert describe(node, "missing", STRATEGY_KEYS) is None
