@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "base/result.h"
 #include "ddl/words.h"
+#include "schema/columns.h"
 
 namespace dlog::ddl {
 
@@ -29,6 +30,21 @@ Done add_companion(Database& database, const std::string& table) {
     return database.create({.name = companion_name(table),
                             .fields = {{.name = "entry", .type = "VARCHAR", .is_key = true}},
                             .settings = keyed_settings()});
+}
+
+/// In the setting `schema`, an unclosed bracket or quote absorbs the columns after it. That would
+/// lose them, and make this user the author of the resulting default.
+Done check_defaults_survive(const Table& table) {
+    std::vector<schema::Column> columns;
+    for (const auto& [name, type, is_key, is_required, default_value] : table.fields)
+        columns.push_back({name, type, is_key, is_required, default_value});
+    const auto stored = schema::parse_columns(schema::columns_text(columns));
+    constexpr auto kDefault = &schema::Column::default_value;
+    // The controller rejects a setting that does not parse.
+    if (!stored || std::ranges::equal(*stored, columns, {}, kDefault, kDefault)) return {};
+    return refuse("the columns of " + quoted(table.name) +
+                      " cannot be stored: a type or a default has an unclosed bracket or quote",
+                  "Correct it with dlog topic alter --config schema=...");
 }
 
 template <class Parsed>
@@ -107,6 +123,7 @@ Result<Table> load_table(Database& database, const std::string& name) {
 
 Done save_table(Database& database, Table& table, Settings settings) {
     const Table before = table.topic == nullptr ? Table{.name = ""} : table_of(table.topic);
+    if (table.fields != before.fields) DLOG_TRY(check_defaults_survive(table));
     if (table.constraints != before.constraints)
         settings[std::string(schema::kConstraintsSetting)] = constraints_text(table.constraints);
     if (table.indexes != before.indexes)

@@ -24,8 +24,17 @@ constexpr std::string_view kTransparentFunctions[] = {
     "cypher dlog_view generate_series json_each json_tree pg_timezone_names query_table range "
     "repeat repeat_row sparql summary unnest"};
 /// Prefixes of the scalar functions and types that describe other objects.
-constexpr std::array kDescribingNames = {
-    "pg_get_", "has_", "to_reg", "obj_description", "col_description", "getvariable", "regclass"};
+constexpr std::array kDescribingNames = {"pg_get_",
+                                         "has_",
+                                         "to_reg",
+                                         "obj_description",
+                                         "col_description",
+                                         "getvariable",
+                                         "regclass",
+                                         "dlog_channels",
+                                         "pg_blocking_pids",
+                                         "pg_index_column_",
+                                         "pg_table_is_visible"};
 
 std::optional<Privilege> privilege_for(duckdb::CatalogEntry& entry) {
     using enum duckdb::CatalogType;
@@ -69,6 +78,16 @@ void limit_to_authors(duckdb::Binder& binder, const std::string& view, schema::A
                 deny_author(view, needed == Privilege::kSession
                                       ? "read your catalog or your temporary objects"
                                       : "read " + entry.name);
+            if (outer) outer(entry);
+        });
+}
+
+void forbid_privileges(duckdb::Binder& binder, const std::string& subject) {
+    binder.SetCatalogLookupCallback(
+        [subject, outer = binder.EntryRetriever().GetCallback()](duckdb::CatalogEntry& entry) {
+            if (privilege_for(entry))
+                refuse(subject + " cannot use " + std::string(plain_name(entry.name)),
+                       "Write its value as a literal.");
             if (outer) outer(entry);
         });
 }

@@ -14,6 +14,9 @@ namespace dlog::duck {
 /// view's authors may not read.
 void limit_to_authors(duckdb::Binder& binder, const std::string& view, schema::Authors authors);
 
+/// Like `limit_to_authors`, for SQL whose author is unknown: it may use no privilege at all.
+void forbid_privileges(duckdb::Binder& binder, const std::string& subject);
+
 /// Whether the authors of a stored view, or the owner of a live one, may read the table.
 [[nodiscard]] bool may_view_read(duckdb::ClientContext& context, const engine::Topic& view,
                                  const std::string& table);

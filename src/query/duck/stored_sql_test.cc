@@ -178,6 +178,42 @@ TEST_CASE_FIXTURE(StoredSql, "a default cannot use a sequence that its author ma
     CHECK(sql("INSERT INTO bob_own (id) VALUES (1) RETURNING n") == "no 1\n");
 }
 
+TEST_CASE_FIXTURE(StoredSql, "a default cannot absorb a new column, and so get a new author") {
+    add_default("bob_t", "nextval('victim') --(");
+    CHECK(sql("ALTER TABLE bob_t ADD z INT").contains("unclosed bracket"));
+    must("ALTER TABLE bob_t ALTER n DROP DEFAULT");
+    must("ALTER TABLE bob_t ADD z INT");
+}
+
+TEST_CASE("ALTER TABLE names the authors of the defaults that it writes back") {
+    struct RecordingLog : TestingLog {
+        Result<void> alter(const TopicPtr& topic, TopicChange change) override {
+            authors += change.settings["sql.authors"] + ';';
+            return TestingLog::alter(topic, change);
+        }
+        std::string authors;
+    };
+    const auto log = std::make_shared<RecordingLog>();
+    log->add_topic({.name = "t", .fields = {{"id", "INT"}}, .authors = "1 bob"});
+    TestingSession sql(log);
+    REQUIRE(sql("ALTER TABLE t ADD z INT") == "");
+    REQUIRE(sql("ALTER TABLE t ADD PRIMARY KEY (id)") == "");
+    CHECK(log->authors == "1 bob;1 bob;");
+}
+
+TEST_CASE_FIXTURE(StoredSql, "the interval of a view's window cannot read the session") {
+    must("CREATE TABLE bob_t (ts TIMESTAMPTZ)");
+    must("SET VARIABLE pin = 42");
+    must("CREATE TEMP MACRO pin() AS 42");
+    for (const std::string value : {"getvariable('pin')", "pin()", "length(pg_get_viewdef(1))"}) {
+        add_as_bob({.name = "v",
+                    .view = "SELECT window_end FROM bob_t GROUP BY tumble(ts, to_seconds(" + value +
+                            "))"});
+        CHECK_MESSAGE(sql("FROM v").contains("an interval cannot use"), value);
+        must("DROP VIEW v");
+    }
+}
+
 TEST_CASE_FIXTURE(StoredSql, "an unsafe default rejects writes until it is dropped") {
     must("CREATE TEMP TYPE secret AS ENUM ('pin')");
     for (const std::string value : {"setval('victim', 7)", "nextval(lower('VICTIM'))", "(SELECT 1)",
@@ -204,7 +240,8 @@ TEST_CASE_FIXTURE(StoredSql, "a view reads only what its author may read") {
          {"FROM victim", "SELECT (SELECT count(*) FROM victim)", "FROM query_table('victim')",
           "WITH c AS (FROM victim) FROM c", "FROM bob_inner", "FROM temp.notes", "FROM pg_class",
           "FROM duckdb_tables()", "SELECT pg_get_viewdef(1)", "SELECT 'victim'::regclass",
-          "FROM (DESCRIBE victim)", "FROM cypher('g', 'MATCH (a) RETURN a.n')",
+          "FROM (DESCRIBE victim)", "SELECT dlog_channels()",
+          "FROM cypher('g', 'MATCH (a) RETURN a.n')",
           "FROM sparql('f', 'SELECT * { ?s ?p ?o }')"}) {
         add_as_bob({.name = "v", .view = query});
         CHECK_MESSAGE(sql("FROM v").contains("the author of \"v\" may not read"), query);

@@ -13,6 +13,7 @@
 #include "base/ascii.h"
 #include "base/joined.h"
 #include "base/sql_lexer.h"
+#include "duck/authors.h"
 #include "duck/errors.h"
 #include "duck/groups.h"
 #include "duck/session_catalog.h"
@@ -302,6 +303,7 @@ duckdb::Value constant_value(ClientContext& context, const ParsedExpression& con
         const auto binder = duckdb::Binder::CreateBinder(context);
         // The window may be part of a view, whose binder is not this one's parent.
         forbid_side_effects(*binder, "an interval");
+        forbid_privileges(*binder, "an interval");
         ExpressionTree copy = constant.Copy();
         const auto bound = duckdb::ConstantBinder(*binder, context, "an interval").Bind(copy);
         if (bound->HasParameter() || !bound->IsFoldable())

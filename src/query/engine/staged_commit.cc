@@ -52,6 +52,14 @@ std::map<std::string, std::string> known_settings(const Topic& topic) {
             {"comments", topic.comments}, {"sequence", topic.sequence}};
 }
 
+/// The change may write definitions of `seen` that the topic has lost since. Unless it names their
+/// authors, this user would become the author.
+TopicChange with_authors(const Topic& seen, TopicChange change) {
+    const bool writes_sql = change.fields || change.settings.contains("view");
+    if (writes_sql && !seen.authors.empty()) change.settings.emplace("sql.authors", seen.authors);
+    return change;
+}
+
 /// The change that takes this one back. Returns nothing if there is none. A new key has none: it
 /// hides the rows that are there, until the records that replace them are committed.
 std::optional<TopicChange> revert_of(const Topic& topic, const TopicChange& change) {
@@ -59,13 +67,11 @@ std::optional<TopicChange> revert_of(const Topic& topic, const TopicChange& chan
     const auto known = known_settings(topic);
     TopicChange revert;
     if (change.fields) revert.fields = topic.fields;
-    // Otherwise this user would become the author of the restored definitions.
-    if (!topic.authors.empty()) revert.settings["sql.authors"] = topic.authors;
     for (const auto& [name, value] : change.settings) {
         if (!known.contains(name)) return std::nullopt;
         revert.settings[name] = known.at(name);
     }
-    return revert;
+    return with_authors(topic, std::move(revert));
 }
 
 /// Whether rows that were written for the first definition may be wrong for the second.
@@ -188,7 +194,7 @@ class StagedLog::Commit {
             late_changes_.push_back(&topic);
             return {};
         }
-        DLOG_TRY(log_.alter(there, topic.change));
+        DLOG_TRY(log_.alter(there, with_authors(*there, topic.change)));
         staged_.reverts_.emplace_back(there, *std::move(revert));
         return {};
     }
@@ -301,7 +307,8 @@ class StagedLog::Commit {
             if (topic.committed && topic.is_truncated && !topic.is_dropped)
                 DLOG_TRY(decided_by(log_.delete_before(staged_.ends_of(topic.committed))));
         for (const StagedTopic* const topic : late_changes_)
-            DLOG_TRY(decided_by(log_.alter(in_log(*topic), topic->change)));
+            DLOG_TRY(
+                decided_by(log_.alter(in_log(*topic), with_authors(*topic->now, topic->change))));
         for (const StagedTopic& topic : all())
             if (const TopicPtr there = topic.is_dropped ? in_log(topic) : nullptr)
                 DLOG_TRY(decided_by(log_.drop(there)));
