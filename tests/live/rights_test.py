@@ -116,3 +116,14 @@ def test_views_and_defaults_have_no_more_privileges_than_their_author(users):
         eventually(lambda: "the author of" in error_of(root, insert), "it fails again")
         assert dlog(users.node, "topic", "alter", "eve_peek", "--delete-config", "sql.authors").returncode == 0
         eventually(lambda: not error_of(root, "FROM eve_peek"), "the view has a new author")
+
+
+def test_a_restore_does_not_omit_authors_that_are_too_many_to_record(users, tmp_path):
+    columns = ", ".join(f"c{n} INT DEFAULT {n}" for n in range(900))
+    with users.connect("eve") as eve:
+        eve.execute("CREATE TABLE eve_wide (n INT)")
+        eve.execute(f"ALTER TABLE eve_wide SET (\"schema\" = '{columns}')")
+    assert dlog(users.node, "backup", "create", str(tmp_path), "eve_wide").returncode == 0
+    assert dlog(users.node, "topic", "delete", "eve_wide").returncode == 0
+    restore = dlog(users.node, "backup", "restore", str(tmp_path), "eve_wide")
+    assert restore.returncode == 1 and "sql.authors would exceed" in restore.stderr

@@ -33,6 +33,7 @@ namespace {
 using Changes = std::vector<SettingChange>;
 
 /// Without one of these the records of a copy would mean something else, or be deleted early.
+/// Without `sql.authors` its views and defaults would get the privileges of the user who copies.
 constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "compaction.strategy.field",
                                            "compaction.strategy.header",
@@ -50,6 +51,7 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "retention.ms",
                                            "schema",
                                            "sequence",
+                                           "sql.authors",
                                            "verification",
                                            "view"};
 
