@@ -41,8 +41,6 @@ ACCEPTED: dict[str, list[Accepted]] = {
     ],
     "bytes": [
         LONG_OVERLAY,
-        Accepted(r"\|\|\((text, bytea|bytea, text)", r"^value: (?!.*\[columns\])",
-                 "DuckDB binds 'a'::text like the untyped literal 'a', which is a bytea here."),
         Accepted(r"::bit\([a-z]", "^value", "A cast to bit without a length keeps all bits, as in DuckDB."),
         Accepted("::bytea", r"^accepts: 'a\\x61'", "This is the format of bytes in records."),
     ],

@@ -352,7 +352,7 @@ TEST_CASE("what SQL writes as a key it reads as the same") {
         {"TIMESTAMPTZ", "'2024-01-05 10:11:12.000001+02'"},
         {"INTERVAL", "'90 minutes 3 days'"},
         {"UUID", "'47183823-2574-4BFD-B411-99ED177D3E43'"},
-        {"BLOB", "'\\xFFa'"},
+        {"BLOB", "'\\xFF61'"},
         {"JSON", "'{\"a\": [1]}'"},
         {"VARCHAR", "e'a\"\\\\\\n/\\x01\u00e4'"},
         {"VARCHAR[]", "['a, b', NULL]"},
