@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/result.h"
 #include "metadata/assignment.h"
 #include "metadata/controller.h"
 #include "metadata/topic_config.h"
@@ -48,6 +49,21 @@ std::expected<void, Refusal> check_spread(const TopicState& topic, const Partiti
                       std::to_string(most) + " replicas or more.");
 }
 
+/// More replicas must not turn the write quorum into a minority. A partition of an earlier version
+/// that already has such a quorum can still move.
+std::expected<void, Refusal> check_quorum_stays_majority(const TopicState& topic,
+                                                         const PartitionState& partition,
+                                                         std::size_t factor) {
+    const auto is_valid_for = [&](std::size_t replicas) {
+        return check_new_quorum({}, topic.configs, replicas).has_value();
+    };
+    const std::size_t present = std::max(partition.replicas.size(), partition.full_replicas.size());
+    if (is_valid_for(factor) || !is_valid_for(present)) return {};
+    return refuse(ErrorCode::kInvalidReplicaAssignment,
+                  "The topic's write.quorum would be below the majority of " +
+                      std::to_string(factor) + " replicas: set write.quorum=majority first.");
+}
+
 std::expected<void, Refusal> check_target(const State& state, const TopicState& topic,
                                           const PartitionState& partition, const Nodes& target) {
     if (auto check = check_replicas(state, target, partition.holders()); !check) return check;
@@ -55,6 +71,7 @@ std::expected<void, Refusal> check_target(const State& state, const TopicState& 
     if (auto check = check_replication(topic.configs, target.size(), true); !check) {
         return refuse(ErrorCode::kInvalidReplicaAssignment, std::move(check.error()));
     }
+    DLOG_TRY(check_quorum_stays_majority(topic, partition, target.size()));
     return check_spread(topic, partition, target.size());
 }
 

@@ -160,6 +160,27 @@ TEST_CASE("a topic does not get fewer replicas than its write quorum") {
     CHECK(move({1, 4, 5}) == ErrorCode::kNone);
 }
 
+TEST_CASE("more replicas do not turn a write quorum into a minority") {
+    MovingCluster cluster;
+    NewTopic topic{
+        .name = "q", .assignments = {{0, nodes_of({1})}}, .configs = {{"write.quorum", "1"}}};
+    CHECK(cluster.create(std::move(topic)).code == ErrorCode::kNone);
+    const auto move = [&](std::string name, std::vector<std::int32_t> nodes) {
+        return cluster.ask(AlterPartitionReassignments{
+            {{.topic = std::move(name), .replicas = nodes_of(std::move(nodes))}}})[0];
+    };
+    CHECK(move("q", {1, 2, 3}).message.contains("set write.quorum=majority"));
+    CHECK(move("q", {2}).code == ErrorCode::kNone);
+
+    // Earlier versions accepted this setting for three replicas.
+    TopicConfigRecord record;
+    record.topic_id = cluster.state.topic("t")->id;
+    record.name = "write.quorum";
+    record.value = "1";
+    cluster.state.apply(record);
+    CHECK(move("t", {1, 4, 5}).code == ErrorCode::kNone);
+}
+
 TEST_CASE("a partition whose records are spread never has fewer replicas than it was to have") {
     MovingCluster cluster;
     NewTopic topic{.name = "q",
