@@ -109,6 +109,14 @@ Task<void> Ledger::follow(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*
 }
 
 Task<void> Ledger::grow_or_pause() {
+    // A new replica can learn of a commit before its first write has created the directory.
+    const Offset stored = log_->stored_offset();
+    if (stored <= log_->first_offset() && stored < log_->high_watermark()) {
+        gap_pause_ = std::clamp(gap_pause_ * 2, kAskSoon, kTryAgain);
+        co_await log_->progress().wait_until(core_.ports.clock,
+                                             core_.ports.clock.now() + gap_pause_);
+        co_return;
+    }
     const auto grown = co_await grow();
     // It is no fault if a copy lacks leaves: they come after its records.
     const bool is_in_gap = !grown && gap_at_ == next_offset() && is_copy();
