@@ -260,7 +260,8 @@ port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports 
             co_return std::unexpected(
                 "The copy of the cluster's metadata in " + path +
                 " was changed, as the file metadata.changed records. Keep the directory as "
-                "evidence, and start this node with an empty one.");
+                "evidence, and start this node with an empty one. Partitions without another "
+                "replica then begin empty.");
         }
     } else {
         folder.meta = {.node_id = user.node_id, .cluster_id = random_cluster_id(ports.entropy)};
