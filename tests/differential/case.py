@@ -96,7 +96,7 @@ class Case:
     @staticmethod
     def shown(table: Table) -> str:
         """All columns. Of unusual types the text is compared."""
-        texts = [f"{column.name}::VARCHAR" if column.kind == Kind.OTHER else column.name for column in table.columns]
+        texts = [column.as_text(column.name) if column.kind == Kind.OTHER else column.name for column in table.columns]
         return ", ".join(["n", *texts])
 
     def change(self) -> Difference | None:

@@ -30,7 +30,8 @@ class Expressions:
         """An expression with the type that `kind` names. One of the kind `OTHER` is a column as a text."""
         leaves = self.of_kind(kind)
         if kind == Kind.OTHER:
-            return f"{self.draw.pick(leaves).sql}::VARCHAR" if leaves else "NULL::VARCHAR"
+            leaf = self.draw.pick(leaves) if leaves else None
+            return leaf.column.as_text(leaf.sql) if leaf else "NULL::VARCHAR"
         if depth == 0 or not self.draw.chance(60):
             return self.leaf(kind, leaves)
         special = {

@@ -169,7 +169,7 @@ class Queries:
         expressions = Expressions(self.draw, source.terms)
         # Columns only: PostgreSQL 15 orders groups by constants wrongly.
         terms = [self.draw.pick(source.terms) for _ in range(1 + self.draw.below(3))]
-        groups = [f"{term.sql}::VARCHAR" if term.column.kind == Kind.OTHER else term.sql for term in terms]
+        groups = [term.column.as_text(term.sql) if term.column.kind == Kind.OTHER else term.sql for term in terms]
         columns = [Column(f"x{at}", term.column.kind) for at, term in enumerate(terms)]
         aggregates = [expressions.aggregate() for _ in range(1 + self.draw.below(3))]
         columns = columns + [Column(f"y{at}", kind) for at, (_, kind) in enumerate(aggregates)]

@@ -73,6 +73,12 @@ class Column:
     kind: Kind
     type: Type | None = None
 
+    def as_text(self, sql: str) -> str:
+        """DLog prints values as PostgreSQL does, except within a struct, where it agrees with DuckDB."""
+        if self.type is None or self.type.postgres:
+            return f"{sql}::VARCHAR"
+        return f"nullif(struct_pack(v := {sql})::VARCHAR, struct_pack(v := NULL)::VARCHAR)"
+
 
 @dataclasses.dataclass(frozen=True)
 class Table:

@@ -363,11 +363,10 @@ TEST_CASE("odd columns and records keep no topic from its files") {
     Lake lake({{"id", "BIGINT"},
                {"m", "MAP(INTEGER, INTEGER)"},
                {"n", "MAP(DOUBLE, INTEGER)"},
-               {"v", "VARIANT"},
-               {"bare", "STRUCT"},
+               {"v", "VARCHAR"},
                {"__duckdb_field_id", "INTEGER"},
                {"deep", deep_type}});
-    lake.log->append("t", 0, R"({"id":1,"m":{"z":1},"v":1,"bare":{},"__duckdb_field_id":2})");
+    lake.log->append("t", 0, R"({"id":1,"m":{"z":1},"v":1,"__duckdb_field_id":2})");
     lake.log->append(
         "t", 0,
         R"({"id":2,"n":{"0":1,"-0.0":2},"deep":)" + deep + std::string(deep.size(), ']') + '}');

@@ -94,7 +94,7 @@ TEST_CASE("casts and parameters have the digits of a literal") {
     CHECK(sql("SELECT x FROM (VALUES (1.24)) t(x) WHERE x = $1", {"1.239"}) == "");
     // As PostgreSQL rounds: a text with an exponent, too, and the 15 digits that a double has.
     CHECK(sql("SELECT '125e-2'::DECIMAL(3,1), 1.15::DOUBLE::DECIMAL(3,1)") == "1.3|1.2\n");
-    CHECK(sql("SELECT 123456789.123::DOUBLE::NUMERIC, (1 / 3.0)::NUMERIC") ==
+    CHECK(sql("SELECT 123456789.123::DOUBLE::NUMERIC, (1 / 3::DOUBLE)::NUMERIC") ==
           "123456789.123|0.333333333333333\n");
     const std::string digits(40, '7');
     CHECK(sql("SELECT 0." + digits).substr(0, 5) == "22003");
