@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "node/core.h"
 #include "port/disk.h"
-#include "port/turn.h"
+#include "port/time_slice.h"
 #include "storage/segment.h"
 
 namespace dlog::node {
@@ -53,6 +53,7 @@ struct Replay {
     const RecordFolder& fold;
     PassedOver* passed_over;
     const bool* may_yield;
+    port::TimeSlice slice = {};
     /// Not the core's own scratch: a replay waits while others use that.
     record::ReaderScratch scratch = {};
 };
@@ -69,7 +70,7 @@ port::Task<std::expected<void, std::string>> fold_batch(ByteView batch, Replay* 
         if (!*has_record) co_return {};
         const auto folded = replay->fold(reader->header(), one);
         if (replay->may_yield != nullptr && *replay->may_yield)
-            co_await port::yield_if_due(replay->ports);
+            co_await replay->slice.yield_if_due(replay->ports);
         if (folded) continue;
         if (replay->passed_over == nullptr) {
             co_return std::unexpected("the record at offset " + std::to_string(one.offset.value) +

@@ -14,7 +14,7 @@
 #include "partition/decoding.h"
 #include "port/clock.h"
 #include "port/spawn.h"
-#include "port/turn.h"
+#include "port/time_slice.h"
 #include "sql/errors.h"
 #include "sql/topic_identity.h"
 #include "wire/output.h"
@@ -193,8 +193,9 @@ port::Task<void> Notifications::fetch(Follower* follower) {
             continue;
         }
         const client::Fetched& fetched = answers->front();
+        port::TimeSlice slice;
         for (const ByteView batch : fetched.batches) {
-            co_await port::yield_if_due(core_.ports);
+            co_await slice.yield_if_due(core_.ports);
             if (!follower->client.is_ended()) deliver(batch, fetched.from);
         }
         follower->position = std::max(fetched.next_offset, fetched.from).value;

@@ -16,7 +16,7 @@
 #include "partition/decoding.h"
 #include "port/clock.h"
 #include "port/entropy.h"
-#include "port/turn.h"
+#include "port/time_slice.h"
 #include "record/batch.h"
 #include "sealing/sealer.h"
 
@@ -163,6 +163,7 @@ Task<std::expected<Records, ErrorCode>> open_values(node::Core* owner,
     if (!stored) co_return unexpected(ErrorCode::kKafkaStorageError);
     Records plain;
     record::BatchSplitter splitter(stored->view());
+    port::TimeSlice slice;
     while (true) {
         const auto batch = splitter.next();
         if (!batch && batch.error() != record::Error::kTruncated) {
@@ -170,7 +171,7 @@ Task<std::expected<Records, ErrorCode>> open_values(node::Core* owner,
             co_return unexpected(ErrorCode::kKafkaStorageError);
         }
         if (!batch || !*batch) co_return plain;
-        co_await port::yield_if_due(owner->ports);
+        co_await slice.yield_if_due(owner->ports);
         const ByteView bytes = (*batch)->bytes;
         const bool is_cheap = is_cheap_to_open(bytes, (*batch)->header, owner->scratch);
         guard::MemoryBudget::Hold slot;

@@ -10,7 +10,7 @@
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
-#include "port/turn.h"
+#include "port/time_slice.h"
 
 namespace dlog::otlp {
 
@@ -181,9 +181,10 @@ port::Task<void> Receiver::write_metadata(access::Caller caller,
     }
     // No more than this can be new; senders repeat the rest.
     std::vector<telemetry::MetricInfo> changed;
+    port::TimeSlice slice;
     for (telemetry::MetricInfo& received : metadata) {
         if (changed.size() == kDescribedMax) break;
-        co_await port::yield_if_due(core_.ports);
+        co_await slice.yield_if_due(core_.ports);
         telemetry::MetricInfo info = std::move(received);
         if (described_.size() == kDescribedMax && !described_.contains(info.name)) continue;
         const std::size_t hash = hash_of(info);

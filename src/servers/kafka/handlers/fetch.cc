@@ -26,6 +26,7 @@
 #include "node/errors.h"
 #include "node/fetch_wait.h"
 #include "port/entropy.h"
+#include "port/time_slice.h"
 #include "port/turn.h"
 #include "protocol/copy_client.h"
 #include "protocol/messages/fetch.h"
@@ -290,6 +291,7 @@ std::vector<FetchPart*> route_through(std::vector<FetchPart>& parts, const node:
 /// Reads every partition. Each core reads as much as if its partitions were alone.
 port::Task<Pass> read_all(node::Core& home, std::span<FetchPart* const> route, Pass pass) {
     node::Core* here = &home;
+    port::TimeSlice slice;
     for (FetchPart* const part : route) {
         if (part->topic_id.is_zero()) {  // unknown: its error stays
             pass.must_answer = true;
@@ -302,7 +304,7 @@ port::Task<Pass> read_all(node::Core& home, std::span<FetchPart* const> route, P
             here = owner;
             pass.bytes = 0;
         }
-        co_await port::yield_if_due(here->ports);
+        co_await slice.yield_if_due(here->ports);
         co_await read_part(*here, *part, pass);
         if (part->is_urgent()) pass.must_answer = true;
     }

@@ -13,7 +13,7 @@
 #include "kafka/permission.h"
 #include "node/core.h"
 #include "port/spawn.h"
-#include "port/turn.h"
+#include "port/time_slice.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/delete_groups.h"
 #include "protocol/messages/describe_groups.h"
@@ -125,11 +125,12 @@ port::Task<Response> handle_list_groups(Request request) {
     if (!body) co_return undecodable(request, body.error());
     protocol::ListGroupsResponse response;
     const bool may_see_all = is_cluster_described(request);
+    port::TimeSlice slice;
     for (node::Core* const owner : home.shared.cores) {
         co_await port::hop(home.ports.spawn, owner->id());
         auto& groups = owner->part<coordinators::Groups>();
         for (const PartitionId partition : groups.partitions()) {
-            co_await port::yield_if_due(owner->ports);
+            co_await slice.yield_if_due(owner->ports);
             const coordinators::GroupAnswer reply =
                 co_await groups.ask(partition, coordination::List{.request = *body});
             if (!reply) {

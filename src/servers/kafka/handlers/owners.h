@@ -13,7 +13,7 @@
 #include "kafka/permission.h"
 #include "node/core.h"
 #include "port/task.h"
-#include "port/turn.h"
+#include "port/time_slice.h"
 #include "protocol/error_code.h"
 
 namespace dlog::kafka {
@@ -125,11 +125,12 @@ template <class Part, class Visit>
 port::Task<void> visit_owners(node::Core* home, std::vector<Part>* parts, Visit visit) {
     std::ranges::sort(*parts, {}, &Part::owner);
     node::Core* here = home;
+    port::TimeSlice slice;
     for (Part& part : *parts) {
         node::Core* const owner = &home->other(part.owner);
         co_await port::hop(here->ports.spawn, part.owner);
         here = owner;
-        co_await port::yield_if_due(owner->ports);
+        co_await slice.yield_if_due(owner->ports);
         co_await visit(owner, &part);
     }
     co_await port::hop(here->ports.spawn, home->id());

@@ -1,0 +1,43 @@
+/// Lets a long loop share its core without starving.
+#pragma once
+
+#include <coroutine>
+
+#include "base/time.h"
+#include "port/turn.h"
+
+namespace dlog::port {
+
+/// Like `yield_if_due`, but after each yield the coroutine may run for kLength. Otherwise it would
+/// make one iteration per turn while other coroutines use up each turn before it.
+class TimeSlice {
+  public:
+    static constexpr Duration kLength = milliseconds(1);
+
+    struct Awaiter {
+        YieldIfDue yield;
+        Instant& end;
+        bool has_yielded = false;
+
+        [[nodiscard]] bool await_ready() const {
+            return yield.await_ready() || yield.clock.exact_now() < end;
+        }
+        void await_suspend(std::coroutine_handle<> self) {
+            has_yielded = true;
+            yield.await_suspend(self);
+        }
+        void await_resume() const {
+            if (has_yielded) end = yield.clock.exact_now() + kLength;
+        }
+    };
+
+    /// `ports` belong to the core that runs now.
+    [[nodiscard]] Awaiter yield_if_due(const Ports& ports) {
+        return {port::yield_if_due(ports), end_};
+    }
+
+  private:
+    Instant end_;
+};
+
+}  // namespace dlog::port
