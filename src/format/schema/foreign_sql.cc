@@ -28,6 +28,12 @@ bool is_ambiguous(const SqlToken& token) {
     return token.kind == Kind::kWord && is_digit(token.text[0]) && token.text.contains('$');
 }
 
+/// The parser expands these clauses: a short CUBE becomes 32,768 grouping sets.
+bool is_expanded(const SqlToken& token) {
+    return token.is("pivot") || token.is("pivot_wider") || token.is("for") || token.is("cube") ||
+           token.is("rollup") || token.is("sets");
+}
+
 }  // namespace
 
 std::optional<std::string> self_contained(std::string_view sql) {
@@ -94,8 +100,8 @@ bool is_small_query(std::string_view sql) {
         withs += token.is("with") ? 1 : 0;
         depth += token.is_sign('(') ? 1 : token.is_sign(')') ? -1 : 0;
         choices += token.is("when") ? 1 : 0;
-        if (depth > kDepthMost || choices > kChoicesMost || token.is("pivot") || token.is("for") ||
-            withs > kWithsMost)
+        if (depth > kDepthMost || choices > kChoicesMost || withs > kWithsMost ||
+            is_expanded(token))
             return false;
     }
     return true;

@@ -38,6 +38,14 @@ TEST_CASE("no spelling hides a WHEN") {
     }
 }
 
+TEST_CASE("a query that the parser expands is not small") {
+    CHECK(is_small_query("WITH c AS (SELECT md5(a) FROM t GROUP BY a) FROM c"));
+    CHECK_FALSE(is_small_query("SELECT 1 GROUP BY CUBE (a, b)"));
+    CHECK_FALSE(is_small_query("SELECT 1 GROUP BY ROLLUP (a), ROLLUP (b)"));
+    CHECK_FALSE(is_small_query("SELECT 1 GROUP BY GROUPING SETS (a, b), GROUPING SETS (c, d)"));
+    CHECK_FALSE(is_small_query("PIVOT_WIDER (FROM t) ON a, b"));
+}
+
 TEST_CASE("a plain query calls nothing that can take long") {
     CHECK(is_plain_query("SELECT a, count(*) FROM t WHERE b IN (1, 2) GROUP BY a"));
     CHECK_FALSE(is_plain_query("SELECT * FROM range(levenshtein(repeat('a', 99000), 'b'))"));
