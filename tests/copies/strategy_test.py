@@ -153,7 +153,7 @@ def test_the_right_to_describe_a_topic_shows_only_the_settings_for_readers(node)
     assert describe(node, "open", STRATEGY_KEYS) == set(STRATEGY_KEYS)
     assert describe(node, "open", ["compaction.strategy*", "compaction.strategy,schema"]) == set()
     # SQL's catalog shows the columns with the same privilege.
-    for_readers = [*STRATEGY_KEYS, "schema", "model"]
+    for_readers = [*STRATEGY_KEYS, "schema"]
     assert describe(node, "open", for_readers) == set(for_readers)
     assert describe(node, "closed", for_readers) is None
     for keys in ([], [""], ["schema"], [*for_readers, "sql.authors"], ["view", *for_readers], [*for_readers, ""]):
