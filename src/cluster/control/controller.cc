@@ -66,6 +66,16 @@ Refusal not_controller() {
     return {ErrorCode::kNotController, "This node is not the controller; ask again soon."};
 }
 
+/// Each change of voters makes the controller stand for election again. Requests wait for that.
+bool is_being_elected(node::Core& home) {
+    using consensus::raft::Role;
+    if (home.shared.cluster == nullptr) return false;
+    const auto replica =
+        home.shared.cluster->at(home.id()).replicas().find(replicas::kMetadataGroup);
+    if (replica == nullptr || replica->partition()->leadership().knows_committed) return false;
+    return replica->group().role() == Role::kCandidate || replica->group().role() == Role::kLeader;
+}
+
 Refusal undecided() {
     return {ErrorCode::kRequestTimedOut, "The change was not committed in time; it may still be."};
 }
@@ -347,7 +357,8 @@ port::Task<void> Controller::begin_change(Instant deadline) {
     port::Clock& clock = core_.ports.clock;
     // All earlier records are decided first, by earlier leaders or by this one, which may have
     // given up a change that is committed after all.
-    while (log_->leadership().is_here && !knows_all() && may_wait(deadline)) {
+    while ((log_->leadership().is_here || is_being_elected(core_)) && !knows_all() &&
+           may_wait(deadline)) {
         const bool is_committed =
             log_->leadership().knows_committed && log_->high_watermark() >= log_->log_end_offset();
         port::Notifier& news = is_committed ? has_folded_ : log_->progress();
@@ -369,6 +380,11 @@ port::Task<partition::Result<void>> Controller::await_commit(partition::Admitted
     while (true) {
         const auto outcome =
             co_await log->committed(change, std::min(deadline, clock.now() + kLookForStop));
+        const bool is_deposed = !outcome && outcome.error() == partition::Error::kNotLeader;
+        if (is_deposed && may_wait(deadline) && is_being_elected(core_)) {
+            (void)co_await log->progress().wait_until(clock, clock.now() + kLookForLeader);
+            continue;
+        }
         const bool is_open = !outcome && outcome.error() == partition::Error::kTimedOut;
         if (!is_open || !may_wait(deadline)) co_return outcome;
     }

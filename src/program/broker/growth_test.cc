@@ -100,15 +100,13 @@ struct Growth : Disaster {
             return view->state().topic(topic)->partitions.at(0).replicas.size() == 3;
         });
     }
-    void await_controllers() {
+    bool has_three_controllers() {
         protocol::DescribeQuorumRequest request;
         request.topics.push_back(
             {.topic_name = "__cluster_metadata", .partitions = {{.partition_index = 0}}});
-        insist("three controllers", [&] {
-            const auto reply = ask(founder, 1, request);
-            return reply && !reply->message.topics.empty() &&
-                   reply->message.topics[0].partitions.at(0).current_voters.size() == 3;
-        });
+        const auto reply = ask(founder, 1, request);
+        return reply && !reply->message.topics.empty() &&
+               reply->message.topics[0].partitions.at(0).current_voters.size() == 3;
     }
     void check_records(std::int32_t node, const std::string& topic) {
         for (const auto& [offset, value] : acknowledged.at(topic)) {
@@ -156,7 +154,7 @@ void check_growth_with_faults(std::uint64_t seed) {
         growth.replicate(topic);
     }
     growth.await_calm();
-    growth.await_controllers();
+    growth.insist("three controllers", [&] { return growth.has_three_controllers(); });
 
     growth.lose(growth.founder);
     const std::int32_t survivor = growth.founder % 3 + 1;
@@ -174,6 +172,25 @@ TEST_CASE(
     const char* const seeds = std::getenv("DLOG_GROWTH_SEEDS");
     const std::uint64_t count = seeds != nullptr ? std::stoull(seeds) : 6;
     for (std::uint64_t seed = 1; seed <= count; ++seed) check_growth_with_faults(seed);
+}
+
+TEST_CASE("changes of the metadata succeed while the new nodes become controllers") {
+    Growth growth(3);
+    growth.run_standalone();
+    for (const std::int32_t node : growth.all) growth.bring_back(node);
+    growth.start(1);
+    int count = 0;
+    const auto create_some = [&](Wire& wire) -> Task<void> {
+        do {
+            protocol::CreateTopicsRequest request;
+            const std::string name = "t" + std::to_string(++count);
+            request.topics.push_back({.name = name, .num_partitions = 1, .replication_factor = 1});
+            const auto reply = co_await call(wire, 7, request);
+            CHECK(reply.message.topics.at(0).error_code == ErrorCode::kNone);
+        } while (count % 50 != 0);
+    };
+    while (count < 3000 && !growth.has_three_controllers()) growth.nodes.run(1, create_some);
+    CHECK((count > 0 && count < 3000));
 }
 
 TEST_CASE("empty nodes do not form a cluster with a data directory that has been replaced") {
