@@ -232,9 +232,19 @@ bool fits_declared_type(const duckdb::LogicalType& computed, const duckdb::Logic
     if (computed.id() == LogicalTypeId::DECIMAL && declared.id() == LogicalTypeId::DECIMAL)
         return duckdb::DecimalType::GetScale(computed) == duckdb::DecimalType::GetScale(declared) &&
                duckdb::DecimalType::GetWidth(computed) <= duckdb::DecimalType::GetWidth(declared);
-    return computed == declared ||
+    return computed == declared || (computed.IsFloating() && declared.IsFloating()) ||
            (computed.IsNumeric() && declared.IsNumeric() &&
             duckdb::LogicalType::ForceMaxLogicalType(computed, declared) == declared);
+}
+
+/// Whether stored windows, which are never rebuilt, are looked up by the text of this column.
+bool is_window_key(const LivePlan& plan, const std::string& column) {
+    if (!plan.window || plan.way == LivePlan::Way::kWhole || plan.definition.is_final) return false;
+    const duckdb::SelectNode& select = plan.select();
+    const auto& output = select.select_list.at(
+        static_cast<std::size_t>(std::ranges::find(plan.names, column) - plan.names.begin()));
+    return std::ranges::any_of(select.groups.group_expressions,
+                               [&](const auto& group) { return is_same_value(*group, *output); });
 }
 
 }  // namespace
@@ -295,9 +305,11 @@ void KeptView::check_plan() {
         stop("the settings of its topic do not fit its query", kAnew);
     if (plan_->is_continuous()) return;
     const auto is_same = [&](const engine::Field& one, const engine::Field& other) {
-        return one.name == other.name && !other.is_key &&
-               fits_declared_type(type_of(session_.context(), one),
-                                  type_of(session_.context(), other));
+        const duckdb::LogicalType computed = type_of(session_.context(), one);
+        const duckdb::LogicalType declared = type_of(session_.context(), other);
+        if (computed != declared && declared.IsFloating() && is_window_key(*plan_, one.name))
+            return false;
+        return one.name == other.name && !other.is_key && fits_declared_type(computed, declared);
     };
     bool are_same = false;
     session_.context().RunFunctionInTransaction(

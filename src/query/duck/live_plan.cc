@@ -16,7 +16,6 @@
 #include "duck/errors.h"
 #include "duck/groups.h"
 #include "duck/json_fields.h"
-#include "duck/jsonb_type.h"
 #include "duck/keyed_table.h"
 #include "duck/plan_expressions.h"
 #include "duck/scan_plan.h"
@@ -378,9 +377,10 @@ class LivePlanner {
                                  (field.is_key ? " key" : "") +
                                  (plan_.clock ? "" : decoding_revision(field.type));
         }
-        // Earlier versions stored NULL in a JSON column as null.
-        if (!plan_.clock && std::ranges::any_of(plan_.types, holds_json))
-            described += decoding_revision("json");
+        // Increment this when the results of expressions change, so that a view does not mix the
+        // keys and states of two versions.
+        constexpr std::string_view kSemanticsRevision = "\n1";
+        if (!plan_.clock) described += kSemanticsRevision;
         plan_.shape = 1 + std::stoll(hex(sha256_of(described)).substr(0, 15), nullptr, 16);
     }
 

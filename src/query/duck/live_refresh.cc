@@ -97,7 +97,7 @@ class Refresh {
                 add(*session_.run(std::move(variant)));
         } else if (may_merge) {
             if (!inputs_.read_changed_rows()) return false;
-            merge();
+            return merge() || (plan_.keys && write_groups(false));
         } else if (only_grows && plan_.has_sessions()) {
             write_sessions();
         } else {
@@ -166,7 +166,14 @@ class Refresh {
         store_.keep_only(offsets);
     }
 
-    void merge() {
+    /// Earlier versions summed quotients as DOUBLE, without the counts that subtraction needs.
+    bool lacks_states(const std::string& value) const {
+        const auto& names = plan_.merge->hidden_names;
+        return plan_.subtracts() && !names.empty() && !value.contains('"' + names.back() + "\":");
+    }
+
+    /// Returns false, without any change, if a stored group has to be computed again.
+    bool merge() {
         const MergePlan& plan = *plan_.merge;
         const SelectTree open = copy_of(*plan.partials);
         keep_open(*open);
@@ -184,7 +191,9 @@ class Refresh {
         }
         std::unordered_map<std::string, std::string> old;
         const Collected both = with_old_states(*session_.run(std::move(query)), old);
-        if (both->Count() == 0) return;
+        if (both->Count() == 0) return true;
+        if (std::ranges::any_of(old, [&](const auto& row) { return lacks_states(row.second); }))
+            return false;
         SelectTree merged = copy_of(*plan.merged);
         merged->from_table = as_table(*both, "$merged", plan.merged_names);
         const Collected rows = session_.run(std::move(merged));
@@ -194,6 +203,7 @@ class Refresh {
             drop_unchanged(records, old);
             store_.put(std::move(records));
         }
+        return true;
     }
 
     /// Takes the records of groups out that have lost their last row, and removes these groups.

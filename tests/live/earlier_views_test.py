@@ -1,0 +1,20 @@
+"""Materialized views that an earlier version declared with other column types."""
+
+from following import error_of
+from waiting import eventually
+
+
+def declare_view(sql, name: str, columns: str, table: str, query: str) -> None:
+    quoted = query.replace("'", "''")
+    settings = f"'live.query' = '{quoted}', 'live.inputs' = '{table}', model = 'table', 'cleanup.policy' = 'compact'"
+    sql.execute(f"CREATE TABLE {name} ({columns}) WITH ({settings})")
+
+
+def test_a_view_keeps_its_floating_point_columns_unless_they_are_keys_of_windows(sql):
+    sql.execute("CREATE TABLE fares (t TIMESTAMP, price NUMERIC(9,2), r REAL)")
+    sql.execute("INSERT INTO fares VALUES ('2024-01-01', 5, 1.5)")
+    windows = "FROM fares GROUP BY TUMBLE(t, INTERVAL '1' MINUTE)"
+    declare_view(sql, "fare_means", "a DOUBLE, b REAL", "fares", f"SELECT avg(price) AS a, max(r * 2) AS b {windows}")
+    eventually(lambda: sql.execute("FROM fare_means").fetchall(), equals=[(5.0, 3.0)])
+    declare_view(sql, "fare_bands", "band DOUBLE", "fares", f"SELECT floor(price / 2) AS band {windows}, band")
+    eventually(lambda: "other columns" in error_of(sql, "FROM fare_bands"), "it stops")
