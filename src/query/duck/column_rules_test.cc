@@ -87,7 +87,8 @@ TEST_CASE("a keyword such as CURRENT_DATE can be cast to text, and be a default"
     TestingSession sql(std::make_shared<TestingLog>());
     for (const std::string word :
          {"current_catalog", "current_date", "current_role", "current_schema", "current_time",
-          "CURRENT_TIMESTAMP", "current_user", "localtime", "localtimestamp", "session_user"}) {
+          "CURRENT_TIMESTAMP", "current_user", "localtime", "localtimestamp", "session_user",
+          "user"}) {
         CAPTURE(word);
         CHECK(sql("SELECT count(\"" + word + "\") FROM (SELECT " + word + "::text) t") == "1\n");
         CHECK(sql("CREATE TABLE t_" + word + " (a TEXT DEFAULT " + word + ')') == "");

@@ -1,6 +1,7 @@
 #include "duck/postgres_sql.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include <duckdb/function/scalar_macro_function.hpp>
@@ -109,12 +110,15 @@ class Translator {
     }
 
   private:
+    /// The column aliases of a derived table, as in `(SELECT ...) AS t(a, b)`.
+    using ColumnAliases = duckdb::vector<std::string>;
+
     void visit(ParsedArguments& expressions) {
         for (ParsedPtr& expression : expressions) visit(expression);
     }
 
     /// A column keeps the name of the function that the user wrote.
-    void visit_outputs(ParsedArguments& outputs) {
+    void visit_outputs(ParsedArguments& outputs, ColumnAliases* aliases = nullptr) {
         for (ParsedPtr& output : outputs) {
             const bool is_plain = output->HasAlias() ||
                                   output->GetExpressionClass() == ExpressionClass::COLUMN_REF ||
@@ -124,9 +128,28 @@ class Translator {
             visit(output, Place::kOutput);
             if (change_count_ > before && !name.empty() && name != "regexp_full_match") {
                 call_keyword(output, name);
-                if (!may_hide_outer_column(*output, name)) output->SetAlias(name);
+                if (!may_hide_outer_column(*output, name) ||
+                    (aliases != nullptr &&
+                     !name_last({outputs.data(), &output + 1}, name, *aliases)))
+                    output->SetAlias(name);
             }
         }
+    }
+
+    /// Names the last of these outputs by its position. Returns false if that is unknown, because
+    /// an earlier one may stand for several columns.
+    static bool name_last(std::span<const ParsedPtr> outputs, const std::string& name,
+                          ColumnAliases& aliases) {
+        const auto may_expand = [](const duckdb::ParsedExpression& part) {
+            return part.GetExpressionClass() == ExpressionClass::STAR ||
+                   (part.GetExpressionClass() == ExpressionClass::FUNCTION &&
+                    part.Cast<duckdb::FunctionExpression>().function_name == "unnest");
+        };
+        for (const ParsedPtr& output : outputs)
+            if (has_part(*output, may_expand)) return false;
+        for (std::size_t i = aliases.size(); i < outputs.size(); ++i)
+            aliases.push_back(i + 1 == outputs.size() ? name : outputs[i]->GetName());
+        return true;
     }
 
     /// DuckDB rejects `(SELECT a::TEXT AS a)` if `a` is a column of an outer query.
@@ -184,25 +207,27 @@ class Translator {
 
     void visit(duckdb::CommonTableExpressionMap& tables) {
         for (const auto& [name, table] : tables.map)
-            if (table->query) visit(*table->query->node);
+            if (table->query) visit(*table->query->node, &table->aliases);
     }
 
-    void visit(duckdb::QueryNode& query) {
+    void visit(duckdb::QueryNode& query, ColumnAliases* aliases = nullptr) {
         const std::size_t outer_count = value_tables_.size();
         visit(query.cte_map);
         if (query.type == QueryNodeType::SELECT_NODE) {
             auto& select = query.Cast<duckdb::SelectNode>();
             visit(select.from_table);
-            visit_outputs(select.select_list);
+            visit_outputs(select.select_list, aliases);
             visit(select.groups.group_expressions);
             for (ParsedPtr* const condition :
                  {&select.where_clause, &select.having, &select.qualify})
                 visit(*condition, Place::kFilter);
         } else if (query.type == QueryNodeType::SET_OPERATION_NODE) {
-            for (const auto& part : query.Cast<duckdb::SetOperationNode>().children) visit(*part);
+            for (const auto& part : query.Cast<duckdb::SetOperationNode>().children)
+                visit(*part, std::exchange(aliases, nullptr));
         } else if (query.type == QueryNodeType::RECURSIVE_CTE_NODE) {
-            visit(*query.Cast<duckdb::RecursiveCTENode>().left);
-            visit(*query.Cast<duckdb::RecursiveCTENode>().right);
+            auto& recursive = query.Cast<duckdb::RecursiveCTENode>();
+            visit(*recursive.left, &recursive.aliases);
+            visit(*recursive.right);
         }
         duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
             query, [this](ParsedPtr& expression) { visit(expression); });
@@ -219,7 +244,8 @@ class Translator {
                 return visit(join.condition, Place::kFilter);
             }
             case TableReferenceType::SUBQUERY:
-                return visit(*table->Cast<duckdb::SubqueryRef>().subquery->node);
+                return visit(*table->Cast<duckdb::SubqueryRef>().subquery->node,
+                             &table->column_name_alias);
             case TableReferenceType::EXPRESSION_LIST:
                 for (auto& row : table->Cast<duckdb::ExpressionListRef>().values) visit(row);
                 return;
