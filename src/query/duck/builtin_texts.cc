@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <duckdb/common/vector_operations/unary_executor.hpp>
+
 #include "base/bytes.h"
 #include "base/utf8.h"
 #include "builtins/regexp.h"
@@ -9,6 +11,9 @@
 #include "digest/named_hash.h"
 #include "duck/builtin.h"
 #include "duck/memory_limit.h"
+#include "duck/vectors.h"
+#include "forms/calendar.h"
+#include "forms/numbers.h"
 
 namespace dlog::duck {
 namespace {
@@ -273,6 +278,64 @@ std::string similar_at(const Call& call, std::size_t place) {
         builtins::similar_to_regexp(call.text(place), call.text_or(place + 1, "\\")));
 }
 
+/// Runs a function that returns text, without a `Value` for each row.
+template <auto kCompute>
+void compute_texts(duckdb::DataChunk& input, duckdb::ExpressionState& state,
+                   duckdb::Vector& result) {
+    Call call(input, state, result.GetType());
+    result.SetVectorType(duckdb::VectorType::FLAT_VECTOR);
+    fill(input, result, [&](std::size_t row) {
+        if (state.HasContext() && call.context().IsInterrupted())
+            throw duckdb::InterruptException();
+        call.move_to(row);
+        for (std::size_t i = 0; i < call.size(); ++i)
+            if (call.is_null(i)) return false;
+        set_text(result, row, kCompute(call));
+        return true;
+    });
+}
+
+std::string_view delimited_field(const Call& call) {
+    return value_or_raise(builtins::split_part(call.text(0), call.text(1), call.integer(2)));
+}
+
+std::string reversed_text(const Call& call) {
+    return builtins::reverse(call.text(0));
+}
+
+std::string printed_argument(const Call& call) {
+    return *call.printed(0);
+}
+
+template <class T, class Print>
+void print_cells(duckdb::DataChunk& input, duckdb::Vector& result, const Print& print) {
+    duckdb::UnaryExecutor::Execute<T, duckdb::string_t>(
+        input.data[0], result, input.size(), [&](T cell) {
+            char text[forms::kPrintedBytesMax];
+            const auto size = static_cast<std::size_t>(print(text, cell) - text);
+            return duckdb::StringVector::AddString(result, text, size);
+        });
+}
+
+void output_texts(duckdb::DataChunk& input, duckdb::ExpressionState& state,
+                  duckdb::Vector& result) {
+    const LogicalTypeId type = input.data[0].GetType().id();
+    const bool has_zone = type == LogicalTypeId::TIMESTAMP_TZ;
+    const forms::Style style{.zone = has_zone ? zone_of(state.GetContext()) : nullptr};
+    if (has_zone || type == LogicalTypeId::TIMESTAMP)
+        return print_cells<std::int64_t>(input, result, [&](char* at, std::int64_t micros) {
+            return forms::print_timestamp(at, micros, has_zone, style);
+        });
+    if (type == LogicalTypeId::DATE)
+        return print_cells<std::int32_t>(input, result, [&](char* at, std::int32_t days) {
+            return forms::print_date(at, days, style);
+        });
+    if (type == LogicalTypeId::DOUBLE)
+        return print_cells<double>(
+            input, result, [](char* at, double number) { return forms::print_float(at, number); });
+    compute_texts<printed_argument>(input, state, result);
+}
+
 constexpr Builtin kTextBuiltins[] = {
     {"format", "text any... -> text", format, kTakesNull},
     {"concat", "any any... -> text", [](Call& call) { return join_arguments(call, 0, ""); },
@@ -304,13 +367,10 @@ constexpr Builtin kTextBuiltins[] = {
     {"substr", "bytea int int? -> bytea", text_substring},
     {"overlay", "text text int int? -> text", overlay},
     {"overlay", "bytea bytea int int? -> bytea", overlay},
-    {"split_part", "text text int -> text",
-     [](Call& call) {
-         return text_value(builtins::split_part(call.text(0), call.text(1), call.integer(2)));
-     }},
-    {"reverse", "text -> text", [](Call& call) { return Value(builtins::reverse(call.text(0))); }},
+    {"split_part", "text text int -> text", nullptr, 0, nullptr, compute_texts<delimited_field>},
+    {"reverse", "text -> text", nullptr, 0, nullptr, compute_texts<reversed_text>},
     // For `correct_text_casts`
-    {"output_text", "any -> text", [](Call& call) { return Value(*call.printed(0)); }},
+    {"output_text", "any -> text", nullptr, 0, nullptr, output_texts},
     {"string_to_array", "text text text? -> text[]", split, kTakesNull},
     {"string_to_table", "text text text? -> text[]", split, kTakesNull | kSet},
     {"length", "text -> int4", nullptr, 0, [](BoundArguments& /*arguments*/) { return "length"; }},
