@@ -128,6 +128,14 @@ std::optional<std::size_t> length_of(std::string_view declared) {
     return static_cast<std::size_t>(*parts.number);
 }
 
+std::optional<std::int64_t> precision_of(std::string_view declared) {
+    if (!declared.contains('(')) return std::nullopt;
+    const Parts parts = parts_of(declared);
+    const bool is_time = parts.kept != nullptr &&
+                         (parts.kept->name.starts_with("TIME") || parts.kept->name == "INTERVAL");
+    return is_time ? parts.number : std::nullopt;
+}
+
 std::string_view sequence_type(std::string_view type) {
     const std::string word = lower_ascii(type);
     if (word == "smallserial" || word == "serial2" || word == "smallint") return "smallint";

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,9 @@ namespace dlog::ddl {
 
 /// The most characters of a `VARCHAR(20)` or a `CHAR(20)`. Nothing for other types.
 [[nodiscard]] std::optional<std::size_t> length_of(std::string_view declared);
+
+/// The digits of a `TIME(3)`, `TIMESTAMP(3)` or `INTERVAL(3)`, or of an array of them.
+[[nodiscard]] std::optional<std::int64_t> precision_of(std::string_view declared);
 
 /// Returns `integer` for `serial` and `INTEGER`, and likewise for the other two types that a
 /// sequence can have. Empty for all others.

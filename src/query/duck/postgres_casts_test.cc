@@ -82,7 +82,41 @@ TEST_CASE("a cast applies the length or precision of its type") {
         {"'10:00:00.5'::time(0)", "10:00:01"},
         {"'2024-01-02 03:04:05.6749'::timestamp(2)", "2024-01-02 03:04:05.67"},
         {"'1.5 s'::interval(0)", "00:00:02"},
+        {"'{abc,NULL}'::varchar(2)[]", "{ab,NULL}"},
+        {"'{10:00:00.6}'::time(0)[]", "{10:00:01}"},
         {"5::bit(4)", "0101"},
+    });
+}
+
+TEST_CASE("a written time is rounded to the precision of its column") {
+    for (const std::string key : {"", " PRIMARY KEY"}) {
+        CAPTURE(key);
+        TestingSession sql(std::make_shared<TestingLog>());
+        REQUIRE(sql("CREATE TABLE t (id INT" + key + ", a time(0), b timestamp(2))") == "");
+        CHECK(sql("INSERT INTO t (id, a, b) VALUES (1, '1:00:00.6', '2024-01-02 3:04:05.678') "
+                  "RETURNING a") == "01:00:01\n");
+        CHECK(sql("SELECT a, b FROM t") == "01:00:01|2024-01-02 03:04:05.68\n");
+        if (key.empty()) continue;
+        CHECK(sql("UPDATE t SET a = '2:00:00.4' WHERE id = 1") == "");
+        CHECK(sql("SELECT a FROM t") == "02:00:00\n");
+    }
+}
+
+TEST_CASE("ON CONFLICT finds a time with more digits than its key declares") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (a time(0) PRIMARY KEY, b time(0) UNIQUE)") == "");
+    for (const std::string column : {"a", "b", "a"})
+        CHECK(sql("INSERT INTO t VALUES ('1:00:00.6', '1:00:00.6') ON CONFLICT (" + column +
+                  ") DO NOTHING") == "");
+    CHECK(sql("SELECT count(*) FROM t") == "1\n");
+}
+
+TEST_CASE("a cast to text keeps the name of its column in a derived table") {
+    check_in_new_york({
+        {"SELECT u.i || k FROM (SELECT 1 i) t, LATERAL (SELECT 2 k, i::text) u", "12"},
+        {"SELECT u.i FROM (SELECT z.*, i::text FROM (SELECT 1 i) t, (SELECT 2, 3) z) u", "1"},
+        {"SELECT min(i) FROM (SELECT i::text FROM (SELECT 1 i) t UNION SELECT '2') u", "1"},
+        {"WITH u AS (SELECT i::text FROM (SELECT 1 i) t) SELECT i FROM u", "1"},
     });
 }
 

@@ -19,21 +19,16 @@ namespace {
 using duckdb::LogicalTypeId;
 using duckdb::Value;
 
-std::size_t length_modifier(const Call& call) {
-    if (call.integer(1) < 1)
+std::size_t length_modifier(std::int64_t modifier) {
+    if (modifier < 1)
         raise({.sqlstate = "22023", .message = "the length of a type must be at least 1"});
-    return static_cast<std::size_t>(call.integer(1));
-}
-
-Value fit_text(Call& call) {
-    return text_value(
-        call.text(0).substr(0, place_of_character(call.text(0), length_modifier(call))));
+    return static_cast<std::size_t>(modifier);
 }
 
 /// An integer keeps its lowest bits and its sign. A string keeps its start, and is padded if the
 /// third argument is true.
 Value fit_bits(Call& call) {
-    const std::size_t length = length_modifier(call);
+    const std::size_t length = length_modifier(call.integer(1));
     expect_room_for_value(length);
     std::string digits = call.value(0).DefaultCastAs(LogicalTypeId::BIT).ToString();
     if (call.type(0).IsIntegral()) {
@@ -45,39 +40,85 @@ Value fit_bits(Call& call) {
     return Value::BIT(digits);
 }
 
-std::int64_t fit_micros(const Call& call, std::int64_t micros) {
-    return value_or_raise(builtins::round_micros(micros, call.integer(1)));
+template <class T, class Change>
+void change_cells(duckdb::Vector& flat, std::size_t count, const Change& change) {
+    T* const cells = duckdb::FlatVector::GetData<T>(flat);
+    for (std::size_t row = 0; row < count; ++row)
+        if (!duckdb::FlatVector::IsNull(flat, row)) cells[row] = change(cells[row]);
 }
 
-/// Ties are rounded away from PostgreSQL's epoch.
-Value fit_timestamp(Call& call) {
-    if (!is_finite_time(call.integer(0))) return call.value(0);
-    const auto since_2000 =
-        value_or_raise(builtins::add_micros(call.integer(0), -forms::kUsTo2000));
-    return call.time(
-        value_or_raise(builtins::add_micros(fit_micros(call, since_2000), forms::kUsTo2000)));
+void fit_cells(duckdb::Vector& flat, std::size_t count, std::int64_t modifier) {
+    const auto round = [&](std::int64_t micros) {
+        return value_or_raise(builtins::round_micros(micros, modifier));
+    };
+    switch (flat.GetType().id()) {
+        case LogicalTypeId::LIST:
+            return fit_cells(duckdb::ListVector::GetEntry(flat),
+                             duckdb::ListVector::GetListSize(flat), modifier);
+        case LogicalTypeId::VARCHAR:
+            return change_cells<duckdb::string_t>(flat, count, [&](const duckdb::string_t& text) {
+                const std::size_t size =
+                    place_of_character({text.GetData(), text.GetSize()}, length_modifier(modifier));
+                return duckdb::string_t(text.GetData(), static_cast<std::uint32_t>(size));
+            });
+        case LogicalTypeId::TIMESTAMP:
+        case LogicalTypeId::TIMESTAMP_TZ:
+            return change_cells<std::int64_t>(flat, count, [&](std::int64_t time) {
+                if (!is_finite_time(time)) return time;
+                // Ties are rounded away from PostgreSQL's epoch.
+                time = round(value_or_raise(builtins::add_micros(time, -forms::kUsTo2000)));
+                return value_or_raise(builtins::add_micros(time, forms::kUsTo2000));
+            });
+        case LogicalTypeId::TIME:
+            return change_cells<std::int64_t>(flat, count, round);
+        case LogicalTypeId::TIME_TZ:
+            return change_cells<duckdb::dtime_tz_t>(flat, count, [&](duckdb::dtime_tz_t time) {
+                return duckdb::dtime_tz_t(duckdb::dtime_t(round(time.time().micros)),
+                                          time.offset());
+            });
+        case LogicalTypeId::INTERVAL:
+            return change_cells<duckdb::interval_t>(flat, count, [&](duckdb::interval_t given) {
+                return duckdb::interval_t{given.months, given.days, round(given.micros)};
+            });
+        default:
+            return;
+    }
 }
 
-Value fit_zoned_time(Call& call) {
-    const builtins::Moment time = *call.moment(0);
-    return Value::TIMETZ({duckdb::dtime_t(fit_micros(call, time.local_micros)), *time.offset});
+/// The modifier is a constant.
+void fit_chunk(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
+    if (input.size() == 0) return;
+    const Call call(input, state, result.GetType());
+    duckdb::Vector fitted(result.GetType(), input.size());
+    copy_with_modifier(input.data[0], fitted, input.size(), call.optional_integer(1).value_or(-1));
+    result.Reference(fitted);
+    if (input.AllConstant()) result.SetVectorType(duckdb::VectorType::CONSTANT_VECTOR);
 }
 
-Value fit_interval(Call& call) {
-    const builtins::Interval given = call.interval(0);
-    return Value::INTERVAL(given.months, given.days, fit_micros(call, given.micros));
+constexpr Builtin modifier_for(std::string_view signature) {
+    return {kModifierFunction, signature, nullptr, 0, nullptr, fit_chunk};
 }
 
 constexpr Builtin kModifierBuiltins[] = {
-    {kModifierFunction, "text int -> text", fit_text},
+    modifier_for("text int -> text"),
+    modifier_for("timestamp int -> timestamp"),
+    modifier_for("timestamptz int -> timestamptz"),
+    modifier_for("time int -> time"),
+    modifier_for("timetz int -> timetz"),
+    modifier_for("interval int -> interval"),
+    modifier_for("array int -> array"),
     {kModifierFunction, "any int bool -> bit", fit_bits},
-    {kModifierFunction, "timestamp int -> timestamp", fit_timestamp},
-    {kModifierFunction, "timestamptz int -> timestamptz", fit_timestamp},
-    {kModifierFunction, "time int -> time",
-     [](Call& call) { return call.time(fit_micros(call, call.integer(0))); }},
-    {kModifierFunction, "timetz int -> timetz", fit_zoned_time},
-    {kModifierFunction, "interval int -> interval", fit_interval},
 };
+
+/// Returns the type within all brackets, whose number it adds to `dimension_count`. May be null.
+const duckdb::TypeExpression* written_element_type(const duckdb::ParsedExpression& written,
+                                                   std::size_t& dimension_count) {
+    if (written.GetExpressionClass() != duckdb::ExpressionClass::TYPE) return nullptr;
+    const auto& type = written.Cast<duckdb::TypeExpression>();
+    if (type.GetChildren().empty() || !equal_ignoring_case(type.GetTypeName(), "list"))
+        return &type;
+    return written_element_type(*type.GetChildren()[0], ++dimension_count);
+}
 
 /// The grammar also supplies modifiers: 1 for a bare BIT, and the fields of INTERVAL DAY.
 bool is_modifier_written(const duckdb::TypeExpression& type, std::string_view text) {
@@ -94,12 +135,19 @@ std::span<const Builtin> modifier_builtins() {
     return kModifierBuiltins;
 }
 
+void copy_with_modifier(const duckdb::Vector& source, duckdb::Vector& result, std::size_t count,
+                        std::int64_t modifier) {
+    duckdb::VectorOperations::Copy(source, result, count, 0, 0);
+    fit_cells(result, count, modifier);
+}
+
 void apply_type_modifier(duckdb::CastExpression& cast, std::string_view text) {
     if (cast.cast_type.id() != LogicalTypeId::UNBOUND) return;
-    const auto& written = *duckdb::UnboundType::GetTypeExpression(cast.cast_type);
-    if (written.GetExpressionClass() != duckdb::ExpressionClass::TYPE) return;
-    const auto& type = written.Cast<duckdb::TypeExpression>();
-    if (type.GetChildren().empty()) return;
+    std::size_t dimension_count = 0;
+    const auto* const element = written_element_type(
+        *duckdb::UnboundType::GetTypeExpression(cast.cast_type), dimension_count);
+    if (element == nullptr || element->GetChildren().empty()) return;
+    const auto& type = *element;
     const auto& modifier = *type.GetChildren().back();
     if (modifier.GetExpressionClass() != duckdb::ExpressionClass::CONSTANT) return;
     const Value& number = modifier.Cast<duckdb::ConstantExpression>().value;
@@ -112,12 +160,14 @@ void apply_type_modifier(duckdb::CastExpression& cast, std::string_view text) {
     const bool is_rounded = (name.starts_with("time") || name == "interval") &&
                             number.GetValue<double>() < builtins::kMicrosDigits;
     if (!is_bits && !is_rounded && name != "varchar") return;
+    if (is_bits && dimension_count > 0) return;
     // DuckDB's TIMESTAMP(p) would round once before.
+    duckdb::LogicalType exact = LogicalTypeId::TIMESTAMP;
+    for (std::size_t i = 0; i < dimension_count; ++i) exact = duckdb::LogicalType::LIST(exact);
     if (!is_bits || cast.try_cast ||
         cast.child->GetExpressionClass() == duckdb::ExpressionClass::PARAMETER)
         cast.child = duckdb::make_uniq<duckdb::CastExpression>(
-            name == "timestamp" ? duckdb::LogicalType(LogicalTypeId::TIMESTAMP) : cast.cast_type,
-            std::move(cast.child), cast.try_cast);
+            name == "timestamp" ? exact : cast.cast_type, std::move(cast.child), cast.try_cast);
     cast.child = make_call(builtin_name(kModifierFunction), std::move(cast.child), modifier.Copy());
     if (is_bits)
         cast.child->Cast<duckdb::FunctionExpression>().children.push_back(

@@ -11,11 +11,13 @@
 #include <duckdb/common/types/column/column_data_collection.hpp>
 
 #include "base/assert.h"
+#include "ddl/column_types.h"
 #include "duck/errors.h"
 #include "duck/keyed_rows.h"
 #include "duck/keyed_scan.h"
 #include "duck/plan_copies.h"
 #include "duck/transaction.h"
+#include "duck/type_modifiers.h"
 #include "duck/view_table.h"
 
 namespace dlog::duck {
@@ -220,6 +222,23 @@ void offer_rows(ClientContext& context, std::vector<std::string> names, RowsPtr 
 
 void add_offered_function(duckdb::DatabaseInstance& database) {
     add_table_function(database, {"dlog_offered", {}, scan_offer, bind_offer, start_offer});
+}
+
+void round_times(ClientContext& context, const LogTable& table, duckdb::DataChunk& rows) {
+    for (std::size_t i = 0; i < table.sources().size(); ++i) {
+        if (table.sources()[i] < Source::kField) continue;
+        const engine::Field& field = table.topic()->fields[field_index(table.sources()[i])];
+        const auto digits = ddl::precision_of(field.type);
+        if (!digits || field.is_key) continue;
+        const auto is_compared = [&](const Constraint& constraint) {
+            return has_key(constraint) && std::ranges::count(constraint.columns, field.name) > 0;
+        };
+        const Constraints constraints = constraints_of(context, *table.topic());
+        if (constraints && std::ranges::any_of(*constraints, is_compared)) continue;
+        duckdb::Vector rounded(rows.data[i].GetType(), rows.size());
+        copy_with_modifier(rows.data[i], rounded, rows.size(), *digits);
+        rows.data[i].Reference(rounded);
+    }
 }
 
 }  // namespace dlog::duck

@@ -85,4 +85,8 @@ inline constexpr const char* kOfferedRows = "dlog_offered()";
 void offer_rows(duckdb::ClientContext& context, std::vector<std::string> names, RowsPtr rows);
 void add_offered_function(duckdb::DatabaseInstance& database);
 
+/// Rounds the columns that declare a precision, such as `timestamp(3)`. `rows` has the table's own
+/// columns. Keys and foreign keys stay exact, since ON CONFLICT has already compared them.
+void round_times(duckdb::ClientContext& context, const LogTable& table, duckdb::DataChunk& rows);
+
 }  // namespace dlog::duck
