@@ -4,6 +4,8 @@
 #include <unordered_set>
 #include <utility>
 
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
+
 #include "builtins/texts.h"
 #include "duck/builtin.h"
 #include "duck/memory_limit.h"
@@ -189,7 +191,11 @@ Value threshold_bucket(Call& call) {
 const char* unless_array_subscript(BoundArguments& arguments) {
     const LogicalTypeId container = arguments.back()->return_type.id();
     arguments.pop_back();
-    return container == LogicalTypeId::LIST ? "pg:subscript" : "";
+    if (container != LogicalTypeId::LIST) return "";
+    if (arguments[0]->return_type.IsNumeric())
+        arguments[0] = duckdb::BoundCastExpression::AddDefaultCastToType(
+            std::move(arguments[0]), duckdb::LogicalType::BIGINT);
+    return "pg:subscript";
 }
 
 /// unnest() returns the elements of all dimensions.

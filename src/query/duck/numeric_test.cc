@@ -95,6 +95,11 @@ TEST_CASE_FIXTURE(Prices, "no function rounds to the type of its first argument"
           "3|-4|1\n");
 }
 
+TEST_CASE_FIXTURE(Prices, "a computed array subscript is rounded to an integer") {
+    CHECK(sql("SELECT (ARRAY[7, 8])[floor(r + 1)], (ARRAY[7, 8])[price / 0.6] FROM prices WHERE "
+              "id = 1") == "7|8\n");
+}
+
 TEST_CASE_FIXTURE(Prices, "operands of different types meet in the wider one") {
     CHECK(sql("SELECT count(*) FILTER (r = 0.1), count(*) FILTER (r = 0.1::real), count(*) FILTER "
               "(r IN (0.1, 0.2)) FROM prices") == "0|1|2\n");
