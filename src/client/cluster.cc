@@ -120,9 +120,18 @@ port::Task<Result<ConnectionPtr>> Cluster::connect(NodeId node, Lane lane) {
 
 port::Task<Result<ConnectionPtr>> Cluster::any_connection() {
     if (is_closed_) co_return unexpected(Error{.kind = ErrorKind::kClosed});
+    // A bootstrap connection stays open after its broker has lost power. The failure of the
+    // broker's own connection shows that, and a second timeout would use up the caller's deadline.
+    const auto has_failed = [this](const port::Endpoint& endpoint) {
+        return std::ranges::any_of(nodes_, [&](const auto& entry) {
+            const ConnectionPtr& connection = entry.second->line(Lane::kCalls).connection;
+            return entry.second->endpoint == endpoint && connection && !connection->is_open();
+        });
+    };
     std::vector<NodeId> ids;
     for (const auto& [id, node] : nodes_) {
-        if (ConnectionPtr open = open_connection(id)) co_return open;
+        const ConnectionPtr open = open_connection(id);
+        if (open && (id.value >= 0 || !has_failed(node->endpoint))) co_return open;
         ids.push_back(id);
     }
     // Real nodes first, then the bootstrap addresses.
