@@ -94,11 +94,11 @@ TEST_CASE("a written time is rounded to the precision of its column") {
         TestingSession sql(std::make_shared<TestingLog>());
         REQUIRE(sql("CREATE TABLE t (id INT" + key + ", a time(0), b timestamp(2))") == "");
         CHECK(sql("INSERT INTO t (id, a, b) VALUES (1, '1:00:00.6', '2024-01-02 3:04:05.678') "
-                  "RETURNING a") == "01:00:01\n");
-        CHECK(sql("SELECT a, b FROM t") == "01:00:01|2024-01-02 03:04:05.68\n");
+                  "RETURNING a::text") == "01:00:01\n");
+        CHECK(sql("SELECT a::text, b::text FROM t") == "01:00:01|2024-01-02 03:04:05.68\n");
         if (key.empty()) continue;
         CHECK(sql("UPDATE t SET a = '2:00:00.4' WHERE id = 1") == "");
-        CHECK(sql("SELECT a FROM t") == "02:00:00\n");
+        CHECK(sql("SELECT a::text FROM t") == "02:00:00\n");
     }
 }
 
