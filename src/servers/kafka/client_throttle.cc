@@ -10,7 +10,6 @@
 #include "kafka/request.h"
 #include "node/core.h"
 #include "node/peer_address.h"
-#include "port/time_slice.h"
 
 namespace dlog::kafka {
 
@@ -201,14 +200,12 @@ Duration charge_inner_fetch(node::Core& core, const access::Caller& caller,
 }
 
 port::Task<void> share_loop(const Request* request) {
-    // Each handler starts the slice again when it resumes, so one for each core suffices.
-    thread_local port::TimeSlice slice;
     const port::Ports& ports = request->core->ports;
     RequestQuota& quota = *request->quota;
     if (quota.has_waited && quota.checkpoint >= ports.clock.now()) {
         quota.busy = quota.busy + (ports.clock.exact_now() - quota.checkpoint);
     }
-    co_await slice.yield_if_due(ports);
+    co_await quota.slice.yield_if_due(ports);
     if (quota.has_waited) quota.checkpoint = ports.clock.exact_now();
 }
 

@@ -13,6 +13,7 @@
 #include "guard/quota_meters.h"
 #include "metadata/client_quotas.h"
 #include "port/task.h"
+#include "port/time_slice.h"
 
 namespace dlog::access {
 struct Caller;
@@ -62,6 +63,7 @@ struct RequestQuota {
     bool has_waited = false;
     /// When `share_loop` last returned.
     Instant checkpoint;
+    port::TimeSlice slice = {};
     /// The response counts against consumer_byte_rate.
     bool is_consuming = false;
     /// Disk space that the request takes beyond its own size. The handler sets it.
