@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/key_partition.h"
 #include "base/quotes.h"
 #include "base/result.h"
@@ -59,26 +60,51 @@ port::Task<Result<KeyAnswer>> read_answer(SqlSession* session) {
     }
 }
 
+/// In SQL, a declared column hides the record's column of the same name.
+Result<void> check_column_names(const std::string& topic,
+                                const std::vector<schema::Column>& columns) {
+    for (const schema::Column& column : columns) {
+        for (const char* name :
+             {"_key", "_value", "_partition", "_offset", "_timestamp", "_error", "_rest"}) {
+            if (!equal_ignoring_case(column.name, name)) continue;
+            return unexpected(broker_error(
+                protocol::ErrorCode::kInvalidRequest,
+                topic + " declares the column " + name +
+                    ", a name that key-value access needs: rename the column, or use SQL"));
+        }
+    }
+    return {};
+}
+
+/// A cast of bytes to text would escape them.
+std::string document_text_sql(const schema::Column& column) {
+    const std::string name = in_quotes(column.name, '"');
+    for (const char* type : {"blob", "bytea", "binary", "varbinary"}) {
+        if (equal_ignoring_case(column.type, type)) return "convert_from(" + name + ", 'UTF8')";
+    }
+    return name + "::VARCHAR";
+}
+
 /// The start of a query for entries, which `KeyReader::select` continues.
 port::Task<Result<std::string>> select_key_and_value(Cluster* cluster, std::string topic,
                                                      bool has_rows, Instant deadline) {
-    if (!has_rows) {
-        co_return "SELECT k, CASE WHEN is_split THEN error('the key ' || k || ' has records in "
-                  "several partitions: run dlog topic repartition, and give all producers one "
-                  "partitioner') ELSE v END AS v, ";
-    }
     std::vector<std::string> names = {"model", "schema"};
     DLOG_CO_TRY_ASSIGN(SettingValues settings, co_await describe_table_settings(
                                                    *cluster, topic, std::move(names), deadline));
     const auto columns =
         schema::parse_columns(settings["schema"]).value_or(std::vector<schema::Column>());
+    DLOG_CO_TRY(check_column_names(topic, columns));
+    if (!has_rows) {
+        co_return "SELECT k, CASE WHEN is_split THEN error('the key ' || k || ' has records in "
+                  "several partitions: run dlog topic repartition, and give all producers one "
+                  "partitioner') ELSE v END AS v, ";
+    }
     const auto document = std::ranges::find(columns, false, &schema::Column::is_key);
     if (settings["model"] != "document" || document == columns.end()) {
         co_return "SELECT _key AS k, dlog_row(_dlog_table, _rest) AS v, ";
     }
     // An unreadable document is NULL in SQL, but its key exists and has a version.
-    co_return "SELECT _key AS k, coalesce(" + in_quotes(document->name, '"') +
-        "::VARCHAR, 'null') AS v, ";
+    co_return "SELECT _key AS k, coalesce(" + document_text_sql(*document) + ", 'null') AS v, ";
 }
 
 }  // namespace

@@ -88,6 +88,13 @@ def test_a_column_does_not_hide_the_row(store):
     assert json.loads(store("kv", "get", "colors", "1")) == {"k": 1, "r": 2}
 
 
+@pytest.mark.parametrize("column", ["_key", "_value", "_offset"])
+def test_a_column_that_hides_a_part_of_the_record_is_an_error(store, column):
+    store("sql", "-c", f"CREATE TABLE hides{column} (id INT PRIMARY KEY, {column} TEXT)")
+    for command in ("get", "scan"):
+        assert f"declares the column {column}" in store.run("kv", command, f"hides{column}", "1").stderr
+
+
 def test_a_document_column_that_holds_no_text_is_an_error(store):
     store("sql", "-c", "CREATE TABLE odd (id INT PRIMARY KEY, doc STRUCT(a INT)) WITH (model = 'document')")
     assert "must be JSON or text" in store.run("sql", "-c", "INSERT INTO odd VALUES (1, {'a': 1})").stderr

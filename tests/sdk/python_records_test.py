@@ -172,6 +172,20 @@ def test_a_schema_violation_is_not_a_conflict(client, name):
     assert Decimal(table.get(1).value["n"]) == number
 
 
+def test_a_table_that_hides_the_key_is_rejected(client, name):
+    client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, _key TEXT)")
+    with pytest.raises(dlog.UsageError, match="declares the column _key"):
+        client.table(name)
+
+
+def test_a_bytea_document_is_not_escaped(client, run, name):
+    settings = {"cleanup.policy": "compact", "model": "document", "schema": "k TEXT PRIMARY KEY, v BYTEA"}
+    client.admin.create_topic(name, settings=settings)
+    table = client.table(name)
+    table.put("a", '"café"')
+    assert table.get("a").value == run(BINARY, "kv", "get", name, "a").strip() == '"café"'
+
+
 @pytest.mark.parametrize("documents", [False, True])
 def test_a_table_without_columns_holds_text_that_the_cli_shares(client, run, name, documents):
     if documents:

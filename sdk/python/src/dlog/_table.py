@@ -21,6 +21,7 @@ ABSENT: Final = -1
 """The version of a key that has no value."""
 
 _SAMPLED_PARTITIONS_MAX = 16
+_RECORD_COLUMNS = {"_key", "_value", "_partition", "_offset", "_timestamp", "_error", "_rest"}
 _REPAIR = "run dlog topic repartition, and give all producers one partitioner"
 
 
@@ -58,12 +59,20 @@ class Table:
         self._constraints = statement_words(settings.get("constraints", ""))
         self._is_sampled = False
         described = client.query_sql(f"DESCRIBE {identifier(name)}").rows() if self._has_columns else []
+        if hidden := _RECORD_COLUMNS & {column["column_name"].lower() for column in described}:
+            raise UsageError(
+                f"{name!r} declares the column {min(hidden)}, a name that key-value access needs: "
+                "rename the column, or use SQL"
+            )
         columns = [column for column in described if not column["key"]]
         self._required = [column["column_name"] for column in columns if column["null"] == "NO"]
         if settings.get("model") == "document":
             self._has_columns = False
+            document = identifier(columns[0]["column_name"])
+            if columns[0]["column_type"] == "BLOB":  # A cast would escape the bytes.
+                document = f"convert_from({document}, 'UTF8')"
             # An unreadable document is NULL in SQL, but its key exists and has a version.
-            self._value_sql = f"coalesce({identifier(columns[0]['column_name'])}::VARCHAR, 'null')"
+            self._value_sql = f"coalesce({document}::VARCHAR, 'null')"
         self._has_primary_key = False
         try:
             client._look_up(f"SELECT _value FROM {identifier(name)} LIMIT 0")
