@@ -96,7 +96,11 @@ def test_a_column_that_hides_a_part_of_the_record_is_an_error(store, column):
 
 
 def test_a_document_column_that_holds_no_text_is_an_error(store):
-    store("sql", "-c", "CREATE TABLE odd (id INT PRIMARY KEY, doc STRUCT(a INT)) WITH (model = 'document')")
+    columns = "id INT PRIMARY KEY, doc STRUCT(a INT)"
+    create = f"CREATE TABLE odd ({columns}) WITH (model = 'document')"
+    assert "must be JSON or text" in store.run("sql", "-c", create).stderr
+    settings = ["--config", "model=document", "--config", "cleanup.policy=compact", "--config", f"schema={columns}"]
+    store("topic", "create", "odd", *settings)
     assert "must be JSON or text" in store.run("sql", "-c", "INSERT INTO odd VALUES (1, {'a': 1})").stderr
     store("kv", "put", "odd", "1", '{"a":1}')
     assert "must be JSON or text" in store("sql", "--format", "csv", "-c", "SELECT _error FROM odd")

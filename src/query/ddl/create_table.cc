@@ -90,6 +90,19 @@ Result<std::string> read_setting_value(Database& database, SqlReader& reader) {
     return value.value_or("");
 }
 
+/// A document is stored as the record's value, without conversion.
+Done check_document_column(const Table& table, const Settings& settings) {
+    const auto model = settings.find("model");
+    if (model == settings.end() || model->second != "document") return {};
+    for (const engine::Field& field : table.fields) {
+        const std::string type = engine_type(field.type);
+        if (field.is_key || type == "VARCHAR" || type == "JSON" || type == "JSONB") continue;
+        return fail("42804", "document column " + quoted(field.name) +
+                                 " must be JSON or text, not " + field.type);
+    }
+    return {};
+}
+
 }  // namespace
 
 Result<Settings> read_settings(Database& database, SqlReader& reader) {
@@ -140,6 +153,7 @@ Done create_table(Database& database, SqlReader& reader) {
         settings.emplace("retention.ms", "-1");
         return save_table(database, table, std::move(settings));
     }
+    DLOG_TRY(check_document_column(table, settings));
     // With the time of the append, the last record would always win.
     if (const auto strategy = settings.find("compaction.strategy");
         strategy != settings.end() && strategy->second == "timestamp")
