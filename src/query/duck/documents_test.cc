@@ -60,6 +60,19 @@ TEST_CASE("the value of a record is the document as it was given") {
               .starts_with("k|" + document + "|NULL\nl|NULL|doc: the value is no JSON"));
 }
 
+TEST_CASE("xpath prints the inherited namespace declarations that an element uses") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    const auto print = [&](const std::string& inner) {
+        return sql("SELECT unnest(xpath($1, '/*/*/*'))",
+                   {"<a xmlns='u' xmlns:n='v' xmlns:unused='w'>" + inner + "</a>"});
+    };
+    CHECK(print("<b><c><d n:x='1'/></c></b>") ==
+          "<c xmlns=\"u\" xmlns:n=\"v\"><d n:x=\"1\"/></c>\n");
+    CHECK(print("<b xmlns:n='near'><n:c x='1'/></b>") == "<n:c xmlns:n=\"near\" x=\"1\"/>\n");
+    CHECK(print("<b xmlns=''><c/></b>") == "<c/>\n");
+    CHECK(print("<b><c xmlns='own'/></b>") == "<c xmlns=\"own\"/>\n");
+}
+
 TEST_CASE("a dataset may be called calls") {
     TestingSession sql(std::make_shared<TestingLog>());
     CHECK(sql("CREATE DOCUMENTS calls") == "");

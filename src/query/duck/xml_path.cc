@@ -1,6 +1,9 @@
 #include "duck/xml_path.h"
 
+#include <ranges>
+#include <set>
 #include <utility>
+#include <vector>
 
 #include "duck/errors.h"
 #include "duck/xpath_parser.h"
@@ -23,11 +26,54 @@ class TextWriter : public pugi::xml_writer {
     std::string& text_;
 };
 
-std::string node_text(const pugi::xpath_node& found) {
+/// The names of the declarations that an element and its descendants use: `xmlns`, `xmlns:n`.
+std::set<std::string> used_declarations(const pugi::xml_node& element) {
+    std::set<std::string> used;
+    const auto add = [&](std::string_view name) {
+        const std::size_t colon = name.find(':');
+        used.insert(colon == std::string_view::npos
+                        ? "xmlns"
+                        : "xmlns:" + std::string(name.substr(0, colon)));
+    };
+    const auto visit = [&](const pugi::xml_node& node) {
+        if (node.type() == pugi::node_element) add(node.name());
+        for (const pugi::xml_attribute& attribute : node.attributes())
+            if (std::string_view(attribute.name()).contains(':')) add(attribute.name());
+        return false;
+    };
+    visit(element);
+    element.find_node(visit);
+    return used;
+}
+
+/// The ancestors' namespace declarations that an element needs to keep its meaning on its own.
+std::vector<pugi::xml_attribute> inherited_declarations(const pugi::xml_node& element,
+                                                        xpath::Steps& steps) {
+    if (!steps.may_have_namespaces()) return {};
+    std::set<std::string> missing = used_declarations(element);
+    std::vector<pugi::xml_attribute> inherited;
+    for (pugi::xml_node at = element; at && !missing.empty(); at = at.parent()) {
+        steps.count();
+        for (const pugi::xml_attribute& attribute : at.attributes()) {
+            steps.count();
+            if (missing.erase(attribute.name()) > 0 && at != element && *attribute.value() != '\0')
+                inherited.push_back(attribute);
+        }
+    }
+    return inherited;
+}
+
+std::string node_text(const pugi::xpath_node& found, xpath::Steps& steps) {
     if (found.attribute()) return found.attribute().value();
-    const pugi::xml_node node = found.node();
+    pugi::xml_node node = found.node();
     if (node.type() != pugi::node_element && node.type() != pugi::node_document)
         return node.value();
+    pugi::xml_document copy;
+    if (const auto inherited = inherited_declarations(node, steps); !inherited.empty()) {
+        node = copy.append_copy(node);
+        for (const pugi::xml_attribute& declaration : std::views::reverse(inherited))
+            node.prepend_copy(declaration);
+    }
     std::string text;
     TextWriter writer(text);
     node.print(writer, "", pugi::format_raw | pugi::format_no_declaration, pugi::encoding_utf8);
@@ -64,7 +110,8 @@ std::size_t XmlPathFinder::find(std::string_view xml) {
 
 std::string XmlPathFinder::text(std::size_t index) {
     const auto* const nodes = std::get_if<xpath::Nodes>(&found_);
-    return nodes == nullptr ? evaluator_.text_of(found_) : node_text(nodes->at(index));
+    return nodes == nullptr ? evaluator_.text_of(found_)
+                            : node_text(nodes->at(index), evaluator_.steps());
 }
 
 }  // namespace dlog::duck

@@ -28,6 +28,7 @@ class Evaluator {
     /// To be called before each document, with its size.
     void begin(std::string_view xml) { steps_.begin(xml); }
     std::string text_of(const Value& value);
+    Steps& steps() { return steps_; }
 
   private:
     Nodes nodes_of(const Expression& expression, const Place& place);
