@@ -79,7 +79,9 @@ std::string fault_of_draining(const State& state, NodeId node) {
                    std::to_string(partition.wanted().size()) + ", but without node " +
                    std::to_string(node.value) + " only " + std::to_string(active) +
                    (active == 1 ? " node takes" : " nodes take") +
-                   " replicas. Add a node first, or move the topic to fewer replicas.";
+                   " replicas. Add a node first, or move the topic to fewer replicas. "
+                   "A new node can join only while all controllers are up: give the replacement of "
+                   "a dead controller that node's number and address instead.";
         }
     }
     return {};

@@ -119,7 +119,9 @@ TEST_CASE("a node is not drained when the others are too few for what it holds")
     CHECK(refusal.code == ErrorCode::kPolicyViolation);
     CHECK(refusal.message ==
           "Topic 't' has a replication factor of 3, but without node 1 only 2 nodes take replicas. "
-          "Add a node first, or move the topic to fewer replicas.");
+          "Add a node first, or move the topic to fewer replicas. "
+          "A new node can join only while all controllers are up: give the replacement of a dead "
+          "controller that node's number and address instead.");
     cluster.add_nodes(4, 4);
     CHECK(cluster.ask(DrainNode{NodeId(1)}).code == ErrorCode::kNone);
     // Node 4 holds nothing, but what node 1 holds needs it.
