@@ -88,17 +88,17 @@ std::string document_text_sql(const schema::Column& column) {
 /// The start of a query for entries, which `KeyReader::select` continues.
 port::Task<Result<std::string>> select_key_and_value(Cluster* cluster, std::string topic,
                                                      bool has_rows, Instant deadline) {
+    if (!has_rows) {
+        co_return "SELECT k, CASE WHEN is_split THEN error('the key ' || k || ' has records in "
+                  "several partitions: run dlog topic repartition, and give all producers one "
+                  "partitioner') ELSE v END AS v, ";
+    }
     std::vector<std::string> names = {"model", "schema"};
     DLOG_CO_TRY_ASSIGN(SettingValues settings, co_await describe_table_settings(
                                                    *cluster, topic, std::move(names), deadline));
     const auto columns =
         schema::parse_columns(settings["schema"]).value_or(std::vector<schema::Column>());
     DLOG_CO_TRY(check_column_names(topic, columns));
-    if (!has_rows) {
-        co_return "SELECT k, CASE WHEN is_split THEN error('the key ' || k || ' has records in "
-                  "several partitions: run dlog topic repartition, and give all producers one "
-                  "partitioner') ELSE v END AS v, ";
-    }
     const auto document = std::ranges::find(columns, false, &schema::Column::is_key);
     if (settings["model"] != "document" || document == columns.end()) {
         co_return "SELECT _key AS k, dlog_row(_dlog_table, _rest) AS v, ";
@@ -192,6 +192,13 @@ port::Task<Result<void>> KeyReader::prepare(Instant deadline) {
         }
     }
     if (!has_rows_) {
+        std::vector<std::string> names = {"schema"};
+        DLOG_CO_TRY_ASSIGN(
+            SettingValues settings,
+            co_await describe_table_settings(cluster_, topic_, std::move(names), deadline));
+        if (const auto columns = schema::parse_columns(settings["schema"])) {
+            DLOG_CO_TRY(check_column_names(topic_, *columns));
+        }
         DLOG_CO_TRY_ASSIGN(const auto strategy,
                            co_await describe_strategy(cluster_, topic_, deadline));
         if (strategy.is_ranked()) {
