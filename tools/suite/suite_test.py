@@ -108,5 +108,6 @@ def test_some_slice_runs_the_long_tests_of_each_directory(monkeypatch):
     for group in groups.GROUPS.values():
         if group.tier == Tier.FULL:
             group.run()
-    directories = {f"tests/{file.parent.name}" for file in programs.ROOT.glob("tests/*/*_test.py")}
-    assert directories == {word for call in calls for word in call if word.startswith("tests/")}
+    selected = {programs.ROOT / word for call in calls for word in call if word.startswith("tests/")}
+    assert all(path.exists() for path in selected)
+    assert [file for file in programs.ROOT.glob("tests/*/*_test.py") if not {file, file.parent} & selected] == []
