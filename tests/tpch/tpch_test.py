@@ -55,8 +55,8 @@ def test_all_rows_are_there(tables, topics):
 
 
 def is_same(left, right) -> bool:
-    """The sum of fractions depends on their order."""
-    if isinstance(left, float) and isinstance(right, float):
+    """DuckDB's quotients and averages are floats, and DLog's are decimal."""
+    if left is not None and isinstance(right, float):
         return math.isclose(left, right, rel_tol=1e-9)
     return left == right
 
