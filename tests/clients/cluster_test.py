@@ -129,11 +129,15 @@ def leaders(cluster, topic: str) -> list[int]:
 
 def test_leaders_are_followed_wherever_they_move(client, cluster, topic):  # noqa: F811
     create(cluster, topic, PARTITIONS, 3)
+    admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
     at_first: list[int] = []
 
     def have_begun() -> bool:
+        # Another replica can win a partition's first election, and then transfers leadership to the preferred one.
+        partitions = admin.list_topics(topic, timeout=PATIENCE_S).topics[topic].partitions
+        preferred = [partitions[number].replicas[0] for number in sorted(partitions)]
         at_first[:] = leaders(cluster, topic)
-        return set(at_first) == {1, 2, 3}
+        return set(at_first) == {1, 2, 3} and at_first == preferred
 
     eventually(have_begun, "a leader on each node")
     with member(client, cluster, topic) as one, Flow(client, cluster, topic) as flow:
