@@ -420,7 +420,7 @@ port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large
     }
     if (!could_decide) co_return could_decide;
     DLOG_CO_TRY(check_leadership());
-    // Another node has led in between.
+    // The decision is stale if a different controller has committed records since.
     if (folded_ != decided_at) co_return std::unexpected(not_controller());
     if (!batch) co_return std::unexpected(std::move(batch).error());
     if (batch->empty()) co_return Outcome{};

@@ -29,7 +29,7 @@ constexpr Duration kRepairRetryPause = seconds(30);
 enum class RepairOutcome { kRepaired, kFailed, kIncompatible };
 
 /// By damaged range: the nodes whose copy of it does not fit here, usually because of compaction.
-/// Another attempt would transfer the whole range again, with the same outcome.
+/// The repair skips these nodes, because a retry would transfer the whole range and fail again.
 using IncompatibleNodes =
     std::map<std::tuple<consensus::raft::GroupId, Offset, Offset>, std::set<NodeId>>;
 

@@ -99,7 +99,7 @@ Task<std::expected<std::vector<Buffer>, ErrorCode>> open_batches(node::Core* own
             co_await run_sealer_in_pool(owner, partition.get(), open);
         }
         if (opened) co_return *std::move(opened);
-        // Another node may have begun a keyring since the last look.
+        // The cached keyrings may lack one that a different node has just created.
         const bool is_unknown = opened.error().reason == sealing::Unreadable::Reason::kUnknownKey;
         if (!is_unknown || std::exchange(is_second, true)) {
             report(*owner, *partition, opened.error());

@@ -213,8 +213,8 @@ BatchStage take_recompressed(ProducePart& part, record::Result<Buffer> batch) {
     return BatchStage::kAppend;
 }
 
-/// Nobody would retry a batch without acknowledgements. And the partition takes any sequence from a
-/// producer that it does not know, so the next batch would overtake a dropped one.
+/// Producers do not retry with acks=0. A partition accepts any sequence number from an unknown
+/// producer, so that producer's next batch would overtake a dropped one.
 bool may_drop(const ProducePart& part, const ProduceWork& work,
               const partition::Partition& partition) {
     return work.acks != kAcksNone &&
