@@ -49,8 +49,11 @@ inline constexpr std::int16_t kOpaqueConstraintsLevel = 10;
 /// Adds the topic setting sql.authors.
 inline constexpr std::int16_t kAuthorsLevel = 11;
 
+/// Stored SQL without a recorded author loses all privileges.
+inline constexpr std::int16_t kRequiredAuthorsLevel = 12;
+
 /// The highest feature level that this program understands.
-inline constexpr std::int16_t kLatestFeatureLevel = kAuthorsLevel;
+inline constexpr std::int16_t kLatestFeatureLevel = 12;
 
 /// Kafka's feature that tells clients how to use transactions. It follows the cluster's level.
 inline constexpr std::string_view kTransactionFeatureName = "transaction.version";
