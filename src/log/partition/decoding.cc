@@ -26,11 +26,11 @@ bool is_cheap_to_decode(ByteView batches, record::ReaderScratch& scratch, std::s
     return false;
 }
 
-port::Task<void> run_decoder(port::Spawn* spawn, record::ReaderScratch* scratch, ByteView batches,
+port::Task<void> run_decoder(Offload offload, record::ReaderScratch* scratch, ByteView batches,
                              std::move_only_function<void(record::ReaderScratch&)> decode) {
     // Hashing a record with many empty headers is much slower than decoding it.
     if (is_cheap_to_decode(batches, *scratch, kDecodedOnLoopBytes / 4)) co_return decode(*scratch);
-    co_await spawn->offload([&decode] {
+    co_await offload([&decode] {
         record::ReaderScratch own;
         decode(own);
     });

@@ -6,7 +6,6 @@
 #include <functional>
 
 #include "base/bytes.h"
-#include "port/spawn.h"
 #include "port/task.h"
 #include "record/reader.h"
 
@@ -20,10 +19,13 @@ inline constexpr std::size_t kDecodedOnLoopBytes = 2 << 20;
 [[nodiscard]] bool is_cheap_to_decode(ByteView batches, record::ReaderScratch& scratch,
                                       std::size_t bytes_max = kDecodedOnLoopBytes);
 
-/// Calls `decode` at once with `scratch` if the batches are cheap to decode. Otherwise it runs in
-/// the compute pool with a scratch of its own, so it may touch nothing that a core owns.
+/// Runs a job in the compute pool, within the share of the user or service that it is for.
+using Offload = std::function<port::Task<void>(std::move_only_function<void()>)>;
+
+/// Calls `decode` at once with `scratch` if the batches are cheap to decode. Otherwise `offload`
+/// runs it with a scratch of its own, so it may touch nothing that a core owns.
 [[nodiscard]] port::Task<void> run_decoder(
-    port::Spawn* spawn, record::ReaderScratch* scratch, ByteView batches,
+    Offload offload, record::ReaderScratch* scratch, ByteView batches,
     std::move_only_function<void(record::ReaderScratch&)> decode);
 
 }  // namespace dlog::partition

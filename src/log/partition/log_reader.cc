@@ -187,7 +187,7 @@ Error LogReader::refuse_damaged() {
 
 // Timestamps.
 
-Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan) {
+Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan, Offload offload) {
     const PartitionState::Work work = state_.begin_work();
     if (scan.needs_index) {
         for (const storage::Segment& segment : log_.segments()) {
@@ -219,10 +219,9 @@ Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan) {
             const Offset first = std::max(scan.from, log_.log_start_offset());
             const ByteView batch = (*item)->bytes;
             Result<std::optional<TimestampOffset>> found;
-            co_await run_decoder(&services_.ports.spawn, &scratch, batch,
-                                 [&](record::ReaderScratch& own) {
-                                     found = find_time_in(batch, scan.time, first, own);
-                                 });
+            co_await run_decoder(offload, &scratch, batch, [&](record::ReaderScratch& own) {
+                found = find_time_in(batch, scan.time, first, own);
+            });
             if (!found) co_return unexpected(found.error());
             if (*found) co_return **found;
         }
@@ -230,18 +229,18 @@ Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan) {
     co_return unexpected(Error::kClosed);
 }
 
-Task<Result<TimestampOffset>> LogReader::offset_for_timestamp(Timestamp time) {
+Task<Result<TimestampOffset>> LogReader::offset_for_timestamp(Timestamp time, Offload offload) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
     const auto scan = log_.find_time(time);
     if (!scan) co_return TimestampOffset{};
-    co_return co_await scan_time(*scan);
+    co_return co_await scan_time(*scan, std::move(offload));
 }
 
-Task<Result<TimestampOffset>> LogReader::offset_of_max_timestamp() {
+Task<Result<TimestampOffset>> LogReader::offset_of_max_timestamp(Offload offload) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
     const auto scan = log_.find_max_time();
     if (!scan) co_return TimestampOffset{};
-    co_return co_await scan_time(*scan);
+    co_return co_await scan_time(*scan, std::move(offload));
 }
 
 }  // namespace dlog::partition

@@ -7,6 +7,7 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "partition/decoding.h"
 #include "partition/partition_types.h"
 #include "port/task.h"
 #include "storage/fwd.h"
@@ -28,8 +29,9 @@ class LogReader {
     /// Reads the log as this replica has it: outlines and emptied batches included.
     [[nodiscard]] port::Task<Result<ReadResult>> read_held(ReadRequest request);
 
-    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_for_timestamp(Timestamp time);
-    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp();
+    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_for_timestamp(Timestamp time,
+                                                                           Offload offload);
+    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp(Offload offload);
 
     /// The latest batch, which ends at `end`, is an outline.
     void note_outline(Offset end) { outlined_to_ = end; }
@@ -44,7 +46,8 @@ class LogReader {
     [[nodiscard]] ReadResult empty_read() const;
     [[nodiscard]] Offset limit_of(const ReadRequest& request) const;
     void add_aborted(const ReadRequest& request, ReadResult& result) const;
-    [[nodiscard]] port::Task<Result<TimestampOffset>> scan_time(storage::TimeScan scan);
+    [[nodiscard]] port::Task<Result<TimestampOffset>> scan_time(storage::TimeScan scan,
+                                                                Offload offload);
 
     // Where records are spread over the replicas, in log_reader_spread.cc.
     [[nodiscard]] bool may_be_outlined(Offset from) const;

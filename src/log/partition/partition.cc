@@ -470,11 +470,11 @@ Task<Result<ReadResult>> Partition::read(ReadRequest request) {
 Task<Result<Buffer>> Partition::read_records(ReadRequest request) {
     return parts_->reader.read_records(std::move(request));
 }
-Task<Result<TimestampOffset>> Partition::offset_for_timestamp(Timestamp time) {
-    return parts_->reader.offset_for_timestamp(time);
+Task<Result<TimestampOffset>> Partition::offset_for_timestamp(Timestamp time, Offload offload) {
+    return parts_->reader.offset_for_timestamp(time, std::move(offload));
 }
-Task<Result<TimestampOffset>> Partition::offset_of_max_timestamp() {
-    return parts_->reader.offset_of_max_timestamp();
+Task<Result<TimestampOffset>> Partition::offset_of_max_timestamp(Offload offload) {
+    return parts_->reader.offset_of_max_timestamp(std::move(offload));
 }
 Task<Result<Offset>> Partition::delete_records(std::optional<Offset> before) {
     return parts_->retention.delete_records(before);

@@ -14,6 +14,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "partition/consensus.h"
+#include "partition/decoding.h"
 #include "partition/partition_folder.h"
 #include "partition/partition_state.h"
 #include "partition/partition_types.h"
@@ -153,10 +154,11 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] bool has_transactions() const;
 
     /// The first committed record whose timestamp is at or after `time`; offset kNoOffset when
-    /// there is none.
-    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_for_timestamp(Timestamp time);
+    /// there is none. Expensive batches are searched by `offload`.
+    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_for_timestamp(Timestamp time,
+                                                                           Offload offload);
     /// The committed record with the largest timestamp (KIP-734).
-    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp();
+    [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp(Offload offload);
     /// Records before `before` (nothing: the high watermark) are deleted: the log's start is there,
     /// and stays there once this returns it. A start that lies behind `before` already stays.
     /// kOffsetOutOfRange above the high watermark.

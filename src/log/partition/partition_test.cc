@@ -631,7 +631,7 @@ TEST_CASE("a damaged sealed segment is reported, and served before and after the
 }
 
 Task<void> find_time(PartitionPtr partition, Timestamp time, TimestampOffset& found) {
-    found = *co_await partition->offset_for_timestamp(time);
+    found = *co_await partition->offset_for_timestamp(time, /*offload=*/{});
 }
 
 TEST_CASE("an offset is found by its timestamp, across segments and in memory or not") {

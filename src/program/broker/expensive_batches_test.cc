@@ -11,6 +11,7 @@
 #include "kafka/loop_budget.h"
 #include "protocol/messages/forget_keys.h"
 #include "protocol/messages/list_offsets.h"
+#include "protocol/messages/prove_record.h"
 #include "protocol/messages/renew_delegation_token.h"
 #include "record/expectation.h"
 
@@ -242,6 +243,41 @@ TEST_CASE("many conflicts are reported, and many records searched, in the comput
         request.topics.push_back({.name = "keyed", .partitions = {{.timestamp = 1'000}}});
         CHECK((co_await call(wire, 7, request)).message.topics.at(0).partitions.at(0).offset == 0);
         CHECK(jobs() == 1);
+    });
+}
+
+/// Sends `request` on three connections at once, and returns how many jobs ran in sequence.
+template <class Request>
+Task<std::int64_t> count_serial_jobs(Wire& wire, std::int16_t version, Request request) {
+    JobCounter jobs{wire.ports.clock};
+    std::vector<Wire> wires;
+    for (int i = 0; i < 3; ++i) {
+        CHECK(co_await connect(wires.emplace_back(Wire{.ports = wire.ports})));
+        co_await send(wires.back(), version, request);
+    }
+    for (Wire& one : wires) {
+        CHECK((co_await receive<typename Request::Response>(one, version, 1)).has_value());
+    }
+    co_return jobs();
+}
+
+TEST_CASE("searches and receipts take their user's compute slot, and ledgers share one") {
+    SlowPool().run([](Wire& wire) -> Task<void> {
+        co_await create_topic(wire, "proven", 3, {{"verification", "true"}});
+        const Buffer batch = SlowPool::records(20'000);
+        JobCounter jobs{wire.ports.clock};
+        for (const std::int32_t i : {0, 1, 2}) co_await produce(wire, "proven", i, batch);
+        protocol::ProveRecordRequest prove;
+        prove.topic = "proven";
+        prove.partition = 2;
+        prove.timeout_ms = 60'000;
+        CHECK((co_await call(wire, 0, prove)).message.error_code == ErrorCode::kNone);
+        // Three ledgers, and then the receipt.
+        CHECK(jobs() >= 4);
+        CHECK(co_await count_serial_jobs(wire, 0, prove) >= 3);
+        protocol::ListOffsetsRequest search;
+        search.topics.push_back({.name = "proven", .partitions = {{.timestamp = 1'000}}});
+        CHECK(co_await count_serial_jobs(wire, 7, search) >= 3);
     });
 }
 

@@ -46,6 +46,7 @@ std::string words_of(port::DiskError error) {
 LedgerResources::LedgerResources(const port::Ports& ports)
     : files(ports.disk, kOpenFiles),
       permits(ports.spawn, kPermits),
+      compute_slot(ports.spawn, 1),
       reviews(kReviewedBytesPerSecond) {}
 
 Ledger::Ledger(node::Core& core, partition::PartitionPtr log, LedgerResources& resources)
@@ -271,8 +272,14 @@ Task<Result<leaves::BatchLeaves>> Ledger::hash(Buffer batches, Offset first,
                     ? leaves::hash_records(hashing_, batches.view(), first, hasher, scratch)
                     : leaves::hash_with_deleted(batches.view(), first, deleted, hasher, scratch);
     };
-    co_await partition::run_decoder(&core_.ports.spawn, &core_.scratch, batches.view(), decode);
+    co_await partition::run_decoder(std::bind_front(&Ledger::offload, this), &core_.scratch,
+                                    batches.view(), decode);
     co_return found;
+}
+
+Task<void> Ledger::offload(std::move_only_function<void()> job) {
+    const Semaphore::Permit slot = co_await resources_.compute_slot.take();
+    co_await core_.ports.spawn.offload(std::move(job));
 }
 
 Task<Result<void>> Ledger::add(std::vector<proof::Hash> leaves) {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -41,6 +42,8 @@ struct LedgerResources {
     partition::OpenFiles files;
     /// A ledger that reads its log needs a permit: thousands at once would fill the memory.
     Semaphore permits;
+    /// The ledgers of a core share one slot of the compute pool, like the requests of one user.
+    Semaphore compute_slot;
     /// Records that are hashed again, to see whether somebody has changed them.
     partition::ByteRate reviews;
     /// Replicas that began anew since the start because their records were not those of the others.
@@ -142,6 +145,7 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     [[nodiscard]] port::Task<Result<leaves::BatchLeaves>> read_next();
     [[nodiscard]] port::Task<Result<leaves::BatchLeaves>> hash(Buffer batches, Offset first,
                                                                leaves::DeletedLeaves deleted);
+    [[nodiscard]] port::Task<void> offload(std::move_only_function<void()> job);
     [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> find_deleted(Offset end);
     [[nodiscard]] port::Task<Result<void>> add(std::vector<proof::Hash> leaves);
     void begin_anew();

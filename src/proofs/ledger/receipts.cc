@@ -116,7 +116,7 @@ Task<Result<std::vector<proof::Hash>>> prove_leaf(LedgerPtr ledger, std::uint64_
 }  // namespace
 
 Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger, Offset offset,
-                                       Instant deadline) {
+                                       Instant deadline, partition::Offload offload) {
     partition::Partition& log = *ledger->log();
     if (ledger->hashing() != proof::Hashing::kBlake3) {
         co_return unexpected(std::string("the log of checkpoints has tiles instead of receipts"));
@@ -145,7 +145,7 @@ Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger, Offse
         .partition = log.key(), .offset = offset, .aborted = aborted, .is_stable = is_stable};
     Result<Leaf> found;
     co_await partition::run_decoder(
-        &core.ports.spawn, &core.scratch, bytes.view(),
+        std::move(offload), &core.scratch, bytes.view(),
         [&](record::ReaderScratch& scratch) { found = leaf_at(bytes.view(), place, scratch); });
     DLOG_CO_TRY_ASSIGN(Leaf leaf, std::move(found));
     DLOG_CO_TRY_ASSIGN(const SignedHeadPtr signed_head,

@@ -6,12 +6,15 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "ledger/ledger.h"
+#include "partition/decoding.h"
 #include "port/task.h"
 
 namespace dlog::ledger {
 
 /// Returns the receipt of the record at `offset` (docs/formats/receipt.md), once that is committed.
+/// An expensive batch is decoded by `offload`.
 [[nodiscard]] port::Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger,
-                                                           Offset offset, Instant deadline);
+                                                           Offset offset, Instant deadline,
+                                                           partition::Offload offload);
 
 }  // namespace dlog::ledger

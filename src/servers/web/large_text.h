@@ -5,17 +5,18 @@
 #include <functional>
 #include <utility>
 
-#include "port/spawn.h"
+#include "partition/decoding.h"
 #include "port/task.h"
 
 namespace dlog::web {
 
 /// Runs `work` in the compute pool if the text is large, and at once otherwise.
-[[nodiscard]] inline port::Task<void> work_on_text(port::Spawn* spawn, std::size_t size_bytes,
+[[nodiscard]] inline port::Task<void> work_on_text(partition::Offload offload,
+                                                   std::size_t size_bytes,
                                                    std::move_only_function<void()> work) {
     constexpr std::size_t kOnLoopBytes = 256 << 10;
     if (size_bytes <= kOnLoopBytes) co_return work();
-    co_await spawn->offload(std::move(work));
+    co_await offload(std::move(work));
 }
 
 }  // namespace dlog::web

@@ -11,6 +11,7 @@
 #include "base/time_text.h"
 #include "client/admin.h"
 #include "client/proofs.h"
+#include "kafka/compute_pool.h"
 #include "ledger/checkpoints.h"
 #include "ledger/ledgers.h"
 #include "ledger/receipts.h"
@@ -123,7 +124,7 @@ Task<Response> tell_witness(node::Core* core) {
 
 /// On the partition's core. `what` follows the partition in the path.
 Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partition,
-                            std::string_view what) {
+                            std::string_view what, const access::Caller* caller) {
     const LedgerPtr ledger = core->part<ledger::Ledgers>().find(topic, partition);
     if (ledger == nullptr) {
         co_return say(
@@ -162,9 +163,9 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
     if (const auto offset = rest_of(what, "receipt/")) {
         const auto number = proof::number_in(*offset);
         if (!number || *number >= proof::kLeavesMax) co_return say(400, "That is no offset.");
-        co_return answer_of(
-            co_await ledger::make_receipt(*core, ledger, Offset{static_cast<std::int64_t>(*number)},
-                                          core->ports.clock.now() + kProofTimeout));
+        co_return answer_of(co_await ledger::make_receipt(
+            *core, ledger, Offset{static_cast<std::int64_t>(*number)},
+            core->ports.clock.now() + kProofTimeout, kafka::offload_for(*core, *caller)));
     }
     if (const auto offset = rest_of(what, "records/")) {
         const auto number = proof::number_in(*offset);
@@ -253,7 +254,7 @@ Task<Response> handle_proof(node::Core* home, http::Request request, access::Cal
     const TopicId id = is_metadata ? ledger::kMetadataLog : topic->topic->id;
     const CoreId owner = is_metadata ? node::kControllerCore : topic->owner(number.value);
     co_return co_await node::on(home, &home->other(owner), [&](node::Core& there) {
-        return answer_there(&there, id, number, path);
+        return answer_there(&there, id, number, path, &caller);
     });
 }
 

@@ -54,7 +54,6 @@ port::Task<http::Response> text_response(int status, std::string text) {
 
 std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string& iceberg_folder,
                           Status status) {
-    port::Spawn& spawn = home.ports.spawn;
     return {metrics_route(status),
             {.method = "GET",
              .path = "/healthz",
@@ -72,9 +71,9 @@ std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string
             sign_out_route(home.part<guard::CoreGuard>()),
             sql_route(sql, home.ports),
             subscribe_route(sql, home.ports),
-            sparql_route(sql, spawn, "GET"),
-            sparql_route(sql, spawn, "POST"),
-            cypher_route(sql, home.ports),
+            sparql_route(sql, home, "GET"),
+            sparql_route(sql, home, "POST"),
+            cypher_route(sql, home),
             api_route(sql, home.ports, "GET", "/api/"),
             api_route(sql, home.ports, "POST", "/api/"),
             api_route(sql, home.ports, "GET", "/loki/api/v1/"),

@@ -11,6 +11,7 @@
 #include "base/quotes.h"
 #include "http/accept.h"
 #include "http/request_head.h"
+#include "kafka/compute_pool.h"
 #include "sparql/parser.h"
 #include "sparql/results.h"
 #include "web/answer_stream.h"
@@ -171,14 +172,14 @@ std::expected<Form, Response> form_of(const Question& question, const http::Requ
     return form;
 }
 
-port::Task<Response> answer_query(sql::Service* service, port::Spawn* home, http::Request request,
+port::Task<Response> answer_query(sql::Service* service, node::Core* home, http::Request request,
                                   access::Caller caller, Question question, std::string statement) {
     // A long text takes longer to parse than the core's loop may stand still.
     std::expected<Form, Response> form;
-    co_await home->offload([&] { form = form_of(question, request.head); });
+    co_await kafka::offload_for(*home, caller)([&] { form = form_of(question, request.head); });
     if (!form) co_return std::move(form).error();
     auto rows = co_await run_statement(
-        service, home, std::move(caller),
+        service, &home->ports.spawn, std::move(caller),
         wire::HttpStatement{.text = std::move(statement), .format = std::move(form->format)},
         std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
@@ -200,18 +201,18 @@ port::Task<Response> answer_update(sql::Service* service, port::Spawn* home, htt
                        .body = "{\"changed\":" + std::to_string(*changed) + "}\n"};
 }
 
-port::Task<Response> handle_sparql(sql::Service* service, port::Spawn* home, http::Request request,
+port::Task<Response> handle_sparql(sql::Service* service, node::Core* home, http::Request request,
                                    access::Caller caller) {
     std::expected<Question, Response> question;
     std::string statement;
-    co_await work_on_text(home, request.body.size(), [&] {
+    co_await work_on_text(kafka::offload_for(*home, caller), request.body.size(), [&] {
         question = read_question(request);
         if (question) statement = statement_for(*question);
     });
     if (!question) co_return std::move(question).error();
     if (question->is_update) {
-        co_return co_await answer_update(service, home, std::move(request), std::move(caller),
-                                         std::move(statement));
+        co_return co_await answer_update(service, &home->ports.spawn, std::move(request),
+                                         std::move(caller), std::move(statement));
     }
     co_return co_await answer_query(service, home, std::move(request), std::move(caller),
                                     *std::move(question), std::move(statement));
@@ -219,7 +220,7 @@ port::Task<Response> handle_sparql(sql::Service* service, port::Spawn* home, htt
 
 }  // namespace
 
-Route sparql_route(sql::Service& service, port::Spawn& home, std::string method) {
+Route sparql_route(sql::Service& service, node::Core& home, std::string method) {
     const bool has_body = method == "POST";
     return {.method = std::move(method),
             .path = std::string(kSparqlPath),

@@ -7,6 +7,7 @@
 #include "base/quotes.h"
 #include "http/accept.h"
 #include "http/response.h"
+#include "kafka/compute_pool.h"
 #include "port/clock.h"
 #include "web/answer_stream.h"
 #include "web/json_answer.h"
@@ -59,19 +60,19 @@ port::Task<http::Response> handle_sql(sql::Service* service, const port::Ports* 
 }
 
 /// The query is the body; `graph` and `params` stand in the address.
-port::Task<http::Response> answer_cypher(sql::Service* service, const port::Ports* home,
+port::Task<http::Response> answer_cypher(sql::Service* service, node::Core* home,
                                          http::Request request, access::Caller caller) {
     const std::string* const graph = request.head.parameter("graph");
     const std::string* const parameters = request.head.parameter("params");
     if (graph == nullptr) {
         co_return http::say(400, "name the graph, as in /v1/cypher?graph=social");
     }
-    co_await work_on_text(&home->spawn, request.body.size(), [&] {
+    co_await work_on_text(kafka::offload_for(*home, caller), request.body.size(), [&] {
         request.body = "CALL cypher(" + in_quotes(*graph, '\'') + ", " +
                        in_quotes(request.body, '\'') + ", " +
                        in_quotes(parameters == nullptr ? "{}" : *parameters, '\'') + ')';
     });
-    co_return co_await handle_sql(service, home, std::move(request), std::move(caller));
+    co_return co_await handle_sql(service, &home->ports, std::move(request), std::move(caller));
 }
 
 port::Task<http::Response> subscribe(sql::Service* service, const port::Ports* home,
@@ -105,7 +106,7 @@ Route subscribe_route(sql::Service& service, const port::Ports& home) {
             }};
 }
 
-Route cypher_route(sql::Service& service, const port::Ports& home) {
+Route cypher_route(sql::Service& service, node::Core& home) {
     return {.method = "POST",
             .path = "/v1/cypher",
             .body_bytes_max = kStatementBytesMax,

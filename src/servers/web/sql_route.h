@@ -1,6 +1,7 @@
 /// `POST /v1/sql`: a statement in, its rows out as they come.
 #pragma once
 
+#include "node/core.h"
 #include "port/ports.h"
 #include "sql/service.h"
 #include "web/route.h"
@@ -12,7 +13,7 @@ namespace dlog::web {
 /// the past. `service` and `home` outlive the route.
 [[nodiscard]] Route sql_route(sql::Service& service, const port::Ports& home);
 /// `POST /v1/cypher?graph=NAME` asks a graph in openCypher, as `sql_route` asks tables.
-[[nodiscard]] Route cypher_route(sql::Service& service, const port::Ports& home);
+[[nodiscard]] Route cypher_route(sql::Service& service, node::Core& home);
 /// `GET /v1/subscribe?query=SELECT...`: the changes of the query's rows, as server-sent events.
 [[nodiscard]] Route subscribe_route(sql::Service& service, const port::Ports& home);
 

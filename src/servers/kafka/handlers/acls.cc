@@ -9,6 +9,7 @@
 
 #include "control/controller.h"
 #include "kafka/audited.h"
+#include "kafka/compute_pool.h"
 #include "kafka/handlers/access.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/permission.h"
@@ -106,7 +107,7 @@ port::Task<Response> handle_describe_acls(Request request) {
     if (rules.size() <= kOnLoopRulesMax) {
         describe();
     } else {
-        co_await core.ports.spawn.offload(describe);
+        co_await offload_for(*request.core, *request.caller)(describe);
     }
     co_return encoded;
 }

@@ -355,8 +355,7 @@ port::Task<Response> handle_describe_configs(Request request) {
                     "Only topics (2), brokers (4) and groups (32) have a configuration here.");
         }
     }
-    co_return co_await respond_with_settings(&core.ports.spawn, &request, std::move(response),
-                                             body->resources.size());
+    co_return co_await respond_with_settings(&request, std::move(response), body->resources.size());
 }
 
 }  // namespace dlog::kafka

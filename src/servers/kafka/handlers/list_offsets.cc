@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "kafka/compute_pool.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/isolation.h"
 #include "kafka/handlers/known_epoch.h"
@@ -65,7 +66,7 @@ void find_end_of_replica(const node::Core& owner, const OffsetsPart& part) {
 
 /// On the partition's core.
 port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
-                             const ListOffsetsRequest* request) {
+                             const ListOffsetsRequest* request, const access::Caller* caller) {
     const std::int64_t timestamp = part->asked->timestamp;
     if (request->replica_id == protocol::kDebuggingConsumer && timestamp == kLatest) {
         find_end_of_replica(*owner, *part);
@@ -98,10 +99,11 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
         case kEarliestPendingUpload:
             break;  // nothing is tiered here: no such offset
         case kMaxTimestamp:
-            found = co_await partition->offset_of_max_timestamp();
+            found = co_await partition->offset_of_max_timestamp(offload_for(*owner, *caller));
             break;
         default:
-            found = co_await partition->offset_for_timestamp(Timestamp{timestamp});
+            found = co_await partition->offset_for_timestamp(Timestamp{timestamp},
+                                                             offload_for(*owner, *caller));
             break;
     }
     if (!found) {
@@ -140,7 +142,7 @@ port::Task<Response> handle_list_offsets(Request request) {
     std::vector<OffsetsPart> parts =
         resolve_partitions<OffsetsPart>(*body, response, topics_for(request), check);
     co_await visit_owners(&core, &parts, [&](node::Core* owner, OffsetsPart* part) {
-        return find_offset(owner, part, &*body);
+        return find_offset(owner, part, &*body, request.caller);
     });
     if (request.version < kFirstWithLeaderEpoch) {
         for (auto& topic : response.topics) {

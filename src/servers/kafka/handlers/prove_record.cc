@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "kafka/compute_pool.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
@@ -55,13 +56,15 @@ port::Task<ledger::LedgerPtr> find_ledger(node::Core* owner, TopicId topic, Part
 
 /// On the partition's core.
 port::Task<ProveRecordResponse> prove(node::Core& owner, TopicId topic, ProveRecordRequest asked,
+                                      const access::Caller* caller,
                                       ledger::Result<std::string>* receipt) {
     ProveRecordResponse answer;
     const ledger::LedgerPtr ledger =
         co_await find_ledger(&owner, topic, PartitionId(asked.partition), &answer);
     if (ledger == nullptr) co_return answer;
     *receipt = co_await ledger::make_receipt(owner, ledger, Offset{asked.offset},
-                                             deadline_of(owner, asked.timeout_ms));
+                                             deadline_of(owner, asked.timeout_ms),
+                                             offload_for(owner, *caller));
     if (!*receipt) {
         answer.error_code = ErrorCode::kInvalidRequest;
         answer.error_message = receipt->error();
@@ -81,7 +84,8 @@ port::Task<Response> prove_metadata(Request request, ProveRecordRequest asked) {
     } else {
         response =
             co_await node::on(&core, &core.other(node::kControllerCore), [&](node::Core& there) {
-                return prove(there, replicas::kMetadataGroup.topic, asked, &receipt);
+                return prove(there, replicas::kMetadataGroup.topic, asked, request.caller,
+                             &receipt);
             });
         if (response.error_code == ErrorCode::kNotLeaderOrFollower) {
             if (auto answer = co_await ask_other_controller(&request)) co_return *std::move(answer);
@@ -167,8 +171,9 @@ port::Task<Response> handle_prove_record(Request request) {
     if (response.error_code == ErrorCode::kNone) {
         node::Core& owner = core.other(named.topic->owner(body->partition));
         const TopicId topic = named.topic->topic->id;
-        response = co_await node::on(
-            &core, &owner, [&](node::Core& there) { return prove(there, topic, *body, &receipt); });
+        response = co_await node::on(&core, &owner, [&](node::Core& there) {
+            return prove(there, topic, *body, request.caller, &receipt);
+        });
         if (receipt) response.receipt = as_bytes(*receipt);
     }
     co_return respond(request, response);

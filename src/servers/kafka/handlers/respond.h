@@ -7,8 +7,9 @@
 #include "base/time.h"
 #include "kafka/audited.h"
 #include "kafka/client_throttle.h"
+#include "kafka/compute_pool.h"
 #include "kafka/request.h"
-#include "port/spawn.h"
+#include "port/task.h"
 #include "protocol/frame.h"
 #include "protocol/reader.h"
 #include "protocol/writer.h"
@@ -62,13 +63,13 @@ template <class Message>
 /// Like `respond`, for a message that lists all settings of `count` resources. If these are many,
 /// the compute pool encodes and frees it.
 template <class Message>
-[[nodiscard]] port::Task<Response> respond_with_settings(port::Spawn* spawn, const Request* request,
-                                                         Message message, std::size_t count) {
+[[nodiscard]] port::Task<Response> respond_with_settings(const Request* request, Message message,
+                                                         std::size_t count) {
     constexpr std::size_t kOnLoopMax = 256;
     if (count <= kOnLoopMax) co_return respond(*request, message);
     complete_response(*request, message);
     Response response;
-    co_await spawn->offload(
+    co_await offload_for(*request->core, *request->caller)(
         [&] { response = encode_response(*request, std::exchange(message, {})); });
     co_return response;
 }

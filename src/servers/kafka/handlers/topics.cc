@@ -214,8 +214,7 @@ port::Task<Response> handle_create_topics(Request request) {
         co_await share_loop(&request);
         response.topics.push_back(creation_answer(request, std::move(name), std::move(outcome)));
     }
-    co_return co_await respond_with_settings(&core.ports.spawn, &request, std::move(response),
-                                             body->topics.size());
+    co_return co_await respond_with_settings(&request, std::move(response), body->topics.size());
 }
 
 port::Task<Response> handle_delete_topics(Request request) {
