@@ -227,13 +227,14 @@ port::Task<void> Controller::follow(Controller* self) {
 port::Task<std::expected<void, std::string>> Controller::catch_up() {
     Offset next = folded_;
     if (next < log_->log_start_offset()) log_fold_.skip();
+    before_fold_ = log_fold_.image();
     auto replayed = co_await node::replay_log(
         core_, log_, &next,
-        [this](const record::BatchHeader&, const record::Record& one) { return fold(one); },
-        nullptr, &is_skimming_);
+        [this](const record::BatchHeader&, const record::Record& one) { return fold(one); });
+    before_fold_.reset();
     // Folded records count even if the rest could not be read.
     const bool may_publish = next >= publishes_from_ && log_fold_.is_whole();
-    if (may_publish && (view_ == nullptr || has_news_)) co_await publish();
+    if (may_publish && (view_ == nullptr || unpublished_records_ > 0)) co_await publish();
     folded_ = next;
     has_folded_.notify_all();
     // A snapshot repeats the changes that were deleted while the log was read.
@@ -247,10 +248,9 @@ std::expected<void, std::string> Controller::fold(const record::Record& one) {
     if (!known) return std::unexpected(known.error().text());
     const auto folded = log_fold_.fold(*known, one.offset, bytes.size());
     for (const metadata::TopicPtr& topic : folded.deleted) note_deleted(*topic);
-    is_skimming_ = !folded.is_news && log_fold_.is_whole();
     // Only the controller looks at producer ids.
     const bool is_for_all = !std::holds_alternative<metadata::ProducerIdsRecord>(*known);
-    has_news_ = has_news_ || (folded.is_news && is_for_all);
+    if (folded.is_news && is_for_all) ++unpublished_records_;
     return {};
 }
 
@@ -293,14 +293,29 @@ port::Task<void> Controller::take_snapshot(Controller* self) {
 }
 
 port::Task<void> Controller::publish() {
-    has_news_ = false;
+    // The view of a topic takes some microseconds to build.
+    constexpr std::size_t kOnLoopMax = 1024;
     const node::ViewPtr old = view_;
     node::Viewer viewer{.core_count = core_.ports.spawn.core_count()};
     if (core_.shared.cluster != nullptr) viewer.self = core_.config.node_id;
-    view_ = std::make_shared<const node::View>(
-        log_fold_.image(),
-        metadata::broker_configs(state(), core_.config.node_id, core_.config.settings), viewer,
-        old.get());
+    const metadata::Image image = log_fold_.image();
+    auto broker = metadata::broker_configs(*image, core_.config.node_id, core_.config.settings);
+    std::size_t changes = std::exchange(unpublished_records_, 0);
+    // Every topic falls back on the node's settings.
+    if (old != nullptr && image->topics().size() > kOnLoopMax &&
+        old->broker_effective() != broker.effective()) {
+        changes += image->topics().size();
+    }
+    node::ViewPtr next;
+    const auto build = [&] {
+        next = std::make_shared<const node::View>(image, std::move(broker), viewer, old.get());
+    };
+    if (changes > kOnLoopMax) {
+        co_await core_.ports.spawn.offload(build);
+    } else {
+        build();
+    }
+    view_ = std::move(next);
     if (core_.shared.cluster != nullptr) {
         stay_close(core_, *view_);
         disown_old_leaders(core_, old.get(), *view_);
@@ -411,7 +426,7 @@ port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large
         batch = encode_change(known, decide(known), now, log_bytes, snapshot_max);
     };
     if (is_large || log_bytes > metadata::tenant_bytes_max(snapshot_max)) {
-        const metadata::Image image = log_fold_.image();
+        const metadata::Image image = before_fold_ != nullptr ? before_fold_ : log_fold_.image();
         const Instant start = clock.now();
         co_await core_.ports.spawn.offload([&] { prepare(*image); });
         deadline = deadline + (clock.now() - start);

@@ -80,7 +80,10 @@ class Controller {
     [[nodiscard]] port::Task<std::expected<metadata::ProducerIdBlock, protocol::ErrorCode>>
     allocate_producer_ids(metadata::AllocateProducerIds request);
 
-    [[nodiscard]] const metadata::State& state() const { return log_fold_.state(); }
+    /// Never shows a part of a change. The reference is valid until the caller suspends.
+    [[nodiscard]] const metadata::State& state() const {
+        return before_fold_ != nullptr ? *before_fold_ : log_fold_.state();
+    }
     [[nodiscard]] metadata::Defaults defaults() const;
 
   private:
@@ -118,6 +121,8 @@ class Controller {
 
     node::Core& core_;
     metadata::LogFold log_fold_;
+    /// Set while records are folded in, which can take many turns of the loop.
+    metadata::Image before_fold_;
     /// Deleted since the last view, and so perhaps known to none.
     std::vector<DeletedTopicFiles> deleted_;
     node::ViewPtr view_;
@@ -125,9 +130,8 @@ class Controller {
     Offset folded_;
     /// No state before this offset is published.
     Offset publishes_from_;
-    bool has_news_ = false;  ///< for all cores
-    /// The last record changed nothing, as in a snapshot of a state that this node has already.
-    bool is_skimming_ = false;
+    /// The folded records that concern all cores and that no view has yet.
+    std::size_t unpublished_records_ = 0;
     bool has_published_ = false;
     port::Notifier has_folded_;
     port::Gate following_;

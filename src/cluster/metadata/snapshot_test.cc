@@ -232,7 +232,7 @@ void check_equal(const State& a, const State& b) {
     CHECK(a.nodes() == b.nodes());
     CHECK(a.membership() == b.membership());
     CHECK(a.all_broker_configs() == b.all_broker_configs());
-    CHECK(a.all_group_configs() == b.all_group_configs());
+    CHECK(std::ranges::equal(a.all_group_configs(), b.all_group_configs()));
     CHECK(quotas_of(a) == quotas_of(b));
     for (std::int32_t id = 0; id <= 9; ++id) CHECK(a.load_of(NodeId(id)) == b.load_of(NodeId(id)));
     REQUIRE(a.topics().size() == b.topics().size());

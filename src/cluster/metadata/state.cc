@@ -14,16 +14,13 @@ namespace {
 const ConfigMap kNothingSet;
 
 /// Sets what the record sets, or takes it back.
-template <class Configs, class Key, class ConfigRecord>
-void set_config(Configs& configs, const Key& key, const ConfigRecord& record) {
+template <class ConfigRecord>
+void set_config(ConfigMap& settings, const ConfigRecord& record) {
     if (record.value) {
-        configs[key][record.name] = *record.value;
-        return;
+        settings[record.name] = *record.value;
+    } else {
+        settings.erase(record.name);
     }
-    const auto found = configs.find(key);
-    if (found == configs.end()) return;
-    found->second.erase(record.name);
-    if (found->second.empty()) configs.erase(found);
 }
 
 /// A status of a later program is no reason to send anything there.
@@ -234,11 +231,7 @@ void State::fold(const TopicConfigRecord& record) {
         const auto old = topic->configs.find(record.name);
         if (old != topic->configs.end() && old->second != record.value) ++topic->cleanup_generation;
     }
-    if (record.value) {
-        topic->configs[record.name] = *record.value;
-    } else {
-        topic->configs.erase(record.name);
-    }
+    set_config(topic->configs, record);
 }
 
 void State::fold(const RemoveTopicRecord& record) {
@@ -260,7 +253,9 @@ void State::fold(const ProducerIdsRecord& record) {
 }
 
 void State::fold(const BrokerConfigRecord& record) {
-    set_config(broker_configs_, NodeId(record.node_id), record);
+    const auto settings = broker_configs_.try_emplace(NodeId(record.node_id)).first;
+    set_config(settings->second, record);
+    if (settings->second.empty()) broker_configs_.erase(settings);
     if (record.name != "log.cleanup.policy") return;
     for (const auto& [id, name] : names_) {
         if (!topic(id)->configs.contains("cleanup.policy")) ++change(id)->cleanup_generation;
@@ -268,7 +263,13 @@ void State::fold(const BrokerConfigRecord& record) {
 }
 
 void State::fold(const GroupConfigRecord& record) {
-    set_config(group_configs_, record.group_id, record);
+    ConfigMap settings = group_configs(record.group_id);
+    set_config(settings, record);
+    if (settings.empty()) {
+        group_configs_.erase(record.group_id);
+    } else {
+        group_configs_.set(record.group_id, std::move(settings));
+    }
 }
 
 void State::fold(const ClientQuotaRecord& record) {

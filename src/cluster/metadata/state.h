@@ -182,7 +182,7 @@ class State {
     [[nodiscard]] const std::map<NodeId, ConfigMap>& all_broker_configs() const {
         return broker_configs_;
     }
-    [[nodiscard]] const std::map<std::string, ConfigMap, std::less<>>& all_group_configs() const {
+    [[nodiscard]] const SharedMap<std::string, ConfigMap>& all_group_configs() const {
         return group_configs_;
     }
     /// Null when no quota is set.
@@ -245,7 +245,7 @@ class State {
     SharedMap<std::string, std::string> collisions_;
     /// Has no entries for empty maps.
     std::map<NodeId, ConfigMap> broker_configs_;
-    std::map<std::string, ConfigMap, std::less<>> group_configs_;
+    SharedMap<std::string, ConfigMap> group_configs_;
     std::int64_t next_producer_id_ = 0;
     std::size_t partition_count_ = 0;
     /// Topics that no image shares, so they can be changed in place.

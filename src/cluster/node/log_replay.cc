@@ -52,7 +52,6 @@ struct Replay {
     const port::Ports& ports;
     const RecordFolder& fold;
     PassedOver* passed_over;
-    const bool* may_yield;
     port::TimeSlice slice = {};
     /// Not the core's own scratch: a replay waits while others use that.
     record::ReaderScratch scratch = {};
@@ -69,8 +68,7 @@ port::Task<std::expected<void, std::string>> fold_batch(ByteView batch, Replay* 
         }
         if (!*has_record) co_return {};
         const auto folded = replay->fold(reader->header(), one);
-        if (replay->may_yield != nullptr && *replay->may_yield)
-            co_await replay->slice.yield_if_due(replay->ports);
+        co_await replay->slice.yield_if_due(replay->ports);
         if (folded) continue;
         if (replay->passed_over == nullptr) {
             co_return std::unexpected("the record at offset " + std::to_string(one.offset.value) +
@@ -114,9 +112,8 @@ void PassedOver::add(Offset at, std::string_view why) {
 
 port::Task<std::expected<void, std::string>> replay_log(Core& core, partition::PartitionPtr log,
                                                         Offset* next, RecordFolder fold,
-                                                        PassedOver* passed_over,
-                                                        const bool* may_yield) {
-    Replay replay{core.ports, fold, passed_over, may_yield};
+                                                        PassedOver* passed_over) {
+    Replay replay{core.ports, fold, passed_over};
     *next = std::max(*next, log->log_start_offset());
     while (*next < log->high_watermark()) {
         const partition::ReadRequest request{

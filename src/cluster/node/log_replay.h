@@ -39,8 +39,7 @@ struct PassedOver {
 };
 
 /// Calls `fold` for every committed record of `log` in order, from `next` or the log's start to the
-/// high watermark, letting others run in between. `next` moves along. A batch is folded in
-/// one turn of the loop, except while `fold` has set `may_yield`.
+/// high watermark, letting others run in between, even within a batch. `next` moves along.
 ///
 /// Unreadable records are noted in `passed_over`. Without that the replay ends there with
 /// the reason in words. One bad record may not cost a state that many others depend on, so groups
@@ -48,6 +47,6 @@ struct PassedOver {
 /// record that this version of dlog does not know is one that others have already acted on.
 [[nodiscard]] port::Task<std::expected<void, std::string>> replay_log(
     Core& core, partition::PartitionPtr log, Offset* next, RecordFolder fold,
-    PassedOver* passed_over = nullptr, const bool* may_yield = nullptr);
+    PassedOver* passed_over = nullptr);
 
 }  // namespace dlog::node

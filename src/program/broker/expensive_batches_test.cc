@@ -294,6 +294,16 @@ TEST_CASE("a large change of the metadata is decided in the compute pool") {
     });
 }
 
+TEST_CASE("the view after a change with many records is built in the compute pool") {
+    SlowPool().run([](Wire& wire) -> Task<void> {
+        JobCounter jobs{wire.ports.clock};
+        co_await create_topic(wire, "narrow", 100);
+        CHECK(jobs() == 0);
+        co_await create_topic(wire, "wide", 1'100);
+        CHECK(jobs() == 1);
+    });
+}
+
 TEST_CASE("a request with too many elements closes its connection") {
     Cluster().run([](Wire& wire) -> Task<void> {
         auto request = fetch_request("t", 0, 0);
