@@ -8,6 +8,7 @@ import time
 
 import pytest
 import zstandard
+from messages import Client
 from node import Node
 from waiting import PATIENCE_S, eventually
 from wire import (
@@ -367,6 +368,25 @@ def test_a_classic_member_with_megabytes_to_say_is_refused(coordinated):
 
     assert join(b"x" * (2 * MIB)) == RECORD_LIST_TOO_LARGE
     assert join(b"x" * 1000) == 0
+
+
+def test_request_percentage_counts_every_pass_of_a_waiting_fetch(node):
+    """The quota allows 2 ms. The first pass takes a fraction of that, and all passes many times as much."""
+    partitions, passes, batch = 200, 1000, Batch([b"v"]).encode()
+    with Client(node.bootstrap) as other, Connection(node.port) as consumer:
+        assert consumer.create_topic("polled", partitions, write_caching="true") == 0
+        quota = {"Entity": [{"EntityType": "client-id", "EntityName": "poller"}],
+                 "Ops": [{"Key": "request_percentage", "Value": 0.2}]}
+        assert other.ask("AlterClientQuotas", 1, Entries=[quota])["Entries"][0]["ErrorCode"] == 0
+        fetch = struct.pack(">hhi", FETCH, 4, 1) + text("poller")
+        fetch += struct.pack(">iiiibi", -1, int(PATIENCE_S * 1000), passes * len(batch), MIB, 0, 1) + text("polled")
+        fetch += struct.pack(">i", partitions) + b"".join(struct.pack(">iqi", i, 0, MIB) for i in range(partitions))
+        consumer.socket.sendall(framed(fetch))
+        with Connection(node.port) as producer:
+            for _ in range(passes):
+                assert producer.produce("polled", 0, batch)[0] == 0
+        throttle_ms = consumer.receive()[1].number("i")
+        assert throttle_ms > 0
 
 
 def test_a_commit_of_a_million_offsets_closes_its_connection(node, coordinated):

@@ -81,7 +81,8 @@ bool is_cheap_to_open(ByteView batch, const record::BatchHeader& header,
 
 Task<std::expected<std::vector<Buffer>, ErrorCode>> open_batches(node::Core* owner,
                                                                  partition::PartitionPtr partition,
-                                                                 ByteView batches, bool is_cheap) {
+                                                                 ByteView batches, bool is_cheap,
+                                                                 BusyTime* busy) {
     std::expected<std::vector<Buffer>, sealing::Unreadable> opened;
     const auto open = [&](sealing::Sealer& sealer, record::ReaderScratch& scratch) {
         opened = sealer.open(batches, scratch);
@@ -93,11 +94,13 @@ Task<std::expected<std::vector<Buffer>, ErrorCode>> open_batches(node::Core* own
         sealing::Sealer* const sealer = is_ready ? sealer_of(*owner, *partition) : nullptr;
         // Retriable, so clients ask again.
         if (sealer == nullptr) co_return unexpected(ErrorCode::kNotLeaderOrFollower);
+        busy->resume(owner->ports.clock);
         if (is_cheap) {
             open(*sealer, owner->scratch);
         } else {
             co_await run_sealer_in_pool(owner, partition.get(), open);
         }
+        busy->pause(owner->ports.clock);
         if (opened) co_return *std::move(opened);
         // The cached keyrings may lack one that a different node has just created.
         const bool is_unknown = opened.error().reason == sealing::Unreadable::Reason::kUnknownKey;
@@ -155,7 +158,8 @@ bool has_current_keys(const node::Core& owner, const partition::Partition& parti
 
 Task<std::expected<Records, ErrorCode>> open_values(node::Core* owner,
                                                     partition::PartitionPtr partition,
-                                                    Records records, std::string user) {
+                                                    Records records, std::string user,
+                                                    BusyTime* busy) {
     partition::ReadResult read;
     for (const port::OutPart& part : records) read.size_bytes += port::size_of(part);
     read.parts = std::move(records);
@@ -176,7 +180,8 @@ Task<std::expected<Records, ErrorCode>> open_values(node::Core* owner,
         const bool is_cheap = is_cheap_to_open(bytes, (*batch)->header, owner->scratch);
         guard::MemoryBudget::Hold slot;
         if (!is_cheap) slot = co_await owner->part<Gateway>().compute_slots().take(1, user);
-        DLOG_CO_TRY_ASSIGN(auto opened, co_await open_batches(owner, partition, bytes, is_cheap));
+        DLOG_CO_TRY_ASSIGN(auto opened,
+                           co_await open_batches(owner, partition, bytes, is_cheap, busy));
         std::ranges::move(opened, std::back_inserter(plain));
     }
 }

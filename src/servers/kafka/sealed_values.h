@@ -9,6 +9,7 @@
 
 #include "base/buffer.h"
 #include "base/time.h"
+#include "kafka/busy_time.h"
 #include "partition/partition.h"
 #include "port/net.h"
 #include "port/task.h"
@@ -59,8 +60,9 @@ inline constexpr std::size_t kOpenedBytesMax = 8 << 20;
 
 using Records = std::vector<port::OutPart>;
 /// Decrypts what was read from the partition. A value whose key was forgotten is null.
-/// Expensive batches take a compute slot of `user`.
+/// Expensive batches take a compute slot of `user`. `busy` is paused, except for the decryption.
 [[nodiscard]] port::Task<std::expected<Records, protocol::ErrorCode>> open_values(
-    node::Core* owner, partition::PartitionPtr partition, Records records, std::string user);
+    node::Core* owner, partition::PartitionPtr partition, Records records, std::string user,
+    BusyTime* busy);
 
 }  // namespace dlog::kafka

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "kafka/affinity.h"
+#include "kafka/busy_time.h"
 #include "kafka/client_throttle.h"
 #include "kafka/fetch_session.h"
 #include "kafka/gateway.h"
@@ -111,6 +112,8 @@ struct Pass {
     std::string_view rack;  // the client's
     bool must_answer = false;
     const access::Caller* caller = nullptr;
+    /// Runs except during waits, for request_percentage.
+    BusyTime* busy = nullptr;
 };
 
 FetchSessionRequest session_request(FetchRequest& body, bool uses_topic_ids) {
@@ -206,9 +209,11 @@ bool check_range(const Partition& partition, FetchPart& part, Offset offset, Iso
 
 /// Puts the values that clients wrote in the place of those that are stored.
 port::Task<void> decrypt(node::Core* owner, FetchPart* part, partition::PartitionPtr partition,
-                         const access::Caller* caller) {
+                         const Pass* pass) {
+    pass->busy->pause(owner->ports.clock);
     auto opened = co_await open_values(owner, std::move(partition), std::move(part->records),
-                                       guard::share_of(*caller));
+                                       guard::share_of(*pass->caller), pass->busy);
+    pass->busy->resume(owner->ports.clock);
     part->records.clear();
     part->records_bytes = 0;
     if (!opened) {
@@ -256,7 +261,11 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
         co_return;
     }
     auto read = partition->read_now(request);
-    if (!read) read = co_await partition->read(request);
+    if (!read) {
+        pass.busy->pause(owner.ports.clock);
+        read = co_await partition->read(request);
+        pass.busy->resume(owner.ports.clock);
+    }
     if (!*read) {
         part.error = node::error_code_of(read->error());
         part.forget_offsets();
@@ -269,7 +278,7 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     part.records = std::move((*read)->parts);
     part.aborted = std::move((*read)->aborted);
     if (part.is_encrypted && part.records_bytes > 0) {
-        co_await decrypt(&owner, &part, partition, pass.caller);
+        co_await decrypt(&owner, &part, partition, &pass);
     }
     pass.bytes += part.records_bytes;
 }
@@ -298,6 +307,7 @@ port::Task<Pass> read_all(node::Core& home, std::span<FetchPart* const> route, P
             continue;
         }
         part->begin_anew();
+        pass.busy->pause(here->ports.clock);
         if (part->owner != here->id()) {
             node::Core* const owner = &home.other(part->owner);
             co_await port::hop(here->ports.spawn, part->owner);
@@ -305,10 +315,13 @@ port::Task<Pass> read_all(node::Core& home, std::span<FetchPart* const> route, P
             pass.bytes = 0;
         }
         co_await slice.yield_if_due(here->ports);
+        pass.busy->resume(here->ports.clock);
         co_await read_part(*here, *part, pass);
         if (part->is_urgent()) pass.must_answer = true;
     }
+    pass.busy->pause(here->ports.clock);
     co_await port::hop(here->ports.spawn, home.id());
+    pass.busy->resume(home.ports.clock);
     co_return pass;
 }
 
@@ -327,10 +340,14 @@ port::Task<Pass> divide(node::Core& home, std::vector<FetchPart>& parts, Pass pa
         pass.must_answer = true;
         if (std::exchange(is_cut, true) || pass.bytes >= pass.bytes_max) continue;
         node::Core& owner = home.other(part.owner);
+        pass.busy->pause(home.ports.clock);
         co_await port::hop(home.ports.spawn, part.owner);
+        pass.busy->resume(owner.ports.clock);
         part.begin_anew();
         co_await read_part(owner, part, pass);
+        pass.busy->pause(owner.ports.clock);
         co_await port::hop(owner.ports.spawn, home.id());
+        pass.busy->resume(home.ports.clock);
     }
     co_return pass;
 }
@@ -338,16 +355,19 @@ port::Task<Pass> divide(node::Core& home, std::vector<FetchPart>& parts, Pass pa
 /// False when one of the nodes that the client is to read from does not answer. Their heartbeats
 /// tell of a death too late: librdkafka waits up to 30 seconds for a connection to a host that is
 /// gone.
-port::Task<bool> do_nearer_answer(node::Core& core, std::span<const FetchPart> parts) {
+port::Task<bool> do_nearer_answer(node::Core& core, std::span<const FetchPart> parts,
+                                  BusyTime* busy) {
     std::set<NodeId> nodes;
     for (const FetchPart& part : parts) {
         if (part.nearer) nodes.insert(*part.nearer);
     }
     for (const NodeId node : nodes) {
+        busy->pause(core.ports.clock);
         // Any node that lives answers this, and learns nothing from it.
         const auto answer = co_await core.shared.cluster->at(core.id()).links().call(
             node, replicas::kLeadership, replicas::encode_body(replicas::LeadershipRecord()),
             core.ports.clock.now() + kAnswersWithin);
+        busy->resume(core.ports.clock);
         if (!answer) co_return false;
     }
     co_return true;
@@ -416,7 +436,7 @@ Response splice(const std::vector<protocol::Splice>& places, const Buffer& head,
 }
 
 Response fetch_response(const Request& request, FetchSession& session,
-                        std::vector<FetchPart>& parts, Isolation isolation) {
+                        std::vector<FetchPart>& parts, Isolation isolation, BusyTime busy) {
     FetchResponse body;
     node::Core& core = *request.core;
     std::size_t records_bytes = 0;
@@ -456,6 +476,8 @@ Response fetch_response(const Request& request, FetchSession& session,
         }
     }
     body.session_id = request.gateway->sessions().end(session);
+    busy.pause(core.ports.clock);
+    request.quota->busy = busy.total();
     body.throttle_time_ms = throttle_ms(request, records_bytes);
     protocol::Writer writer;
     const auto encoded =
@@ -496,14 +518,17 @@ port::Task<Response> handle_fetch(Request request) {
     const Isolation isolation = isolation_of(body->isolation_level);
     const bool may_read_followers = request.version >= kFirstVersionWithFollowers;
     std::string_view rack = body->rack_id;
+    RequestQuota& quota = *request.quota;
+    BusyTime busy = quota.limits.request_time.is_set() ? BusyTime(quota.begun) : BusyTime();
     while (true) {
         Pass pass = co_await read_all(core, route,
                                       {.bytes_max = bytes_max,
                                        .isolation = isolation,
                                        .may_read_followers = may_read_followers,
                                        .rack = rack,
-                                       .caller = request.caller});
-        if (!rack.empty() && !co_await do_nearer_answer(core, parts)) {
+                                       .caller = request.caller,
+                                       .busy = &busy});
+        if (!rack.empty() && !co_await do_nearer_answer(core, parts, &busy)) {
             rack = {};  // Then this node serves the client itself.
             continue;
         }
@@ -513,13 +538,17 @@ port::Task<Response> handle_fetch(Request request) {
         }
         if (core.stopping.is_raised() || core.ports.clock.now() >= deadline) break;
         const std::vector<node::WatchedPartition> seen = watched(route, isolation);
+        busy.pause(core.ports.clock);
         co_await node::wait_for_progress(core, seen, deadline);
+        busy.resume(core.ports.clock);
     }
     for (FetchPart& part : parts) {
         if (part.is_settling) part.error = ErrorCode::kNotLeaderOrFollower;
     }
+    busy.pause(core.ports.clock);
     co_await port::yield_if_due(core.ports);
-    co_return fetch_response(request, **session, parts, isolation);
+    busy.resume(core.ports.clock);
+    co_return fetch_response(request, **session, parts, isolation, busy);
 }
 
 }  // namespace dlog::kafka
