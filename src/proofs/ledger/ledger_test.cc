@@ -108,6 +108,12 @@ Task<void> prove_tile(LedgerProgram& program, LedgerNotes& notes) {
     notes.is_done = true;
 }
 
+Task<void> keep_leaves(LedgerProgram& program, std::uint64_t size, LedgerNotes& notes) {
+    const auto kept = co_await program.ledger()->keep(size);
+    notes.error = kept ? std::string() : kept.error();
+    notes.is_done = true;
+}
+
 Task<void> delete_before(LedgerProgram& program, Offset offset, LedgerNotes& notes) {
     CHECK((co_await program.partition->delete_records(offset)).has_value());
     notes.is_done = true;
@@ -270,6 +276,33 @@ TEST_CASE("retention waits for the hashes of what it would delete") {
     harness.world.run_for(seconds(10));
     harness.run(apply_retention(harness.program(), harness.notes));
     CHECK(harness.program().partition->log_start_offset() > Offset{0});
+}
+
+TEST_CASE("a save that is under way releases no records that a rebuild has to read") {
+    LedgerHarness harness;
+    harness.append_records(1000);
+    // Afterwards the records are read from the files, so a rebuild takes a step for each segment.
+    harness.restart();
+    const proof::TreeHead head = harness.head_at(1000);
+    REQUIRE(harness.host.disk().flip_bit(std::string(kPartitionDirectory) + "/leaves.tree",
+                                         32 * 500, 1));
+    harness.host.disk().options.write = {seconds(1), seconds(1)};
+    LedgerNotes saving;
+    LedgerNotes waiting;
+    harness.host.ports().spawn.spawn(keep_leaves(harness.program(), 1000, saving));
+    harness.run(prove(harness.program(), 501, harness.notes));
+    REQUIRE(harness.notes.error == "the hashes that would prove it are damaged");
+    harness.host.ports().spawn.spawn(keep_leaves(harness.program(), 1000, waiting));
+    REQUIRE_FALSE(saving.is_done);
+    REQUIRE(
+        harness.world.run_until([&] { return saving.is_done && waiting.is_done; }, seconds(60)));
+    CHECK_MESSAGE(saving.error.empty(), saving.error);
+    CHECK(waiting.error == "its hashes are being made again");
+    harness.run(apply_retention(harness.program(), harness.notes));
+    CHECK(harness.program().partition->log_start_offset() == Offset{0});
+    CHECK(harness.head_at(1000) == head);
+    harness.run(prove(harness.program(), 501, harness.notes));
+    CHECK_MESSAGE(harness.notes.error.empty(), harness.notes.error);
 }
 
 TEST_CASE("a log that has lost records proves nothing more") {
