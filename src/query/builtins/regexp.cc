@@ -6,6 +6,7 @@
 #include "builtins/characters.h"
 #include "builtins/result.h"
 #include "builtins/texts.h"
+#include "builtins/word_edges.h"
 
 namespace dlog::builtins {
 namespace {
@@ -52,15 +53,27 @@ class Translator {
         DLOG_TRY(read_options());
         result_ = std::string("(?") + (flags_.ignores_case ? "i" : "") +
                   (flags_.has_lines ? "m" : "") + (flags_.stops_at_newline ? "-s)" : "s)");
-        options_size_ = result_.size();
+        const bool may_have_edges = rest_.contains("\\m") || rest_.contains("\\M") ||
+                                    rest_.contains("[[:<:]]") || rest_.contains("[[:>:]]");
+        std::vector<std::string> tokens;
         while (!rest_.empty()) {
-            if (flags_.is_literal)
+            const std::size_t start = result_.size();
+            if (flags_.is_literal) {
                 write_literal(take_character(rest_).code);
-            else
+            } else if (const bool is_start = take("[[:<:]]") || take("\\m");
+                       is_start || take("[[:>:]]") || take("\\M")) {
+                result_ += "\\b";
+                tokens.emplace_back(is_start ? "\\m" : "\\M");
+            } else {
                 DLOG_TRY(read_atom());
+                if (may_have_edges && result_.size() > start)
+                    tokens.push_back(result_.substr(start));
+            }
         }
         auto search = pattern::Search::make(result_, !is_lazy_);
         if (!search) return invalid(search.error().substr(0, search.error().find(':')));
+        if (!are_word_edges_unambiguous(tokens))
+            return unsupported(R"(\m or \M without an adjacent ASCII word character, such as \w)");
         return *std::move(search);
     }
 
@@ -94,9 +107,6 @@ class Translator {
             skip_past(')');
         } else if (take("(?=") || take("(?!") || take("(?<=") || take("(?<!")) {
             return unsupported("lookahead and lookbehind");
-        } else if (const bool is_start = take("[[:<:]]") || take("\\m");
-                   is_start || take("[[:>:]]") || take("\\M")) {
-            return write_word_edge(is_start);
         } else if (take("[")) {
             return read_brackets();
         } else if (take("\\")) {
@@ -106,18 +116,6 @@ class Translator {
             result_ += c;
             is_lazy_ = is_lazy_ || (std::string_view("*+?}").contains(c) && rest_.starts_with('?'));
         }
-        return {};
-    }
-
-    /// RE2's \b matches both ends of a word, so the adjacent atom has to tell them apart.
-    Done write_word_edge(bool is_start) {
-        const bool is_ambiguous =
-            is_start ? rest_.empty() || rest_.starts_with('.') || rest_.starts_with("(.")
-                     : result_.size() == options_size_ || result_.ends_with('.') ||
-                           result_.ends_with(".)");
-        if (is_ambiguous)
-            return unsupported("\\m or \\M without an adjacent word character, such as \\w");
-        result_ += "\\b";
         return {};
     }
 
@@ -189,7 +187,6 @@ class Translator {
     std::string_view rest_;
     Flags flags_;
     std::string result_;
-    std::size_t options_size_ = 0;  ///< at the start of `result_`
     bool is_lazy_ = false;
 };
 
