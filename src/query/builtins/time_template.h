@@ -9,8 +9,9 @@
 
 namespace dlog::builtins {
 
-/// `TZ` is "UTC" or the offset, as in "+02": the abbreviations of zones are not known.
-[[nodiscard]] std::string format_moment(const Moment& moment, std::string_view pattern);
+/// `zone` is the abbreviation for `TZ`, which fails for a moment with an offset if that is empty.
+[[nodiscard]] Result<std::string> format_moment(const Moment& moment, std::string_view pattern,
+                                                std::string_view zone);
 [[nodiscard]] Result<std::string> format_interval(const Interval& interval,
                                                   std::string_view pattern);
 

@@ -18,6 +18,7 @@ struct Clock {
     std::int64_t micros = 0;  ///< of the day
     std::int64_t day_of_year = 0;
     std::optional<std::int32_t> offset = std::nullopt;
+    std::string_view zone = {};
     bool is_interval = false;
 
     [[nodiscard]] std::int64_t hour() const { return micros / kHourMicros; }
@@ -176,8 +177,7 @@ std::string text_of(const Clock& clock, const TimePart& part) {
         case kRomanMonth:
             return roman_month(clock, part);
         case kZoneName:
-            if (!clock.offset) return "";
-            return *clock.offset == 0 ? spelt("UTC", part) : offset_text(*clock.offset, 2);
+            return spelt(clock.zone, part);
         case kOffset:
             return offset_text(clock.offset.value_or(0), part.is_unpadded ? 0 : 2);
         default: {
@@ -196,15 +196,24 @@ bool needs_calendar(TimeField field) {
 
 }  // namespace
 
-std::string format_moment(const Moment& moment, std::string_view pattern) {
+Result<std::string> format_moment(const Moment& moment, std::string_view pattern,
+                                  std::string_view zone) {
     const std::int64_t days = floor_divide(moment.local_micros, kDayMicros);
     const CivilDate date = date_of(days);
     const Clock clock{.date = date,
                       .micros = (moment.local_micros % kDayMicros + kDayMicros) % kDayMicros,
                       .day_of_year = days - days_of({.year = date.year}) + 1,
-                      .offset = moment.offset};
+                      .offset = moment.offset,
+                      .zone = zone};
     std::string text;
-    for (TimeParts parts(pattern); const auto part = parts.next();) text += text_of(clock, *part);
+    for (TimeParts parts(pattern); const auto part = parts.next();) {
+        if (part->field == kZoneName && moment.offset && zone.empty())
+            return fail(
+                "0A000",
+                "TZ is not supported for this time zone and date: the abbreviation is unknown",
+                "Use OF or TZH:TZM for the offset.");
+        text += text_of(clock, *part);
+    }
     return text;
 }
 

@@ -8,6 +8,7 @@
 #include "builtins/time_template.h"
 #include "duck/builtin.h"
 #include "duck/memory_limit.h"
+#include "forms/zones.h"
 
 namespace dlog::duck {
 namespace {
@@ -23,10 +24,17 @@ bool has_template(const Call& call) {
     return !call.text(1).empty();
 }
 
+std::string_view session_abbreviation(Call& call, const builtins::Moment& moment) {
+    if (!moment.offset) return {};
+    return forms::abbreviation_at(call.zones().session().name(), moment.local_micros,
+                                  *moment.offset);
+}
+
 Value moment_text(Call& call) {
     const auto moment = call.moment(0);
     if (!moment || !has_template(call)) return Value();
-    return Value(builtins::format_moment(*moment, call.text(1)));
+    return text_value(
+        builtins::format_moment(*moment, call.text(1), session_abbreviation(call, *moment)));
 }
 
 Value interval_text(const Call& call, const builtins::Interval& interval) {
@@ -159,6 +167,13 @@ constexpr Builtin kTimeBuiltins[] = {
      [](Call& call) { return interval_value(builtins::justify_hours(call.interval(0))); }},
     {"justify_interval", "interval -> interval",
      [](Call& call) { return interval_value(builtins::justify_interval(call.interval(0))); }},
+    // For timeofday()
+    {"zone_abbreviation", "timestamptz -> text",
+     [](Call& call) {
+         const auto name = session_abbreviation(call, call.moment(0).value_or(builtins::Moment()));
+         return name.empty() ? Value() : text_value(name);
+     },
+     kStable},
     // For OVERLAPS
     {"period_end", "any any -> timestamp", nullptr, 0, end_of_period},
     {"overlaps", "timestamptz timestamptz timestamptz timestamptz -> bool", periods_overlap,

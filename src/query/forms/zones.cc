@@ -93,6 +93,39 @@ constexpr std::pair<std::string_view, std::string_view> kZoneAbbreviations[] = {
     {"Pacific/Rarotonga", "CKT"},
 };
 
+/// Zones that have had no other abbreviations since 1997. Daylight saving time is one hour ahead.
+struct CommonZones {
+    std::int32_t minutes;
+    std::string_view standard;
+    std::string_view daylight;
+    std::string_view zones;
+};
+
+constexpr CommonZones kCommonZones[] = {
+    {-600, "HST", "", "Pacific/Honolulu"},
+    {-540, "AKST", "AKDT", "America/Anchorage"},
+    {-480, "PST", "PDT", "America/Los_Angeles US/Pacific PST8PDT"},
+    {-420, "MST", "MDT", "America/Denver America/Phoenix US/Mountain MST7MDT"},
+    {-360, "CST", "CDT", "America/Chicago America/Mexico_City US/Central CST6CDT"},
+    {-300, "EST", "EDT", "America/New_York America/Toronto US/Eastern EST5EDT"},
+    {-180, "-03", "-02", "America/Sao_Paulo"},
+    {0, "GMT", "BST", "Europe/London"},
+    {0, "WET", "WEST", "Europe/Lisbon"},
+    {60, "CET", "CEST",
+     "Europe/Amsterdam Europe/Berlin Europe/Brussels Europe/Budapest Europe/Copenhagen "
+     "Europe/Madrid Europe/Oslo Europe/Paris Europe/Prague Europe/Rome Europe/Stockholm "
+     "Europe/Vienna Europe/Warsaw Europe/Zurich"},
+    {120, "EET", "EEST", "Europe/Athens Europe/Bucharest Europe/Helsinki Europe/Kyiv"},
+    {330, "IST", "", "Asia/Calcutta Asia/Kolkata"},
+    {480, "+08", "", "Asia/Singapore"},
+    {480, "CST", "", "Asia/Shanghai"},
+    {480, "HKT", "", "Asia/Hong_Kong"},
+    {540, "JST", "", "Asia/Tokyo"},
+    {540, "KST", "", "Asia/Seoul"},
+    {600, "AEST", "AEDT", "Australia/Brisbane Australia/Melbourne Australia/Sydney"},
+    {720, "NZST", "NZDT", "Pacific/Auckland"},
+};
+
 std::vector<Abbreviation> list_abbreviations() {
     std::vector<Abbreviation> all;
     const auto add = [&](std::string_view names, std::int32_t minutes, bool is_daylight,
@@ -122,6 +155,24 @@ const Abbreviation* find_abbreviation(std::string_view name) {
     const auto found = std::ranges::lower_bound(all_abbreviations(), std::string_view(upper), {},
                                                 &Abbreviation::name);
     return found != all_abbreviations().end() && found->name == upper ? &*found : nullptr;
+}
+
+std::string_view abbreviation_at(std::string_view zone, std::int64_t local_us,
+                                 std::int32_t offset_s) {
+    constexpr std::int64_t k1997Us = 852'076'800 * kSecondUs;
+    if (zone == "UTC" || zone == "Etc/UTC") return "UTC";
+    if (zone == "GMT" || zone == "Etc/GMT") return "GMT";
+    if (zone.starts_with('<')) return zone.substr(1, zone.find('>') - 1);
+    for (const CommonZones& common : kCommonZones) {
+        const std::size_t at = common.zones.find(zone);
+        if (local_us < k1997Us || at == std::string_view::npos ||
+            (at > 0 && common.zones[at - 1] != ' ') ||
+            common.zones.substr(at, common.zones.find(' ', at) - at) != zone)
+            continue;
+        if (offset_s == common.minutes * 60) return common.standard;
+        if (offset_s == (common.minutes + 60) * 60) return common.daylight;
+    }
+    return {};
 }
 
 std::optional<std::int32_t> posix_offset_s(std::string_view name) {
