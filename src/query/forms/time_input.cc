@@ -80,7 +80,7 @@ class MomentParser {
             DLOG_TRY(is_digit(c) ? read_number() : is_letter(c) ? read_word() : read_offset());
         }
         if (count_ > 0 || month_ > 0) DLOG_TRY(make_date());
-        if (!moment_.days && !moment_.time_us) return kSyntax;
+        if (!moment_.days && (!moment_.time_us || has_weekday_)) return kSyntax;
         return moment_;
     }
 
