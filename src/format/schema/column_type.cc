@@ -166,7 +166,7 @@ bool fits_text(std::string_view text, const ColumnType& type) {
         case TypeKind::kDate:
             return is_date(text);
         case TypeKind::kTimestamp:
-            return is_timestamp(text);
+            return is_timestamp(text, type.name != "TIMESTAMP");
         case TypeKind::kUuid:
             return is_uuid(text);
     }

@@ -291,6 +291,7 @@ bool take_before_christ(std::string_view& text) {
 std::optional<Date> take_date(std::string_view& text, bool is_negative) {
     constexpr std::int64_t kYearMost = 100'000'000;
     DLOG_ASSERT(!text.empty() && is_digit(text.front()), text);
+    if (text.find_first_not_of("0123456789") < 4) return std::nullopt;
     Date date;
     while (!text.empty() && is_digit(text.front())) {
         if (date.year >= kYearMost) return std::nullopt;
@@ -370,18 +371,33 @@ bool is_zone(std::string_view text) {
     return is_blank(text.substr(4));
 }
 
+bool has_only_zeros(std::string_view text) {
+    return text.find_first_of("123456789") == std::string_view::npos;
+}
+
+/// Whether the text may stand behind a date.
+bool is_time_of_date(std::string_view text, bool has_zone) {
+    if (text.starts_with('T')) text.remove_prefix(1);
+    return is_time(text, has_zone);
+}
+
 }  // namespace
+
+bool is_time(std::string_view text, bool has_zone) {
+    return take_time(text) && is_zone(text) && (has_zone || has_only_zeros(text));
+}
 
 bool is_date(std::string_view text) {
     text = skip_spaces(text);
     const bool is_negative = text.starts_with('-');
     if (is_negative) text.remove_prefix(1);
     if (text.empty()) return false;
-    return is_digit(text.front()) ? take_date(text, is_negative).has_value()
-                                  : is_special_date(text);
+    if (!is_digit(text.front())) return is_special_date(text);
+    if (!take_date(text, is_negative)) return false;
+    return is_blank(text) || (has_only_zeros(text) && is_time_of_date(text, false));
 }
 
-bool is_timestamp(std::string_view text) {
+bool is_timestamp(std::string_view text, bool has_zone) {
     text = skip_spaces(text);
     const bool is_negative = text.starts_with('-');
     if (is_negative) text.remove_prefix(1);
@@ -389,9 +405,7 @@ bool is_timestamp(std::string_view text) {
     if (!is_digit(text.front())) return is_special_date(text);
     const auto date = take_date(text, is_negative);
     if (!date || *date < kFirstMoment || *date > kLastMoment) return false;
-    if (text.empty()) return true;
-    if (text.front() == ' ' || text.front() == 'T') text.remove_prefix(1);
-    return take_time(text) && is_zone(text);
+    return text.empty() || is_time_of_date(text, has_zone);
 }
 
 bool is_uuid(std::string_view text) {

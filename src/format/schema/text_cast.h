@@ -24,9 +24,12 @@ namespace dlog::schema {
 /// `width` digits, of which `scale` are behind the point. More behind the point are rounded, but
 /// for NUMERIC without digits, DECIMAL(38,18): SQL never rounds what is written to such a column.
 [[nodiscard]] bool is_decimal(std::string_view text, int width, int scale);
+/// Unlike DuckDB's casts, these three reject a year of fewer than four digits, and all that the
+/// type would lose: a date's time other than midnight, and an offset other than zero without
+/// `has_zone`. The only zone with a name is UTC.
 [[nodiscard]] bool is_date(std::string_view text);
-/// With a time zone or without; the only one that has a name is UTC.
-[[nodiscard]] bool is_timestamp(std::string_view text);
+[[nodiscard]] bool is_timestamp(std::string_view text, bool has_zone);
+[[nodiscard]] bool is_time(std::string_view text, bool has_zone);
 [[nodiscard]] bool is_uuid(std::string_view text);
 
 }  // namespace dlog::schema

@@ -231,6 +231,8 @@ std::optional<Column> type_of(std::int32_t oid) {
 
 std::string sql_name(const Column& column) {
     const PgType& type = element_type(column);
+    // A cast to `bit` would keep one bit.
+    if (type.form == forms::Form::kBits) return column.is_list ? "varbit[]" : "varbit";
     const bool has_own_name = type.form != forms::Form::kEngine && type.form != forms::Form::kChar;
     return std::string(has_own_name ? type.name
                                     : kSqlNames[static_cast<std::size_t>(column.type)]) +

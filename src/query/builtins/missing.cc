@@ -53,7 +53,7 @@ constexpr Family kFamilies[] = {
     {"sha224 digest hmac crypt gen_salt",
      "There are md5(), sha1(), sha256(), sha384() and sha512()."},
     {"similarity word_similarity", "jaro_winkler_similarity() and levenshtein() compare texts."},
-    {"bit varbit", "Write a cast: value::bit."},
+    {"bit varbit", "Write a cast: value::varbit."},
     {"pg_*", "It is about parts of PostgreSQL's server that DLog does not have."},
 };
 

@@ -294,6 +294,38 @@ class Alteration {
     Table table_;
 };
 
+/// The engine runs the statement, but ignores the lengths and precisions of types.
+Done alter_temporary_table(Database& database, SqlReader& reader, const std::string& table,
+                           const std::string& text) {
+    DLOG_TRY(database.ask(text));
+    const bool is_added = reader.take({"add"});
+    const bool is_renamed = reader.take({"rename"});
+    const bool is_dropped = reader.take({"drop"});
+    if (!is_added && !is_renamed && !is_dropped && !reader.take({"alter"})) return {};
+    for (const char* const word : {"to", "constraint", "primary", "unique", "check", "foreign"})
+        if (reader.peek().is(word)) return {};
+    reader.take({"column"});
+    reader.take({"if", "exists"});
+    const bool is_optional = reader.take({"if", "not", "exists"});
+    DLOG_TRY_ASSIGN(const std::string column, read_name(reader));
+    const std::string before = database.temporary_type(table, column);
+    if (is_renamed || is_dropped) {
+        DLOG_TRY(database.set_temporary_type(table, column, ""));
+        if (!reader.take({"to"})) return {};
+        DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
+        return database.set_temporary_type(table, name, before);
+    }
+    if (is_optional && !before.empty()) return {};
+    reader.take({"set", "data"});
+    if (!is_added && !reader.take({"type"})) return {};
+    DLOG_TRY_ASSIGN(const std::string type, read_type(database, reader));
+    DLOG_TRY(database.set_temporary_type(table, column, type));
+    if (has_modifier(type))
+        DLOG_TRY(database.ask("UPDATE temp." + quoted(table) + " SET " + quoted(column) + " = " +
+                              quoted(column)));
+    return {};
+}
+
 }  // namespace
 
 Done alter_table(Database& database, SqlReader& reader, const std::string& text) {
@@ -301,10 +333,7 @@ Done alter_table(Database& database, SqlReader& reader, const std::string& text)
     const bool is_optional = reader.take({"if", "exists"});
     reader.take({"only"});
     DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
-    if (database.is_temporary(name)) {
-        DLOG_TRY(database.ask(text));
-        return {};
-    }
+    if (database.is_temporary(name)) return alter_temporary_table(database, reader, name, text);
     DLOG_TRY_ASSIGN(const engine::TopicPtr topic, database.find(name));
     if (topic == nullptr && !is_optional) return Failure(database.missing(name));
     if (topic == nullptr) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "base/ascii.h"
+#include "base/quotes.h"
 #include "base/result.h"
 #include "ddl/words.h"
 #include "schema/sql_parts.h"
@@ -120,8 +121,21 @@ std::string parsed_type(Database& database, const engine::Field& field) {
     return database.type_name(engine_type(field.type)).value_or("VARCHAR");
 }
 
+bool is_padded(std::string_view declared) {
+    // Most types need no parsing.
+    if (declared.empty() || !std::string_view("bcp").contains(lower_ascii(declared[0])))
+        return false;
+    const Parts parts = parts_of(declared);
+    return parts.kept != nullptr && parts.kept->name == "CHAR";
+}
+
+bool is_varchar(std::string_view declared) {
+    const Parts parts = parts_of(declared);
+    return parts.kept != nullptr && parts.kept->name == "VARCHAR";
+}
+
 std::optional<std::size_t> length_of(std::string_view declared) {
-    if (!declared.ends_with(')')) return std::nullopt;
+    if (!declared.contains('(')) return std::nullopt;
     const Parts parts = parts_of(declared);
     if (parts.kept == nullptr || parts.kept->most != kLengthMost || parts.number < 1)
         return std::nullopt;
@@ -134,6 +148,18 @@ std::optional<std::int64_t> precision_of(std::string_view declared) {
     const bool is_time = parts.kept != nullptr &&
                          (parts.kept->name.starts_with("TIME") || parts.kept->name == "INTERVAL");
     return is_time ? parts.number : std::nullopt;
+}
+
+bool has_modifier(std::string_view declared) {
+    return length_of(declared) || precision_of(declared) || is_padded(declared);
+}
+
+std::string assignment_cast(const std::string& value, const std::string& declared) {
+    // In a cast, BIT means BIT(1).
+    const std::string type = (declared.starts_with("BIT") ? "VAR" : "") + engine_type(declared);
+    const std::string cast = "CAST((" + value + ") AS " + type + ')';
+    if (!has_modifier(declared)) return cast;
+    return R"("pg:fit_type"()" + cast + ", " + in_quotes(declared, '\'') + ')';
 }
 
 std::string_view sequence_type(std::string_view type) {

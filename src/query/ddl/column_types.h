@@ -22,11 +22,22 @@ namespace dlog::ddl {
 /// declared text, so the engine parses and prints it. An unknown type is VARCHAR, as in queries.
 [[nodiscard]] std::string parsed_type(Database& database, const engine::Field& field);
 
-/// The most characters of a `VARCHAR(20)` or a `CHAR(20)`. Nothing for other types.
+/// Whether the type is `CHAR(20)`, `bpchar` or an array of them.
+[[nodiscard]] bool is_padded(std::string_view declared);
+/// Whether it is `VARCHAR`, with a length or without, or an array of that. `TEXT` is not.
+[[nodiscard]] bool is_varchar(std::string_view declared);
+
+/// The most characters of a `VARCHAR(20)` or a `CHAR(20)`, or of an array's elements.
 [[nodiscard]] std::optional<std::size_t> length_of(std::string_view declared);
 
 /// The digits of a `TIME(3)`, `TIMESTAMP(3)` or `INTERVAL(3)`, or of an array of them.
 [[nodiscard]] std::optional<std::int64_t> precision_of(std::string_view declared);
+
+/// Whether a value of the engine's type has to be checked, trimmed or rounded to fit this one.
+[[nodiscard]] bool has_modifier(std::string_view declared);
+
+/// Returns SQL that converts a value as its assignment to a column of this type does.
+[[nodiscard]] std::string assignment_cast(const std::string& value, const std::string& declared);
 
 /// Returns `integer` for `serial` and `INTEGER`, and likewise for the other two types that a
 /// sequence can have. Empty for all others.

@@ -186,6 +186,8 @@ Done create_temporary_table(Database& database, SqlReader& reader) {
     for (const Constraint& constraint : definition.constraints)
         elements += ", " + schema::constraint_definition(constraint);
     DLOG_TRY(database.ask("CREATE TEMP TABLE " + quoted(table.name) + " (" + elements + ')'));
+    for (const ColumnDefinition& column : definition.columns)
+        DLOG_TRY(database.set_temporary_type(table.name, column.field.name, column.field.type));
     if (definition.drops_at_commit) database.drop_at_commit(table.name);
     return {};
 }

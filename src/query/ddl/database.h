@@ -79,6 +79,13 @@ class Database {
 
     /// Whether the session has a table, a view or an index of its own by this name.
     [[nodiscard]] virtual bool is_temporary(const std::string& name) = 0;
+    /// The declared type of a temporary table's column, such as `VARCHAR(20)`. Empty if unknown.
+    [[nodiscard]] virtual std::string temporary_type(const std::string& table,
+                                                     const std::string& column) = 0;
+    /// Call it only after the transaction has created or altered the table.
+    [[nodiscard]] virtual Done set_temporary_type(const std::string& table,
+                                                  const std::string& column,
+                                                  const std::string& type) = 0;
     virtual void drop_at_commit(const std::string& temporary_table) = 0;
     /// Null if the session has none of this name.
     [[nodiscard]] virtual const schema::Sequence* temporary_sequence(const std::string& name) = 0;

@@ -213,13 +213,7 @@ Done rename_column(Database& database, Table& table, const std::string& from,
 Done change_type(Database& database, Table& table, const std::string& column,
                  const std::string& type, const std::string& value) {
     const std::string name = quoted(column);
-    const std::string cast = "CAST((" + value + ") AS " + engine_type(type) + ')';
-    if (const auto length = length_of(type)) {
-        DLOG_TRY_ASSIGN(
-            const bool is_long,
-            has_rows(database, table, "length(rtrim(" + cast + ")) > " + std::to_string(*length)));
-        if (is_long) return fail("22001", "value too long for type " + type);
-    }
+    const std::string cast = assignment_cast(value, type);
     engine::Field& field = *table.find_field(column);
     DLOG_TRY(check_members_declared(database, table, field));
     const std::string differs = is_written_alike(field.type, type)

@@ -221,6 +221,8 @@ Value all_fields_are(Call& call) {
 
 const char* unless_array_or_row(BoundArguments& arguments) {
     const duckdb::LogicalType& type = arguments[0]->return_type;
+    // The plan has to show that a `char(n)` has become another text type.
+    if (type == duckdb::LogicalType::VARCHAR && arguments.size() > 1) return "pg:fit_type";
     const bool is_row = type.id() == LogicalTypeId::STRUCT &&
                         (duckdb::StructType::IsUnnamed(type) || is_whole_row(*arguments[0]));
     return is_row || (type.id() == LogicalTypeId::LIST && !type.HasAlias()) ? nullptr : "";
@@ -238,7 +240,8 @@ constexpr Builtin kArrayBuiltins[] = {
     {"row_is_null", "any -> bool", all_fields_are<true>, kTakesNull},
     {"row_is_not_null", "any -> bool", all_fields_are<false>, kTakesNull},
     {"unnest_input", "any -> any", nullptr, 0, flatten_dimensions},
-    {"nested_text", "any -> text",
+    // An array is cast to the text `{1,NULL}`, and a row to `(1,)`. The text is the target type.
+    {"nested_text", "any text? -> text",
      [](Call& call) { return Value(composite_text(call.context(), call.value(0))); }, 0,
      unless_array_or_row},
     {"array_append", "array element -> array", with_element<0>, kTakesNull},

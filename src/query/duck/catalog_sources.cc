@@ -23,6 +23,7 @@
 #include "base/quotes.h"
 #include "base/sql_normal_form.h"
 #include "duck/builtin.h"
+#include "duck/column_origins.h"
 #include "duck/postgres_sql.h"
 #include "duck/rules.h"
 #include "duck/sequences.h"
@@ -97,6 +98,8 @@ engine::Topic topic_of(const duckdb::TableCatalogEntry& table,
     if (!table.comment.IsNull()) comments.push_back({"table", "", table.comment.ToString()});
     for (const auto& column : table.GetColumns().Logical()) {
         auto& field = topic.fields.emplace_back(catalog_field(column.Name(), column.Type()));
+        if (const auto type = declared_type_of(table, column.Name()); !type.empty())
+            field.type = type;
         if (column.HasDefaultValue()) field.default_value = column.DefaultValue().ToString();
         if (!column.Comment().IsNull())
             comments.push_back({"column", column.Name(), column.Comment().ToString()});

@@ -254,7 +254,7 @@ class Checker {
 
     /// Returns what stands behind FROM to read the rows by their table's name.
     std::string offered(const WrittenRows& written, const RowsPtr& rows) const {
-        offer_rows(context_, written.names, rows);
+        offer_rows(context_, written.names, rows, written.topic);
         return std::string(kOfferedRows) + " AS " + ddl::quoted(written.topic->name);
     }
 

@@ -7,6 +7,7 @@
 #include "ddl/statement.h"
 #include "ddl/words.h"
 #include "duck/authors.h"
+#include "duck/column_origins.h"
 #include "duck/constraint_checks.h"
 #include "duck/constraint_keys.h"
 #include "duck/dependencies.h"
@@ -171,6 +172,15 @@ class SessionDatabase : public ddl::Database {
                    [&] { return has(CatalogType::TABLE_ENTRY) || has(CatalogType::INDEX_ENTRY); })
             .value_or(false);
     }
+    std::string temporary_type(const std::string& table, const std::string& column) override {
+        return in_transaction([&] { return declared_type_of(temporary_table(table), column); })
+            .value_or("");
+    }
+    /// DuckDB copies a table's tags to each new version of its entry, so a rollback restores them.
+    Done set_temporary_type(const std::string& table, const std::string& column,
+                            const std::string& type) override {
+        return in_transaction([&] { temporary_table(table).tags[column] = type; });
+    }
     void drop_at_commit(const std::string& temporary_table) override {
         join_transaction(session_, std::make_shared<DroppedAtCommit>(temporary_table));
     }
@@ -206,6 +216,11 @@ class SessionDatabase : public ddl::Database {
         const Done ran = caught(
             [&] { context_.RunFunctionInTransaction([&] { result.emplace(caught(body)); }); });
         return ran ? *std::move(result) : std::unexpected(ran.error());
+    }
+
+    duckdb::TableCatalogEntry& temporary_table(const std::string& name) {
+        return duckdb::Catalog::GetEntry<duckdb::TableCatalogEntry>(context_, TEMP_CATALOG,
+                                                                    DEFAULT_SCHEMA, name);
     }
 
     DuckSession& session_;

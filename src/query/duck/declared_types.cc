@@ -1,33 +1,23 @@
 #include "duck/declared_types.h"
 
 #include <algorithm>
-#include <map>
-#include <optional>
-#include <utility>
 
 #include <duckdb/parser/expression/cast_expression.hpp>
 #include <duckdb/parser/expression/parameter_expression.hpp>
-#include <duckdb/planner/expression/bound_case_expression.hpp>
-#include <duckdb/planner/expression/bound_cast_expression.hpp>
-#include <duckdb/planner/expression/bound_function_expression.hpp>
-#include <duckdb/planner/expression/bound_operator_expression.hpp>
-#include <duckdb/planner/operator/logical_cteref.hpp>
 
 #include "base/sql_lexer.h"
+#include "ddl/column_types.h"
 #include "duck/column_names.h"
-#include "duck/plan_expressions.h"
+#include "duck/column_origins.h"
 #include "duck/statement_walk.h"
-#include "duck/table.h"
 #include "forms/fields.h"
 #include "forms/types.h"
-#include "pgcatalog/catalog.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::LogicalOperator;
 using engine::Type;
-using Expressions = duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>;
 
 /// PostgreSQL adds the size of a value's header to the lengths of texts and numbers.
 constexpr std::int32_t kHeaderBytes = 4;
@@ -75,145 +65,6 @@ std::int32_t modifier_of(const Declared& declared) {
     return (std::min(declared.first, 1000) << 16 | std::max(declared.second, 0)) + kHeaderBytes;
 }
 
-/// Follows the columns of a plan to the topics and the tables of the catalog that they are read
-/// from. Its functions return a declared type, which is empty for what is computed.
-class Origins {
-  public:
-    explicit Origins(LogicalOperator& plan) { add(plan); }
-
-    std::string_view type_of(duckdb::ColumnBinding binding) {
-        const auto [known, is_new] =
-            types_.try_emplace({binding.table_index, binding.column_index});
-        const auto source = by_index_.find(binding.table_index);
-        if (is_new && source != by_index_.end()) known->second = type_in(*source->second, binding);
-        return known->second;
-    }
-
-  private:
-    void add(LogicalOperator& plan) {
-        for (const duckdb::idx_t index : plan.GetTableIndex()) by_index_[index] = &plan;
-        for (const auto& child : plan.children) add(*child);
-    }
-
-    std::string_view type_in(LogicalOperator& source, duckdb::ColumnBinding binding) {
-        const duckdb::idx_t column = binding.column_index;
-        switch (source.type) {
-            case Operator::LOGICAL_GET:
-                return type_in(source.Cast<duckdb::LogicalGet>(), column);
-            case Operator::LOGICAL_INSERT: {
-                const auto& insert = source.Cast<duckdb::LogicalInsert>();
-                return insert.return_chunk ? field_type(&insert.table, column) : "";
-            }
-            case Operator::LOGICAL_PROJECTION:
-                return type_at(source.expressions, column);
-            case Operator::LOGICAL_AGGREGATE_AND_GROUP_BY: {
-                const auto& aggregate = source.Cast<duckdb::LogicalAggregate>();
-                if (binding.table_index == aggregate.group_index)
-                    return type_at(aggregate.groups, column);
-                return binding.table_index == aggregate.aggregate_index
-                           ? type_at(source.expressions, column)
-                           : "";
-            }
-            case Operator::LOGICAL_CTE_REF:
-                return type_of({source.Cast<duckdb::LogicalCTERef>().cte_index, column});
-            case Operator::LOGICAL_MATERIALIZED_CTE:
-            case Operator::LOGICAL_RECURSIVE_CTE: {
-                // As in PostgreSQL, the part that is not recursive gives the types.
-                const auto bindings = source.children.at(0)->GetColumnBindings();
-                return column < bindings.size() ? type_of(bindings[column]) : "";
-            }
-            default:
-                return {};
-        }
-    }
-
-    static std::string_view type_in(const duckdb::LogicalGet& get, duckdb::idx_t place) {
-        if (place >= get.GetColumnIds().size()) return {};
-        const duckdb::column_t column = get.GetColumnIds()[place].GetPrimaryIndex();
-        if (get.function.name != "dlog_catalog") return field_type(get.GetTable().get(), column);
-        const auto* const table = pgcatalog::find_system_relation(get.parameters.at(0).ToString(),
-                                                                  get.parameters.at(1).ToString());
-        if (table == nullptr || column >= table->columns.size()) return {};
-        // asyncpg cannot read the catalog unless these two have their types.
-        const forms::PgType* const type = forms::find_type(table->columns[column].type.oid);
-        return type == nullptr        ? ""
-               : type->name == "oid"  ? "oid"
-               : type->name == "char" ? "\"char\""
-                                      : "";
-    }
-
-    static std::string_view field_type(const duckdb::TableCatalogEntry* entry,
-                                       duckdb::column_t column) {
-        const auto* const table = dynamic_cast<const LogTable*>(entry);
-        if (table == nullptr || table->source(column) < Source::kField) return {};
-        return table->topic()->fields.at(field_index(table->source(column))).type;
-    }
-
-    std::string_view type_at(const Expressions& expressions, duckdb::idx_t place) {
-        return place < expressions.size() ? type_of(*expressions[place]) : "";
-    }
-
-    std::string_view type_of(const duckdb::Expression& expression) {
-        using enum duckdb::ExpressionType;
-        switch (expression.GetExpressionType()) {
-            case BOUND_COLUMN_REF:
-                return type_of(expression.Cast<duckdb::BoundColumnRefExpression>().binding);
-            case BOUND_AGGREGATE: {
-                // DuckDB puts first() around a subquery that gives one value.
-                const auto& call = expression.Cast<duckdb::BoundAggregateExpression>();
-                const bool keeps =
-                    call.function.name == "array_agg" || call.function.name == "first";
-                return keeps ? type_at(call.children, 0) : "";
-            }
-            case CASE_EXPR: {
-                const auto& choice = expression.Cast<duckdb::BoundCaseExpression>();
-                std::vector<const duckdb::Expression*> results = {choice.else_expr.get()};
-                for (const auto& check : choice.case_checks)
-                    results.push_back(check.then_expr.get());
-                return common_type(results);
-            }
-            case OPERATOR_COALESCE: {
-                std::vector<const duckdb::Expression*> results;
-                for (const auto& child :
-                     expression.Cast<duckdb::BoundOperatorExpression>().children)
-                    results.push_back(child.get());
-                return common_type(results);
-            }
-            default:
-                return {};
-        }
-    }
-
-    std::string_view common_type(const std::vector<const duckdb::Expression*>& results) {
-        std::optional<std::string_view> common;
-        for (const duckdb::Expression* const result : results) {
-            if (has_no_value(*result)) continue;
-            const std::string_view type = type_of(*result);
-            if (common.value_or(type) != type) return {};
-            common = type;
-        }
-        return common.value_or("");
-    }
-
-    /// NULL, or a call of error().
-    static bool has_no_value(const duckdb::Expression& expression) {
-        using enum duckdb::ExpressionClass;
-        switch (expression.GetExpressionClass()) {
-            case BOUND_CAST:
-                return has_no_value(*expression.Cast<duckdb::BoundCastExpression>().child);
-            case BOUND_CONSTANT:
-                return expression.Cast<duckdb::BoundConstantExpression>().value.IsNull();
-            case BOUND_FUNCTION:
-                return expression.Cast<duckdb::BoundFunctionExpression>().function.name == "error";
-            default:
-                return false;
-        }
-    }
-
-    std::map<duckdb::idx_t, LogicalOperator*> by_index_;
-    std::map<std::pair<duckdb::idx_t, duckdb::idx_t>, std::string_view> types_;
-};
-
 bool can_say_more(const engine::Column& column) {
     return column.type == Type::kText || column.type == Type::kInt32 ||
            column.type == Type::kInt64 ||
@@ -239,18 +90,31 @@ void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStateme
     const auto expressions = column_expressions(statement, columns.size());
     const bool has_rows = statement.type == duckdb::StatementType::SELECT_STATEMENT ||
                           statement.type == duckdb::StatementType::INSERT_STATEMENT;
+    std::vector<std::string> found(columns.size());
     if (plan != nullptr && has_rows) {
-        Origins origins(*plan);
+        ColumnOrigins origins(*plan);
         const auto bindings = plan->GetColumnBindings();
-        for (std::size_t i = 0; i < columns.size() && bindings.size() == columns.size(); ++i) {
-            // A cast to the same type of DuckDB's is not in the plan.
-            if (cast_type_text(statement, expressions[i]).empty())
-                declare(columns[i], origins.type_of(bindings[i]));
-        }
+        for (std::size_t i = 0; i < columns.size() && bindings.size() == columns.size(); ++i)
+            found[i] = origins.type_of(bindings[i]);
     }
-    for (std::size_t i = 0; i < columns.size(); ++i)
-        if (const auto type = cast_type_text(statement, expressions[i]); !type.empty())
-            declare(columns[i], type);
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+        // A cast to the same type of DuckDB's is not in the plan. A cast to `bpchar` is, and keeps
+        // the length of its operand.
+        const std::string_view cast = cast_type_text(statement, expressions[i]);
+        const bool is_bpchar = postgres_name(cast) == "bpchar" && ddl::is_padded(found[i]);
+        declare(columns[i], cast.empty() || is_bpchar ? found[i] : cast);
+    }
+}
+
+std::vector<std::size_t> padded_lengths(std::span<const engine::Column> columns) {
+    static const std::int32_t bpchar = forms::find_type("bpchar")->oid;
+    std::vector<std::size_t> lengths;
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+        if (columns[i].oid != bpchar || columns[i].modifier <= kHeaderBytes) continue;
+        lengths.resize(columns.size());
+        lengths[i] = static_cast<std::size_t>(columns[i].modifier - kHeaderBytes);
+    }
+    return lengths;
 }
 
 void declare_parameters(std::span<engine::Column> parameters, duckdb::SQLStatement& statement) {

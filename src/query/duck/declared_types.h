@@ -22,6 +22,9 @@ void declare(engine::Column& column, std::string_view declared);
 void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStatement& statement,
                      duckdb::LogicalOperator* plan);
 
+/// The length of each `char(n)` column, and 0 for the others. Empty if there is no such column.
+std::vector<std::size_t> padded_lengths(std::span<const engine::Column> columns);
+
 /// Like `declare_columns`, for the parameters that the statement casts.
 void declare_parameters(std::span<engine::Column> parameters, duckdb::SQLStatement& statement);
 

@@ -55,7 +55,7 @@ class AppendOperator : public duckdb::PhysicalOperator {
     duckdb::SinkResultType Sink(duckdb::ExecutionContext& context, DataChunk& rows,
                                 duckdb::OperatorSinkInput& input) const override {
         auto& state = input.global_state.Cast<State>();
-        round_times(context.client, state.table, rows);
+        fit_columns(context.client, state.table, rows, false);
         if (state.returned) state.returned->Append(rows);
         state.rows.read(context.client, rows);
         state.collector.add_after(rows);

@@ -13,12 +13,16 @@
 
 #include "base/ascii.h"
 #include "base/json_text.h"
+#include "builtins/characters.h"
+#include "ddl/column_types.h"
 #include "duck/decimals.h"
 #include "duck/json_values.h"
 #include "duck/jsonb_type.h"
 #include "duck/literals.h"
 #include "duck/numeric.h"
+#include "duck/type_modifiers.h"
 #include "duck/whole_units.h"
+#include "schema/text_cast.h"
 
 namespace dlog::duck {
 namespace {
@@ -131,6 +135,41 @@ bool store_cast(std::string text, const LogicalType& type, Vector& vector, std::
     return fits;
 }
 
+bool starts_with_iso_date(std::string_view text) {
+    constexpr std::string_view kShape = "0000-00-00";
+    if (text.size() < kShape.size()) return false;
+    for (std::size_t i = 0; i < kShape.size(); ++i)
+        if (kShape[i] == '-' ? text[i] != '-' : !builtins::is_digit(text[i])) return false;
+    return true;
+}
+
+/// Whether DuckDB's cast would ignore a part of the text, or take 24-01-02 for a date in the year
+/// 24. The usual ISO forms are left to that cast, so that they are parsed only once.
+bool is_inexact_time(std::string_view text, const LogicalType& type) {
+    constexpr std::size_t kDateBytes = 10;
+    switch (type.id()) {
+        case LogicalTypeId::DATE:
+            return !(text.size() == kDateBytes && starts_with_iso_date(text)) &&
+                   !schema::is_date(text);
+        case LogicalTypeId::TIMESTAMP_TZ:
+            return !starts_with_iso_date(text) && !schema::is_timestamp(text, true);
+        case LogicalTypeId::TIMESTAMP:
+        case LogicalTypeId::TIMESTAMP_SEC:
+        case LogicalTypeId::TIMESTAMP_MS:
+        case LogicalTypeId::TIMESTAMP_NS:
+            if (starts_with_iso_date(text) && !text.contains('+') &&
+                !text.substr(kDateBytes).contains('-'))
+                return false;
+            return !schema::is_timestamp(text, false);
+        case LogicalTypeId::TIME:
+        case LogicalTypeId::TIME_NS:
+        case LogicalTypeId::TIME_TZ:
+            return !schema::is_time(text, type.id() == LogicalTypeId::TIME_TZ);
+        default:
+            return false;
+    }
+}
+
 template <class T>
 bool store_time(duckdb::string_t text, Vector& vector, std::size_t row) {
     return duckdb::TryCast::Operation(text, FlatVector::GetData<T>(vector)[row], false);
@@ -221,11 +260,16 @@ std::string nested_json_text(yyjson_val* value, const LogicalType& type) {
 struct CastInput {
     std::string json;
     bool has_undeclared_members = false;
+    bool has_inexact_time = false;
+    bool is_padded = false;
 
     void append(yyjson_val* value, const LogicalType& type) {
         const bool is_object = yyjson_is_obj(value);
+        if (yyjson_is_str(value) && is_inexact_time(text_of(value), type)) has_inexact_time = true;
         if (value == nullptr || yyjson_is_null(value))
             json += "null";
+        else if (is_padded && yyjson_is_str(value))
+            append_json_string(json, without_padding(text_of(value)));
         else if (holds_json(type))
             append_json_string(json, nested_json_text(value, type));
         else if (yyjson_is_raw(value))
@@ -271,6 +315,8 @@ struct CastInput {
         yyjson_obj_iter members = yyjson_obj_iter_with(object);
         while (yyjson_val* const name = yyjson_obj_iter_next(&members)) {
             append_name(text_of(name));
+            if (type.id() == LogicalTypeId::MAP)
+                has_inexact_time |= is_inexact_time(text_of(name), duckdb::MapType::KeyType(type));
             const LogicalType* const child = member_type(type, text_of(name));
             append(yyjson_obj_iter_get_val(name), child != nullptr ? *child : LogicalType::JSON());
         }
@@ -295,11 +341,13 @@ struct CastInput {
 };
 
 /// Lists and structs as DuckDB reads them from JSON.
-Fit store_nested(duckdb::ClientContext& context, yyjson_val* value, const LogicalType& type,
-                 Vector& vector, std::size_t row) {
+Fit store_nested(duckdb::ClientContext& context, yyjson_val* value,
+                 const JsonFields::Target& target, std::size_t row) {
     if (yyjson_is_str(value)) return Fit::kMisfit;
-    CastInput input;
+    const LogicalType& type = target.type;
+    CastInput input{.json = {}, .is_padded = target.is_padded};
     input.append(value, type);
+    if (input.has_inexact_time) return Fit::kMisfit;
     duckdb::Value from(std::move(input.json));
     from.Reinterpret(LogicalType::JSON());
     duckdb::Value to;
@@ -317,7 +365,7 @@ Fit store_nested(duckdb::ClientContext& context, yyjson_val* value, const Logica
         from = std::move(to);
     }
     if (!from.TryCastAs(context, type, to, &reason, true)) return Fit::kMisfit;
-    vector.SetValue(row, to);
+    target.vector->SetValue(row, to);
     return input.has_undeclared_members ? Fit::kPartial : Fit::kComplete;
 }
 
@@ -330,7 +378,7 @@ bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t r
         return true;
     }
     if (is_text) {
-        store_text(text_of(value), vector, row);
+        store_text(to.is_padded ? without_padding(text_of(value)) : text_of(value), vector, row);
         return true;
     }
     if (yyjson_is_raw(value)) return store_number(text_of(value), to.type, vector, row);
@@ -339,6 +387,7 @@ bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t r
         return true;
     }
     if (!yyjson_is_str(value)) return store_cast(written(value), to.type, vector, row);
+    if (is_inexact_time(text_of(value), to.type)) return false;
     return store_directly(text_of(value), to.type, vector, row) ||
            store_cast(std::string(text_of(value)), to.type, vector, row);
 }
@@ -347,7 +396,7 @@ bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t r
 Fit try_store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::Target& to,
               std::size_t row) {
     try {
-        if (to.type.IsNested()) return store_nested(context, value, to.type, *to.vector, row);
+        if (to.type.IsNested()) return store_nested(context, value, to, row);
         return store_scalar(value, to, row) ? Fit::kComplete : Fit::kMisfit;
     } catch (const std::exception& thrown) {
         const auto type = duckdb::ErrorData(thrown).Type();
@@ -379,6 +428,7 @@ std::string other_members(yyjson_val* object, const std::vector<std::string_view
 
 std::string decoding_revision(std::string_view type) {
     const std::string lower = lower_ascii(type);
+    if (lower.contains("date") || lower.contains("time") || ddl::is_padded(type)) return "\t4";
     if (lower.contains("json")) return "\t3";
     return lower.contains("struct") || lower.contains("row") || lower.contains("union") ? "\t2"
                                                                                         : "";

@@ -31,6 +31,7 @@ class JsonFields {
         duckdb::LogicalType type;
         duckdb::Vector* vector = nullptr;
         InRest in_rest = InRest::kIfPartial;
+        bool is_padded = false;  ///< A `char(n)` is read without its trailing spaces.
     };
 
     explicit JsonFields(duckdb::ClientContext& context) : context_(context) {}

@@ -8,6 +8,7 @@
 
 #include "base/key_partition.h"
 #include "base/row_key.h"
+#include "ddl/column_types.h"
 #include "duck/errors.h"
 #include "duck/jsonb_type.h"
 #include "duck/memory_limit.h"
@@ -66,6 +67,10 @@ bool store_text_as(const LogicalType& type, std::string_view text, Vector& vecto
     if (value.IsNull()) return false;
     vector.SetValue(row, value);
     return true;
+}
+
+std::string key_type_name(const JsonFields::Target& part) {
+    return part.is_padded ? "CHAR without trailing spaces" : part.type.ToString();
 }
 
 /// Appends one column to a key of several.
@@ -148,6 +153,7 @@ KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std:
     for (std::size_t i = 0; i < own_count_; ++i) {
         const engine::Field& field = shape.fields[i];
         fields_.push_back({field.name, chunk_.data[i].GetType(), &chunk_.data[i]});
+        fields_.back().is_padded = ddl::is_padded(field.type);
         if (field.is_key) key_.push_back(fields_.back());
     }
 }
@@ -229,7 +235,7 @@ std::string KeyedRows::fill_key(std::string_view key, std::size_t row) {
     const bool fits = store_part(part, key, row);
     if (fits && cell_text(*part.vector, row) == key) return {};
     return part.name + ": the key \"" + shortened(std::string(key)) + "\" is no " +
-           part.type.ToString() + (fits ? " as SQL writes it" : "");
+           key_type_name(part) + (fits ? " as SQL writes it" : "");
 }
 
 std::string KeyedRows::fill_list(std::string_view key, std::size_t row) {
@@ -248,7 +254,7 @@ std::string KeyedRows::fill_list(std::string_view key, std::size_t row) {
         if (yyjson_is_str(value)) text = {yyjson_get_str(value), yyjson_get_len(value)};
         if (!store_part(part, text, row))
             return part.name + ": \"" + shortened(std::string(text)) + "\" is no " +
-                   part.type.ToString();
+                   key_type_name(part);
         // A text is stored as it is; SQL may write other values in another way.
         if (part.type.id() != LogicalTypeId::VARCHAR) {
             other = cell_text(*part.vector, row);
@@ -261,6 +267,7 @@ std::string KeyedRows::fill_list(std::string_view key, std::size_t row) {
 }
 
 bool KeyedRows::store_part(const JsonFields::Target& part, std::string_view text, std::size_t row) {
+    if (part.is_padded && text.ends_with(' ')) return false;  // SQL would look for another key.
     if (is_jsonb(part.type)) return store_jsonb(text, *part.vector, row);
     if (!part.type.IsJSONType()) return store_text_as(part.type, text, *part.vector, row);
     yyjson_read_err reason{};

@@ -17,6 +17,7 @@
 
 #include "base/assert.h"
 #include "base/sorted.h"
+#include "duck/assigned_values.h"
 #include "duck/corrected_functions.h"
 #include "duck/errors.h"
 #include "duck/fixed_values.h"
@@ -26,6 +27,7 @@
 #include "duck/literals.h"
 #include "duck/nested_nulls.h"
 #include "duck/ordered_lookup.h"
+#include "duck/padded_texts.h"
 #include "duck/past.h"
 #include "duck/plan_copies.h"
 #include "duck/plan_rules.h"
@@ -368,6 +370,11 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     if (!statement.plan || session->is_describing) return;
     // Otherwise EXECUTE would begin to read the views' databases before they have new records.
     input.binder.SetAlwaysRequireRebind();
+    // The plan below an EXECUTE has been through this.
+    if (statement.plan->type != duckdb::LogicalOperatorType::LOGICAL_EXECUTE) {
+        fit_assigned_values(input.binder, *statement.plan, session->on_conflict);
+        correct_padded_texts(input.context, *statement.plan);
+    }
     correct_nested_nulls(input.binder, *statement.plan);
     cast_row_fields(input.context, *statement.plan);
     read_literals(input.context, *statement.plan);

@@ -169,7 +169,8 @@ class RowWriter {
         state.count += chunk.size();
         const bool has_rows = layout_.action != Action::kDelete || layout_.is_returning;
         if (has_rows) arrange(chunk, state.rows);
-        if (layout_.action != Action::kDelete) round_times(context, table_, state.rows);
+        if (layout_.action != Action::kDelete)
+            fit_columns(context, table_, state.rows, layout_.action == Action::kUpdate);
         if (layout_.is_returning) state.returned.Append(state.rows);
         if (state.collector.is_wanted()) collect(context, chunk, state);
         if (layout_.action == Action::kDelete) {

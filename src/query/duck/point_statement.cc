@@ -10,6 +10,7 @@
 #include <duckdb/parser/tableref/basetableref.hpp>
 #include <duckdb/parser/tableref/expressionlistref.hpp>
 
+#include "ddl/column_types.h"
 #include "duck/decimals.h"
 #include "duck/fixed_values.h"
 #include "duck/keyed_rows.h"
@@ -17,6 +18,7 @@
 #include "duck/literals.h"
 #include "duck/operand_types.h"
 #include "duck/plain_select.h"
+#include "duck/type_modifiers.h"
 
 namespace dlog::duck {
 namespace {
@@ -336,7 +338,8 @@ std::optional<PointStatement::Answer> PointStatement::run(
         for (const auto& [column, given] : key) {
             const auto part = value_as(context, given, row_types[column], parameters);
             if (!part || part->IsNull()) return std::nullopt;
-            parts.push_back(*part);
+            const std::string& type = fields[field_index(from->sources()[column])].type;
+            parts.push_back(ddl::is_padded(type) ? fit_value(*part, kAnyChar) : *part);
         }
         const auto most =
             limit ? value_as(context, *limit, LogicalType::BIGINT, parameters) : Value::BIGINT(1);
@@ -351,7 +354,10 @@ std::optional<PointStatement::Answer> PointStatement::run(
                                ? value_as(context, given, row_types[column], parameters)
                                : sum_of(context, given, found.row->GetValue(column, 0), parameters);
         if (!value) return std::nullopt;
-        found.row->SetValue(column, 0, *value);
+        const std::string& type = fields[field_index(from->sources()[column])].type;
+        // The writer does not know which keys an UPDATE assigns.
+        const bool is_rounded = action == Action::kUpdate && ddl::precision_of(type);
+        found.row->SetValue(column, 0, is_rounded ? fit_value(*value, type) : *value);
     }
     change_row(context, *from, *action, *found.row);
     return Answer{.changed_count = 1};

@@ -55,7 +55,9 @@ constexpr Formula kFormulas[] = {
     {"||/", 1, "cbrt($1)"},
     {"#", 2, "xor($1, $2)"},
     {"age", 1, "age(current_date::TIMESTAMP, $1)"},  // DuckDB takes the date in UTC.
-    {"timeofday", 0, R"("pg:to_char"("pg:clock_timestamp"(), 'Dy Mon DD HH24:MI:SS.US YYYY TZ'))"},
+    {"timeofday", 0,
+     R"("pg:to_char"("pg:clock_timestamp"(), 'Dy Mon DD HH24:MI:SS.US YYYY ') || )"
+     R"(coalesce("pg:zone_abbreviation"(now()), "pg:to_char"(now(), 'OF')))"},
     {"jsonb_exists", 2, R"("pg:?"($1, $2))"},
     {"jsonb_exists_any", 2, R"("pg:?|"($1, $2))"},
     {"jsonb_exists_all", 2, R"("pg:?&"($1, $2))"},
@@ -212,18 +214,6 @@ std::size_t translate_subscripts(duckdb::OperatorExpression& access) {
         ++copy_count;
     }
     return copy_count == 0 ? 0 : 1 + copy_count;
-}
-
-/// An array is cast to the text `{1,NULL}`, and a row to `(1,)`.
-std::size_t translate_nested_text(duckdb::CastExpression& cast) {
-    const ExpressionClass kind = cast.child->GetExpressionClass();
-    if (kind == ExpressionClass::CONSTANT || kind == ExpressionClass::PARAMETER) return 0;
-    // The type is not bound yet.
-    std::string type = lower_ascii(cast.cast_type.ToString());
-    std::erase(type, '"');
-    if (type != "text" && type != "varchar") return 0;
-    cast.child = make_call(builtin_name("nested_text"), std::move(cast.child));
-    return 1;
 }
 
 // ---- Times
@@ -423,12 +413,8 @@ std::size_t translate_expression(ParsedPtr& expression, std::string_view text) {
         return translate_between(expression, text);
     using enum duckdb::ExpressionType;
     const duckdb::ExpressionType type = expression->GetExpressionType();
-    if (type == OPERATOR_CAST) {
-        const std::size_t growth =
-            translate_nested_text(expression->Cast<duckdb::CastExpression>());
-        apply_type_modifier(expression->Cast<duckdb::CastExpression>(), text);
-        return growth;
-    }
+    if (type == OPERATOR_CAST)
+        return translate_cast(expression->Cast<duckdb::CastExpression>(), text) ? 1 : 0;
     if (type == ARRAY_EXTRACT || type == ARRAY_SLICE)
         return translate_subscripts(expression->Cast<duckdb::OperatorExpression>());
     if (type == OPERATOR_IS_NULL || type == OPERATOR_IS_NOT_NULL)

@@ -73,6 +73,10 @@ TEST_CASE("times are computed as in PostgreSQL") {
         {"'infinity'::date - current_date", "22008"},
         {"(time '1:00', NULL::time) OVERLAPS (time '2:00', time '3:00')", "NULL"},
         {"'1 day 1 day'::interval", "22007"},
+        {"'10:11 Mon'::time", "22007"},
+        {"to_char('2024-01-01'::timestamptz, 'TZ tz')", "EST est"},
+        {"to_char('2024-07-01'::timestamptz, 'TZ')", "EDT"},
+        {"to_char('1944-07-01'::timestamptz, 'TZ')", "0A000"},
     });
 }
 
@@ -85,6 +89,10 @@ TEST_CASE("a cast applies the length or precision of its type") {
         {"'{abc,NULL}'::varchar(2)[]", "{ab,NULL}"},
         {"'{10:00:00.6}'::time(0)[]", "{10:00:01}"},
         {"5::bit(4)", "0101"},
+        {"B'101'::bit", "1"},
+        {"'{101,1,NULL}'::bit(2)[]", "{10,10,NULL}"},
+        {"ARRAY[5]::bit(4)[]", "{0101}"},
+        {R"('abc'::"char" || 66::"char")", "aB"},
     });
 }
 
@@ -100,15 +108,6 @@ TEST_CASE("a written time is rounded to the precision of its column") {
         CHECK(sql("UPDATE t SET a = '2:00:00.4' WHERE id = 1") == "");
         CHECK(sql("SELECT a::text FROM t") == "02:00:00\n");
     }
-}
-
-TEST_CASE("ON CONFLICT finds a time with more digits than its key declares") {
-    TestingSession sql(std::make_shared<TestingLog>());
-    REQUIRE(sql("CREATE TABLE t (a time(0) PRIMARY KEY, b time(0) UNIQUE)") == "");
-    for (const std::string column : {"a", "b", "a"})
-        CHECK(sql("INSERT INTO t VALUES ('1:00:00.6', '1:00:00.6') ON CONFLICT (" + column +
-                  ") DO NOTHING") == "");
-    CHECK(sql("SELECT count(*) FROM t") == "1\n");
 }
 
 TEST_CASE("a cast to text keeps the name of its column in a derived table") {
@@ -128,6 +127,15 @@ TEST_CASE("strings are computed as in PostgreSQL") {
         {"string_agg('a'::bytea, ',')", "0A000"},
         {R"(regexp_replace('ab', '\m', 'X', 'g'))", "0A000"},
         {R"('a b' ~ '\mb\M')", "true"},
+        {R"('a bc' ~ '\m(?:x|[a-c]+?)\d*\M')", "true"},
+        {R"('a b' ~ '\m[ b]')", "0A000"},
+        {R"('a b' ~ '\m(b| )')", "0A000"},
+        {R"('a b' ~ 'a ?\M')", "0A000"},
+        {R"('a b' ~ '\mx{0,2} ')", "0A000"},
+        {R"('a b' ~ 'a(\M )+')", "0A000"},
+        {"SELECT x::json FROM (VALUES ('[1,]')) t(x)", "22P02"},
+        {"SELECT x::json FROM (VALUES ('[1]'), ('NaN')) t(x)", "22P02"},
+        {"SELECT x::json FROM (VALUES ('[1, 2]')) t(x)", "[1, 2]"},
         {"upper('straße')", "STRAßE"},
         {"length(trim(chr(160) || ' '))", "1"},
         {"split_part('abc', '', 1)", "abc"},

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "ddl/column_types.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
@@ -236,6 +237,8 @@ std::vector<JsonFields::Target> RecordColumns::targets_in(DataChunk& out) {
                 targets.push_back({name, type, &out.data[place], JsonFields::InRest::kIfMisfit});
         if (needs_all && targets.size() == count_before)
             targets.push_back({name, type, &unseen_.data[i], JsonFields::InRest::kAlways});
+        for (JsonFields::Target& target : std::span(targets).subspan(count_before))
+            target.is_padded = ddl::is_padded(topic_->fields[field_index(source)].type);
     }
     return targets;
 }

@@ -5,7 +5,6 @@
 #include "base/assert.h"
 #include "base/utf8.h"
 #include "builtins/json_parts.h"
-#include "ddl/column_types.h"
 #include "duck/errors.h"
 #include "duck/json_values.h"
 
@@ -65,10 +64,8 @@ JsonRows::JsonRows(const LogTable& table)
         if (sources[i] < Source::kField) continue;
         const engine::Field& field = table.topic()->fields[field_index(sources[i])];
         if (is_document_ && field.is_key) continue;
-        columns_.push_back({.index = i,
-                            .is_required = field.is_required,
-                            .length_most = ddl::length_of(field.type).value_or(SIZE_MAX),
-                            .cells = JsonColumn(field.name)});
+        columns_.push_back(
+            {.index = i, .is_required = field.is_required, .cells = JsonColumn(field.name)});
     }
 }
 
@@ -84,22 +81,8 @@ void JsonRows::read(ClientContext& context, DataChunk& rows) {
 }
 
 void JsonRows::check(idx_t row) const {
-    for (const Column& column : columns_) {
-        const bool is_null = column.cells.is_null(row);
-        if (is_null && column.is_required) refuse_null_in(table_, column.index);
-        if (is_null || column.length_most == SIZE_MAX) continue;
-        std::string_view text = column.cells.text(row);
-        // As in PostgreSQL, blanks at the end are no error.
-        text = text.substr(0, text.find_last_not_of(' ') + 1);
-        if (text.size() <= column.length_most || count_characters(text) <= column.length_most)
-            continue;
-        const std::string& type =
-            table_.topic()->fields[field_index(table_.sources()[column.index])].type;
-        raise({.sqlstate = "22001",
-               .message = std::string("value too long for type character") +
-                          (type.starts_with("CHAR(") ? "(" : " varying(") +
-                          std::to_string(column.length_most) + ')'});
-    }
+    for (const Column& column : columns_)
+        if (column.is_required && column.cells.is_null(row)) refuse_null_in(table_, column.index);
 }
 
 void JsonRows::write_document(idx_t row, std::string& to) const {

@@ -32,8 +32,7 @@ class JsonRows {
 
     /// `rows` has the table's own columns in their order, and lives until all rows are written.
     void read(duckdb::ClientContext& context, duckdb::DataChunk& rows);
-    /// Raises 23502 if the row has a NULL in a column that is NOT NULL, and 22001 for a text that
-    /// is longer than its type allows.
+    /// Raises 23502 if the row has a NULL in a column that is NOT NULL.
     void check(duckdb::idx_t row) const;
     /// Appends {"user_id":7,...}; nothing if all columns are NULL.
     void write(duckdb::idx_t row, std::string& to) const;
@@ -42,7 +41,6 @@ class JsonRows {
     struct Column {
         std::size_t index = 0;  ///< in the chunk
         bool is_required = false;
-        std::size_t length_most = SIZE_MAX;  ///< in characters
         JsonColumn cells;
     };
 

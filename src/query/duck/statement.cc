@@ -22,6 +22,7 @@
 #include "duck/rules.h"
 #include "duck/running_query.h"
 #include "duck/session.h"
+#include "duck/type_modifiers.h"
 #include "duck/upserts.h"
 #include "duck/values.h"
 
@@ -55,14 +56,18 @@ std::size_t count_parameters(const duckdb::SQLStatement& statement) {
 class DuckRows : public engine::Rows {
   public:
     /// Values are shown as of `types`, which were promised.
-    DuckRows(std::unique_ptr<RunningQuery> query, duckdb::vector<duckdb::LogicalType> types)
-        : query_(std::move(query)), view_(std::move(types), deep_lists_of(query_->context())) {}
+    DuckRows(std::unique_ptr<RunningQuery> query, duckdb::vector<duckdb::LogicalType> types,
+             std::span<const engine::Column> columns)
+        : query_(std::move(query)),
+          view_(std::move(types), deep_lists_of(query_->context())),
+          lengths_(padded_lengths(columns)) {}
 
     Result<const engine::Chunk*> next() override {
         auto rows = query_->next();
         if (!rows) return std::unexpected(std::move(rows).error());
         if (!*rows) return nullptr;
         try {
+            pad_columns(**rows, lengths_);
             return &view_.show(query_->context(), *std::move(rows));
         } catch (const std::exception& thrown) {
             return std::unexpected(query_->fail(duckdb::ErrorData(thrown)));
@@ -74,6 +79,7 @@ class DuckRows : public engine::Rows {
   private:
     std::unique_ptr<RunningQuery> query_;
     ChunkView view_;
+    const std::vector<std::size_t> lengths_;
 };
 
 /// The rows that a SELECT has found without a plan.
@@ -440,7 +446,8 @@ std::unique_ptr<engine::Rows> DuckStatement::start_with(
     auto result = query(parameters);
     if (result->properties.return_type == duckdb::StatementReturnType::QUERY_RESULT) {
         return std::make_unique<DuckRows>(
-            std::make_unique<RunningQuery>(session_, std::move(result), text_), column_types_);
+            std::make_unique<RunningQuery>(session_, std::move(result), text_), column_types_,
+            columns_);
     }
     std::uint64_t affected = 0;
     if (const auto rows = result->Fetch(); rows && rows->size() > 0 && rows->ColumnCount() == 1 &&
@@ -460,6 +467,7 @@ std::unique_ptr<engine::Rows> DuckStatement::rows_without_plan(
     auto answer = point_->run(context, parameters);
     if (!answer) return nullptr;
     if (!answer->row) return std::make_unique<NoRows>(answer->changed_count);
+    pad_columns(*answer->row, padded_lengths(columns_));
     return std::make_unique<OneChunk>(context, std::move(answer->row), column_types_);
 }
 

@@ -35,6 +35,7 @@ constexpr std::size_t kKnownMost = 256;
 struct Offer {
     std::vector<std::string> names;
     RowsPtr rows;
+    engine::TopicPtr topic;
 };
 
 struct Writes : duckdb::ClientContextState {
@@ -61,6 +62,7 @@ bool concerns_writes(const Constraint& constraint) {
 
 struct OfferData : duckdb::TableFunctionData {
     RowsPtr rows;
+    engine::TopicPtr topic;
 };
 
 struct OfferState : duckdb::GlobalTableFunctionState {
@@ -79,6 +81,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_offer(ClientContext& context,
     names.assign(offer.names.begin(), offer.names.end());
     auto data = duckdb::make_uniq<OfferData>();
     data->rows = offer.rows;
+    data->topic = offer.topic;
     return data;
 }
 
@@ -215,29 +218,36 @@ std::optional<WrittenRows> take_written(ClientContext& context) {
     return oldest;
 }
 
-void offer_rows(ClientContext& context, std::vector<std::string> names, RowsPtr rows) {
+void offer_rows(ClientContext& context, std::vector<std::string> names, RowsPtr rows,
+                engine::TopicPtr topic) {
     DLOG_ASSERT(names.size() == rows->ColumnCount(), names.size(), rows->ColumnCount());
-    Writes::of(context).offer = {std::move(names), std::move(rows)};
+    Writes::of(context).offer = {std::move(names), std::move(rows), std::move(topic)};
+}
+
+const engine::Topic* offered_topic(const duckdb::LogicalGet& scan) {
+    if (scan.function.bind != bind_offer) return nullptr;
+    return scan.bind_data->Cast<OfferData>().topic.get();
 }
 
 void add_offered_function(duckdb::DatabaseInstance& database) {
     add_table_function(database, {"dlog_offered", {}, scan_offer, bind_offer, start_offer});
 }
 
-void round_times(ClientContext& context, const LogTable& table, duckdb::DataChunk& rows) {
+void fit_columns(ClientContext& context, const LogTable& table, DataChunk& rows, bool is_update) {
     for (std::size_t i = 0; i < table.sources().size(); ++i) {
         if (table.sources()[i] < Source::kField) continue;
         const engine::Field& field = table.topic()->fields[field_index(table.sources()[i])];
-        const auto digits = ddl::precision_of(field.type);
-        if (!digits || field.is_key) continue;
+        if (!ddl::has_modifier(field.type)) continue;
         const auto is_compared = [&](const Constraint& constraint) {
             return has_key(constraint) && std::ranges::count(constraint.columns, field.name) > 0;
         };
-        const Constraints constraints = constraints_of(context, *table.topic());
-        if (constraints && std::ranges::any_of(*constraints, is_compared)) continue;
-        duckdb::Vector rounded(rows.data[i].GetType(), rows.size());
-        copy_with_modifier(rows.data[i], rounded, rows.size(), *digits);
-        rows.data[i].Reference(rounded);
+        if (is_update && ddl::precision_of(field.type)) {
+            const Constraints all = constraints_of(context, *table.topic());
+            if (field.is_key || (all && std::ranges::any_of(*all, is_compared))) continue;
+        }
+        duckdb::Vector fitted(rows.data[i].GetType(), rows.size());
+        copy_fitted(rows.data[i], fitted, rows.size(), field.type);
+        rows.data[i].Reference(fitted);
     }
 }
 

@@ -81,12 +81,18 @@ class CheckingScope {
 
 /// The table function that has the rows of `offer_rows`.
 inline constexpr const char* kOfferedRows = "dlog_offered()";
-/// Lets statements read the rows until the next call, or the end of the `CheckingScope`.
-void offer_rows(duckdb::ClientContext& context, std::vector<std::string> names, RowsPtr rows);
+/// Lets statements read the rows until the next call, or the end of the `CheckingScope`. If they
+/// are rows of a topic, their columns have its declared types.
+void offer_rows(duckdb::ClientContext& context, std::vector<std::string> names, RowsPtr rows,
+                engine::TopicPtr topic = nullptr);
+/// The topic of the rows that a scan of `kOfferedRows` reads. Null for other scans.
+[[nodiscard]] const engine::Topic* offered_topic(const duckdb::LogicalGet& scan);
 void add_offered_function(duckdb::DatabaseInstance& database);
 
-/// Rounds the columns that declare a precision, such as `timestamp(3)`. `rows` has the table's own
-/// columns. Keys and foreign keys stay exact, since ON CONFLICT has already compared them.
-void round_times(duckdb::ClientContext& context, const LogTable& table, duckdb::DataChunk& rows);
+/// Applies `copy_fitted` to the table's own columns, which are in `rows`. An UPDATE leaves the
+/// times in keys and foreign keys alone: it has rounded those that it assigns, and must not move a
+/// row that another client has written.
+void fit_columns(duckdb::ClientContext& context, const LogTable& table, duckdb::DataChunk& rows,
+                 bool is_update);
 
 }  // namespace dlog::duck

@@ -1,0 +1,286 @@
+#include "duck/column_origins.h"
+
+#include <algorithm>
+#include <optional>
+
+#include <duckdb/planner/expression/list.hpp>
+#include <duckdb/planner/operator/logical_cteref.hpp>
+#include <duckdb/planner/operator/logical_delete.hpp>
+#include <duckdb/planner/operator/logical_expression_get.hpp>
+#include <duckdb/planner/operator/logical_merge_into.hpp>
+#include <duckdb/planner/operator/logical_update.hpp>
+
+#include "base/utf8.h"
+#include "ddl/column_types.h"
+#include "duck/builtin.h"
+#include "duck/table.h"
+#include "duck/type_modifiers.h"
+#include "duck/written_rows.h"
+#include "forms/types.h"
+#include "pgcatalog/catalog.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::Expression;
+using duckdb::ExpressionClass;
+using duckdb::LogicalOperator;
+
+/// Functions that return values of their first argument, or an array of them.
+constexpr std::string_view kSelectingFunctions[] = {
+    "any_value",    "array_agg", "array_extract", "array_slice", "last",         "list",
+    "list_extract", "max",       "min",           "mode",        "quantile_disc"};
+
+std::string declared_field_type(const engine::Topic& topic, const std::string& column) {
+    const engine::Field* const field = topic.find_field(column);
+    return field == nullptr ? "" : field->type;
+}
+
+std::string scanned_type(const duckdb::LogicalGet& get, duckdb::idx_t place) {
+    if (place >= get.GetColumnIds().size()) return {};
+    const duckdb::column_t column = get.GetColumnIds()[place].GetPrimaryIndex();
+    if (column >= get.names.size()) return {};
+    if (const auto table = get.GetTable())
+        return declared_type_of(*table, table->GetColumn(duckdb::LogicalIndex(column)).Name());
+    if (const engine::Topic* const topic = offered_topic(get))
+        return declared_field_type(*topic, get.names[column]);
+    if (get.function.name != "dlog_catalog") return {};
+    const auto* const table = pgcatalog::find_system_relation(get.parameters.at(0).ToString(),
+                                                              get.parameters.at(1).ToString());
+    if (table == nullptr || column >= table->columns.size()) return {};
+    // asyncpg cannot read the catalog unless these two have their types.
+    const forms::PgType* const type = forms::find_type(table->columns[column].type.oid);
+    return type == nullptr        ? ""
+           : type->name == "oid"  ? "oid"
+           : type->name == "char" ? "\"char\""
+                                  : "";
+}
+
+/// NULL, or a call of error().
+bool has_no_value(Expression& expression) {
+    const Expression& inner = without_casts(expression);
+    if (inner.GetExpressionClass() == ExpressionClass::BOUND_CONSTANT)
+        return inner.Cast<duckdb::BoundConstantExpression>().value.IsNull();
+    return inner.GetExpressionClass() == ExpressionClass::BOUND_FUNCTION &&
+           inner.Cast<duckdb::BoundFunctionExpression>().function.name == "error";
+}
+
+bool is_literal_or_parameter(Expression& expression) {
+    const ExpressionClass kind = without_casts(expression).GetExpressionClass();
+    return kind == ExpressionClass::BOUND_CONSTANT || kind == ExpressionClass::BOUND_PARAMETER;
+}
+
+Branches places_in(duckdb::vector<BoundPtr>& expressions) {
+    Branches places;
+    for (BoundPtr& expression : expressions) places.push_back(&expression);
+    return places;
+}
+
+}  // namespace
+
+Expression& without_casts(Expression& expression) {
+    if (expression.GetExpressionClass() != ExpressionClass::BOUND_CAST) return expression;
+    return without_casts(*expression.Cast<duckdb::BoundCastExpression>().child);
+}
+
+std::string declared_type_of(const duckdb::TableCatalogEntry& table, const std::string& column) {
+    if (const auto* const log = dynamic_cast<const LogTable*>(&table))
+        return declared_field_type(*log->topic(), column);
+    // `ddl_statement.cc` keeps a tag for each column of a temporary table.
+    const auto tag = table.tags.find(column);
+    return tag == table.tags.end() ? "" : tag->second;
+}
+
+void ColumnOrigins::add(LogicalOperator& plan) {
+    for (const duckdb::idx_t index : plan.GetTableIndex()) by_index_[index] = &plan;
+    for (const auto& child : plan.children) add(*child);
+}
+
+std::string ColumnOrigins::type_of(duckdb::ColumnBinding binding) {
+    const auto [known, is_new] = types_.try_emplace({binding.table_index, binding.column_index});
+    const auto source = by_index_.find(binding.table_index);
+    if (is_new && source != by_index_.end()) known->second = type_in(*source->second, binding);
+    return known->second;
+}
+
+std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBinding binding) {
+    const duckdb::idx_t column = binding.column_index;
+    switch (source.type) {
+        case Operator::LOGICAL_GET:
+            return scanned_type(source.Cast<duckdb::LogicalGet>(), column);
+        case Operator::LOGICAL_INSERT:
+        case Operator::LOGICAL_UPDATE:
+        case Operator::LOGICAL_DELETE:
+        case Operator::LOGICAL_MERGE_INTO: {
+            const duckdb::TableCatalogEntry& table = *written_table(source);
+            if (column >= table.GetColumns().LogicalColumnCount()) return {};
+            return declared_type_of(table, table.GetColumn(duckdb::LogicalIndex(column)).Name());
+        }
+        case Operator::LOGICAL_CTE_REF:
+            return type_of({source.Cast<duckdb::LogicalCTERef>().cte_index, column});
+        case Operator::LOGICAL_MATERIALIZED_CTE:
+        case Operator::LOGICAL_RECURSIVE_CTE: {
+            // As in PostgreSQL, the part that is not recursive gives the types.
+            const auto bindings = source.children.at(0)->GetColumnBindings();
+            return column < bindings.size() ? type_of(bindings[column]) : "";
+        }
+        case Operator::LOGICAL_UNNEST:
+        case Operator::LOGICAL_WINDOW:
+            return column < source.expressions.size() ? type_of(*source.expressions[column]) : "";
+        default:
+            const BoundPtr* const computed = source_of(binding);
+            if (computed == nullptr) return padded_type_of(branches_of(source, column));
+            // A query's literal is a text.
+            return is_literal_or_parameter(**computed) ? "" : type_of(**computed);
+    }
+}
+
+BoundPtr* ColumnOrigins::source_of(duckdb::ColumnBinding binding) const {
+    const auto found = by_index_.find(binding.table_index);
+    if (found == by_index_.end()) return nullptr;
+    LogicalOperator& source = *found->second;
+    auto* expressions = &source.expressions;
+    if (source.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY) {
+        auto& aggregate = source.Cast<duckdb::LogicalAggregate>();
+        if (binding.table_index == aggregate.groupings_index) return nullptr;
+        if (binding.table_index == aggregate.group_index) expressions = &aggregate.groups;
+    } else if (source.type != Operator::LOGICAL_PROJECTION) {
+        return nullptr;
+    }
+    return binding.column_index < expressions->size() ? &(*expressions)[binding.column_index]
+                                                      : nullptr;
+}
+
+Branches ColumnOrigins::branches_of(LogicalOperator& rows, duckdb::idx_t column) const {
+    Branches all;
+    if (rows.type == Operator::LOGICAL_EXPRESSION_GET)
+        for (auto& row : rows.Cast<duckdb::LogicalExpressionGet>().expressions)
+            if (column < row.size()) all.push_back(&row[column]);
+    if (rows.type != Operator::LOGICAL_UNION && rows.type != Operator::LOGICAL_EXCEPT &&
+        rows.type != Operator::LOGICAL_INTERSECT)
+        return all;
+    for (const auto& child : rows.children) {
+        const auto bindings = child->GetColumnBindings();
+        if (column >= bindings.size() || !by_index_.contains(bindings[column].table_index))
+            return {};
+        BoundPtr* const computed = source_of(bindings[column]);
+        const Branches inner =
+            computed != nullptr ? Branches{computed}
+                                : branches_of(*by_index_.at(bindings[column].table_index), column);
+        if (inner.empty()) return {};
+        all.insert(all.end(), inner.begin(), inner.end());
+    }
+    return all;
+}
+
+Branches ColumnOrigins::branches_of(Expression& expression) {
+    if (expression.GetExpressionType() == duckdb::ExpressionType::OPERATOR_COALESCE)
+        return places_in(expression.Cast<duckdb::BoundOperatorExpression>().children);
+    if (expression.GetExpressionClass() == ExpressionClass::BOUND_CASE) {
+        auto& choice = expression.Cast<duckdb::BoundCaseExpression>();
+        Branches results = {&choice.else_expr};
+        for (auto& check : choice.case_checks) results.push_back(&check.then_expr);
+        return results;
+    }
+    if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return {};
+    auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
+    const std::string& name = call.function.name;
+    const bool chooses = name == "greatest" || name == "least" || name == "list_value";
+    return chooses ? places_in(call.children) : Branches();
+}
+
+std::string ColumnOrigins::type_of(Expression& expression) {
+    if (is_literal_or_parameter(expression)) return std::string(kLiteralType);
+    switch (expression.GetExpressionClass()) {
+        case ExpressionClass::BOUND_COLUMN_REF:
+            return type_of(expression.Cast<duckdb::BoundColumnRefExpression>().binding);
+        case ExpressionClass::BOUND_UNNEST: {
+            Expression& array = *expression.Cast<duckdb::BoundUnnestExpression>().child;
+            const std::string type = type_of(array);
+            return type == kLiteralType || ddl::is_padded(type) ? type : "";
+        }
+        case ExpressionClass::BOUND_AGGREGATE: {
+            auto& call = expression.Cast<duckdb::BoundAggregateExpression>();
+            return type_of_call(call.function.name, call.children);
+        }
+        case ExpressionClass::BOUND_WINDOW: {
+            // Those without an aggregate are lag(), first_value() and so on, or return numbers.
+            auto& call = expression.Cast<duckdb::BoundWindowExpression>();
+            return type_of_call(call.aggregate ? call.aggregate->name : "any_value", call.children);
+        }
+        case ExpressionClass::BOUND_FUNCTION: {
+            auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
+            const Branches branches = branches_of(expression);
+            return branches.empty() ? type_of_call(plain_name(call.function.name), call.children)
+                                    : padded_type_of(branches);
+        }
+        default:
+            return common_type(branches_of(expression));
+    }
+}
+
+std::string ColumnOrigins::type_of_call(std::string_view name,
+                                        duckdb::vector<BoundPtr>& arguments) {
+    if (arguments.empty()) return {};
+    Expression& first = *arguments[0];
+    if (name == kModifierFunction)
+        return first.return_type == duckdb::LogicalType::VARCHAR ? "VARCHAR" : "";
+    if (name == kFitFunction) {
+        const std::string* const declared = literal_in(*arguments.back());
+        if (declared == nullptr || *declared != kAnyChar) return declared ? *declared : "";
+        // A cast to `bpchar` keeps the length.
+        if (const std::string* const text = literal_in(first))
+            return *declared + '(' + std::to_string(count_characters(*text)) + ')';
+        const std::string own = type_of(first);
+        return ddl::is_padded(own) ? own : *declared;
+    }
+    // DuckDB puts first() around a subquery that gives one value.
+    const bool keeps_all = name == "array_agg" || name == "first";
+    if (!keeps_all && std::ranges::count(kSelectingFunctions, name) == 0) return {};
+    const std::string type = type_of(first);
+    return (keeps_all && type != kLiteralType) || ddl::is_padded(type) ? type : "";
+}
+
+std::string ColumnOrigins::common_type(const Branches& branches) {
+    std::optional<std::string> common;
+    for (BoundPtr* const branch : branches) {
+        if (has_no_value(**branch)) continue;
+        const std::string type = type_of(**branch);
+        if (common.value_or(type) != type) return padded_type_of(branches);
+        common = type;
+    }
+    return common == kLiteralType ? "" : common.value_or("");
+}
+
+/// PostgreSQL 15 §10.5: `text` wins over the others, and else the first type does.
+std::string ColumnOrigins::padded_type_of(const Branches& branches) {
+    std::string first;
+    bool is_mixed = false;
+    for (BoundPtr* const branch : branches) {
+        if (has_no_value(**branch)) continue;
+        const std::string type = type_of(**branch);
+        const bool is_padded = ddl::is_padded(type);
+        if (!is_padded && type != kLiteralType && (first.empty() || !ddl::is_varchar(type)))
+            return {};
+        if (is_padded && first.empty()) first = type;
+        is_mixed = is_mixed || !is_padded || ddl::length_of(type) != ddl::length_of(first);
+    }
+    return is_mixed && !first.empty() ? std::string(kAnyChar) : first;
+}
+
+const duckdb::TableCatalogEntry* written_table(LogicalOperator& plan) {
+    switch (plan.type) {
+        case Operator::LOGICAL_INSERT:
+            return &plan.Cast<duckdb::LogicalInsert>().table;
+        case Operator::LOGICAL_UPDATE:
+            return &plan.Cast<duckdb::LogicalUpdate>().table;
+        case Operator::LOGICAL_DELETE:
+            return &plan.Cast<duckdb::LogicalDelete>().table;
+        case Operator::LOGICAL_MERGE_INTO:
+            return &plan.Cast<duckdb::LogicalMergeInto>().table;
+        default:
+            return nullptr;
+    }
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,58 @@
+/// Finds the declared types of a plan's expressions, such as `CHAR(3)`, where DuckDB has only
+/// VARCHAR. It follows them to the tables and casts that they come from.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "duck/plan_expressions.h"
+
+namespace dlog::duck {
+
+/// The type of a literal or parameter, which depends on what it is compared with.
+inline constexpr std::string_view kLiteralType = "?";
+
+/// Expressions that have to agree on one type. They may be replaced.
+using Branches = std::vector<BoundPtr*>;
+
+/// The plan is not optimized yet. A type is empty if nothing declares it. An array has the type of
+/// its elements, with or without brackets.
+class ColumnOrigins {
+  public:
+    explicit ColumnOrigins(duckdb::LogicalOperator& plan) { add(plan); }
+
+    [[nodiscard]] std::string type_of(duckdb::ColumnBinding binding);
+    [[nodiscard]] std::string type_of(duckdb::Expression& expression);
+    /// Returns `CHAR(n)`, or `CHAR` if their lengths differ. Empty if they resolve to another type.
+    [[nodiscard]] std::string padded_type_of(const Branches& branches);
+
+    /// The expression that computes a column of a projection or an aggregate. Null for others.
+    [[nodiscard]] BoundPtr* source_of(duckdb::ColumnBinding binding) const;
+    /// The inputs of a column of VALUES or of a set operation. Empty for other operators.
+    [[nodiscard]] Branches branches_of(duckdb::LogicalOperator& rows, duckdb::idx_t column) const;
+    /// The possible results of CASE, COALESCE and their like. Empty for other expressions.
+    [[nodiscard]] static Branches branches_of(duckdb::Expression& expression);
+
+  private:
+    void add(duckdb::LogicalOperator& plan);
+    std::string type_in(duckdb::LogicalOperator& source, duckdb::ColumnBinding binding);
+    std::string type_of_call(std::string_view name, duckdb::vector<BoundPtr>& arguments);
+    std::string common_type(const Branches& branches);
+
+    std::map<duckdb::idx_t, duckdb::LogicalOperator*> by_index_;
+    std::map<std::pair<duckdb::idx_t, duckdb::idx_t>, std::string> types_;
+};
+
+/// Empty if the table has no such column, or is temporary and was created from a query.
+[[nodiscard]] std::string declared_type_of(const duckdb::TableCatalogEntry& table,
+                                           const std::string& column);
+
+/// Null unless the operator is an INSERT, UPDATE, DELETE or MERGE.
+[[nodiscard]] const duckdb::TableCatalogEntry* written_table(duckdb::LogicalOperator& plan);
+
+[[nodiscard]] duckdb::Expression& without_casts(duckdb::Expression& expression);
+
+}  // namespace dlog::duck

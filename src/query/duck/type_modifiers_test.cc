@@ -1,0 +1,152 @@
+/// The expected values are PostgreSQL 15's.
+#include <doctest/doctest.h>
+
+#include "duck/testing_session.h"
+
+namespace dlog::engine {
+namespace {
+
+/// Each pair is a statement, and its rows or its SQLSTATE.
+void check_statements(TestingSession& sql,
+                      std::initializer_list<std::pair<std::string, std::string>> cases) {
+    for (const auto& each : cases) {
+        CAPTURE(each.first);
+        const Answer answer = sql.run(each.first);
+        CHECK((answer.error ? answer.error->sqlstate : answer.text()) == each.second);
+    }
+}
+
+TEST_CASE("char(n) is padded, and its trailing spaces do not count") {
+    for (const std::string table : {"TABLE t (c char(4)", "TABLE t (c char(4) PRIMARY KEY",
+                                    "TEMP TABLE t (c char(4) PRIMARY KEY"}) {
+        CAPTURE(table);
+        TestingSession sql(std::make_shared<TestingLog>());
+        REQUIRE(sql("CREATE " + table + ", v varchar(4), x text, a char(2)[])") == "");
+        check_statements(
+            sql,
+            {
+                {"INSERT INTO t VALUES ('ab     ', 'ab     ', 'ab ', '{\"a \"}') RETURNING c, v",
+                 "ab  |ab  \n"},
+                {"INSERT INTO t (c) VALUES ('abcde')", "22001"},
+                {"INSERT INTO t (c, a) VALUES ('b', '{abc}')", "22001"},
+                {"SELECT c, a FROM t WHERE c = 'ab '", "ab  |{\"a \"}\n"},
+                {"SELECT length(c), octet_length(c), c || '.', c::text, concat(c, '.') FROM t",
+                 "2|4|ab.|ab|ab  .\n"},
+                {"SELECT c = v, c = x, c::text = 'ab ', c = 'ab '::text, c IN ('ab ', 'z'), (c, 1) "
+                 "= ('ab ', 1), a[1] = 'a ' FROM t",
+                 "true|false|false|false|true|true|true\n"},
+                {"SELECT c LIKE 'ab', c LIKE 'ab_%', c ~ 'b$', c::text LIKE 'ab', c LIKE ANY "
+                 "(ARRAY['ab']) FROM t",
+                 "false|true|false|true|false\n"},
+                {"SELECT count(*) FROM t JOIN t u ON t.c = u.v", "1\n"},
+                {"SELECT v IN (SELECT c FROM t u WHERE u.x = t.x) FROM t", "true\n"},
+                {"SELECT c, max(c) FROM (SELECT c FROM t UNION ALL SELECT 'ab'::char(4)) u GROUP "
+                 "BY c",
+                 "ab  |ab  \n"},
+                {"SELECT count(*) FROM (SELECT c FROM t UNION SELECT 'ab ') u", "1\n"},
+                {"SELECT coalesce(nullif(c, 'ab '), ' ') = '  ' FROM t", "true\n"},
+                {"SELECT to_json(u) FROM (SELECT c FROM t) u", "{\"c\":\"ab  \"}\n"},
+                {"SELECT json_agg(u) FROM (SELECT c FROM t) u", "[{\"c\":\"ab  \"}]\n"},
+                {"SELECT x::char(5), 'abc'::char(2), 'a '::bpchar, 'abc'::char FROM t",
+                 "ab   |ab|a |a\n"},
+            });
+        CHECK(sql("SELECT c FROM t WHERE c = $1", {"ab  "}) == "ab  \n");
+        CHECK(sql("SELECT c FROM t WHERE c = ANY ($1)", {"{\"ab \"}"}) == "ab  \n");
+    }
+}
+
+TEST_CASE("a function that needs the padding of a bpchar of unknown length is rejected") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (c bpchar)") == "");
+    check_statements(sql,
+                     {{"SELECT c LIKE 'a' FROM t", "0A000"}, {"SELECT c LIKE 'a%' FROM t", ""}});
+}
+
+TEST_CASE("keys and constraints compare values as their columns store them") {
+    struct Key {
+        std::string type, first, same;
+    };
+    for (const Key& key :
+         {Key{"char(3)", "'a '", "'a  '::text"}, Key{"varchar(2)", "'a  '", "'a   '::text"},
+          Key{"numeric(3,1)", "1.21", "1.24"}, Key{"time(0)", "'1:00:00.6'", "time '1:00:01.2'"},
+          Key{"timestamp(1)", "'2024-01-02 3:04:05.67'", "timestamptz '2024-01-02 3:04:05.71Z'"}})
+        for (const std::string kind : {"", "TEMP"}) {
+            CAPTURE(key.type);
+            CAPTURE(kind);
+            TestingSession sql(std::make_shared<TestingLog>());
+            const std::string row = key.same + ", " + key.same;
+            check_statements(
+                sql, {
+                         {"SET TimeZone = 'UTC'", ""},
+                         {"CREATE " + kind + " TABLE t (a " + key.type + " PRIMARY KEY, b " +
+                              key.type + " UNIQUE)",
+                          ""},
+                         {"INSERT INTO t VALUES (" + key.first + ", " + key.first + ")", ""},
+                         {"INSERT INTO t (a) VALUES (" + key.same + ")",
+                          kind.empty() ? "23505" : "23000"},
+                         {"INSERT INTO t VALUES (" + row + ") ON CONFLICT (a) DO NOTHING", ""},
+                         {"INSERT INTO t SELECT " + row + " ON CONFLICT (b) DO NOTHING", ""},
+                         {"INSERT INTO t SELECT " + row + " ON CONFLICT DO NOTHING", ""},
+                         {"UPDATE t SET b = " + key.same, ""},
+                         {"SELECT a = b FROM t", "true\n"},
+                         {"CREATE " + kind + " TABLE f (a " + key.type + " DEFAULT " + key.same +
+                              " REFERENCES t, n int)",
+                          ""},
+                         {"INSERT INTO f (n) VALUES (1)", ""},
+                         {"SELECT count(*) FROM t JOIN f USING (a)", "1\n"},
+                     });
+        }
+}
+
+TEST_CASE("a CHECK constraint knows that its column is a char(n)") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (c char(2) CHECK (c <> ' ' AND c LIKE '__'))") == "");
+    check_statements(sql,
+                     {{"INSERT INTO t VALUES ('')", "23514"}, {"INSERT INTO t VALUES ('a')", ""}});
+}
+
+TEST_CASE("ALTER COLUMN TYPE applies the new length or precision") {
+    for (const std::string kind : {"", "TEMP"}) {
+        CAPTURE(kind);
+        TestingSession sql(std::make_shared<TestingLog>());
+        check_statements(
+            sql,
+            {
+                {"CREATE " + kind + " TABLE t (id int PRIMARY KEY, a time, b text, n numeric(5,2))",
+                 ""},
+                {"INSERT INTO t VALUES (1, '1:00:00.6', 'ab   ', 1.25)", ""},
+                {"ALTER TABLE t ALTER a TYPE time(0)", ""},
+                {"ALTER TABLE t ALTER b TYPE varchar(1)", "22001"},
+                {"ALTER TABLE t ALTER b TYPE varchar(3)", ""},
+                {"ALTER TABLE t ALTER n TYPE numeric(5,1)", ""},
+                {"ALTER TABLE t ADD c char(2) DEFAULT 'x '", ""},
+                {"ALTER TABLE t RENAME c TO d", ""},
+                {"SELECT a::text, b, n, d, length(d) FROM t", "01:00:01|ab |1.3|x |1\n"},
+            });
+    }
+}
+
+TEST_CASE("a record's date does not fit if its column would lose a part of it") {
+    const auto log = std::make_shared<TestingLog>();
+    TestingSession sql(log);
+    REQUIRE(sql("CREATE TABLE t (d date, s timestamp, m time, a date[], c char(3))") == "");
+    const auto read = [&](const std::string& json) {
+        REQUIRE(sql("INSERT INTO t (_value) VALUES ($1)", {json}) == "");
+        return sql(
+            "SELECT coalesce(d::text, s::text, m::text, a::text, c || '.'), _error IS NULL "
+            "FROM t ORDER BY _offset DESC LIMIT 1");
+    };
+    for (const std::string json :
+         {R"({"d":"2024-01-02x"})", R"({"d":"2024-01-02 BC"})", R"({"d":"24-01-02"})",
+          R"({"d":"2024-01-02T23:00:00-05:00"})", R"({"s":"2024-01-02T23:00:00-05:00"})",
+          R"({"m":"10:11:12 PM"})", R"({"m":"10:11:12+05"})", R"({"a":["2024-01-02x"]})"}) {
+        CAPTURE(json);
+        CHECK(read(json) == "NULL|false\n");
+    }
+    CHECK(read(R"({"d":"2024-01-02T00:00:00.000Z"})") == "2024-01-02|true\n");
+    CHECK(read(R"({"s":"2024-01-02T23:00:00+00:00"})") == "2024-01-02 23:00:00|true\n");
+    CHECK(read(R"({"c":"a  "})") == "a.|true\n");
+}
+
+}  // namespace
+}  // namespace dlog::engine
