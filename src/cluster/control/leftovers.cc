@@ -37,6 +37,7 @@ port::Task<void> remove_leftovers(port::Ports ports, std::string data_dir,
         for (std::int32_t partition = 0; partition < topic.partition_count; ++partition) {
             const partition::PartitionKey key{
                 .topic = topic.name, .topic_id = topic.id, .partition = PartitionId(partition)};
+            (void)co_await ports.disk.remove(partition::segment_marker_path(data_dir, key));
             co_await remove_folder(ports, partition::partition_folder(data_dir, key));
         }
         co_await remove_topic_folder(ports, data_dir, topic.name);

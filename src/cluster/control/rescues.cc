@@ -13,6 +13,7 @@
 #include "metadata/features.h"
 #include "metadata/rescues.h"
 #include "node/core.h"
+#include "node/data_folder.h"
 #include "node/metric_sums.h"
 #include "node/on.h"
 #include "port/clock.h"
@@ -205,7 +206,10 @@ class Attempt {
                                std::to_string(one.end_least.value) + ". Try again.");
         }
         const raft::RescueId id(static_cast<std::int64_t>(home_.ports.entropy.next() >> 1 | 1));
-        auto rescue = raft::plan_rescue(id, survivor, found.reports, last.term);
+        // A lost replica may have taken its term from the clock (`GroupOptions::clock_term`).
+        const LeaderEpoch known =
+            std::max(last.term, node::first_epoch(home_.ports.clock.wall_now()));
+        auto rescue = raft::plan_rescue(id, survivor, found.reports, known);
         if (!rescue) return unavailable("The partition has no leader epochs left.");
         return *std::move(rescue);
     }

@@ -10,6 +10,7 @@
 #include "base/hex.h"
 #include "base/result.h"
 #include "codec/crc32c.h"
+#include "consensus/raft/group_options.h"
 #include "port/clock.h"
 #include "port/disk_failure.h"
 #include "port/entropy.h"
@@ -231,6 +232,15 @@ LeaderEpoch first_epoch(Timestamp now) {
     return LeaderEpoch(static_cast<std::int32_t>(std::min<std::int64_t>(seconds, INT32_MAX / 2)));
 }
 
+LeaderEpoch next_standalone_epoch(LeaderEpoch last, Timestamp now) {
+    constexpr std::int32_t kPeriodS = 1 << 20;
+    const LeaderEpoch clock = first_epoch(now);
+    if (last < clock) return clock;
+    const std::int32_t lead_s = (last.value - clock.value) % kPeriodS;
+    const bool is_in_phase = lead_s <= consensus::raft::kClockMarginS;
+    return is_in_phase || last.value > INT32_MAX / 4 * 3 ? last + 1 : last + (kPeriodS - lead_s);
+}
+
 port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports ports,
                                                                     std::string path,
                                                                     FolderUser user) {
@@ -271,12 +281,11 @@ port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports 
                 port::disk_failure("Cannot sync the names above", path, synced.error()) + ".");
         }
     }
-    ++folder.meta.epoch;
     // The directory may be an old copy, whose next epochs were already used. A cluster's node keeps
     // counting, because the controller recognizes an old copy by its stale epoch.
-    if (contents && !user.is_clustered) {
-        folder.meta.epoch = std::max(folder.meta.epoch, first_epoch(ports.clock.wall_now()));
-    }
+    folder.meta.epoch = contents && !user.is_clustered
+                            ? next_standalone_epoch(folder.meta.epoch, ports.clock.wall_now())
+                            : folder.meta.epoch + 1;
     // Before anything is written under the new epoch, a crash must not forget that it was used.
     DLOG_CO_TRY(co_await write_node_meta(ports, path, folder.meta));
     co_return folder;

@@ -69,6 +69,11 @@ struct NodeMeta {
 /// second.
 [[nodiscard]] LeaderEpoch first_epoch(Timestamp now);
 
+/// The epoch of a standalone node's start after one with `last`. It follows the clock, so that two
+/// starts from copies of one directory get different epochs. If a wrong clock has left `last` far
+/// ahead, it follows the clock modulo 2^20 seconds.
+[[nodiscard]] LeaderEpoch next_standalone_epoch(LeaderEpoch last, Timestamp now);
+
 /// An opened data folder. It is nobody else's until `lock` is dropped.
 struct DataFolder {
     port::FilePtr lock;

@@ -29,5 +29,19 @@ TEST_CASE("any truncation and any flipped bit of the meta file is noticed") {
     }
 }
 
+TEST_CASE("two starts from copies of a directory differ in epoch, also after a clock far ahead") {
+    const Timestamp now{1'800'000'000'000};
+    const auto later = [&](std::int64_t seconds) { return Timestamp{now.ms + seconds * 1000}; };
+    CHECK(next_standalone_epoch(LeaderEpoch(1), now) == first_epoch(now));
+    CHECK(next_standalone_epoch(first_epoch(now), now) == first_epoch(now) + 1);
+
+    const LeaderEpoch ahead = first_epoch(later(400'000'000));
+    const LeaderEpoch lost = next_standalone_epoch(ahead, now);
+    CHECK(lost > ahead);
+    CHECK(next_standalone_epoch(ahead, later(60)) == lost + 60);
+    CHECK(next_standalone_epoch(lost, later(50)) == lost + 50);
+    CHECK(next_standalone_epoch(lost, now) == lost + 1);
+}
+
 }  // namespace
 }  // namespace dlog::node

@@ -15,6 +15,7 @@ ErrorCode error_code_of(partition::Error error) {
             return ErrorCode::kNotLeaderOrFollower;
         case Error::kStorageFull:
         case Error::kOutOfReach:
+        case Error::kFilesMissing:
         case Error::kReplaced:  // the partition keeps it to itself
         case Error::kStorageFailed:
             return ErrorCode::kKafkaStorageError;

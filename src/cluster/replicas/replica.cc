@@ -29,9 +29,6 @@ namespace {
 
 /// How long a follower waits whose records could not be read.
 constexpr Duration kLoadRetry = seconds(1);
-/// Terms skip up to the clock (`GroupOptions::skip_limit`). A sole replica on a new disk has to
-/// exceed them, even if the clock was set back by this many seconds.
-constexpr std::int32_t kClockMarginS = 3600;
 static_assert(record::kBatchBytesMost <= raft::kFrameRecordsMax);
 
 constexpr std::size_t kEpochScanBytes = 1 << 20;
@@ -80,6 +77,27 @@ raft::GroupState first_state(const storage::EpochList& epochs, const GroupStart&
     return state;
 }
 
+/// Whether the log's last segment is missing. It may have had more records than its checkpoint.
+bool lacks_last_segment(const Partition& partition) {
+    return std::ranges::any_of(partition.damages(), [&](const storage::Damage& damage) {
+        return damage.reason == storage::DamageReason::kMissingFile &&
+               damage.next_offset == partition.log_end_offset();
+    });
+}
+
+/// The journal's state of a group, adjusted for the files that have been deleted from `partition`.
+raft::GroupState state_with_files(raft::GroupState state, const Partition& partition, NodeId self) {
+    if (lacks_last_segment(partition) && has_other_voters(state, self)) state.is_newcomer = true;
+    const bool lacks_start =
+        partition.log_end_offset() == Offset{0} && state.epochs.front().start > Offset{0};
+    if (state.is_newcomer && lacks_start) {
+        state.epochs = {{.term = kNoEpoch,
+                         .start = Offset{0},
+                         .configuration = state.epochs.back().configuration}};
+    }
+    return state;
+}
+
 const raft::Append* as_append(const raft::Message& message) {
     return std::get_if<raft::Append>(&message);
 }
@@ -112,22 +130,29 @@ std::optional<record::BatchRun> batches_of(const raft::Append& append, const Buf
 
 }  // namespace
 
+bool has_other_voters(const raft::GroupState& state, NodeId self) {
+    return state.epochs.back().configuration.nodes() != std::vector{self};
+}
+
 Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
                                                      PartitionPtr partition, GroupStart start) {
     const raft::GroupId id = group_id_of(partition->key());
     raft::GroupState state;
-    const bool is_new = services.journal.find(id) == nullptr;
+    const raft::GroupState* const known = services.journal.find(id);
+    const bool is_new = known == nullptr;
     const bool is_alone = start.voters.nodes() == std::vector{services.self};
-    if (const raft::GroupState* known = services.journal.find(id)) {
-        state = *known;
+    if (known != nullptr) {
+        state = state_with_files(*known, *partition, services.self);
     } else {
         DLOG_CO_TRY_ASSIGN(const auto epochs, co_await epochs_in_files(&services.ports, partition));
         state = first_state(epochs, start, services.self);
-        // No other node knows its last term.
+        // No other node knows its last term, which may have followed the clock.
         if (is_alone && services.refilling_since) {
             state.ballot.term =
-                std::max(state.ballot.term, *services.refilling_since + kClockMarginS);
+                std::max(state.ballot.term, *services.refilling_since + raft::kClockMarginS);
         }
+    }
+    if (is_new || state != *known) {
         const auto noted =
             co_await services.journal.note(raft::GroupNote{.group = id, .state = state});
         if (!noted) co_return unexpected(Error::kStorageFailed);

@@ -67,6 +67,9 @@ struct GroupServices {
     std::string data_dir = {};
 };
 
+/// Whether the latest configuration in the journal has a voter other than `self`.
+[[nodiscard]] bool has_other_voters(const consensus::raft::GroupState& state, NodeId self);
+
 /// The settings that a replica begins with.
 struct GroupStart {
     /// The voters of a group that the journal does not know yet.

@@ -31,7 +31,7 @@ Task<Result<ReplicaPtr>> Replicas::open(PartitionKey key, storage::LogConfig con
     DLOG_ASSERT(!replicas_.contains(group));
     PartitionPtr partition = shard_.find(key.topic_id, key.partition);
     if (partition == nullptr) {
-        DLOG_CO_TRY_ASSIGN(partition, co_await shard_.open(std::move(key), config, kNoEpoch));
+        DLOG_CO_TRY_ASSIGN(partition, co_await open_log(std::move(key), config));
     }
     const raft::GroupState* const known = services_.journal.find(group);
     auto opening = known != nullptr && known->rescue != start.rescue.id
@@ -44,6 +44,26 @@ Task<Result<ReplicaPtr>> Replicas::open(PartitionKey key, storage::LogConfig con
         replica->received(from, std::move(message), {});
     }
     co_return replica;
+}
+
+Task<Result<PartitionPtr>> Replicas::open_log(PartitionKey key, storage::LogConfig config) {
+    auto opened = co_await shard_.open(key, config, kNoEpoch);
+    const raft::GroupId group = group_id_of(key);
+    const raft::GroupState* const known = services_.journal.find(group);
+    const bool is_recoverable = !opened && opened.error() == Error::kFilesMissing &&
+                                known != nullptr && has_other_voters(*known, services_.self);
+    if (!is_recoverable) co_return opened;
+    // The note comes first. A replica that votes without its records could help to elect a leader
+    // that lacks them too.
+    raft::GroupState state = *known;
+    state.is_newcomer = true;
+    const auto noted =
+        co_await services_.journal.note(raft::GroupNote{.group = group, .state = std::move(state)});
+    if (!noted) co_return unexpected(Error::kStorageFailed);
+    DLOG_CO_TRY(co_await shard_.release_files(key));
+    services_.ports.log.warn("a replica copies its missing files from the leader",
+                             {{"topic", key.topic}, {"partition", key.partition}});
+    co_return co_await shard_.open(std::move(key), config, kNoEpoch);
 }
 
 bool Replicas::are_refilling() const {
@@ -105,6 +125,7 @@ Task<Result<void>> Replicas::set_aside(ReplicaPtr replica, std::string folder, s
 
 Task<Result<void>> Replicas::move_folder(PartitionKey key, std::string folder, std::string aside) {
     port::Disk& disk = services_.ports.disk;
+    DLOG_CO_TRY(co_await shard_.release_files(key));
     if (!co_await disk.stat_path(aside)) {
         std::vector<std::string> changed{port::parent_path(aside), port::parent_path(folder)};
         (void)co_await disk.make_directories(changed.front());

@@ -92,6 +92,10 @@ class Replicas {
   private:
     [[nodiscard]] port::Task<void> close(consensus::raft::GroupId group);
     [[nodiscard]] port::Task<partition::Result<void>> forget_votes(consensus::raft::GroupId group);
+    /// Opens the partition's log. If its files have been deleted and the group has other voters,
+    /// the replica loses its vote until it has copied them from the leader.
+    [[nodiscard]] port::Task<partition::Result<partition::PartitionPtr>> open_log(
+        partition::PartitionKey key, storage::LogConfig config);
     /// Moves the folder of a closed partition, or deletes it if something is at `aside` already.
     [[nodiscard]] port::Task<partition::Result<void>> move_folder(partition::PartitionKey key,
                                                                   std::string folder,

@@ -30,7 +30,8 @@ LogWriter::LogWriter(PartitionState& state)
     : state_(state),
       services_(state.services),
       log_(*state.log),
-      persisted_start_(log_.log_start_offset()) {}
+      persisted_start_(log_.log_start_offset()),
+      marker_(services_, state.key) {}
 
 // From memory to the files.
 
@@ -65,6 +66,7 @@ Task<DiskResult<void>> LogWriter::write_pending() {
     }
     storage::WritePlan plan = log_.take_writes();
     if (plan.empty()) co_return {};
+    if (written && removes_segments(plan.steps)) written = co_await unmark();
     if (written) written = co_await state_.folder.perform(std::move(plan.steps));
     if (!written) {
         ++services_.metrics.write_failures;
@@ -165,6 +167,9 @@ Task<void> LogWriter::sync_loop() {
             }
             break;
         }
+        if (generation == log_.generation() && marked_ != target.segments.back()) {
+            co_await mark(target.segments.back());
+        }
         if (generation == log_.generation()) log_.persisted(target);
         const Offset visible = state_.high_watermark;
         note_stored();
@@ -189,6 +194,24 @@ void LogWriter::note_stored() {
     } else {
         state_.set_committed(state_.stored_offset());
     }
+}
+
+// The marker of the last segment. A `mark` that begins while `unmark` runs belongs to the log's new
+// generation, so it names a segment that stays.
+
+Task<void> LogWriter::mark(Offset segment) {
+    is_marking_ = true;
+    co_await marker_.write(segment);
+    marked_ = segment;
+    is_marking_ = false;
+    state_.progress.notify_all();
+}
+
+Task<DiskResult<void>> LogWriter::unmark() {
+    while (is_marking_) co_await state_.progress.wait();
+    const auto removed = co_await marker_.remove();
+    marked_.reset();
+    co_return removed;
 }
 
 // Checkpoints.

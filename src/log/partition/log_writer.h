@@ -2,9 +2,11 @@
 /// the checkpoint how far that went.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "base/ids.h"
+#include "partition/segment_marker.h"
 #include "port/disk.h"
 #include "port/task.h"
 #include "storage/fwd.h"
@@ -44,6 +46,8 @@ class LogWriter {
     [[nodiscard]] port::Task<void> sync_loop();
     [[nodiscard]] port::Task<void> sync_later();
     [[nodiscard]] port::Task<void> checkpoint_once();
+    [[nodiscard]] port::Task<void> mark(Offset segment);
+    [[nodiscard]] port::Task<port::DiskResult<void>> unmark();
     void after_written();
     void after_lost(const storage::LostRange& lost, port::DiskError error, std::string_view what);
     void note_stored();
@@ -52,6 +56,9 @@ class LogWriter {
     ShardServices& services_;
     storage::Log& log_;
     Offset persisted_start_;
+    SegmentMarker marker_;
+    std::optional<Offset> marked_;  ///< The segment that this writer has last put into the marker.
+    bool is_marking_ = false;
     int pauses_wanted_ = 0;  ///< By those who wait for a moment between two writes.
     bool is_writing_ = false;
     bool is_syncing_ = false;

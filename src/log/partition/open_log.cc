@@ -1,5 +1,6 @@
 #include "partition/open_log.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -26,6 +27,15 @@ Error cannot_open(ShardServices& services, const PartitionFolder& folder, DiskEr
     services.ports.log.error("a partition cannot be opened",
                              {{"folder", folder.path()}, {"error", port::disk_error_name(error)}});
     return error == DiskError::kNoSpace ? Error::kStorageFull : Error::kStorageFailed;
+}
+
+Error files_missing(ShardServices& services, const PartitionFolder& folder,
+                    const SegmentMarker& marker, Offset segment) {
+    services.ports.log.error(
+        "a partition's last segment is missing: without another replica, put the files back, or "
+        "delete the marker to accept the loss",
+        {{"file", folder.file_path(segment, storage::FileKind::kLog)}, {"marker", marker.path()}});
+    return Error::kFilesMissing;
 }
 
 void report(ShardServices& services, const PartitionFolder& folder,
@@ -90,15 +100,38 @@ Task<port::DiskResult<void>> persist(PartitionFolder& folder,
     co_return co_await folder.sync(std::move(segments));
 }
 
+/// Performs what recovery has planned, and leaves the marker at the last segment.
+Task<port::DiskResult<void>> repair(PartitionFolder* folder, SegmentMarker* marker,
+                                    std::optional<Offset> marked,
+                                    storage::RecoveredLog* recovered) {
+    // Renamed and removed segments must not come back: by then the log may have grown to where they
+    // begin.
+    auto& repairs = recovered->repairs;
+    if (removes_segments(repairs)) {
+        DLOG_CO_TRY(co_await marker->remove());
+        marked.reset();
+    }
+    repairs.insert(repairs.end(), recovered->stale_indexes.begin(), recovered->stale_indexes.end());
+    const bool has_unsynced = !recovered->unsynced.empty() || !repairs.empty();
+    DLOG_CO_TRY(co_await folder->perform(std::move(repairs)));
+    if (has_unsynced) DLOG_CO_TRY(co_await persist(*folder, std::move(recovered->unsynced)));
+    const Offset last = recovered->image.segments.back().base_offset;
+    if (recovered->has_active_file && marked != last) co_await marker->write(last);
+    co_return {};
+}
+
 }  // namespace
 
 Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
-                                                     PartitionFolder& folder,
+                                                     PartitionFolder& folder, SegmentMarker marker,
                                                      storage::LogConfig config) {
     auto names = co_await folder.names();
     if (!names) co_return unexpected(cannot_open(services, folder, names.error()));
+    const auto marked = co_await marker.read();
+    if (!marked) co_return unexpected(cannot_open(services, folder, marked.error()));
     const std::uint64_t seed = services.ports.entropy.next();
     if (!names->has_value()) {
+        if (*marked) co_return unexpected(files_missing(services, folder, marker, **marked));
         co_return std::make_unique<storage::Log>(config, storage::empty_image(),
                                                  storage::SegmentIndex(Offset{0}), false, seed);
     }
@@ -123,18 +156,14 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
     if (recovered.must_stay_offline) {
         co_return unexpected(cannot_open(services, folder, DiskError::kIo));
     }
-
-    // Renamed and removed segments must not come back: by then the log may have grown to where they
-    // begin.
-    auto& repairs = recovered.repairs;
-    repairs.insert(repairs.end(), recovered.stale_indexes.begin(), recovered.stale_indexes.end());
-    const bool has_unsynced = !recovered.unsynced.empty() || !repairs.empty();
-    const auto repaired = co_await folder.perform(std::move(repairs));
-    if (!repaired) co_return unexpected(cannot_open(services, folder, repaired.error()));
-    if (has_unsynced) {
-        const auto persisted = co_await persist(folder, std::move(recovered.unsynced));
-        if (!persisted) co_return unexpected(cannot_open(services, folder, persisted.error()));
+    // Retention and compaction also remove the marked segment, but only from a log that goes on.
+    if (*marked && recovered.image.segments.back().end_offset <= **marked &&
+        std::ranges::count(input.names,
+                           storage::segment_file_name(**marked, storage::FileKind::kLog)) == 0) {
+        co_return unexpected(files_missing(services, folder, marker, **marked));
     }
+    const auto repaired = co_await repair(&folder, &marker, *marked, &recovered);
+    if (!repaired) co_return unexpected(cannot_open(services, folder, repaired.error()));
     auto log = std::make_unique<storage::Log>(config, std::move(recovered.image),
                                               std::move(recovered.active_index),
                                               recovered.has_active_file, seed);

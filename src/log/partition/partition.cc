@@ -116,6 +116,8 @@ std::string_view error_name(Error error) {
         case Error::kReadOnly:
             return "the topic is a copy of another log (mirror.source), and takes no writes: write "
                    "to the site that leads or the topic that took over, or finish the restore";
+        case Error::kFilesMissing:
+            return "its directory or its last segment is missing";
         case Error::kReplaced:
             return "the segment was rewritten";
     }

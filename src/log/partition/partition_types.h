@@ -34,6 +34,7 @@ enum class Error : std::uint8_t {
     kNotLeader,                ///< another replica leads, or led when the append came
     kOutOfReach,               ///< No replica that has the records answers, or has mended them yet.
     kReadOnly,                 ///< A copy takes no producer's batch, and no other log takes copies.
+    kFilesMissing,             ///< The last segment or the whole directory has been deleted.
     kReplaced,  ///< Compaction rewrote the segment meanwhile: plan again. Never leaves.
 };
 

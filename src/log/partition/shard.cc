@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "partition/open_log.h"
+#include "partition/segment_marker.h"
 #include "partition/services.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -23,6 +24,19 @@ namespace {
 
 /// A start has other things to read.
 constexpr Duration kScrubDelay = seconds(60);
+
+/// The marker's removal is not synced: that would cost a deleted topic one sync for each partition,
+/// and its id is never used again.
+Task<Result<void>> delete_files(ShardServices* services, PartitionKey key) {
+    (void)co_await services->ports.disk.remove(segment_marker_path(services->config.data_dir, key));
+    PartitionFolder folder(*services, partition_folder(services->config.data_dir, key));
+    const auto done = co_await folder.remove();
+    if (done) co_return {};
+    services->ports.log.error(
+        "a deleted partition's folder could not be removed",
+        {{"folder", folder.path()}, {"error", port::disk_error_name(done.error())}});
+    co_return unexpected(Error::kStorageFailed);
+}
 
 }  // namespace
 
@@ -70,8 +84,9 @@ Task<Result<PartitionPtr>> Shard::try_open(PartitionKey key, storage::LogConfig 
     const Key id{key.topic_id, key.partition};
     DLOG_ASSERT(!partitions_.contains(id), key.topic, key.partition);
     PartitionFolder folder(*services_, partition_folder(services_->config.data_dir, key));
-    DLOG_CO_TRY_ASSIGN(std::unique_ptr<storage::Log> log,
-                       co_await open_log(*services_, folder, config));
+    DLOG_CO_TRY_ASSIGN(
+        std::unique_ptr<storage::Log> log,
+        co_await open_log(*services_, folder, SegmentMarker(*services_, key), config));
     auto partition = std::make_shared<Partition>(*services_, std::move(key), std::move(folder),
                                                  std::move(log), epoch);
     partitions_.emplace(id, partition);
@@ -104,7 +119,7 @@ Task<Result<void>> Shard::remove(TopicId topic, PartitionId partition) {
         const PartitionKey key = closed->key;
         offline_.erase(closed);
         while (reopening_ == id) co_await reopened_.wait();
-        co_return co_await remove_folder(key);
+        co_return co_await delete_files(services_.get(), key);
     }
     const auto found = partitions_.find(id);
     if (found == partitions_.end()) co_return {};
@@ -112,7 +127,7 @@ Task<Result<void>> Shard::remove(TopicId topic, PartitionId partition) {
     partitions_.erase(found);
     removed->close();
     co_await removed->drain(false);
-    co_return co_await remove_folder(removed->key());
+    co_return co_await delete_files(services_.get(), removed->key());
 }
 
 Task<void> Shard::close(TopicId topic, PartitionId partition) {
@@ -124,14 +139,19 @@ Task<void> Shard::close(TopicId topic, PartitionId partition) {
     co_await closed->drain(true);
 }
 
-Task<Result<void>> Shard::remove_folder(PartitionKey key) {
-    PartitionFolder folder(*services_, partition_folder(services_->config.data_dir, key));
-    const auto done = co_await folder.remove();
-    if (done) co_return {};
+Task<Result<void>> Shard::release_files(PartitionKey key) {
+    SegmentMarker marker(*services_, key);
+    const auto removed = co_await marker.remove();
+    if (removed) co_return {};
     services_->ports.log.error(
-        "a deleted partition's folder could not be removed",
-        {{"folder", folder.path()}, {"error", port::disk_error_name(done.error())}});
+        "a partition's marker could not be removed",
+        {{"file", marker.path()}, {"error", port::disk_error_name(removed.error())}});
     co_return unexpected(Error::kStorageFailed);
+}
+
+Task<Result<void>> Shard::remove_folder(PartitionKey key) {
+    DLOG_CO_TRY(co_await release_files(key));
+    co_return co_await delete_files(services_.get(), std::move(key));
 }
 
 std::vector<PartitionPtr> Shard::partitions() const {
@@ -329,6 +349,11 @@ std::uint64_t Shard::damaged_ranges() const {
 
 Flusher& Shard::flusher() {
     return services_->flusher;
+}
+
+std::string segment_marker_path(const std::string& data_dir, const PartitionKey& key) {
+    return data_dir + "/last-segments/" + hex(key.topic_id.high, 16) + hex(key.topic_id.low, 16) +
+           "-" + std::to_string(key.partition.value);
 }
 
 std::string partition_folder(const std::string& data_dir, const PartitionKey& key) {

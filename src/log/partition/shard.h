@@ -98,6 +98,9 @@ class Shard {
     [[nodiscard]] port::Task<Result<void>> remove(TopicId topic, PartitionId partition);
     /// Closes the partition, flushed, and leaves its folder.
     [[nodiscard]] port::Task<void> close(TopicId topic, PartitionId partition);
+    /// Accepts that files of a partition that is not open are gone, or are about to be moved away:
+    /// the next `open` does not fail with kFilesMissing.
+    [[nodiscard]] port::Task<Result<void>> release_files(PartitionKey key);
     /// Deletes the folder of a partition that is not open.
     [[nodiscard]] port::Task<Result<void>> remove_folder(PartitionKey key);
 
@@ -146,6 +149,10 @@ class Shard {
     port::Notifier reopened_;
     port::Gate loops_;
 };
+
+/// The file that names the partition's last segment (segment_marker.h):
+/// last-segments/<topic id>-<partition> under the data directory.
+[[nodiscard]] std::string segment_marker_path(const std::string& data_dir, const PartitionKey& key);
 
 /// The folder of a partition under the data folder: topics/<topic>/<partition>-<first 8 hex digits
 /// of the topic id>.

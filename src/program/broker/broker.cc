@@ -157,7 +157,7 @@ replicas::Config cluster_config(const node::NodeConfig& node, Timestamp now) {
     config.groups.election_retry = Duration{node.election.ns * 3 / 4};
     config.groups.activation = node.activation * kActivationPatience;
     config.groups.restart_skip = static_cast<std::int32_t>(now.ms % kRestartSkipMax);
-    config.groups.skip_limit = node::first_epoch(now);
+    config.groups.clock_term = node::first_epoch(now);
     config.yields_for = metadata::kClientBackoff;
     return config;
 }

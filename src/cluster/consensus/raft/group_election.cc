@@ -20,8 +20,9 @@ LeaderEpoch Group::next_term() const {
     const Voter* self = configuration.find(self_);
     DLOG_ASSERT(self != nullptr, self_);
     LeaderEpoch term = ballot_.term + 1;
-    if (history_.end().term != kNoEpoch && term < options_.skip_limit) {
-        term = std::min(term + options_.restart_skip, options_.skip_limit);
+    if (history_.end().term != kNoEpoch && options_.clock_term != kNoEpoch) {
+        const bool is_far_ahead = term > options_.clock_term + kClockMarginS;
+        term = is_far_ahead ? term + options_.restart_skip : std::max(term, options_.clock_term);
     }
     const bool is_shared = configuration.voters.may_elect_apart() ||
                            (configuration.is_joint() && configuration.outgoing.may_elect_apart());
@@ -56,7 +57,7 @@ void Group::become_follower(Step& step, LeaderEpoch term, std::optional<NodeId> 
     }
     role_ = Role::kFollower;
     leader_ = leader;
-    if (leader) options_.restart_skip = 0;
+    if (leader) options_.clock_term = kNoEpoch;
     verified_ = shared_end();
     followers_.clear();
     handover_to_.reset();
@@ -88,7 +89,7 @@ void Group::ask_for_pre_votes(Step& step) {
 void Group::stand(Step& step, bool is_handover) {
     const std::optional<Configuration> change = change_;
     become_follower(step, next_term(), {});
-    options_.restart_skip = 0;
+    options_.clock_term = kNoEpoch;
     change_ = change;
     role_ = Role::kCandidate;
     is_handover_ = is_handover;

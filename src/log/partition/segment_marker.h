@@ -1,0 +1,45 @@
+/// Evidence outside a partition's directory of the last segment in it. Without it, a deleted
+/// directory or last segment would look like a shorter log. Format: docs/formats/data-folder.md.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+
+#include "base/ids.h"
+#include "partition/partition_types.h"
+#include "port/disk.h"
+#include "port/task.h"
+#include "storage/write_plan.h"
+
+namespace dlog::partition {
+
+struct ShardServices;
+
+/// Belongs to one core.
+///
+/// A marker never reports a loss falsely: it names a segment only after that segment is on stable
+/// storage, and it is removed durably before DLog itself takes the log's end away. It is not synced
+/// when it is written, so after a power failure it may name an earlier segment, or none.
+class SegmentMarker {
+  public:
+    SegmentMarker(ShardServices& services, const PartitionKey& key);
+
+    [[nodiscard]] const std::string& path() const { return path_; }
+
+    /// Returns the segment's base offset, or nothing if the file is absent or torn.
+    [[nodiscard]] port::Task<port::DiskResult<std::optional<Offset>>> read();
+    /// A failure is only logged: the records are safe without the marker.
+    [[nodiscard]] port::Task<void> write(Offset segment);
+    /// Returns when the removal is on stable storage.
+    [[nodiscard]] port::Task<port::DiskResult<void>> remove();
+
+  private:
+    ShardServices& services_;
+    std::string path_;
+};
+
+/// Whether the marker has to be removed before these steps are performed.
+[[nodiscard]] bool removes_segments(std::span<const storage::WriteStep> steps);
+
+}  // namespace dlog::partition
