@@ -6,6 +6,7 @@ import psycopg
 import pytest
 from following import described, dlog, error_of
 from node import BINARY, Node, answers, free_port
+from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
 PASSWORD = "pw-0123456789"
@@ -116,6 +117,25 @@ def test_views_and_defaults_have_no_more_privileges_than_their_author(users):
         eventually(lambda: "the author of" in error_of(root, insert), "it fails again")
         assert dlog(users.node, "topic", "alter", "eve_peek", "--delete-config", "sql.authors").returncode == 0
         eventually(lambda: not error_of(root, "FROM eve_peek"), "the view has a new author")
+
+
+def test_a_definition_that_a_tenant_writes_again_has_no_privilege_until_it_is_adopted(users):
+    with users.connect("root") as root, users.connect("eve") as eve:
+        root.execute("CREATE SEQUENCE eve_numbers; CREATE TABLE eve_old (n INT DEFAULT nextval('eve_numbers'), m INT)")
+        eventually(lambda: not error_of(eve, "ALTER TABLE eve_old RENAME TO eve_new"), "it is renamed")
+        insert = "INSERT INTO eve_new (m) VALUES (1)"
+        with pytest.raises(psycopg.errors.InsufficientPrivilege, match="is unknown") as denied:
+            eve.execute(insert)
+        assert dlog(users.node, *denied.value.diag.message_hint.split("`")[1].split()[1:]).returncode == 0
+        eventually(lambda: not error_of(eve, insert), "the default is adopted")
+
+
+def test_a_view_of_an_open_cluster_survives_the_first_rule():
+    with Node() as node:
+        assert dlog(node, "sql", "-c", "CREATE TABLE t (n INT)", "-c", "CREATE VIEW v AS FROM t").returncode == 0
+        assert dlog(node, "acl", "add", "--allow", "ANONYMOUS", "--operation", "read", "--topic", "*").returncode == 0
+        with connect(node) as sql:
+            assert error_of(sql, "FROM v") == ""
 
 
 def test_a_restore_does_not_omit_authors_that_are_too_many_to_record(users, tmp_path):

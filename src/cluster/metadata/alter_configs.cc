@@ -194,14 +194,19 @@ class ConfigAlteration {
         if (known == now.end() && given != next.end() && given->second.empty()) next.erase(given);
     }
 
+    /// Always has `sql.authors`, so that only an explicit deletion adopts the definitions.
+    [[nodiscard]] ConfigMap settings_before_changes(const TopicState& topic) const {
+        ConfigMap settings = replaces_all_ ? ConfigMap() : topic.configs;
+        settings.try_emplace(std::string(schema::kAuthorsSetting));
+        return settings;
+    }
+
     /// Updates the settings that the cluster maintains itself.
     std::expected<void, std::string> set_managed(const ConfigMap& now, ConfigMap& next) const {
         std::erase_if(next, [](const auto& entry) {
             return schema::is_empty_live_setting(entry.first, entry.second);
         });
         keep_origin(now, next);
-        // A tool that replaces all settings does not mean to take over the definitions.
-        if (replaces_all_) next[std::string(schema::kAuthorsSetting)] = "";
         return record_authors(state_, author_, now, next);
     }
 
@@ -220,7 +225,7 @@ class ConfigAlteration {
             return Setting{entry->definition.type,
                            describe_topic_config(*entry, topic->configs, broker_).value};
         };
-        auto next = changed(replaces_all_ ? ConfigMap() : topic->configs, resource, find);
+        auto next = changed(settings_before_changes(*topic), resource, find);
         if (!next) return std::unexpected(std::move(next.error()));
         if (auto check = set_managed(topic->configs, *next); !check) {
             return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));

@@ -1,5 +1,6 @@
 #include "metadata/authors.h"
 
+#include <algorithm>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -27,6 +28,24 @@ std::set<std::string> sql_definitions(const ConfigMap& topic) {
     return definitions;
 }
 
+std::string_view principal_in(std::string_view user) {
+    return user.substr(0, user.find(' '));
+}
+
+/// Returns the authors of a definition that a request writes. It names `named` as the authors.
+schema::Authors written_by(const Author& writer, schema::Authors named) {
+    if (writer.is_super && !named.empty()) return named;
+    if (!writer.may_add_others) {
+        const auto is_other = [&](const std::string& user) {
+            return principal_in(user) != principal_in(writer.user);
+        };
+        if (std::ranges::any_of(named, is_other)) return {std::string(schema::kUnknownAuthor)};
+        named.clear();
+    }
+    if (!writer.user.empty()) named.insert(writer.user);
+    return named;
+}
+
 }  // namespace
 
 std::expected<void, std::string> record_authors(const State& state, const Author& author,
@@ -34,18 +53,16 @@ std::expected<void, std::string> record_authors(const State& state, const Author
     const std::string name(schema::kAuthorsSetting);
     const std::string_view stored = setting_or_empty(present, name);
     const std::string_view given = setting_or_empty(next, name);
-    const bool names_others = author.may_add_others && !given.empty() && given != stored;
-    const bool rewrites_all = names_others || (!stored.empty() && !next.contains(name));
-    const auto kept = rewrites_all ? std::set<std::string>() : sql_definitions(present);
-    const schema::AuthorList known(names_others ? given : rewrites_all ? "" : stored);
+    const auto kept = next.contains(name) ? sql_definitions(present) : std::set<std::string>();
+    const schema::AuthorList before(stored);
+    const schema::AuthorList requested(given == stored ? "" : given);
 
     schema::AuthorList list;
     for (const std::string& sql : sql_definitions(next)) {
-        schema::Authors authors = known.of(sql);
-        const bool is_replaced = names_others && author.is_super && !authors.empty();
-        if (!kept.contains(sql) && !is_replaced && !author.user.empty())
-            authors.insert(author.user);
-        list.add(sql, authors);
+        const schema::Authors named = requested.of(sql);
+        const schema::Authors known = before.of(sql);
+        const bool is_unchanged = kept.contains(sql) && (named.empty() || named == known);
+        list.add(sql, is_unchanged ? known : written_by(author, named));
     }
     std::string text = list.text();
     if (text.size() > kAuthorsBytesMax)
@@ -55,6 +72,12 @@ std::expected<void, std::string> record_authors(const State& state, const Author
     next.erase(name);
     if (!text.empty() && state.feature_level() >= kAuthorsLevel) next[name] = std::move(text);
     return {};
+}
+
+std::string authors_of_copy(const ConfigMap& topic) {
+    schema::AuthorList list(setting_or_empty(topic, schema::kAuthorsSetting));
+    for (const std::string& sql : sql_definitions(topic)) list.complete(sql);
+    return list.text();
 }
 
 }  // namespace dlog::metadata

@@ -54,11 +54,43 @@ TEST_CASE_FIXTURE(AuthoredTopic,
     const std::vector<ConfigChange> changes = {{.name = "view", .value = "FROM secret"},
                                                {.name = "sql.authors", .value = forged.text()}};
     alter(bob, changes);
-    CHECK(authors_of("FROM secret") == Authors{bob.user});
+    CHECK(authors_of("FROM secret") == Authors{"unknown"});
     alter({.user = bob.user, .may_add_others = true}, changes);
     CHECK(authors_of("FROM secret") == Authors{"User:ann", bob.user});
     alter(root, changes);
     CHECK(authors_of("FROM secret") == Authors{"User:ann"});
+}
+
+TEST_CASE_FIXTURE(AuthoredTopic, "a user who writes back another's definition does not adopt it") {
+    const ConfigMap seen = state.topic("t")->configs;
+    const auto write_back = [&](const Author& author) {
+        alter(bob, {{.name = "schema", .value = "a INT"}});
+        alter(author, {{.name = "schema", .value = "a INT DEFAULT 1, b INT DEFAULT 2"},
+                       {.name = "sql.authors", .value = seen.at("sql.authors")}});
+    };
+    write_back({.user = "User:ann"});
+    CHECK(authors_of("1") == Authors{"unknown"});
+    CHECK(authors_of("2") == Authors{"User:ann"});
+    write_back({.user = "User:bob host=10.0.0.7"});
+    CHECK(authors_of("1") == Authors{"User:bob host=10.0.0.7"});
+}
+
+TEST_CASE_FIXTURE(AuthoredTopic, "an outdated list of authors does not adopt a newer view") {
+    const std::string seen = state.topic("t")->configs.at("sql.authors");
+    alter(bob, {{.name = "view", .value = "FROM secret"}});
+    alter(root, {{.name = "sql.authors", .value = seen}});
+    CHECK(authors_of("FROM secret") == Authors{bob.user});
+}
+
+TEST_CASE_FIXTURE(AuthoredTopic,
+                  "only deleting the setting adopts a definition without an author") {
+    alter({}, {{.name = "schema", .value = "a INT DEFAULT 3"}});
+    alter(root, {{.name = "retention.ms", .value = "1"}});
+    CHECK_FALSE(state.topic("t")->configs.contains("sql.authors"));
+    CHECK(schema::AuthorList(authors_of_copy(state.topic("t")->configs)).of("3") ==
+          Authors{"unknown"});
+    alter(root, {{.name = "sql.authors", .operation = ConfigOperation::kDelete}});
+    CHECK(authors_of("3") == Authors{root.user});
 }
 
 TEST_CASE("authors are not recorded while a node may not know the setting") {

@@ -44,6 +44,7 @@ std::string_view cleanup_policy_of(const transfer::TopicDefinition& topic) {
 transfer::Settings settings_during_copy(const transfer::TopicDefinition& source,
                                         const std::string& name, std::string_view origin) {
     transfer::Settings settings = source.settings;
+    transfer::complete_authors(settings);
     for (const auto& [setting, value] : kHeldBack) settings[setting] = value;
     settings[std::string(metadata::kMirrorOriginSetting)] = origin;
     settings[std::string(metadata::kMirrorWriterSetting)] = writer_of(name);
@@ -113,6 +114,7 @@ std::vector<client::SettingChange> changes_to_follow(const transfer::TopicDefini
     for (const auto& present : copy) {
         if (!wanted.contains(present.first)) changes.push_back({present.first, std::nullopt});
     }
+    transfer::name_authors(wanted, changes);
     return changes;
 }
 

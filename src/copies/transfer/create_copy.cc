@@ -91,7 +91,9 @@ class CopyMaker {
         : cluster_(cluster),
           wanted_(std::move(definition)),
           source_(std::move(source)),
-          deadline_(deadline) {}
+          deadline_(deadline) {
+        complete_authors(wanted_.settings);
+    }
 
     Task<Result<CreatedCopy>> run(CopyOptions options) {
         const std::vector<std::string> names(1, wanted_.name);
@@ -342,6 +344,7 @@ class CopyMaker {
         if (value_in(present.own, client::kMirrorSourceSetting) != source_) {
             changes.push_back({std::string(client::kMirrorSourceSetting), source_});
         }
+        name_authors(wanted_.settings, changes);
         return changes;
     }
 

@@ -284,6 +284,19 @@ TEST_CASE("a copy follows the definition of its source, and says what it leaves 
     CHECK(sites.must(list_topics(sites.target, sites.soon())) == std::vector<std::string>{"t"});
 }
 
+TEST_CASE("the user who copies a view without an author does not adopt it") {
+    Sites sites;
+    sites.create({});
+    TopicDefinition definition = sites.definition();
+    for (const char* const view : {"FROM secret", "FROM other"}) {
+        definition.settings["view"] = view;
+        sites.must(create_copy(sites.target, definition, kSource, sites.soon()));
+        sites.settle();
+        Settings own = sites.must(describe_topic(sites.target, "t", sites.soon())).own;
+        CHECK(own["sql.authors"].ends_with(" unknown"));
+    }
+}
+
 TEST_CASE("a promotion aborts open transactions, and groups go on where the copy ends") {
     Sites sites;
     sites.create({});

@@ -9,8 +9,10 @@
 #include "base/sorted.h"
 #include "base/sql_lexer.h"
 #include "client/copies.h"
+#include "metadata/authors.h"
 #include "metadata/copy_origin.h"
 #include "metadata/topic_name.h"
+#include "schema/authors.h"
 #include "schema/columns.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
@@ -96,6 +98,18 @@ bool TopicDefinition::is_verified() const {
 
 bool TopicDefinition::is_live() const {
     return !value_in(settings, schema::kLiveQuerySetting).empty();
+}
+
+void complete_authors(Settings& settings) {
+    if (std::string authors = metadata::authors_of_copy(settings); !authors.empty())
+        settings[std::string(schema::kAuthorsSetting)] = std::move(authors);
+}
+
+void name_authors(const Settings& wanted, std::vector<client::SettingChange>& changes) {
+    if (changes.empty()) return;
+    std::erase_if(changes, [](const auto& one) { return one.name == schema::kAuthorsSetting; });
+    if (const auto authors = wanted.find(schema::kAuthorsSetting); authors != wanted.end())
+        changes.push_back({authors->first, authors->second});
 }
 
 bool is_copied(std::string_view topic) {

@@ -11,6 +11,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "client/admin.h"
 #include "client/cluster.h"
 #include "port/task.h"
 #include "protocol/copy_client.h"
@@ -48,6 +49,13 @@ struct TopicDefinition {
     [[nodiscard]] bool is_live() const;
     bool operator==(const TopicDefinition&) const = default;
 };
+
+/// Makes `sql.authors` name an author, known or not, for the view and each default. Otherwise the
+/// user who creates a copy with these settings would become the author.
+void complete_authors(Settings& settings);
+/// Makes changes to a copy name the authors in its completed settings, and never delete them: that
+/// would adopt the definitions.
+void name_authors(const Settings& wanted, std::vector<client::SettingChange>& changes);
 
 /// One JSON object. `parse_definition` takes hostile text.
 [[nodiscard]] std::string definition_json(const TopicDefinition& definition);

@@ -35,6 +35,10 @@ void AuthorList::add(std::string_view sql, const Authors& authors) {
     for (const std::string& user : authors) hashes_by_user_[user].insert(hash);
 }
 
+void AuthorList::complete(std::string_view sql) {
+    if (!sql.empty() && of(sql).empty()) add(sql, {std::string(kUnknownAuthor)});
+}
+
 std::string AuthorList::text() const {
     std::string text;
     for (const auto& [user, hashes] : hashes_by_user_) {

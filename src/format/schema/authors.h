@@ -10,6 +10,9 @@
 namespace dlog::schema {
 
 inline constexpr std::string_view kAuthorsSetting = "sql.authors";
+/// The author of a definition whose real author was not recorded. It has no privilege unless the
+/// cluster is open. No user has this name, because a principal has a type.
+inline constexpr std::string_view kUnknownAuthor = "unknown";
 
 /// Users are written as by `access::caller_text`.
 using Authors = std::set<std::string>;
@@ -23,6 +26,8 @@ class AuthorList {
 
     [[nodiscard]] Authors of(std::string_view sql) const;
     void add(std::string_view sql, const Authors& authors);
+    /// Names `kUnknownAuthor` for a definition that has no author. Ignores an empty text.
+    void complete(std::string_view sql);
     [[nodiscard]] std::string text() const;
 
   private:

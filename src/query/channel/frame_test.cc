@@ -7,6 +7,7 @@
 #include "channel/log_messages.h"
 #include "channel/session_messages.h"
 #include "channel/start_options.h"
+#include "schema/authors.h"
 
 namespace dlog::channel {
 namespace {
@@ -95,6 +96,17 @@ TEST_CASE("records arrive with all that they have, and what they lack") {
     CHECK(message.records[1].timestamp_ms == 5);
     CHECK(message.records[1].value->empty());
     CHECK(message.records[1].expected == engine::kNoRecord);
+}
+
+TEST_CASE("from feature level 12 on, a definition without an author has an unknown one") {
+    TopicList::TopicData message;
+    message.view = as_bytes(std::string_view("FROM t"));
+    message.schema = as_bytes(std::string_view("n INT DEFAULT 1"));
+    CHECK(topic_in(message)->authors == "");
+    message.requires_authors = true;
+    const schema::AuthorList authors(topic_in(message)->authors);
+    for (const char* const sql : {"FROM t", "1"})
+        CHECK(authors.of(sql) == schema::Authors{"unknown"});
 }
 
 TEST_CASE("the engine's command line says what the node has set") {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "schema/authors.h"
 #include "schema/columns.h"
 
 namespace dlog::channel {
@@ -101,11 +102,16 @@ engine::TopicPtr topic_in(const TopicList::TopicData& message) {
                    .owner = text_in(message.live_owner)};
     topic->authors = text_in(message.authors);
     topic->needs_hashed_claims = message.needs_hashed_claims;
-    if (message.schema.empty()) return topic;
     if (const auto columns = schema::parse_columns(as_text(message.schema))) {
         for (const auto& [name, type, is_key, is_required, default_value] : *columns) {
             topic->fields.push_back({name, type, is_key, is_required, default_value});
         }
+    }
+    if (message.requires_authors) {
+        schema::AuthorList authors(topic->authors);
+        authors.complete(topic->view);
+        for (const engine::Field& field : topic->fields) authors.complete(field.default_value);
+        topic->authors = authors.text();
     }
     return topic;
 }

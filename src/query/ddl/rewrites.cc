@@ -14,6 +14,7 @@
 #include "ddl/views.h"
 #include "ddl/violations.h"
 #include "ddl/words.h"
+#include "schema/authors.h"
 #include "schema/names.h"
 
 namespace dlog::ddl {
@@ -150,8 +151,14 @@ Done check_copy(Database& database, const Table& table, const std::string& chang
                   "Create a new table, and fill it with INSERT INTO ... SELECT.");
 }
 
-/// The user who creates a topic becomes the author of its defaults. That must not enable a default
-/// for which its present author lacks a privilege.
+/// Adds the authors of the old topic's defaults to the settings of a topic that replaces it.
+/// Otherwise this user would become their author.
+Settings with_inherited_authors(const engine::Topic& old, Settings settings) {
+    if (!old.authors.empty()) settings[std::string(schema::kAuthorsSetting)] = old.authors;
+    return settings;
+}
+
+/// An unusable default is reported here, before the table is copied.
 Done check_inherited_defaults(Database& database, const Table& table) {
     for (const engine::Field& field : table.fields)
         DLOG_TRY(database.check_default(table.topic, field));
@@ -285,12 +292,14 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
     database.notice("the topic " + quoted(table.name) +
                     " is made anew, without its history and Kafka's settings");
     const std::string partitions = std::to_string(table.topic->partition_count);
+    Settings settings =
+        with_inherited_authors(*table.topic, {{"partitions", partitions}, {"retention.ms", "-1"}});
     DLOG_TRY(database.drop(std::exchange(table.topic, nullptr)));
     std::erase_if(table.constraints,
                   [](const Constraint& line) { return line.kind == ConstraintKind::kPrimaryKey; });
     for (engine::Field& field : table.fields)
         field.is_required = std::exchange(field.is_key, false) || field.is_required;
-    return save_table(database, table, {{"partitions", partitions}, {"retention.ms", "-1"}});
+    return save_table(database, table, std::move(settings));
 }
 
 /// A topic keeps its name, so a new one gets the rows.
@@ -324,7 +333,7 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
     table.topic = nullptr;
     Settings settings = old->is_keyed() ? keyed_settings() : Settings{{"retention.ms", "-1"}};
     settings["partitions"] = std::to_string(old->partition_count);
-    DLOG_TRY(save_table(database, table, std::move(settings)));
+    DLOG_TRY(save_table(database, table, with_inherited_authors(*old, std::move(settings))));
     DLOG_TRY(copy_table(database, *old, table));
     DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, old->name));
     DLOG_TRY(change_owner(database, sequences, name, {}));

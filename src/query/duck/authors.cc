@@ -59,11 +59,20 @@ bool is_granted_to_all(duckdb::ClientContext& context, const schema::Authors& au
     });
 }
 
-[[noreturn]] void deny_author(const std::string& topic, const std::string& action) {
+[[noreturn]] void deny_author(const std::string& topic, const schema::Authors& authors,
+                              const std::string& action) {
+    const std::string adopt =
+        "and adopt it with `dlog topic alter " + topic + " --delete-config sql.authors`.";
+    if (authors.contains(std::string(schema::kUnknownAuthor)))
+        raise({.sqlstate = "42501",
+               .message = "permission denied: the author of \"" + topic +
+                          "\" is unknown, and so may not " + action,
+               .hint = "Review the definition, " + adopt});
     raise({.sqlstate = "42501",
            .message = "permission denied: the author of \"" + topic + "\" may not " + action,
            .hint = "The topic setting sql.authors names the author. Grant that user the privilege, "
-                   "or review the definition and delete the setting to become its author."});
+                   "or review the definition " +
+                   adopt});
 }
 
 }  // namespace
@@ -75,9 +84,10 @@ void limit_to_authors(duckdb::Binder& binder, const std::string& view, schema::A
          outer = binder.EntryRetriever().GetCallback()](duckdb::CatalogEntry& entry) {
             const auto needed = privilege_for(entry);
             if (needed && !is_granted_to_all(context, users, *needed, entry.name))
-                deny_author(view, needed == Privilege::kSession
-                                      ? "read your catalog or your temporary objects"
-                                      : "read " + entry.name);
+                deny_author(view, users,
+                            needed == Privilege::kSession
+                                ? "read your catalog or your temporary objects"
+                                : "read " + entry.name);
             if (outer) outer(entry);
         });
 }
@@ -112,7 +122,7 @@ void check_sequence_use(duckdb::ClientContext& context, const engine::Topic& tab
         return;
     for (const Privilege needed : {Privilege::kRead, Privilege::kWrite})
         if (!is_granted_to_all(context, authors, needed, topic ? topic->name : sequence))
-            deny_author(table.name, "use the sequence " + sequence);
+            deny_author(table.name, authors, "use the sequence " + sequence);
 }
 
 }  // namespace dlog::duck

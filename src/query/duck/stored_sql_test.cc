@@ -201,6 +201,23 @@ TEST_CASE("ALTER TABLE names the authors of the defaults that it writes back") {
     CHECK(log->authors == "1 bob;1 bob;");
 }
 
+TEST_CASE("RENAME TO keeps the authors of the defaults") {
+    struct RecordingLog : TestingLog {
+        Result<void> create(NewTopic topic) override {
+            authors = topic.settings["sql.authors"];
+            return TestingLog::create(std::move(topic));
+        }
+        std::string authors;
+    };
+    const auto log = std::make_shared<RecordingLog>();
+    log->add_topic({.name = "t", .fields = {{"id", "INT"}}, .authors = "1 bob"});
+    TestingSession sql(log);
+    for (const char* const statement :
+         {"BEGIN", "ALTER TABLE t RENAME TO u", "ALTER TABLE u RENAME TO v", "COMMIT"})
+        REQUIRE(sql(statement) == "");
+    CHECK(log->authors == "1 bob");
+}
+
 TEST_CASE_FIXTURE(StoredSql, "the interval of a view's window cannot read the session") {
     must("CREATE TABLE bob_t (ts TIMESTAMPTZ)");
     must("SET VARIABLE pin = 42");

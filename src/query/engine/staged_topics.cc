@@ -38,6 +38,7 @@ StagedTopic StagedTopic::of(NewTopic topic) {
     static std::atomic<std::uint64_t> made = 0;
     Topic now = changed_topic({.name = topic.name, .id = kNewId + std::to_string(++made)},
                               {.fields = topic.fields, .settings = topic.settings});
+    now.authors = setting_of(topic, "sql.authors");
     const std::string_view partitions = setting_of(topic, "partitions");
     std::from_chars(partitions.begin(), partitions.end(), now.partition_count);
     now.partition_count = std::max(now.partition_count, 1);

@@ -81,8 +81,12 @@ bool NodeLog::may(Operation operation, std::string_view topic) const {
 
 bool NodeLog::is_granted(std::string_view user, engine::Privilege privilege,
                          std::string_view topic) const {
+    if (core_.view == nullptr) return false;
+    if (user == schema::kUnknownAuthor) {
+        return core_.view->state().rules().size() == 0 && core_.config.access.is_open_without_rules;
+    }
     const auto caller = user.empty() ? rights_.caller() : access::parse_caller(user);
-    if (core_.view == nullptr || !caller) return false;
+    if (!caller) return false;
     const auto allows = [&](Operation operation) {
         return may(Operation::kDescribe, topic) &&
                core_.view->state().rules().may(core_.config.access, *caller, operation,
@@ -147,6 +151,7 @@ channel::TopicList::TopicData NodeLog::describe(const node::TopicView& view) con
     topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
     topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
     topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
+    topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
     topic.needs_hashed_claims =
         core_.view->state().feature_level() < metadata::kOpaqueConstraintsLevel;
     topic.live_query = as_bytes(setting_of(view, schema::kLiveQuerySetting));

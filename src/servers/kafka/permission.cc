@@ -63,10 +63,11 @@ metadata::Author author_of(const Request& request) {
     // views.
     const bool is_open =
         rules_of(request).size() == 0 && request.core->config.access.is_open_without_rules;
-    return {.user = is_open ? "" : access::caller_text(*request.caller),
+    return {.user = access::caller_text(is_open ? access::Caller{.principal = {}, .is_owner = true}
+                                                : *request.caller),
             .may_add_others =
                 may(request, Operation::kDescribe, ResourceType::kCluster, access::kClusterName),
-            .is_super = is_super(request)};
+            .is_super = is_open || is_super(request)};
 }
 
 bool may_use_topic(const Request& request, std::string_view name) {
