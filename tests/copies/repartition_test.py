@@ -245,10 +245,32 @@ def test_the_copy_stops_if_the_old_table_is_truncated(node, retention_ms):
         session.execute(f"INSERT INTO {old} VALUES (2)")
 
 
-def test_the_copy_does_not_resume_if_tombstones_may_have_expired(node):
-    create(node, "brief", "delete.retention.ms=0")
-    dlog("kv", "put", "brief", "a", "1", at=node)
-    words = ("topic", "repartition", "brief", "stale", "-p", 2)
+def test_the_copy_stops_if_a_topic_with_retention_is_erased_in_part(node):
+    words = ("topic", "repartition", "aging", "aged", "-p", 2)
+    dlog("sql", "-c", "CREATE TABLE aging (n INT) WITH (retention.ms = 86400000)", at=node)
+    dlog("sql", "-c", "INSERT INTO aging VALUES (1), (2), (3)", at=node)
     dlog(*words, "--no-takeover", at=node)
-    dlog("kv", "erase", "brief", "a", at=node)
-    assert "may have missed deletions" in dlog(*words, at=node, code=1)
+    dlog("topic", "erase", "aging", "--partition", 0, "--before", 1, at=node)
+    assert "--assume-retention" in dlog(*words, at=node, code=1)
+    assert "has taken over" in dlog(*words, "--assume-retention", at=node)
+
+
+def test_a_late_copy_stops_at_an_offset_that_may_have_been_a_tombstone(node):
+    def leave_gap(topic: str) -> None:
+        """A transaction's marker takes an offset, as a record does that compaction has removed."""
+        producer = producer_of(node, transactional_id=topic)
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        producer.produce(topic, key="b", value="2")
+        producer.commit_transaction(PATIENCE_S)
+        dlog("kv", "put", topic, "c", "3", at=node)
+
+    for topic in ("running", "resumed"):
+        create(node, topic, "delete.retention.ms=0")
+        dlog("kv", "put", topic, "a", "1", at=node)
+    dlog("topic", "repartition", "resumed", "resumed2", "-p", 2, "--no-takeover", at=node)
+    # A longer retention brings no tombstone back.
+    dlog("topic", "alter", "resumed", "--config", "delete.retention.ms=86400000", at=node)
+    for topic in ("running", "resumed"):
+        leave_gap(topic)
+        assert "may have missed deletions" in dlog("topic", "repartition", topic, f"{topic}2", "-p", 2, at=node, code=1)

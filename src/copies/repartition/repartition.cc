@@ -180,7 +180,7 @@ class Copier final : client::DeliveryListener {
         DLOG_CO_TRY(co_await follow_settings());
         // If the writers are faster than the copy, waiting only leaves more for the end.
         for (std::int64_t before = INT64_MAX;;) {
-            DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadCommitted));
+            DLOG_CO_TRY(co_await update_ends());
             const std::int64_t left = behind();
             DLOG_CO_TRY(co_await copy_to_ends());
             if (left <= kCaughtUpOffsets || left >= std::exchange(before, left)) break;
@@ -206,6 +206,8 @@ class Copier final : client::DeliveryListener {
                               kBeginAgain);
         }
         topics_.source = std::move(source);
+        tombstones_kept_until_.ms =
+            std::min(tombstones_kept_until_.ms, tombstone_deadline(now()).ms);
         auto changes = changes_to_follow(topics_.source, plan_.to, copy.own);
         if (changes.empty()) co_return {};
         const client::ConfigTarget target{.name = plan_.to};
@@ -219,7 +221,7 @@ class Copier final : client::DeliveryListener {
         const std::vector fences(1, mirror::Fence{plan_.from, topics_.fence});
         DLOG_CO_TRY(co_await mirror::fence_topics(cluster_, fences));
         DLOG_CO_TRY(co_await check_starts());
-        DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadCommitted));
+        DLOG_CO_TRY(co_await update_ends());
         DLOG_CO_TRY_ASSIGN(const Offsets written,
                            co_await list_ends(client::Isolation::kReadUncommitted));
         if (ends_ != written) {
@@ -244,19 +246,31 @@ class Copier final : client::DeliveryListener {
         }
     }
 
-    /// The copy cannot follow a truncation, because its partitions mix the old ones.
+    /// The copy cannot follow a truncation, because its partitions mix the old ones. Kafka's
+    /// protocol does not say whether retention or DeleteRecords has moved a start offset.
     Task<Result<void>> check_starts() {
         DLOG_CO_TRY_ASSIGN(Offsets starts, co_await list_starts());
         for (std::size_t i = 0; i < starts.size(); ++i) {
-            if (!is_truncated(topics_.source, starts_[i], starts[i], sources_[i].position()))
-                continue;
-            co_return refused(plan_.from + " was truncated during the copy, and " + plan_.to +
-                              " would keep the deleted records" + kBeginAgain);
+            if (starts[i] <= starts_[i]) continue;
+            if (!may_be_retention(topics_.source, starts[i], sources_[i].position())) {
+                co_return refused(plan_.from + " was truncated during the copy, and " + plan_.to +
+                                  " would keep the deleted records" + kBeginAgain);
+            }
+            if (plan_.assumes_retention) continue;
+            co_return refused("retention or `dlog topic erase` has deleted records of " +
+                              plan_.from + " that " + plan_.to + " would keep" +
+                              "\n  if nobody has erased records, continue with --assume-retention" +
+                              "\n  otherwise delete " + plan_.to + " and begin again");
         }
         starts_ = std::move(starts);
         co_return {};
     }
 
+    Task<Result<void>> update_ends() {
+        ends_listed_at_ = now();
+        DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadCommitted));
+        co_return {};
+    }
     Task<Result<Offsets>> list_starts() {
         return list_all(&cluster_, plan_.from, topics_.source.partition_count,
                         client::kEarliestOffset, client::Isolation::kReadUncommitted);
@@ -271,8 +285,8 @@ class Copier final : client::DeliveryListener {
     }
 
     /// Finds where to go on. The offsets name the new topic's id, since a topic that is deleted
-    /// and made again begins anew. The id is followed by the old partition's start offset and the
-    /// time.
+    /// and made again begins anew. The id is followed by the old partition's start offset and
+    /// `tombstones_kept_until_`.
     Task<Result<void>> resume() {
         const Instant deadline = cluster_.default_deadline();
         DLOG_CO_TRY_ASSIGN(starts_, co_await list_starts());
@@ -281,8 +295,8 @@ class Copier final : client::DeliveryListener {
         std::erase_if(saved, [&](const client::CommittedOffset& one) {
             return one.topic != plan_.from || !one.metadata.starts_with(target_id_text());
         });
+        tombstones_kept_until_ = tombstone_deadline(now());
         if (saved.size() == starts_.size()) {
-            Timestamp committed_at = now();
             std::ranges::sort(saved, {}, &client::CommittedOffset::partition);
             for (const client::CommittedOffset& one : saved) {
                 Offset& start = starts_.at(sources_.size());
@@ -293,11 +307,12 @@ class Copier final : client::DeliveryListener {
                 // Earlier versions stored only the id.
                 if (const auto parts = split_at(one.metadata, ' '); parts.size() == 3) {
                     start.value = metadata::parse_integer(parts[1]).value_or(0);
-                    committed_at.ms = metadata::parse_integer(parts[2]).value_or(0);
+                    tombstones_kept_until_.ms = std::min(
+                        tombstones_kept_until_.ms, metadata::parse_integer(parts[2]).value_or(0));
                 }
                 sources_.emplace_back(cluster_, plan_.from, one.partition, one.offset);
             }
-            co_return co_await check_pause(committed_at);
+            co_return {};
         }
         DLOG_CO_TRY_ASSIGN(const Offsets written,
                            co_await list_target_ends(client::Isolation::kReadUncommitted));
@@ -313,13 +328,23 @@ class Copier final : client::DeliveryListener {
         co_return co_await commit();
     }
 
-    /// Compaction may have removed tombstones that were written since the last commit (KIP-534).
-    Task<Result<void>> check_pause(Timestamp committed_at) {
-        DLOG_CO_TRY_ASSIGN(ends_, co_await list_ends(client::Isolation::kReadUncommitted));
+    /// Returns the time until which the old topic keeps each tombstone that a copy needs, if that
+    /// copy was complete or empty at `complete_at` (KIP-534). The margin allows for a compaction
+    /// pass that began earlier, and for clock drift.
+    [[nodiscard]] Timestamp tombstone_deadline(Timestamp complete_at) const {
         const auto kept_ms = tombstone_retention_ms(topics_.source);
-        if (behind() == 0 || !kept_ms || committed_at.ms >= now().ms - *kept_ms) co_return {};
-        co_return refused("the copy has paused for longer than the delete.retention.ms of " +
-                          plan_.from + ", and may have missed deletions" + kBeginAgain);
+        return {kept_ms ? complete_at.ms + *kept_ms / 2 : INT64_MAX};
+    }
+
+    /// After the deadline, an offset without a record may have been a tombstone.
+    [[nodiscard]] Result<void> check_tombstones(bool has_gaps) {
+        if (has_gaps && now().ms >= tombstones_kept_until_.ms) {
+            return refused("the copy has been behind for half of the delete.retention.ms of " +
+                           plan_.from + ", and may have missed deletions: raise that setting" +
+                           kBeginAgain);
+        }
+        if (behind() == 0) tombstones_kept_until_ = tombstone_deadline(ends_listed_at_);
+        return {};
     }
 
     [[nodiscard]] Timestamp now() const { return cluster_.ports().clock.wall_now(); }
@@ -337,11 +362,21 @@ class Copier final : client::DeliveryListener {
         return sum;
     }
 
+    /// The number of offsets that were passed without a record, plus a constant.
+    [[nodiscard]] std::int64_t skipped_offsets() const {
+        std::int64_t sum = 0;
+        for (const Source& source : sources_) sum += source.position().value;
+        return sum - static_cast<std::int64_t>(copied_.records + copied_.left_out);
+    }
+
     Task<Result<void>> copy_to_ends() {
+        DLOG_CO_TRY(check_tombstones(false));
         while (behind() > 0) {
             DLOG_CO_TRY(co_await check_starts());
             DLOG_CO_TRY(producer_.transactions().begin());
+            const std::int64_t skipped = skipped_offsets();
             DLOG_CO_TRY(co_await send_some());
+            DLOG_CO_TRY(check_tombstones(skipped_offsets() > skipped));
             DLOG_CO_TRY(co_await commit());
             observer_(copied_, behind());
         }
@@ -404,7 +439,7 @@ class Copier final : client::DeliveryListener {
             const Offset start = starts_.at(offsets.size());
             offsets.push_back({plan_.from, source.partition(), source.position(),
                                target_id_text() + ' ' + std::to_string(start.value) + ' ' +
-                                   std::to_string(now().ms)});
+                                   std::to_string(tombstones_kept_until_.ms)});
         }
         client::Transactions& transactions = producer_.transactions();
         DLOG_CO_TRY(co_await transactions.send_offsets(writer_of(plan_.to), {}, std::move(offsets),
@@ -422,6 +457,8 @@ class Copier final : client::DeliveryListener {
     std::deque<Source> sources_;
     Offsets starts_;
     Offsets ends_;
+    Timestamp ends_listed_at_;
+    Timestamp tombstones_kept_until_;
     std::vector<record::RecordHeader> headers_;
     Copied copied_;
 };

@@ -18,6 +18,8 @@ struct Plan {
     std::int32_t partition_count = 0;
     /// If false, it ends when it has caught up, and the old topic still takes writes.
     bool takes_over = true;
+    /// The user confirms that only retention deletes records of the old topic.
+    bool assumes_retention = false;
 };
 
 /// The work of one run.

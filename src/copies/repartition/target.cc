@@ -73,12 +73,11 @@ std::string writer_of(const std::string& target) {
     return "dlog-repartition-" + target;
 }
 
-bool is_truncated(const transfer::TopicDefinition& source, Offset old_start, Offset start,
-                  Offset copied_end) {
+bool may_be_retention(const transfer::TopicDefinition& source, Offset start, Offset copied_end) {
     const bool has_retention = cleanup_policy_of(source) != "compact" &&
                                (transfer::number_of(source, "retention.ms") >= 0 ||
                                 transfer::number_of(source, "retention.bytes") >= 0);
-    return start > old_start && (!has_retention || start >= copied_end);
+    return has_retention && start < copied_end;
 }
 
 std::optional<std::int64_t> tombstone_retention_ms(const transfer::TopicDefinition& source) {

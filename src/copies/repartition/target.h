@@ -18,10 +18,10 @@ namespace dlog::repartition {
 /// The copy's transactional id, and the name of the group that holds its progress.
 [[nodiscard]] std::string writer_of(const std::string& target);
 
-/// Returns true if a partition's start offset has moved, and retention is not the likely cause: the
-/// topic has none, or all records before `copied_end` are gone at once.
-[[nodiscard]] bool is_truncated(const transfer::TopicDefinition& source, Offset old_start,
-                                Offset start, Offset copied_end);
+/// Whether retention may have deleted a partition's records before `start`. It is not the likely
+/// cause if all records before `copied_end` are gone at once.
+[[nodiscard]] bool may_be_retention(const transfer::TopicDefinition& source, Offset start,
+                                    Offset copied_end);
 
 /// Returns nothing if the topic is not compacted.
 [[nodiscard]] std::optional<std::int64_t> tombstone_retention_ms(

@@ -64,7 +64,8 @@ int topic_repartition(const Invocation& invocation) {
     repartition::Plan plan{.from = invocation.arguments.at(0),
                            .to = invocation.arguments.at(1),
                            .partition_count = static_cast<std::int32_t>(*count),
-                           .takes_over = invocation.is_on("takeover")};
+                           .takes_over = invocation.is_on("takeover"),
+                           .assumes_retention = invocation.is_on("assume-retention")};
     if (plan.from == plan.to) return tell(kUsage, "the new topic needs another name");
     return run_session(invocation,
                        [&](Session& session) { return run_repartition(session, std::move(plan)); });

@@ -225,6 +225,10 @@ Command topic_repartition_command() {
                     {.name = "takeover",
                      .documentation = "Stop the writes to OLD, and copy the rest.",
                      .is_on_by_default = true},
+                    {.name = "assume-retention",
+                     .documentation =
+                         "Continue if the oldest records of OLD are deleted. NEW keeps them until "
+                         "they expire there, so use it only if nobody erases records."},
                     bootstrap_option(),
                     timeout_option()},
         .examples = {{"dlog topic repartition users users2 --partitions 8", "Copy, and take over"},
