@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import subprocess
 import tempfile
 
 import drivers
@@ -93,6 +94,18 @@ def test_pg_dump_names_the_schema_of_everything(ours):
     assert "SET DEFAULT nextval('public.users_id_seq'::regclass);" in text
     assert "FOREIGN KEY (user_id) REFERENCES public.users(id) ON DELETE CASCADE;" in text
     assert "COPY public.events (user_id, action) FROM stdin;\n1\tbuy\n2\t\\N\n" in text
+
+
+def test_pg_dump_does_not_drop_encryption_unless_told_to(node, ours):
+    def dump_with(*environment: str) -> subprocess.CompletedProcess:
+        return subprocess.run(["env", *environment, "pg_dump", "-t", "secrets", ours], capture_output=True, text=True)
+
+    with connect(node) as sql:
+        sql.execute("CREATE TABLE secrets (id INT PRIMARY KEY) WITH (encryption = 'per-key')")
+        for failed in (dump_with(), dump_with("PGAPPNAME=nightly")):
+            assert failed.returncode == 1 and 'would lose the encryption of table "secrets"' in failed.stderr
+        assert "CREATE TABLE public.secrets" in dump_with("PGOPTIONS=-c dlog.dump_without_settings=on").stdout
+        sql.execute("DROP TABLE secrets")
 
 
 @pytest.mark.full

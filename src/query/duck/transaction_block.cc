@@ -286,10 +286,21 @@ void TransactionBlock::roll_back_to(std::size_t depth) {
 namespace {
 
 /// A dump has no topic settings, because PostgreSQL could not load them. pg_dump locks each table
-/// that it dumps, and prints the server's notices with --verbose.
-void warn_of_incomplete_dump(engine::Client* client, const engine::Topic& table) {
-    if (table.partition_count == 1 && !table.strategy.is_ranked() && table.secrecy.empty()) return;
-    if (client == nullptr || client->setting("application_name") != "pg_dump") return;
+/// that it dumps, and prints the server's notices only with --verbose.
+void check_dump(engine::Client* client, const engine::Topic& table) {
+    const bool changes_meaning = table.strategy.is_ranked() || !table.secrecy.empty();
+    if (client == nullptr || (table.partition_count == 1 && !changes_meaning)) return;
+    // PGAPPNAME replaces pg_dump's name, but it always turns this setting off.
+    if (client->setting("application_name") != "pg_dump" &&
+        client->setting("synchronize_seqscans") != "off")
+        return;
+    if (changes_meaning && client->setting("dlog.dump_without_settings") != "on")
+        raise({.sqlstate = "0A000",
+               .message = std::string("a dump would lose the ") +
+                          (table.secrecy.empty() ? "compaction strategy" : "encryption") +
+                          " of table \"" + table.name + '"',
+               .hint = "Use dlog backup, or --exclude-table. To dump it as a plain table, set "
+                       "PGOPTIONS='-c dlog.dump_without_settings=on'."});
     client->notice(
         {.sqlstate = "01000",
          .message =
@@ -317,7 +328,7 @@ void TransactionBlock::lock_tables(const TransactionCommand& command) {
         }
         for (const engine::TopicPtr& topic : topics) transaction.will_read(topic);
         for (const engine::TopicPtr& topic : topics) {
-            warn_of_incomplete_dump(session_.state().client, *topic);
+            check_dump(session_.state().client, *topic);
             transaction.snapshot(topic);
             if (command.excludes_writers)
                 transaction.checks().lock_table(topic, transaction.staged().step());
