@@ -72,6 +72,25 @@ port::Task<Result<bool>> has_misplaced_keys(Cluster* cluster, std::string topic,
     co_return is_found;
 }
 
+/// Without the privilege to describe all settings, it returns those that the checks need.
+port::Task<Result<SettingValues>> read_value_settings(Cluster* cluster, std::string topic,
+                                                      Instant deadline) {
+    const ConfigTarget target{.kind = ConfigTarget::Kind::kTopic, .name = topic};
+    const auto all = co_await describe_settings(*cluster, target, deadline);
+    SettingValues values;
+    if (all) {
+        for (const Setting& one : *all) values.emplace(one.name, one.value.value_or(""));
+        co_return values;
+    }
+    if (all.error().code == protocol::ErrorCode::kTopicAuthorizationFailed) {
+        std::vector<std::string> names = {"constraints", "model", "schema"};
+        DLOG_CO_TRY_ASSIGN(values, co_await describe_table_settings(*cluster, std::move(topic),
+                                                                    std::move(names), deadline));
+    }
+    if (values.empty()) co_return unexpected(all.error());
+    co_return values;
+}
+
 bool can_violate(const schema::Constraint& constraint, bool is_erase) {
     using enum schema::ConstraintKind;
     const schema::ConstraintKind kind = constraint.kind;
@@ -83,19 +102,11 @@ bool can_violate(const schema::Constraint& constraint, bool is_erase) {
 
 port::Task<Result<KeyedValues>> describe_values(Cluster& cluster, std::string topic,
                                                 Instant deadline) {
-    const ConfigTarget target{.kind = ConfigTarget::Kind::kTopic, .name = topic};
-    const auto described = co_await describe_settings(cluster, target, deadline);
-    if (!described && described.error().code == protocol::ErrorCode::kTopicAuthorizationFailed) {
-        DLOG_CO_TRY_ASSIGN(const auto strategy,
-                           co_await describe_strategy(cluster, std::move(topic), deadline));
-        co_return KeyedValues{.is_ranked = strategy.is_ranked()};
-    }
-    if (!described) co_return unexpected(described.error());
-    const auto& settings = *described;
+    DLOG_CO_TRY_ASSIGN(const SettingValues settings,
+                       co_await read_value_settings(&cluster, std::move(topic), deadline));
     const auto value_of = [&](std::string_view name) {
-        const auto found = std::ranges::find(settings, name, &Setting::name);
-        const bool is_there = found != settings.end() && found->value.has_value();
-        return is_there ? std::string_view(*found->value) : std::string_view();
+        const auto found = settings.find(std::string(name));
+        return found == settings.end() ? std::string_view() : std::string_view(found->second);
     };
     const auto is_limited = [&](std::string_view name) {
         return !value_of(name).empty() && value_of(name) != "-1";

@@ -27,7 +27,7 @@ struct KeyedValues {
     std::vector<schema::Constraint> constraints = {};
 };
 
-/// Asks for the topic's settings. If the writer may not read them, only `is_ranked` is known.
+/// Reads the topic's settings. `may_expire` needs the privilege to describe all of them.
 [[nodiscard]] port::Task<Result<KeyedValues>> describe_values(Cluster& cluster, std::string topic,
                                                               Instant deadline);
 

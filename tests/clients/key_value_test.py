@@ -6,7 +6,7 @@ import threading
 
 import pytest
 from node import BINARY, Node
-from waiting import PATIENCE_S
+from waiting import PATIENCE_S, eventually
 
 
 class Store:
@@ -191,3 +191,16 @@ def test_a_write_violates_no_constraint(store):
         assert "only SQL checks" in store.run("kv", "put", f"bound{number}", "1", '{"n":0}').stderr
     store("kv", "put", "teams", "1", '{"name":"red"}')
     assert "only SQL checks" in store.run("kv", "erase", "teams", "1").stderr
+
+
+def test_a_write_checks_constraints_without_the_privilege_to_describe_settings(tmp_path):
+    with Node(tmp_path) as node:
+
+        def run(*words: str) -> subprocess.CompletedProcess:
+            return subprocess.run([BINARY, *words, "-b", node.bootstrap], capture_output=True, text=True)
+
+        run("sql", "-c", "CREATE TABLE t (id INT PRIMARY KEY, n INT CHECK (n > 0))")
+        run("acl", "add", "--allow", "ANONYMOUS", "-o", "write", "-t", "t")
+        eventually(lambda: "permission denied" in run("sql", "-c", "FROM t").stderr, "the rule applies")
+        assert "only SQL checks" in run("kv", "put", "t", "1", '{"n":0}').stderr
+        assert run("kv", "erase", "t", "1").returncode == 0
