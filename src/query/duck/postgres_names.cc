@@ -4,12 +4,19 @@
 #include <array>
 #include <charconv>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include <duckdb/parser/expression/list.hpp>
 #include <duckdb/parser/keyword_helper.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
+#include <duckdb/parser/statement/delete_statement.hpp>
+#include <duckdb/parser/statement/explain_statement.hpp>
+#include <duckdb/parser/statement/insert_statement.hpp>
+#include <duckdb/parser/statement/merge_into_statement.hpp>
+#include <duckdb/parser/statement/prepare_statement.hpp>
+#include <duckdb/parser/statement/update_statement.hpp>
 #include <duckdb/parser/tableref/emptytableref.hpp>
 #include <duckdb/parser/tableref/joinref.hpp>
 #include <duckdb/parser/tableref/subqueryref.hpp>
@@ -17,12 +24,14 @@
 
 #include "base/ascii.h"
 #include "base/sql_lexer.h"
+#include "duck/errors.h"
 #include "duck/operand_types.h"
 #include "duck/pg_catalog.h"
 #include "duck/row_places.h"
 #include "duck/session_catalog.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "duck/transaction.h"
 #include "pgcatalog/facts.h"
 
 namespace dlog::duck {
@@ -217,6 +226,30 @@ void type_lists_of_names(duckdb::SQLStatement& statement,
     }
 }
 
+/// `StatementWalk` does not visit this table. Returns an empty name if there is none.
+std::string target_table_name(const duckdb::SQLStatement& statement) {
+    const auto name_of = [](const TableTree& table) {
+        const bool is_base = table->type == TableReferenceType::BASE_TABLE;
+        return is_base ? table->Cast<duckdb::BaseTableRef>().table_name : "";
+    };
+    switch (statement.type) {
+        case duckdb::StatementType::INSERT_STATEMENT:
+            return statement.Cast<duckdb::InsertStatement>().table;
+        case duckdb::StatementType::UPDATE_STATEMENT:
+            return name_of(statement.Cast<duckdb::UpdateStatement>().table);
+        case duckdb::StatementType::DELETE_STATEMENT:
+            return name_of(statement.Cast<duckdb::DeleteStatement>().table);
+        case duckdb::StatementType::MERGE_INTO_STATEMENT:
+            return name_of(statement.Cast<duckdb::MergeIntoStatement>().target);
+        case duckdb::StatementType::EXPLAIN_STATEMENT:
+            return target_table_name(*statement.Cast<duckdb::ExplainStatement>().stmt);
+        case duckdb::StatementType::PREPARE_STATEMENT:
+            return target_table_name(*statement.Cast<duckdb::PrepareStatement>().statement);
+        default:
+            return "";
+    }
+}
+
 class Resolver {
   public:
     explicit Resolver(duckdb::ClientContext& context) : context_(context) {}
@@ -346,6 +379,33 @@ void parse_with_free_words(duckdb::Parser& parser, const std::string& text) {
         if (!has_moved_on) break;
     }
     if (failure) failure->error.Throw();
+}
+
+void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
+                      std::string_view text) {
+    std::set<std::string, std::less<>> names = {target_table_name(statement)};
+    StatementWalk walk;
+    walk.at_table = [&](const TableTree& ref) {
+        if (ref->type != TableReferenceType::BASE_TABLE) return;
+        const auto& table = ref->Cast<duckdb::BaseTableRef>();
+        if (!walk.is_of_with(table)) names.insert(table.table_name);
+    };
+    walk.visit(statement);
+    std::erase_if(names, [](const std::string& name) { return name == lower_ascii(name); });
+    const auto exists = [&](const std::string& name) {
+        const engine::TopicPtr topic = value_or_raise(log_of(context).find(name));
+        return topic != nullptr && topic->name == name;
+    };
+    SqlLexer lexer(text);
+    while (!names.empty()) {
+        const SqlToken token = lexer.next();
+        if (token.kind == SqlToken::Kind::kEnd) return;
+        const std::string name(token.text);
+        if (names.erase(name) == 0 || !exists(name) || !exists(lower_ascii(name))) continue;
+        raise({.sqlstate = "42P09",
+               .message = "table reference " + name + " is ambiguous",
+               .hint = "Write \"" + name + "\" or " + lower_ascii(name) + ": both topics exist."});
+    }
 }
 
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {

@@ -21,4 +21,10 @@ void parse_with_free_words(duckdb::Parser& parser, const std::string& text);
 /// - `ctid` (`row_places.h`).
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
 
+/// Throws 42P09 if `text` has a table name with capitals and without quotes, and topics exist in
+/// both spellings. PostgreSQL and our DDL mean the lowercase one, but DuckDB's parser forgets the
+/// quotes.
+void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
+                      std::string_view text);
+
 }  // namespace dlog::duck

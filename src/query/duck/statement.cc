@@ -215,6 +215,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     std::unique_ptr<DuckStatement> statement(new DuckStatement(session));
     statement->text_ = text;
     statement->tag_ = tag_of(*parser.statements[0]);
+    check_table_case(context, *parser.statements[0], text);
     resolve_names(context, *parser.statements[0]);
     if (author == Author::kUser) sql.translate(*parser.statements[0]);
     if (!is_transaction) {

@@ -85,6 +85,7 @@ TableTree bind_stored_view(ClientContext& context, duckdb::TableFunctionBindInpu
     auto query =
         duckdb::unique_ptr_cast<duckdb::SQLStatement, duckdb::SelectStatement>(view.query->Copy());
     check_tables_named(*query);
+    check_table_case(context, *query, view.sql.for_parser());
     resolve_names(context, *query);
     pass_temporary_tables(context, *query);
     view.sql.translate(*query);

@@ -57,6 +57,22 @@ TEST_CASE("a name also finds the only topic that is the same but for case") {
     CHECK(name_of_topic(topics, "aB", is_known) == "Ab");
 }
 
+TEST_CASE("a name without quotes never means the topic with capitals if both exist") {
+    const auto log = std::make_shared<TestingLog>();
+    for (const char* const name : {"Twin", "twin"})
+        log->add_topic({.name = name, .fields = {{"id", "INT", true}, {"n", "INT"}}});
+    log->add_topic({.name = "v", .view = "FROM Twin"});
+    TestingSession sql(log);
+    for (const std::string statement :
+         {"FROM Twin", "SELECT n FROM Twin WHERE id = 1", "INSERT INTO Twin VALUES (1, 1)",
+          "UPDATE Twin SET n = 2", "DELETE FROM public.Twin", "EXPLAIN ANALYZE DELETE FROM Twin",
+          "MERGE INTO Twin USING range(1) ON true WHEN MATCHED THEN DELETE", "FROM v"})
+        CHECK_MESSAGE(sql(statement).starts_with("42P09"), statement);
+    CHECK(sql("INSERT INTO \"Twin\" VALUES (1, 1)") == "");
+    CHECK(sql("INSERT INTO twin VALUES (1, 2)") == "");
+    CHECK(sql("SELECT a.n, b.n, c.n FROM \"Twin\" a, twin b, TWIN c") == "1|2|2\n");
+}
+
 TEST_CASE("names without an underscore mean the record's, unless the statement has its own") {
     const auto log = events_log();
     log->add_topic({.name = "prices", .fields = {{"key", "INTEGER"}, {"value", "DOUBLE"}}});
