@@ -92,8 +92,12 @@ class ValueRules::Reader {
         }
         if (!error_.empty()) return "the value is no JSON: " + error_;
         if (!is_well_) return "the value is no JSON object";
-        if (misfit_.empty()) return std::nullopt;
-        return misfit_;
+        if (!misfit_.empty()) return misfit_;
+        for (std::size_t i = 0; i < columns_.size(); ++i) {
+            if (columns_[i].is_required && !was_met_[i])
+                return columns_[i].name + ": the column is NOT NULL, and the member is missing";
+        }
+        return std::nullopt;
     }
 
     /// The list as SQL would write it; another text if it would not write one of the elements so.
@@ -102,6 +106,9 @@ class ValueRules::Reader {
     // NOLINTBEGIN(readability-identifier-naming): the library's names
     bool null() {
         begin_value();
+        // A JSON column reads this as the JSON value null.
+        if (has_column() && column().is_required && !column().type.name.starts_with("JSON"))
+            judge(false, "null", " NOT NULL");
         return end_value();
     }
     bool boolean(bool value) {
@@ -174,11 +181,11 @@ class ValueRules::Reader {
     }
 
     /// Of several misfits the one of the first column is told.
-    void judge(bool fits, std::string_view shown) {
+    void judge(bool fits, std::string_view shown, const char* constraint = "") {
         if (fits || column_ >= misfit_at_) return;
         misfit_at_ = column_;
         misfit_ = column().name + ": " + std::string(shown.substr(0, 2 * kShownBytes)) + " is no " +
-                  column().type.name;
+                  column().type.name + constraint;
     }
     void write(std::string_view element) {
         if (!is_list_ || !has_column() || !is_written(element, column().type)) return;
@@ -227,7 +234,9 @@ std::expected<ValueRules, std::string> ValueRules::of(const std::vector<Column>&
             return std::unexpected("values of the column " + column.name + " " + column.type +
                                    " cannot be checked");
         }
-        rules.columns_.push_back({.name = column.name, .type = *std::move(type)});
+        rules.columns_.push_back({.name = column.name,
+                                  .type = *std::move(type),
+                                  .is_required = column.is_required && !column.is_key});
         if (column.is_key) rules.key_.push_back(rules.columns_.back());
     }
     return rules;

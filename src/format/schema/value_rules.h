@@ -1,5 +1,5 @@
 /// Judges the values of records by the columns of their topic, as SQL reads them: what SQL would
-/// tell in `_error` is refused.
+/// tell in `_error` is refused, and so is NULL in a NOT NULL column.
 #pragma once
 
 #include <expected>
@@ -21,7 +21,7 @@ class ValueRules {
         const std::vector<Column>& columns);
 
     /// Why the value does not fit; nothing if it does. Members that are no columns are let be, and
-    /// so are columns that are absent or null.
+    /// so are columns that are absent or null, unless they are NOT NULL.
     [[nodiscard]] std::optional<std::string> find_misfit(std::string_view value) const;
     /// Why the record's key does not fit the columns of the PRIMARY KEY; nothing if it does, or if
     /// there is none. The key of one column is its text, that of several a JSON array, just as SQL
@@ -32,6 +32,8 @@ class ValueRules {
     struct TypedColumn {
         std::string name;
         ColumnType type;
+        /// NOT NULL, and read from the value.
+        bool is_required = false;
     };
     class Reader;
 

@@ -11,10 +11,9 @@ namespace {
 /// Why the value does not fit; empty if it does.
 std::string misfit(std::string_view value) {
     static const ValueRules rules =
-        ValueRules::of(
-            parse_columns("id BIGINT DEFAULT 0 NOT NULL, price DECIMAL(6,2), sold BOOLEAN, "
-                          "name VARCHAR, day DATE")
-                .value())
+        ValueRules::of(parse_columns("id BIGINT DEFAULT 0, price DECIMAL(6,2), sold BOOLEAN, "
+                                     "name VARCHAR, day DATE")
+                           .value())
             .value();
     return rules.find_misfit(value).value_or("");
 }
@@ -40,6 +39,16 @@ TEST_CASE("the first column that does not fit is told, with its value and type")
     CHECK(misfit(R"({"id":{"id":1}})") == "id: an object is no BIGINT");
     CHECK(misfit(R"({"id":"x","id":7})") == "id: \"x\" is no BIGINT");
     CHECK(misfit("{\"id\":\"" + std::string(5000, 'x') + "\"}").size() < 300);
+}
+
+TEST_CASE("a NOT NULL column needs a member, unless the key has its value") {
+    const auto columns = parse_columns(
+        "id INT NOT NULL, n INT DEFAULT 1 NOT NULL, j JSON NOT NULL, PRIMARY KEY (id)");
+    const ValueRules rules = ValueRules::of(columns.value()).value();
+    CHECK(rules.find_misfit(R"({"n":1,"j":null})").value_or("") == "");
+    CHECK(rules.find_misfit(R"({"n":null,"j":1})").value_or("") ==
+          "n: null is no INTEGER NOT NULL");
+    CHECK(rules.find_misfit(R"({"j":{"n":1}})").value_or("").starts_with("n: the column is NOT"));
 }
 
 TEST_CASE("what is no JSON object does not fit") {
