@@ -87,12 +87,13 @@ def test_an_export_is_one_table_and_imports_again(clients):
 
 @pytest.mark.parametrize(("topic", "columns"), [("loose", "n INT"), ("loose_keyed", "id INT PRIMARY KEY, n INT")])
 def test_an_export_reports_what_it_leaves_out(clients, topic, columns):
-    clients.sql(f"CREATE TABLE {topic} ({columns})")
+    clients.sql(f"CREATE TABLE {topic} ({columns}, s STRUCT(a INT)[], j JSONB)")
     records = '1|{"n":1}\n2|{"n":"x"}\n3|no JSON\n4|{"n":4,"more":1}\n'
+    records += '5|{"s":[{"a":1},{"b":2}]}\n6|{"s":[{}],"j":{"b":2}}\n'
     subprocess.run(clients.command("produce", topic, "-K", "|", "-q"), input=records, text=True, check=True)
     command = clients.command("topic", "export", topic, "--to", str(clients.folder))
     warnings = subprocess.run(command, capture_output=True, text=True, check=True).stderr
-    assert "values of 2 records" in warnings and "undeclared members of 1 record:" in warnings
+    assert "values of 2 records" in warnings and "undeclared members of 2 records:" in warnings
 
 
 def test_a_topic_without_columns_exports_its_values(clients):

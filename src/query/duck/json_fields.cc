@@ -426,6 +426,12 @@ std::string other_members(yyjson_val* object, const std::vector<std::string_view
 
 }  // namespace
 
+bool has_undeclared_members(yyjson_val* value, const LogicalType& type) {
+    CastInput input;
+    input.append(value, type);
+    return input.has_undeclared_members;
+}
+
 std::string decoding_revision(std::string_view type) {
     const std::string lower = lower_ascii(type);
     if (lower.contains("date") || lower.contains("time") || ddl::is_padded(type)) return "\t4";

@@ -18,6 +18,9 @@ std::string shortened(std::string text);
 /// it in their version, so that an upgrade rebuilds only the affected ones.
 std::string decoding_revision(std::string_view type);
 
+/// Whether the value has a member, at any depth, that a STRUCT in `type` does not declare.
+bool has_undeclared_members(duckdb_yyjson::yyjson_val* value, const duckdb::LogicalType& type);
+
 /// For one thread.
 class JsonFields {
   public:

@@ -9,6 +9,7 @@
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
 #include "duck/json_column.h"
+#include "duck/json_fields.h"
 #include "duck/row_records.h"
 #include "duck/vectors.h"
 
@@ -19,10 +20,10 @@ using duckdb::LogicalType;
 using duckdb::Vector;
 
 duckdb::unique_ptr<duckdb::FunctionData> expect_row(
-    duckdb::ClientContext& /*context*/, duckdb::ScalarFunction& /*function*/,
+    duckdb::ClientContext& /*context*/, duckdb::ScalarFunction& function,
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& arguments) {
     if (arguments.at(0)->return_type.id() != duckdb::LogicalTypeId::STRUCT)
-        raise({.sqlstate = "42804", .message = "dlog_row takes the name of a table"});
+        raise({.sqlstate = "42804", .message = function.name + " takes the name of a table"});
     return nullptr;
 }
 
@@ -51,11 +52,23 @@ void write_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector
     }
 }
 
-}  // namespace
+void find_undeclared(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*/, Vector& result) {
+    const Texts values(input.data[1], input.size());
+    JsonReader reader;
+    for (duckdb::idx_t row = 0; row < input.size(); ++row) {
+        duckdb_yyjson::yyjson_read_err error;
+        const JsonDocument document = reader.read(values.at(row).value_or(""), error);
+        duckdb::FlatVector::GetData<bool>(result)[row] =
+            document && has_undeclared_members(duckdb_yyjson::yyjson_doc_get_root(document.get()),
+                                               input.data[0].GetType());
+    }
+    if (input.AllConstant()) result.SetVectorType(duckdb::VectorType::CONSTANT_VECTOR);
+}
 
-void add_row_function(duckdb::DatabaseInstance& database) {
-    duckdb::ScalarFunction function("dlog_row", {LogicalType::ANY, LogicalType::VARCHAR},
-                                    LogicalType::VARCHAR, write_rows, expect_row);
+void add_function_of_row(duckdb::DatabaseInstance& database, const std::string& name,
+                         const LogicalType& result, const duckdb::scalar_function_t& run) {
+    duckdb::ScalarFunction function(name, {LogicalType::ANY, LogicalType::VARCHAR}, result, run,
+                                    expect_row);
     function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
     duckdb::CreateScalarFunctionInfo info(std::move(function));
     info.internal = true;
@@ -64,6 +77,13 @@ void add_row_function(duckdb::DatabaseInstance& database) {
         duckdb::Catalog::GetSystemCatalog(*connection.context)
             .CreateFunction(*connection.context, info);
     });
+}
+
+}  // namespace
+
+void add_row_function(duckdb::DatabaseInstance& database) {
+    add_function_of_row(database, "dlog_row", LogicalType::VARCHAR, write_rows);
+    add_function_of_row(database, "dlog_has_undeclared", LogicalType::BOOLEAN, find_undeclared);
 }
 
 }  // namespace dlog::duck

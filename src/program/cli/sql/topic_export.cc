@@ -13,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/joined.h"
 #include "base/key_partition.h"
 #include "base/quotes.h"
 #include "base/result.h"
@@ -122,13 +121,6 @@ std::int64_t number_at(const client::SqlRow& row, std::size_t column) {
 
 std::string misplaced_condition() {
     return "starts_with(coalesce(_error, ''), " + in_quotes(kWrongPartitionError, '\'') + ")";
-}
-
-/// Returns SQL that is true if a record's value has a top-level member outside `columns`.
-std::string undeclared_condition(const std::vector<std::string>& columns) {
-    const auto literal = [](const std::string& name) { return in_quotes(name, '\''); };
-    return "CASE WHEN _error IS NULL AND json_valid(_value) THEN NOT list_has_all([" +
-           joined(columns, ", ", literal) + "], json_keys(_value)) END";
 }
 
 /// One run of the command. A step that fails prints why and returns the exit code as its error.
@@ -256,7 +248,8 @@ class Export {
                                         keep));
         if (found.failure) co_return fail(*found.failure);
         const bool is_raw = std::ranges::equal(all.columns, kRawColumns);
-        if (!is_raw) DLOG_CO_TRY(co_await count_omissions(undeclared_condition(all.columns)));
+        if (!is_raw)
+            DLOG_CO_TRY(co_await count_omissions("dlog_has_undeclared(_dlog_table, _value)"));
         const char* const own = is_raw ? ", _value" : ", *, _error";
         co_return parts_of(records + own + from_, stretches, plan_.records_per_file);
     }
@@ -291,7 +284,7 @@ class Export {
             co_await ask("SELECT count(*) FILTER (WHERE " + misplaced_condition() +
                              "), count(_error) FILTER (WHERE NOT " + misplaced_condition() +
                              "), count(*) FILTER (WHERE _error IS NULL AND " + undeclared + ")" +
-                             from_,
+                             from_ + " AS _dlog_table",
                          note));
         if (reply.failure) co_return fail(*reply.failure);
         co_return {};
