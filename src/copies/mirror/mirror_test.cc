@@ -45,6 +45,14 @@ Task<void> find_missed(Sites* sites, Place source, Place copy, bool* has_missed)
     *has_missed = finding.value().has_missed;
 }
 
+Task<void> mirror_into(Sites* sites, Status* status) {
+    MirrorConfig config;
+    config.is_once = true;
+    Mirror mirror(*sites, config);
+    co_await mirror.run();
+    *status = mirror.status();
+}
+
 std::string setting_of(TwoSites& two, Site& site, std::string topic, std::string name) {
     const auto all = two.run(
         client::describe_settings(*site.client, {.name = topic}, site.client->default_deadline()));
@@ -146,6 +154,35 @@ TEST_CASE("a mirror continues after compaction, unless it has missed a tombstone
     }
     delete_topic(two, two.west, "t");
     CHECK(problems_of(two.mirror_once(two.east, two.west)) == "");
+}
+
+TEST_CASE("a mirror that is killed during its tombstone check leaves the gap to the next one") {
+    TwoSites two;
+    two.create(two.east, "t", 1,
+               {{"cleanup.policy", "compact"},
+                {"delete.retention.ms", "500"},
+                {"segment.ms", "100"},
+                {"min.cleanable.dirty.ratio", "0"}});
+    REQUIRE(two.write(two.east, "t", {"a", "b"}));
+    CHECK(problems_of(two.mirror_once(two.east, two.west)) == "");
+    const Offset copied_end = two.read(two.west, "t").range.end;
+    Application& application = two.add_application(two.east);
+    const std::string key = application.sent.emplace_back("a");
+    REQUIRE(
+        two.run(application.producer.send({.topic = "t", .partition = 0, .key = as_bytes(key)})));
+    two.run(application.producer.flush());
+    for (const char* const value : {"c", "d", "e", "f", "g"}) {
+        REQUIRE(two.write(two.east, "t", {value}));
+        two.world.run_for(seconds(20));
+    }
+    // Each mirror lives for one more network call, so every step of the check meets a kill.
+    Status status;
+    std::uint64_t calls_max = 1;
+    const auto mirror = [&](Sites& sites) { return mirror_into(&sites, &status); };
+    for (; !two.run_process(two.east, two.west, mirror, calls_max); ++calls_max)
+        REQUIRE_MESSAGE(two.read(two.west, "t").range.end == copied_end, calls_max);
+    CHECK(calls_max > 1);
+    CHECK(problems_of(status).contains("tombstones"));
 }
 
 TEST_CASE("a copy has at least the default replication factor of its target") {
