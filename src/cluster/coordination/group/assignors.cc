@@ -1,6 +1,7 @@
 #include "coordination/group/assignors.h"
 
 #include <algorithm>
+#include <numeric>
 #include <set>
 #include <utility>
 
@@ -30,10 +31,18 @@ struct Pool {
 /// Members in order of their shares: (how many, who).
 using Shares = std::set<std::pair<std::size_t, MemberIndex>>;
 
+std::vector<MemberIndex> all_members(std::span<const AssignorMember> members) {
+    std::vector<MemberIndex> result(members.size());
+    std::iota(result.begin(), result.end(), 0);
+    return result;
+}
+
+/// The subscribers of each topic, in the given order of the members.
 std::vector<std::vector<MemberIndex>> subscribers_of(std::span<const AssignorTopic> topics,
-                                                     std::span<const AssignorMember> members) {
+                                                     std::span<const AssignorMember> members,
+                                                     std::span<const MemberIndex> order) {
     std::vector<std::vector<MemberIndex>> result(topics.size());
-    for (MemberIndex member = 0; member < members.size(); ++member) {
+    for (const MemberIndex member : order) {
         for (const std::uint32_t topic : members[member].topics) {
             DLOG_ASSERT(topic < topics.size(), topic);
             result[topic].push_back(member);
@@ -65,7 +74,7 @@ class UniformAssignment {
 
   private:
     void make_pools() {
-        auto subscribers = subscribers_of(topics_, members_);
+        auto subscribers = subscribers_of(topics_, members_, all_members(members_));
         std::map<std::vector<MemberIndex>, Pool> by_subscribers;
         for (std::uint32_t topic = 0; topic < topics_.size(); ++topic) {
             if (subscribers[topic].empty() || topics_[topic].partition_count <= 0) continue;
@@ -206,20 +215,21 @@ std::vector<PartitionSet> assign_uniformly(std::span<const AssignorTopic> topics
 std::vector<PartitionSet> assign_ranges(std::span<const AssignorTopic> topics,
                                         std::span<const AssignorMember> members) {
     std::vector<PartitionSet> result(members.size());
-    auto subscribers = subscribers_of(topics, members);
+    std::vector<MemberIndex> order = all_members(members);
+    std::ranges::sort(order, [&](MemberIndex left, MemberIndex right) {
+        const AssignorMember& a = members[left];
+        const AssignorMember& b = members[right];
+        if (a.instance_id && b.instance_id) return *a.instance_id < *b.instance_id;
+        if (a.instance_id || b.instance_id) return a.instance_id.has_value();
+        return a.id < b.id;
+    });
+    const auto subscribers = subscribers_of(topics, members, order);
     for (std::size_t topic = 0; topic < topics.size(); ++topic) {
-        auto& who = subscribers[topic];
+        const auto& who = subscribers[topic];
         if (who.empty()) continue;
-        std::ranges::sort(who, [&](MemberIndex left, MemberIndex right) {
-            const AssignorMember& a = members[left];
-            const AssignorMember& b = members[right];
-            if (a.instance_id && b.instance_id) return *a.instance_id < *b.instance_id;
-            if (a.instance_id || b.instance_id) return a.instance_id.has_value();
-            return a.id < b.id;
-        });
         const auto count = static_cast<std::size_t>(std::max(topics[topic].partition_count, 0));
         std::int32_t next = 0;
-        for (std::size_t place = 0; place < who.size(); ++place) {
+        for (std::size_t place = 0; place < std::min(who.size(), count); ++place) {
             std::size_t quota = count / who.size() + (place < count % who.size() ? 1 : 0);
             for (; quota > 0; --quota) {
                 result[who[place]][topics[topic].id].push_back(next++);

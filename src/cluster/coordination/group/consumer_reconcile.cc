@@ -17,9 +17,17 @@ namespace {
 /// Between matching the patterns of a group with all topics, as in Kafka.
 constexpr Duration kPatternInterval = seconds(10);
 
+/// Members usually subscribe alike, and comparing is much faster than looking each topic up.
+bool has_same_subscription(const ConsumerMember* other, const ConsumerMember& member) {
+    return other != nullptr && other->profile.pattern == member.profile.pattern &&
+           other->profile.topics == member.profile.topics;
+}
+
 std::set<std::string_view> subscribed_topics(const ConsumerGroup& group) {
     std::set<std::string_view> result;
+    const ConsumerMember* previous = nullptr;
     for (const auto& [member_id, member] : group.members()) {
+        if (has_same_subscription(std::exchange(previous, &member), member)) continue;
         result.insert(member.profile.topics.begin(), member.profile.topics.end());
     }
     for (const auto& [pattern, topics] : group.patterns)
@@ -151,11 +159,16 @@ void ConsumerGroups::assign(Step& step, ConsumerGroup& group) {
         topics.push_back({topic.id, topic.partition_count});
     }
     std::vector<AssignorMember> members;
+    const ConsumerMember* previous = nullptr;
     for (const auto& [member_id, member] : group.members()) {
         auto& out = members.emplace_back();
         out.id = member_id;
         out.instance_id = member.profile.instance_id;
         out.current = &member.target;
+        if (has_same_subscription(std::exchange(previous, &member), member)) {
+            out.topics = members[members.size() - 2].topics;
+            continue;
+        }
         for (const std::string_view name : group.topics_of(member)) {
             const auto found = indexes.find(name);
             if (found != indexes.end()) out.topics.push_back(found->second);
