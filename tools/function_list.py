@@ -33,7 +33,7 @@ DIFFERENCES = {
     "exp": "The result is a `double precision`, also for a `numeric`.",
     "avg ln log log10 pow power sqrt stddev stddev_pop stddev_samp var_pop var_samp variance":
         "A `numeric` result is [rounded to 18 decimal places](sql.md#numbers).",
-    "generate_series": "Integers are `bigint` unless the arguments are literals.",
+    "generate_series": "It takes no `numeric`.",
     "date_trunc": "Of a `date` it gives a `timestamp` without a zone.",
     "bit_length ntile": "Integers are `bigint`.",
     "factorial": "Up to 33.",

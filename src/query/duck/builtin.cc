@@ -17,6 +17,7 @@
 #include "duck/jsonb_type.h"
 #include "duck/memory_limit.h"
 #include "duck/postgres_text.h"
+#include "duck/set_functions.h"
 #include "duck/vectors.h"
 
 namespace dlog::duck {
@@ -324,6 +325,7 @@ void add_builtins(duckdb::DatabaseInstance& database) {
         });
         add_builtin_operators(context);
         correct_functions(context);
+        add_integer_series(context);
         add_jsonb_type(context);
     });
 }

@@ -77,7 +77,7 @@ Value make_interval(Call& call) {
         static_cast<std::int64_t>(whole) * kSecondMicros + std::llrint(seconds * 1e6)));
 }
 
-/// DuckDB adds only an INTEGER to a date, and its generate_series() and count() give a BIGINT.
+/// DuckDB adds only an INTEGER to a date, and its range() and count() give a BIGINT.
 template <std::size_t date, int sign>
 Value add_days(Call& call) {
     const auto day = call.value(date).GetValue<duckdb::date_t>();

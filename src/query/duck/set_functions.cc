@@ -5,14 +5,18 @@
 #include <string>
 #include <utility>
 
+#include <duckdb/catalog/catalog_entry/table_function_catalog_entry.hpp>
 #include <duckdb/parser/expression/cast_expression.hpp>
 #include <duckdb/parser/expression/columnref_expression.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/tableref/subqueryref.hpp>
 #include <duckdb/parser/tableref/table_function_ref.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
 
 #include "builtins/spelling.h"
 #include "duck/builtin.h"
+#include "duck/builtin_operators.h"
+#include "duck/plan_expressions.h"
 #include "duck/sql_trees.h"
 
 namespace dlog::duck {
@@ -20,6 +24,7 @@ namespace {
 
 using duckdb::ExpressionClass;
 using duckdb::FunctionExpression;
+using duckdb::LogicalType;
 using duckdb::TableFunctionRef;
 
 constexpr const char* kSeries = "generate_series";
@@ -69,11 +74,11 @@ void replace_by_select(TableTree& table, ParsedArguments outputs, TableTree sour
     table = std::move(subquery);
 }
 
-/// `outputs` make columns of each value that the table's function returns, named `kRow`.
-void select_from_function(TableTree& table, ParsedArguments outputs) {
+/// The table's function returns a list. `outputs` make columns of each element, named `kRow`.
+void select_from_list(TableTree& table, ParsedArguments outputs) {
     auto& given = table->Cast<TableFunctionRef>();
     auto rows = duckdb::make_uniq<TableFunctionRef>();
-    rows->function = std::move(given.function);
+    rows->function = unnested(std::move(given.function));
     rows->alias = "dlog_set";
     rows->column_name_alias = {kRow};
     rows->with_ordinality = given.with_ordinality;
@@ -82,39 +87,10 @@ void select_from_function(TableTree& table, ParsedArguments outputs) {
     replace_by_select(table, std::move(outputs), std::move(rows));
 }
 
-/// The table's function returns its values as a list.
-void select_from_list(TableTree& table, ParsedArguments outputs) {
-    ParsedPtr& function = table->Cast<TableFunctionRef>().function;
-    function = unnested(std::move(function));
-    select_from_function(table, std::move(outputs));
-}
-
 void select_from_list(TableTree& table, ParsedPtr output) {
     ParsedArguments outputs;
     outputs.push_back(std::move(output));
     select_from_list(table, std::move(outputs));
-}
-
-/// DuckDB's series are BIGINT, whose sum would divide as a `numeric`.
-bool is_integer_series(const FunctionExpression& call) {
-    return call.function_name == kSeries &&
-           std::ranges::all_of(call.children, [](const ParsedPtr& bound) {
-               return bound->GetExpressionClass() == ExpressionClass::CONSTANT &&
-                      bound->Cast<duckdb::ConstantExpression>().value.type() ==
-                          duckdb::LogicalType::INTEGER;
-           });
-}
-
-ParsedPtr cast_to_integer(ParsedPtr value) {
-    return duckdb::make_uniq<duckdb::CastExpression>(duckdb::LogicalType::INTEGER,
-                                                     std::move(value));
-}
-
-void select_integer_series(TableTree& table) {
-    if (table->alias.empty()) table->alias = kSeries;
-    ParsedArguments outputs;
-    outputs.push_back(with_alias(cast_to_integer(column_reference(kRow)), kSeries));
-    select_from_function(table, std::move(outputs));
 }
 
 /// jsonb_to_record(x) AS t(a int, b text), and its like.
@@ -148,7 +124,58 @@ void select_records(TableTree& table, std::string_view text) {
     select_from_list(table, std::move(outputs));
 }
 
+// ---- Series of INTEGER. DuckDB has only BIGINT, whose sum would divide as a `numeric`.
+
+duckdb::TableFunctionSet& series_table_functions(duckdb::ClientContext& context) {
+    return duckdb::Catalog::GetSystemCatalog(context)
+        .GetEntry<duckdb::TableFunctionCatalogEntry>(context, DEFAULT_SCHEMA, kSeries)
+        .functions;
+}
+
+/// DuckDB's function reads BIGINT arguments, but writes a sequence vector of any integer type.
+duckdb::unique_ptr<duckdb::FunctionData> bind_integer_rows(duckdb::ClientContext& context,
+                                                           duckdb::TableFunctionBindInput& input,
+                                                           duckdb::vector<LogicalType>& types,
+                                                           duckdb::vector<std::string>& names) {
+    for (duckdb::Value& bound : input.inputs) bound = bound.DefaultCastAs(LogicalType::BIGINT);
+    std::ranges::fill(input.input_table_types, LogicalType(LogicalType::BIGINT));
+    auto data = series_table_functions(context)
+                    .GetFunctionByArguments(context, {LogicalType::BIGINT})
+                    .bind(context, input, types, names);
+    types.at(0) = LogicalType::INTEGER;
+    return data;
+}
+
+BoundPtr bind_integer_list(duckdb::FunctionBindExpressionInput& input) {
+    using duckdb::BoundCastExpression;
+    for (BoundPtr& bound : input.children)
+        bound = BoundCastExpression::AddCastToType(input.context, std::move(bound),
+                                                   LogicalType::BIGINT);
+    return BoundCastExpression::AddCastToType(
+        input.context, bind_function(input.context, kSeries, std::move(input.children)),
+        LogicalType::LIST(LogicalType::INTEGER));
+}
+
+/// Adds a copy of each BIGINT overload that takes INTEGER, and is changed by `adapt`.
+template <class Overloads, class Adapt>
+void add_integer_overloads(Overloads& overloads, const Adapt& adapt) {
+    for (auto function : Overloads(overloads).functions) {
+        if (function.arguments.at(0) != LogicalType::BIGINT) continue;
+        std::ranges::fill(function.arguments, LogicalType(LogicalType::INTEGER));
+        adapt(function);
+        overloads.AddFunction(std::move(function));
+    }
+}
+
 }  // namespace
+
+void add_integer_series(duckdb::ClientContext& context) {
+    add_integer_overloads(series_table_functions(context),
+                          [](duckdb::TableFunction& rows) { rows.bind = bind_integer_rows; });
+    add_integer_overloads(functions_named(context, kSeries), [](duckdb::ScalarFunction& list) {
+        list.SetBindExpressionCallback(bind_integer_list);
+    });
+}
 
 Place place_within(const duckdb::ParsedExpression& expression, Place place) {
     const ExpressionClass kind = expression.GetExpressionClass();
@@ -179,7 +206,6 @@ bool spread_set(ParsedPtr& expression, Place place, std::string_view text) {
     if (has_other_meaning ? place != Place::kOutput : !is_set(*call)) return false;
     if (name != kSeries) rename(*call, builtin_name(name));
     expression = unnested(std::move(expression));
-    if (is_integer_series(*call)) expression = cast_to_integer(std::move(expression));
     return true;
 }
 
@@ -192,7 +218,6 @@ bool translate_table_function(TableTree& table, std::string_view text) {
     if (name == "unnest") translate_unnest(*call);
     if (name == kSeries || name == "unnest") {
         if (is_unnamed && !table->alias.empty()) table->column_name_alias.push_back(table->alias);
-        if (is_integer_series(*call)) select_integer_series(table);
         return false;
     }
     const bool is_scalar =

@@ -9,6 +9,9 @@
 
 namespace dlog::duck {
 
+/// Makes generate_series() of INTEGER arguments return INTEGER. Within a transaction.
+void add_integer_series(duckdb::ClientContext& context);
+
 /// Where an expression stands. Only among the outputs of a SELECT does a set give rows. Elsewhere
 /// generate_series() is DuckDB's list, and regexp_matches() its condition.
 /// In a filter, NULL has the same effect as FALSE.

@@ -31,5 +31,14 @@ TEST_CASE("functions that return sets give rows") {
     CHECK(sql("SELECT count(*), max(n) FROM t") == "7|7\n");
 }
 
+TEST_CASE("a series has the type of its arguments, also in a copied plan") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    CHECK(sql("SELECT sum(i) / 4 FROM generate_series(1, $1::INT) i", {"4"}) == "2\n");
+    CHECK(sql("SELECT sum(i) / 4 FROM (SELECT generate_series(1, $1) AS i)", {"4"}) == "2\n");
+    CHECK(sql("WITH s AS NOT MATERIALIZED (SELECT i, j FROM generate_series(2, 1 + 2) i, "
+              "generate_series(1, i) j) SELECT sum(a.i) / 3, sum(b.j) / 2 FROM s a, s b") ==
+          "21|22\n");
+}
+
 }  // namespace
 }  // namespace dlog::engine
