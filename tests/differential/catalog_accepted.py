@@ -24,7 +24,6 @@ ACCEPTED: dict[str, list[Accepted]] = {
                  "DuckDB's cast is lenient. Literals and stored values are checked."),
         Accepted("::jsonb", "^accepts.*u0000", "Text may contain NUL, since records may."),
         Accepted("json_strip_nulls", "^value.*u00e4", "Strings keep their escapes, and are equal."),
-        Accepted("percentile_disc", "^value", "An open bug (docs/plan.md): it sorts jsonb as text."),
     ],
     "rows": [
     ],

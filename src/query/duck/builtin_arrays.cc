@@ -8,6 +8,7 @@
 
 #include "builtins/texts.h"
 #include "duck/builtin.h"
+#include "duck/jsonb_type.h"
 #include "duck/memory_limit.h"
 #include "duck/nested_nulls.h"
 #include "duck/postgres_text.h"
@@ -84,12 +85,18 @@ Value subscripts(Call& call) {
     return call.list(std::move(numbers));
 }
 
+/// `wanted` is a result of `comparable_value`.
+bool is_same_element(const Value& element, const Value& wanted) {
+    if (element.IsNull() || wanted.IsNull()) return element.IsNull() == wanted.IsNull();
+    return Value::NotDistinctFrom(comparable_value(element), wanted);
+}
+
 ArrayElements positions(const Call& call, std::int64_t first) {
-    const Value wanted = call.value(1);
+    const Value wanted = comparable_value(call.value(1));
     ArrayElements found;
     std::int32_t position = 0;
     for (const Value& element : array_elements(call, 0))
-        if (++position >= first && Value::NotDistinctFrom(element, wanted))
+        if (++position >= first && is_same_element(element, wanted))
             found.push_back(Value::INTEGER(position));
     return found;
 }
@@ -105,12 +112,12 @@ Value array_position(Call& call) {
 /// array_replace, or array_remove if there is no third argument.
 Value array_replace(Call& call) {
     if (call.is_null(0)) return Value();
-    const Value wanted = call.value(1);
+    const Value wanted = comparable_value(call.value(1));
     const std::size_t added_bytes = call.printed(2).value_or("").size();
     ArrayElements kept;
     std::size_t bytes = 0;
     for (Value& element : array_elements(call, 0)) {
-        const bool is_wanted = Value::NotDistinctFrom(element, wanted);
+        const bool is_wanted = is_same_element(element, wanted);
         if (is_wanted) expect_room_for_value(bytes += added_bytes);
         if (!is_wanted || call.size() > 2) kept.push_back(is_wanted ? call.value(2) : element);
     }
@@ -156,17 +163,35 @@ Value to_string(Call& call) {
     return Value(std::move(text));
 }
 
+struct ElementIdentity {
+    std::size_t operator()(const Value& value) const { return value.Hash(); }
+    bool operator()(const Value& one, const Value& other) const {
+        return Value::NotDistinctFrom(one, other);
+    }
+};
+/// For results of `comparable_value` that are not NULL.
+using ElementSet = std::unordered_set<Value, ElementIdentity, ElementIdentity>;
+
 /// Whether the argument `whole` has all or any of the elements of the other. NULL is in no array.
 template <std::size_t whole, bool wants_all>
 Value has_elements(Call& call) {
-    const auto hash = [](const Value& value) { return value.Hash(); };
-    const ArrayElements all = leaves(call, whole);
-    const std::unordered_set<Value, decltype(hash), decltype(&Value::NotDistinctFrom)> known(
-        all.begin(), all.end(), all.size(), hash, &Value::NotDistinctFrom);
+    ElementSet known;
+    for (Value& element : leaves(call, whole))
+        if (!element.IsNull()) known.insert(comparable_value(std::move(element)));
     for (const Value& element : leaves(call, 1 - whole))
-        if ((!element.IsNull() && known.contains(element)) != wants_all)
+        if ((!element.IsNull() && known.contains(comparable_value(element))) != wants_all)
             return Value::BOOLEAN(!wants_all);
     return Value::BOOLEAN(wants_all);
+}
+
+/// Completes array_agg(DISTINCT), which takes 1 and 1.0 for two values of JSONB.
+Value distinct_elements(Call& call) {
+    ElementSet seen;
+    ArrayElements kept;
+    for (Value& element : array_elements(call, 0))
+        if (element.IsNull() || seen.insert(comparable_value(element)).second)
+            kept.push_back(std::move(element));
+    return call.list(std::move(kept));
 }
 
 /// Counts the thresholds that the operand has reached.
@@ -174,12 +199,12 @@ Value threshold_bucket(Call& call) {
     const ArrayElements thresholds = array_elements(call, 1);
     if (std::ranges::any_of(thresholds, &Value::IsNull))
         raise({.sqlstate = "22004", .message = "thresholds array must not contain NULLs"});
-    const Value operand = call.value(0);
+    const Value operand = comparable_value(call.value(0));
     // A binary search, as in PostgreSQL, so that unsorted thresholds give the same result.
     std::size_t low = 0;
     for (std::size_t high = thresholds.size(); low < high;) {
         const std::size_t middle = (low + high) / 2;
-        if (operand < thresholds[middle])
+        if (operand < comparable_value(thresholds[middle]))
             high = middle;
         else
             low = middle + 1;
@@ -240,6 +265,10 @@ constexpr Builtin kArrayBuiltins[] = {
     {"row_is_null", "any -> bool", all_fields_are<true>, kTakesNull},
     {"row_is_not_null", "any -> bool", all_fields_are<false>, kTakesNull},
     {"unnest_input", "any -> any", nullptr, 0, flatten_dimensions},
+    {"distinct_elements", "array -> array", distinct_elements, 0,
+     [](BoundArguments& arguments) {
+         return contains_jsonb(arguments[0]->return_type) ? nullptr : "";
+     }},
     // An array is cast to the text `{1,NULL}`, and a row to `(1,)`. The text is the target type.
     {"nested_text", "any text? -> text",
      [](Call& call) { return Value(composite_text(call.context(), call.value(0))); }, 0,

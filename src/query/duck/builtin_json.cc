@@ -408,6 +408,8 @@ constexpr Builtin kJsonBuiltins[] = {
      [](Call& call) { return text_value(builtins::pretty(call.text(0), has_room_for_value)); }},
     {"jsonb_sort_key", "jsonb -> bytea",
      [](Call& call) { return Value::BLOB_RAW(builtins::sort_key(call.text(0))); }},
+    {"jsonb_sort_key", "any -> bytea",
+     [](Call& call) { return Value::BLOB_RAW(jsonb_sort_key(call.value(0))); }},
     {"json_record_field", "json text element -> element", record_field, kTakesNull},
     {"row_to_json", "any -> json", to_json},
     {"array_to_json", "array -> json", to_json},

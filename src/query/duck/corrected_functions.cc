@@ -15,6 +15,7 @@
 #include "duck/builtin.h"
 #include "duck/builtin_operators.h"
 #include "duck/builtin_signature.h"
+#include "duck/jsonb_type.h"
 #include "duck/plan_expressions.h"
 #include "duck/replaced_bind.h"
 #include "duck/vectors.h"
@@ -114,6 +115,7 @@ bool has_own_order(const LogicalType& type) {
 bool is_ordered_before(const duckdb::Value& left, const duckdb::Value& right) {
     if (left.type() == LogicalType::BIT) return left.ToString() < right.ToString();
     if (left.type() == LogicalType::INTERVAL) return left < right;
+    if (contains_jsonb(left.type())) return jsonb_sort_key(left) < jsonb_sort_key(right);
     return left.GetValueUnsafe<duckdb::dtime_tz_t>() < right.GetValueUnsafe<duckdb::dtime_tz_t>();
 }
 
@@ -141,7 +143,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_extreme(ClientContext& context,
                                                       BoundArguments& arguments) {
     auto data = bind_as_duckdb(context, function, arguments);
     if (function.GetReturnType() == LogicalType::INTERVAL ||
-        has_own_order(function.GetReturnType()))
+        has_own_order(function.GetReturnType()) || contains_jsonb(function.GetReturnType()))
         function.SetFunctionCallback(choose_extreme<kIsGreatest>);
     return data;
 }

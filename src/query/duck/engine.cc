@@ -21,6 +21,7 @@
 #include "duck/function_watch.h"
 #include "duck/import_statement.h"
 #include "duck/index_scan.h"
+#include "duck/jsonb_aggregates.h"
 #include "duck/keyed_scan.h"
 #include "duck/memory_limit.h"
 #include "duck/node_calls.h"
@@ -229,6 +230,7 @@ class DuckEngine : public engine::Engine {
         connection.context->RunFunctionInTransaction([&] {
             define_numeric_operators(*connection.context);
             define_numeric_aggregates(*connection.context);
+            define_jsonb_aggregates(*connection.context);
         });
         // To read one text of those that FSST compresses, DuckDB adds up the lengths of all before
         // it. The setting has no effect before the database is open.

@@ -4,6 +4,7 @@
 
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/function/cast/cast_function_set.hpp>
+#include <duckdb/function/create_sort_key.hpp>
 #include <duckdb/parser/parsed_data/create_type_info.hpp>
 #include <duckdb/planner/collation_binding.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
@@ -98,12 +99,38 @@ void add_casts(duckdb::CastFunctionSet& casts) {
 /// DuckDB calls this for each operand of a comparison, and for what it sorts or groups by.
 bool compare_by_key(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::Expression>& operand,
                     const LogicalType& type, duckdb::CollationType wanted) {
-    if (!is_jsonb(type) || wanted != duckdb::CollationType::ALL_COLLATIONS) return false;
-    BoundArguments arguments;
-    arguments.push_back(
-        duckdb::BoundCastExpression::AddCastToType(context, std::move(operand), type));
-    operand = bind_function(context, builtin_name("jsonb_sort_key"), std::move(arguments));
+    if (!contains_jsonb(type) || wanted != duckdb::CollationType::ALL_COLLATIONS) return false;
+    operand = bind_jsonb_sort_key(
+        context, duckdb::BoundCastExpression::AddCastToType(context, std::move(operand), type));
     return true;
+}
+
+/// A shorter array sorts before a longer one, and NULL after all values (PostgreSQL 15 §9.19).
+void append_sort_key(std::string& key, const duckdb::Value& value) {
+    using duckdb::Value;
+    const LogicalType& type = value.type();
+    key += value.IsNull() ? '\2' : '\1';
+    if (value.IsNull()) return;
+    if (type.IsNested()) {
+        const duckdb::PhysicalType layout = type.InternalType();
+        for (const Value& part :
+             layout == duckdb::PhysicalType::STRUCT ? duckdb::StructValue::GetChildren(value)
+             : layout == duckdb::PhysicalType::LIST ? duckdb::ListValue::GetChildren(value)
+                                                    : duckdb::ArrayValue::GetChildren(value))
+            append_sort_key(key, part);
+        key += '\0';
+        return;
+    }
+    // No sort key of DuckDB is a prefix of another.
+    Vector scalar(is_jsonb(type)
+                      ? Value::BLOB_RAW(builtins::sort_key(duckdb::StringValue::Get(value)))
+                  : type == LogicalType::INTERVAL
+                      ? Value::INTERVAL(duckdb::IntervalValue::Get(value).Normalize())
+                      : value);
+    Vector bytes(LogicalType::BLOB, 1);
+    duckdb::CreateSortKeyHelpers::CreateSortKey(
+        scalar, 1, {duckdb::OrderType::ASCENDING, duckdb::OrderByNullType::NULLS_LAST}, bytes);
+    key += *Texts(bytes, 1).at(0);
 }
 
 }  // namespace
@@ -116,6 +143,29 @@ LogicalType jsonb_type() {
 
 bool is_jsonb(const LogicalType& type) {
     return type.id() == LogicalTypeId::VARCHAR && type.HasAlias() && type.GetAlias() == kJsonbName;
+}
+
+bool contains_jsonb(const LogicalType& type) {
+    return duckdb::TypeVisitor::Contains(type, is_jsonb);
+}
+
+std::string jsonb_sort_key(const duckdb::Value& value) {
+    if (is_jsonb(value.type())) return builtins::sort_key(duckdb::StringValue::Get(value));
+    std::string key;
+    append_sort_key(key, value);
+    return key;
+}
+
+duckdb::unique_ptr<duckdb::Expression> bind_jsonb_sort_key(
+    duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::Expression> value) {
+    BoundArguments arguments;
+    arguments.push_back(std::move(value));
+    return bind_function(context, builtin_name("jsonb_sort_key"), std::move(arguments));
+}
+
+duckdb::Value comparable_value(duckdb::Value value) {
+    if (value.IsNull() || !contains_jsonb(value.type())) return value;
+    return duckdb::Value::BLOB_RAW(jsonb_sort_key(value));
 }
 
 LogicalType with_plain_json(const LogicalType& type) {

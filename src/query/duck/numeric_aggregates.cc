@@ -153,13 +153,6 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_average(duckdb::ClientContext& /*c
     return duckdb::make_uniq<InputScale>(decimal_scale(input));
 }
 
-duckdb::vector<AggregateFunction>& aggregates_named(duckdb::ClientContext& context,
-                                                    const char* name) {
-    return duckdb::Catalog::GetSystemCatalog(context)
-        .GetEntry<duckdb::AggregateFunctionCatalogEntry>(context, DEFAULT_SCHEMA, name)
-        .functions.functions;
-}
-
 duckdb::unique_ptr<duckdb::FunctionData> bind_variance(duckdb::ClientContext& /*context*/,
                                                        AggregateFunction& function,
                                                        BoundArguments& arguments) {
@@ -183,6 +176,13 @@ void add_exact_variance(duckdb::ClientContext& context, const char* name) {
 }
 
 }  // namespace
+
+duckdb::vector<AggregateFunction>& aggregates_named(duckdb::ClientContext& context,
+                                                    const char* name) {
+    return duckdb::Catalog::GetSystemCatalog(context)
+        .GetEntry<duckdb::AggregateFunctionCatalogEntry>(context, DEFAULT_SCHEMA, name)
+        .functions.functions;
+}
 
 void define_numeric_aggregates(duckdb::ClientContext& context) {
     // A copied plan finds `mean` under the name `avg`, so the two must agree.

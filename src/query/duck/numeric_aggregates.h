@@ -10,4 +10,8 @@ namespace dlog::duck {
 /// REAL.
 void define_numeric_aggregates(duckdb::ClientContext& context);
 
+/// The overloads of an aggregate in the system's catalog.
+duckdb::vector<duckdb::AggregateFunction>& aggregates_named(duckdb::ClientContext& context,
+                                                            const char* name);
+
 }  // namespace dlog::duck

@@ -276,6 +276,20 @@ std::size_t widen_arguments(FunctionExpression& call) {
     return 1;
 }
 
+/// DuckDB marks a descending percentile by negating its fraction, which has no effect on zero.
+void reverse_zero_percentile(FunctionExpression& call) {
+    if (!call.function_name.starts_with("quantile_") || call.children.size() != 1 ||
+        !call.order_bys || call.order_bys->orders.size() != 1)
+        return;
+    const Value* const fraction = constant_in(*call.children[0]);
+    duckdb::OrderType& order = call.order_bys->orders[0].type;
+    if (order != duckdb::OrderType::DESCENDING || fraction == nullptr ||
+        !fraction->type().IsNumeric() || fraction->GetValue<double>() != 0)
+        return;
+    order = duckdb::OrderType::ASCENDING;
+    call.children[0] = duckdb::make_uniq<duckdb::ConstantExpression>(Value::INTEGER(1));
+}
+
 /// DuckDB would round the default of lag() and lead() to the type of their first argument.
 std::size_t widen_arguments(duckdb::WindowExpression& call) {
     if (!call.default_expr || call.children.empty()) return 0;
@@ -299,6 +313,14 @@ std::size_t translate_aggregate(ParsedPtr& expression) {
         return 2;
     }
     if (const std::size_t growth = widen_arguments(call)) return growth;
+    const bool is_distinct = call.distinct;
+    const auto pass_to = [&](std::string_view builtin) {
+        expression = make_call(builtin_name(builtin), std::move(expression));
+    };
+    if (name == "array_agg" && is_distinct) {
+        pass_to("distinct_elements");
+        return 1;
+    }
     if (!name.starts_with("json") || !name.ends_with("_agg") || find_builtin(name) == nullptr)
         return 0;
     if (call.children.size() != (name.contains("object") ? 2 : 1))
@@ -310,7 +332,8 @@ std::size_t translate_aggregate(ParsedPtr& expression) {
     }
     call.function_name = "list";
     call.schema.clear();
-    expression = make_call(builtin_name(name), std::move(expression));
+    if (is_distinct) pass_to("distinct_elements");
+    pass_to(name);
     return 1;
 }
 
@@ -375,6 +398,7 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
         const std::string sql = date_part_formula(*call.children[0], is_extract);
         return apply_formula(expression, sql, std::move(call.children));
     }
+    reverse_zero_percentile(call);
     if (const std::size_t growth = translate_aggregate<FunctionExpression>(expression))
         return growth;
     for (const Formula& formula : kFormulas)

@@ -1,0 +1,209 @@
+#include "duck/jsonb_aggregates.h"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <utility>
+
+#include <duckdb/planner/expression/bound_window_expression.hpp>
+
+#include "base/assert.h"
+#include "duck/builtin.h"
+#include "duck/jsonb_type.h"
+#include "duck/numeric_aggregates.h"
+#include "duck/plan_expressions.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::AggregateFunction;
+using duckdb::idx_t;
+using duckdb::LogicalType;
+using duckdb::Value;
+
+enum class Pick : std::uint8_t { kMin, kMax, kMode, kPercentile };
+
+/// Says which values of the input are the result. In the catalog it also keeps DuckDB's own bind.
+struct PickData : duckdb::FunctionData, duckdb::AggregateFunctionInfo {
+    PickData(Pick kind, duckdb::bind_aggregate_function_t own, Value given = Value())
+        : pick(kind), own_bind(own), fractions(std::move(given)) {}
+    [[nodiscard]] duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
+        return duckdb::make_uniq<PickData>(pick, own_bind, fractions);
+    }
+    [[nodiscard]] bool Equals(const duckdb::FunctionData& other) const override {
+        return pick == static_cast<const PickData&>(other).pick;  // The fractions are an argument.
+    }
+
+    Pick pick;
+    duckdb::bind_aggregate_function_t own_bind;
+    /// A DOUBLE or a list of them. DuckDB negates them for a descending order.
+    Value fractions;
+};
+
+const PickData& pick_data(const duckdb::AggregateInputData& input) {
+    return static_cast<const PickData&>(*input.bind_data);
+}
+
+/// The distinct values of a group, by their sort keys.
+struct ValueHistogram {
+    struct Bucket {
+        Value value;
+        idx_t first_row = 0;
+        idx_t count = 0;
+    };
+
+    void add(Pick pick, std::string key, const Value& value, idx_t count) {
+        buckets.try_emplace(std::move(key), Bucket{value, row_count}).first->second.count += count;
+        row_count += count;
+        if (buckets.size() > 1 && pick == Pick::kMin) buckets.erase(std::prev(buckets.end()));
+        if (buckets.size() > 1 && pick == Pick::kMax) buckets.erase(buckets.begin());
+    }
+
+    /// Ties go to the first row, which WITHIN GROUP has sorted.
+    [[nodiscard]] Value most_frequent() const {
+        const auto rank = [](const auto& entry) {
+            return std::pair(entry.second.count, ~entry.second.first_row);
+        };
+        return std::ranges::max_element(buckets, {}, rank)->second.value;
+    }
+
+    [[nodiscard]] Value percentile(const Value& fraction, bool is_descending) const {
+        if (fraction.IsNull()) return Value();
+        const double share = std::abs(fraction.GetValue<double>());
+        if (!(share <= 1))
+            raise({.sqlstate = "22003", .message = "a percentile must be between 0 and 1"});
+        idx_t position = std::max<idx_t>(
+            1, static_cast<idx_t>(std::ceil(share * static_cast<double>(row_count))));
+        if (is_descending) position = row_count + 1 - position;
+        auto entry = buckets.begin();
+        for (; position > entry->second.count; ++entry) position -= entry->second.count;
+        return entry->second.value;
+    }
+
+    [[nodiscard]] Value result(const PickData& data, const LogicalType& type) const {
+        DLOG_ASSERT(!buckets.empty());
+        if (data.pick != Pick::kPercentile) return most_frequent();
+        const auto is_negative = [](const Value& one) {
+            return !one.IsNull() && one.GetValue<double>() < 0;
+        };
+        if (data.fractions.IsNull() || !data.fractions.type().IsNested())
+            return percentile(data.fractions, is_negative(data.fractions));
+        const auto& fractions = duckdb::ListValue::GetChildren(data.fractions);
+        duckdb::vector<Value> values;
+        for (const Value& fraction : fractions)
+            values.push_back(percentile(fraction, std::ranges::any_of(fractions, is_negative)));
+        return Value::LIST(duckdb::ListType::GetChildType(type), std::move(values));
+    }
+
+    std::map<std::string, Bucket> buckets;
+    idx_t row_count = 0;
+};
+
+/// DuckDB moves states as bytes, so they cannot hold the histogram itself.
+struct PickState {
+    ValueHistogram& get() {
+        if (histogram == nullptr) histogram = new ValueHistogram();
+        return *histogram;
+    }
+
+    ValueHistogram* histogram;
+};
+
+// NOLINTBEGIN(readability-identifier-naming): DuckDB's templates call these names.
+struct PickOperation {
+    static void Initialize(PickState& state) { state.histogram = nullptr; }
+    template <class, class>
+    static void Combine(const PickState& source, PickState& target,
+                        duckdb::AggregateInputData& input) {
+        if (source.histogram == nullptr) return;
+        for (const auto& [key, bucket] : source.histogram->buckets)
+            target.get().add(pick_data(input).pick, key, bucket.value, bucket.count);
+    }
+    template <class>
+    static void Finalize(PickState& state, duckdb::AggregateFinalizeData& data) {
+        if (state.histogram == nullptr) return data.ReturnNull();
+        data.result.SetValue(data.result_idx,
+                             state.histogram->result(pick_data(data.input), data.result.GetType()));
+    }
+    template <class>
+    static void Destroy(PickState& state, duckdb::AggregateInputData& /*input*/) {
+        delete std::exchange(state.histogram, nullptr);
+    }
+};
+// NOLINTEND(readability-identifier-naming)
+
+void update_pick(duckdb::Vector* arguments, duckdb::AggregateInputData& input,
+                 idx_t /*argument_count*/, duckdb::Vector& states, idx_t count) {
+    duckdb::UnifiedVectorFormat cells;
+    states.ToUnifiedFormat(count, cells);
+    for (idx_t row = 0; row < count; ++row) {
+        const Value value = arguments[0].GetValue(row);
+        if (value.IsNull()) continue;
+        duckdb::UnifiedVectorFormat::GetData<PickState*>(cells)[cells.sel->get_index(row)]
+            ->get()
+            .add(pick_data(input).pick, jsonb_sort_key(value), value, 1);
+    }
+}
+
+duckdb::unique_ptr<duckdb::FunctionData> bind_pick(duckdb::ClientContext& context,
+                                                   AggregateFunction& function,
+                                                   BoundArguments& arguments) {
+    PickData data = static_cast<const PickData&>(*function.function_info);
+    const LogicalType type = arguments.at(0)->return_type;
+    const bool has_fractions = data.pick == Pick::kPercentile;
+    // DuckDB reports fractions that are not constant.
+    if (!contains_jsonb(type) || (has_fractions && !arguments.at(1)->IsFoldable()))
+        return data.own_bind(context, function, arguments);
+    if (has_fractions)
+        data.fractions = duckdb::ExpressionExecutor::EvaluateScalar(context, *arguments[1])
+                             .DefaultCastAs(function.arguments.at(1));
+    function.arguments[0] = type;
+    function =
+        AggregateFunction(function.name, function.arguments,
+                          data.fractions.type().IsNested() ? LogicalType::LIST(type) : type,
+                          AggregateFunction::StateSize<PickState>,
+                          AggregateFunction::StateInitialize<PickState, PickOperation>, update_pick,
+                          AggregateFunction::StateCombine<PickState, PickOperation>,
+                          AggregateFunction::StateVoidFinalize<PickState, PickOperation>,
+                          duckdb::FunctionNullHandling::DEFAULT_NULL_HANDLING);
+    function.SetStateDestructorCallback(AggregateFunction::StateDestroy<PickState, PickOperation>);
+    return data.Copy();
+}
+
+void count_keys(duckdb::ClientContext& context, AggregateFunction& function,
+                BoundArguments& arguments) {
+    if (function.name != "count" || arguments.empty() || !contains_jsonb(arguments[0]->return_type))
+        return;
+    arguments[0] = bind_jsonb_sort_key(context, std::move(arguments[0]));
+}
+
+}  // namespace
+
+void define_jsonb_aggregates(duckdb::ClientContext& context) {
+    for (const auto& [name, pick] : {std::pair("min", Pick::kMin),
+                                     {"max", Pick::kMax},
+                                     {"mode", Pick::kMode},
+                                     {"quantile_disc", Pick::kPercentile}}) {
+        for (AggregateFunction& function : aggregates_named(context, name)) {
+            if (function.arguments.size() != (pick == Pick::kPercentile ? 2 : 1)) continue;
+            DLOG_ASSERT(function.HasBindCallback(), name);
+            function.function_info =
+                duckdb::make_shared_ptr<PickData>(pick, function.GetBindCallback());
+            function.SetBindCallback(bind_pick);
+        }
+    }
+}
+
+void count_distinct_keys(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
+    for_each_expression(plan, [&](const BoundPtr& expression) {
+        if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_AGGREGATE) {
+            auto& call = expression->Cast<duckdb::BoundAggregateExpression>();
+            if (call.IsDistinct()) count_keys(context, call.function, call.children);
+        } else if (expression->GetExpressionType() == duckdb::ExpressionType::WINDOW_AGGREGATE) {
+            auto& call = expression->Cast<duckdb::BoundWindowExpression>();
+            if (call.distinct) count_keys(context, *call.aggregate, call.children);
+        }
+    });
+}
+
+}  // namespace dlog::duck
