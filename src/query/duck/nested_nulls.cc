@@ -5,18 +5,23 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
+#include <optional>
+#include <span>
 #include <utility>
+#include <vector>
 
+#include <duckdb/function/function_binder.hpp>
 #include <duckdb/planner/binder.hpp>
 #include <duckdb/planner/expression/list.hpp>
 #include <duckdb/planner/operator/logical_cross_product.hpp>
+#include <duckdb/planner/operator/logical_dependent_join.hpp>
 #include <duckdb/planner/operator/logical_dummy_scan.hpp>
 #include <duckdb/planner/operator/logical_join.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
 
 #include "base/assert.h"
 #include "duck/builtin.h"
+#include "duck/numeric_aggregates.h"
 #include "duck/plan_expressions.h"
 #include "duck/scan_conditions.h"
 
@@ -34,6 +39,10 @@ using duckdb::LogicalOperator;
 using duckdb::LogicalType;
 using duckdb::Value;
 using JoinInput = duckdb::unique_ptr<LogicalOperator>;
+using EnclosingJoins = std::span<duckdb::LogicalDependentJoin* const>;
+/// A column that is NULL exactly where an outer join found no row of a table. Empty if no outer
+/// join can fill that table's columns with NULL.
+using MatchMarker = std::optional<duckdb::ColumnBinding>;
 
 BoundArguments* call_arguments(Expression& expression, const char* name) {
     if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return nullptr;
@@ -77,14 +86,25 @@ bool is_nullable_input(const LogicalOperator& plan, idx_t input) {
     return type == JoinType::OUTER || type == (input == 0 ? JoinType::RIGHT : JoinType::LEFT);
 }
 
-/// Returns the lowest nullable join input through which the column reaches `plan`, or null.
-JoinInput* find_nullable_input(LogicalOperator& plan, const duckdb::ColumnBinding& column) {
-    for (idx_t i = 0; i < plan.children.size(); ++i) {
-        if (std::ranges::count(plan.children[i]->GetColumnBindings(), column) == 0) continue;
-        if (JoinInput* const lower = find_nullable_input(*plan.children[i], column)) return lower;
-        return is_nullable_input(plan, i) ? &plan.children[i] : nullptr;
+bool has_column(LogicalOperator& plan, const duckdb::ColumnBinding& column) {
+    return std::ranges::count(plan.GetColumnBindings(), column) > 0;
+}
+
+/// Returns the input column that an output of the aggregate groups by, or null. If a column is
+/// grouped by its sort key, DuckDB outputs `first(column)`.
+const BoundColumnRefExpression* grouped_column(duckdb::LogicalAggregate& aggregate,
+                                               const duckdb::ColumnBinding& output) {
+    const Expression* source = nullptr;
+    if (output.table_index == aggregate.group_index) {
+        source = aggregate.groups.at(output.column_index).get();
+    } else if (output.table_index == aggregate.aggregate_index) {
+        const auto& call =
+            aggregate.expressions.at(output.column_index)->Cast<duckdb::BoundAggregateExpression>();
+        if (call.GetAlias() == "__collated_group") source = call.children.at(0).get();
     }
-    return nullptr;
+    return source != nullptr && source->GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF
+               ? &source->Cast<BoundColumnRefExpression>()
+               : nullptr;
 }
 
 /// ANY of a NULL array has the same result as ANY of `{NULL}`.
@@ -113,10 +133,10 @@ class NullRewriter {
         // Its plan was rewritten when it was bound, and has been optimized since.
         if (plan.type == Operator::LOGICAL_EXECUTE) return;
         for (idx_t i = 0; i < plan.children.size(); ++i) {
+            const bool is_subquery = plan.type == Operator::LOGICAL_DEPENDENT_JOIN && i == 1;
+            if (is_subquery) enclosing_.push_back(&plan.Cast<duckdb::LogicalDependentJoin>());
             visit(*plan.children[i]);
-            if (!is_nullable_input(plan, i)) continue;
-            for (const auto& column : plan.children[i]->GetColumnBindings())
-                nullable_tables_.insert(column.table_index);
+            if (is_subquery) enclosing_.pop_back();
         }
         if (join_type_of(plan) == JoinType::MARK) replace_null_array(*plan.children.at(1));
         duckdb::LogicalOperatorVisitor::EnumerateExpressions(
@@ -126,11 +146,6 @@ class NullRewriter {
   private:
     void visit(LogicalOperator& plan, BoundPtr& expression) {
         const ExpressionType type = expression->GetExpressionType();
-        if (type == ExpressionType::BOUND_COLUMN_REF &&
-            plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY &&
-            nullable_tables_.contains(
-                expression->Cast<BoundColumnRefExpression>().binding.table_index))
-            for (const idx_t table : plan.GetTableIndex()) nullable_tables_.insert(table);
         if (type == ExpressionType::OPERATOR_IS_NULL ||
             type == ExpressionType::OPERATOR_IS_NOT_NULL) {
             auto& operands = expression->Cast<duckdb::BoundOperatorExpression>().children;
@@ -158,23 +173,76 @@ class NullRewriter {
     void make_null_if_unmatched(LogicalOperator& plan, BoundPtr& row) {
         const BoundArguments* const columns = whole_row_columns(*row);
         if (columns == nullptr || columns->empty()) return;
-        const auto first = columns->front()->Cast<BoundColumnRefExpression>().binding;
-        if (!nullable_tables_.contains(first.table_index)) return;
+        const auto& first = columns->front()->Cast<BoundColumnRefExpression>();
+        const MatchMarker marker = find_marker(plan, first, enclosing_);
+        if (!marker) return;
         BoundArguments witnesses;
-        if (JoinInput* const input = find_nullable_input(plan, first)) {
-            witnesses.push_back(match_marker(*input));
-        } else {
-            // No marker is visible after GROUP BY or in a correlated subquery.
-            for (const BoundPtr& column : *columns) witnesses.push_back(column->Copy());
-        }
+        witnesses.push_back(marker_reference(*marker, first.depth));
         auto null = duckdb::make_uniq<BoundConstantExpression>(Value(row->return_type));
         row = duckdb::make_uniq<duckdb::BoundCaseExpression>(
             test_all_fields(std::move(witnesses), ExpressionType::OPERATOR_IS_NULL),
             std::move(null), std::move(row));
     }
 
-    /// Adds a constant column to the input. Above the join it is NULL exactly in unmatched rows.
-    BoundPtr match_marker(JoinInput& input) {
+    static BoundPtr marker_reference(duckdb::ColumnBinding marker, idx_t depth) {
+        return duckdb::make_uniq<BoundColumnRefExpression>(LogicalType::BOOLEAN, marker, depth);
+    }
+
+    /// Makes the marker of the column's table visible wherever the column is in `plan`.
+    MatchMarker find_marker(LogicalOperator& plan, const BoundColumnRefExpression& column,
+                            EnclosingJoins enclosing) {
+        return column.depth == 0 ? input_marker(plan, column.binding, enclosing)
+                                 : correlated_marker(column.binding, enclosing);
+    }
+
+    /// The marker belongs to the lowest nullable join input through which the column passes.
+    MatchMarker input_marker(LogicalOperator& plan, duckdb::ColumnBinding column,
+                             EnclosingJoins enclosing) {
+        for (idx_t i = 0; i < plan.children.size(); ++i) {
+            LogicalOperator& input = *plan.children[i];
+            if (!has_column(input, column)) continue;
+            const MatchMarker lower =
+                input.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY
+                    ? group_marker(input.Cast<duckdb::LogicalAggregate>(), column, enclosing)
+                    : input_marker(input, column, enclosing);
+            return lower || !is_nullable_input(plan, i) ? lower : match_marker(plan.children[i]);
+        }
+        return std::nullopt;
+    }
+
+    /// A group is matched if any of its rows is.
+    MatchMarker group_marker(duckdb::LogicalAggregate& aggregate, duckdb::ColumnBinding output,
+                             EnclosingJoins enclosing) {
+        const BoundColumnRefExpression* const column = grouped_column(aggregate, output);
+        const MatchMarker marker =
+            column ? find_marker(aggregate, *column, enclosing) : std::nullopt;
+        if (!marker) return std::nullopt;
+        BoundArguments arguments;
+        arguments.push_back(marker_reference(*marker, column->depth));
+        aggregate.expressions.push_back(duckdb::FunctionBinder(binder_).BindAggregateFunction(
+            aggregates_named(binder_.context, "bool_or").at(0), std::move(arguments)));
+        return duckdb::ColumnBinding(aggregate.aggregate_index, aggregate.expressions.size() - 1);
+    }
+
+    /// Each join between the column's query and the subquery has to pass the marker on.
+    MatchMarker correlated_marker(duckdb::ColumnBinding column, EnclosingJoins enclosing) {
+        if (enclosing.empty()) return std::nullopt;
+        duckdb::LogicalDependentJoin& join = *enclosing.back();
+        const EnclosingJoins outer = enclosing.first(enclosing.size() - 1);
+        const MatchMarker marker = has_column(*join.children[0], column)
+                                       ? input_marker(join, column, outer)
+                                       : correlated_marker(column, outer);
+        auto& passed = join.correlated_columns;
+        const auto find = [&](duckdb::ColumnBinding binding) {
+            return std::ranges::find(passed, binding, &duckdb::CorrelatedColumnInfo::binding);
+        };
+        if (marker && find(*marker) == passed.end() && find(column) != passed.end())
+            passed.AddColumnToBack({*marker, LogicalType::BOOLEAN, "matched", find(column)->depth});
+        return marker;
+    }
+
+    /// Adds a constant column to the input.
+    MatchMarker match_marker(JoinInput& input) {
         const auto [marker, is_new] = markers_.try_emplace(&input);
         if (is_new) {
             marker->second = binder_.GenerateTableIndex();
@@ -186,13 +254,12 @@ class NullRewriter {
                 duckdb::make_uniq<duckdb::LogicalDummyScan>(binder_.GenerateTableIndex()));
             input = duckdb::LogicalCrossProduct::Create(std::move(input), std::move(one_row));
         }
-        return duckdb::make_uniq<BoundColumnRefExpression>(
-            LogicalType::BOOLEAN, duckdb::ColumnBinding(marker->second, 0));
+        return duckdb::ColumnBinding(marker->second, 0);
     }
 
     duckdb::Binder& binder_;
-    /// The table indexes whose columns an outer join may have filled with NULL.
-    std::set<idx_t> nullable_tables_;
+    /// The joins in whose subqueries the visited operator lies, outermost first.
+    std::vector<duckdb::LogicalDependentJoin*> enclosing_;
     std::map<const JoinInput*, idx_t> markers_;
 };
 

@@ -114,5 +114,15 @@ TEST_CASE("row bounds use an index and exclude rows whose deciding field is NULL
     CHECK(sql("SELECT id FROM plain WHERE [id] > [1] AND [id] < [3]") == "2\n");
 }
 
+TEST_CASE("a matched row of NULLs is not NULL after grouping by its columns") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    for (const std::string type : {"INT", "JSONB"}) {
+        const std::string rest = " FROM range(2) l(i) LEFT JOIN (SELECT NULL::" + type +
+                                 " AS n) s ON i = 0 GROUP BY i, s.n ORDER BY i";
+        CHECK(sql("SELECT to_json(s)" + rest) == "{\"n\":null}\nNULL\n");
+        CHECK(sql("SELECT (SELECT to_json(s))" + rest) == "{\"n\":null}\nNULL\n");
+    }
+}
+
 }  // namespace
 }  // namespace dlog::engine
