@@ -14,6 +14,7 @@
 #include "duck/builtin_operators.h"
 #include "duck/builtin_signature.h"
 #include "duck/corrected_functions.h"
+#include "duck/float_errors.h"
 #include "duck/jsonb_type.h"
 #include "duck/memory_limit.h"
 #include "duck/postgres_text.h"
@@ -325,6 +326,7 @@ void add_builtins(duckdb::DatabaseInstance& database) {
         });
         add_builtin_operators(context);
         correct_functions(context);
+        add_float_errors(context);
         add_integer_series(context);
         add_jsonb_type(context);
     });

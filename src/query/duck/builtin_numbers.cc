@@ -13,6 +13,7 @@
 #include "duck/builtin.h"
 #include "duck/builtin_operators.h"
 #include "duck/builtin_signature.h"
+#include "duck/float_errors.h"
 #include "duck/numeric.h"
 #include "duck/numeric_operators.h"
 
@@ -164,15 +165,6 @@ Value numeric_value(const Call& call, Quad number) {
     const LogicalType& type = call.result_type();
     return Value::DECIMAL(rounded_decimal(number, type), duckdb::DecimalType::GetWidth(type),
                           duckdb::DecimalType::GetScale(type));
-}
-
-void check_power_domain(Quad base, Quad exponent) {
-    if (base == 0 && exponent < 0)
-        raise({.sqlstate = "2201F", .message = "zero raised to a negative power is undefined"});
-    if (base < 0 && __builtin_floorf128(exponent) < exponent)
-        raise(
-            {.sqlstate = "2201F",
-             .message = "a negative number raised to a non-integer power yields a complex result"});
 }
 
 Value numeric_power(Call& call) {

@@ -9,6 +9,7 @@
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
 #include "duck/builtin.h"
+#include "duck/float_errors.h"
 #include "duck/jsonb_type.h"
 #include "duck/numeric_operators.h"
 #include "duck/replaced_bind.h"
@@ -55,6 +56,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_division(ClientContext& context,
             expect_no_zero(input, zero);
             divide(input, state, result);
         });
+    if (name != "%") check_float_results(function);
     return data;
 }
 

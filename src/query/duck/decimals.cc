@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 #include <limits>
 
 #include <duckdb/common/types/decimal.hpp>
 #include <duckdb/common/vector_operations/unary_executor.hpp>
 #include <duckdb/function/cast/cast_function_set.hpp>
 
+#include "duck/builtin_signature.h"
+#include "duck/errors.h"
+#include "duck/float_errors.h"
 #include "duck/jsonb_type.h"
 #include "duck/literals.h"
 #include "duck/numeric.h"
@@ -131,9 +135,34 @@ bool cast_text_to_integer(Vector& source, Vector& result, idx_t count,
                                                     parameters.strict);
 }
 
+/// DuckDB reads a number that is too large as Infinity. TRY_CAST still does.
+template <class Float>
+bool cast_text_to_float(Vector& source, Vector& result, idx_t count,
+                        duckdb::CastParameters& parameters) {
+    const bool fits = duckdb::VectorOperations::DefaultTryCast(
+        source, result, count, parameters.error_message, parameters.strict);
+    if (parameters.error_message != nullptr) return fits;
+    const Texts texts(source, count);
+    duckdb::UnifiedVectorFormat cells;
+    result.ToUnifiedFormat(count, cells);
+    for (idx_t row = 0; row < count; ++row) {
+        if (!std::isinf(
+                duckdb::UnifiedVectorFormat::GetData<Float>(cells)[cells.sel->get_index(row)]))
+            continue;
+        if (const auto text = texts.at(row); text && text->find_first_of("iI") == text->npos)
+            raise({.sqlstate = "22003",
+                   .message = '"' + std::string(*text) + "\" is out of range for type " +
+                              postgres_name(result.GetType())});
+    }
+    return fits;
+}
+
 /// Returns null where DuckDB's own cast is right.
 duckdb::BoundCastInfo bind_number_cast(duckdb::BindCastInput& /*input*/, const LogicalType& from,
                                        const LogicalType& to) {
+    if (to.IsFloating() && from.id() == LogicalTypeId::VARCHAR)
+        return to.id() == LogicalTypeId::FLOAT ? cast_text_to_float<float>
+                                               : cast_text_to_float<double>;
     if (to.id() == LogicalTypeId::FLOAT) return decimal_to_float<float>(from);
     if (to.id() == LogicalTypeId::DOUBLE) return decimal_to_float<double>(from);
     if (to.IsIntegral()) return cast_text_to_integer;
@@ -198,6 +227,7 @@ std::optional<duckdb::Value> decimal_of(std::string_view text) {
 
 void make_literal_exact(duckdb::Value& literal) {
     if (literal.type().id() != LogicalTypeId::DOUBLE || literal.IsNull()) return;
+    if (std::isinf(literal.GetValue<double>())) raise_float_overflow();
     const std::string digits = without_exponent(literal.ToString());
     duckdb::Value exact(digits);
     if (!has_too_many_decimals(digits) && exact.DefaultTryCastAs(numeric_type())) literal = exact;
@@ -219,7 +249,7 @@ void add_number_casts(duckdb::DatabaseInstance& database) {
             duckdb::CastFunctionSet::ImplicitCastCost(database, from, to));
     };
     for (const LogicalTypeId to : {FLOAT, DOUBLE}) add(DECIMAL, to);
-    for (const LogicalTypeId to : {SMALLINT, INTEGER, BIGINT}) add(VARCHAR, to);
+    for (const LogicalTypeId to : {SMALLINT, INTEGER, BIGINT, FLOAT, DOUBLE}) add(VARCHAR, to);
     for (const LogicalTypeId from : {VARCHAR, FLOAT, DOUBLE, DECIMAL}) add(from, DECIMAL);
     for (const LogicalType& from : {LogicalType::JSON(), jsonb_type()}) add(from, DECIMAL);
 }

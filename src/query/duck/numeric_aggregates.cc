@@ -1,9 +1,11 @@
 #include "duck/numeric_aggregates.h"
 
+#include <cmath>
 #include <type_traits>
 
 #include <duckdb/catalog/catalog_entry/aggregate_function_catalog_entry.hpp>
 
+#include "duck/float_errors.h"
 #include "duck/numeric_operators.h"
 #include "sparql/decimal_arithmetic.h"
 
@@ -22,11 +24,15 @@ struct [[gnu::packed]] SumAndCount {
     std::int64_t count;
 
     void add(Sum addend, std::int64_t rows) {
-        if constexpr (std::is_floating_point_v<Sum>)
-            addend += sum;
-        else if (__builtin_add_overflow(sum, addend, &addend))
+        Sum total{};
+        if constexpr (std::is_floating_point_v<Sum>) {
+            total = sum + addend;
+            if (std::isinf(total) && std::isfinite(sum) && std::isfinite(addend))
+                raise_float_overflow();
+        } else if (__builtin_add_overflow(sum, addend, &total)) {
             throw duckdb::OutOfRangeException("the sum of the values is out of range");
-        sum = addend;
+        }
+        sum = total;
         count += rows;
     }
     void merge(const SumAndCount& other) { add(other.sum, other.count); }
@@ -97,6 +103,7 @@ struct SumOperation {
     static void Finalize(State& state, Output& sum, duckdb::AggregateFinalizeData& data) {
         if (state.count == 0) return data.ReturnNull();
         sum = static_cast<Output>(state.sum);
+        if (std::isinf(sum) && !std::isinf(state.sum)) raise_float_overflow();
     }
 };
 
@@ -104,10 +111,14 @@ struct AverageOperation : SumOperation {
     template <class Output, class State>
     static void Finalize(State& state, Output& average, duckdb::AggregateFinalizeData& data) {
         if (state.count == 0) return data.ReturnNull();
-        const LogicalType& type = data.result.GetType();
-        const sparql::Scaled sum{state.sum, data.input.bind_data->Cast<InputScale>().scale};
-        average =
-            checked_decimal(sparql::quotient_of(sum, {state.count}, decimal_scale(type)), type);
+        if constexpr (std::is_floating_point_v<Output>) {
+            average = state.sum / static_cast<double>(state.count);
+        } else {
+            const LogicalType& type = data.result.GetType();
+            const sparql::Scaled sum{state.sum, data.input.bind_data->Cast<InputScale>().scale};
+            average =
+                checked_decimal(sparql::quotient_of(sum, {state.count}, decimal_scale(type)), type);
+        }
     }
 };
 
@@ -190,6 +201,8 @@ void define_numeric_aggregates(duckdb::ClientContext& context) {
         for (AggregateFunction& average : aggregates_named(context, name)) {
             const LogicalType& input = average.arguments.at(0);
             if (input.IsNumeric() && !input.IsFloating()) average.SetBindCallback(bind_average);
+            if (input == LogicalType::DOUBLE)
+                average = summing_aggregate<AverageOperation, double, double, double>(input, input);
         }
     }
     for (const char* const name : {"variance", "var_samp"})
@@ -206,6 +219,9 @@ void define_numeric_aggregates(duckdb::ClientContext& context) {
         if (sum.arguments.at(0).id() == LogicalTypeId::INTEGER)
             sum = summing_aggregate<SumOperation, std::int32_t, std::int64_t, std::int64_t>(
                 LogicalType::INTEGER, LogicalType::BIGINT);
+        if (sum.arguments.at(0).id() == LogicalTypeId::DOUBLE)
+            sum = summing_aggregate<SumOperation, double, double, double>(LogicalType::DOUBLE,
+                                                                          LogicalType::DOUBLE);
     }
     sums.push_back(summing_aggregate<SumOperation, float, double, float>(LogicalType::FLOAT,
                                                                          LogicalType::FLOAT));
