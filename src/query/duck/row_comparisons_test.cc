@@ -124,5 +124,19 @@ TEST_CASE("a matched row of NULLs is not NULL after grouping by its columns") {
     }
 }
 
+TEST_CASE("unsupported comparisons of rows with subqueries name an alternative") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    for (const auto& [rejected, alternative] : std::vector<Pair>{
+             {"SELECT (1, count(*)) NOT IN (SELECT 1, 2)",
+              "SELECT (1, n) NOT IN (SELECT 1, 2) FROM (SELECT count(*) AS n)"},
+             {"SELECT (1, rank() OVER ()) IN (SELECT 1, 1)",
+              "SELECT (1, n) IN (SELECT 1, 1) FROM (SELECT rank() OVER () AS n)"},
+             {"SELECT (1, 2) = (SELECT 1, 2)", "SELECT (1, 2) = ANY (SELECT 1, 2)"},
+         }) {
+        CHECK_MESSAGE(sql(rejected).starts_with("0A000"), rejected);
+        CHECK(sql(alternative) == "true\n");
+    }
+}
+
 }  // namespace
 }  // namespace dlog::engine

@@ -116,6 +116,28 @@ bool has_single_output(const duckdb::QueryNode& query) {
     return outputs.size() == 1 && outputs[0]->GetExpressionClass() != ExpressionClass::STAR;
 }
 
+/// Whether the call would belong to a subquery that it is moved into.
+bool is_bound_to_query(const duckdb::ParsedExpression& part) {
+    if (part.GetExpressionClass() == ExpressionClass::WINDOW) return true;
+    if (part.GetExpressionClass() != ExpressionClass::FUNCTION) return false;
+    const auto& call = part.Cast<duckdb::FunctionExpression>();
+    return (call.function_name == "count_star" || call.function_name == "count" ||
+            call.function_name == "sum") &&
+           std::ranges::all_of(call.children, [](const auto& each) { return is_constant(*each); });
+}
+
+void reject_row_subquery(const ExpressionTree& operand) {
+    if (operand->GetExpressionClass() != ExpressionClass::SUBQUERY) return;
+    const auto& subquery = operand->Cast<duckdb::SubqueryExpression>();
+    const duckdb::QueryNode& query = *subquery.subquery->node;
+    if (subquery.subquery_type == duckdb::SubqueryType::SCALAR &&
+        query.type == duckdb::QueryNodeType::SELECT_NODE &&
+        query.Cast<duckdb::SelectNode>().select_list.size() > 1)
+        refuse(
+            "comparing a row with a subquery of several columns is not supported",
+            "Write (a, b) = ANY (SELECT x, y ...), or compare each column with its own subquery.");
+}
+
 /// DuckDB's `(a, b) IN (query)` finds all matches, but otherwise returns NULL if any field is NULL,
 /// even if another field differs. For the other operators its matches are wrong too.
 std::size_t translate_row_subquery(ExpressionTree& expression, bool is_filter) {
@@ -123,6 +145,11 @@ std::size_t translate_row_subquery(ExpressionTree& expression, bool is_filter) {
     const ExpressionTrees* const left = constructor_fields(any.child);
     const bool is_in = any.comparison_type == ExpressionType::COMPARE_EQUAL;
     if (left == nullptr || (is_in && is_filter) || has_single_output(*any.subquery->node)) return 0;
+    if (has_part(*any.child, is_bound_to_query))
+        refuse(
+            "a row that contains count(*) or a window function cannot be compared with a subquery "
+            "here",
+            "Compute the value in a derived table, and compare its column in the outer query.");
     const auto names = numbered_names("dlog_field", left->size());
     ExpressionTrees right;
     for (const std::string& name : names) right.push_back(column_named("dlog_rows", name));
@@ -161,6 +188,8 @@ std::size_t translate_row_comparison(ExpressionTree& expression, bool is_filter)
     const auto& comparison = expression->Cast<duckdb::ComparisonExpression>();
     const ExpressionTrees* const left = constructor_fields(comparison.left);
     const ExpressionTrees* const right = constructor_fields(comparison.right);
+    if (left != nullptr) reject_row_subquery(comparison.right);
+    if (right != nullptr) reject_row_subquery(comparison.left);
     if (left == nullptr || right == nullptr) return 0;
     expression = compare_fields(*left, type, *right);
     return 2;
