@@ -21,6 +21,7 @@
 #include "duck/scan_plan.h"
 #include "duck/statement.h"
 #include "duck/statement_walk.h"
+#include "live/progress.h"
 
 namespace dlog::duck {
 namespace {
@@ -377,10 +378,7 @@ class LivePlanner {
                                  (field.is_key ? " key" : "") +
                                  (plan_.clock ? "" : decoding_revision(field.type));
         }
-        // Increment this when the results of expressions change, so that a view does not mix the
-        // keys and states of two versions.
-        constexpr std::string_view kSemanticsRevision = "\n1";
-        if (!plan_.clock) described += kSemanticsRevision;
+        if (!plan_.clock) described += '\n' + std::to_string(live::kSemanticsRevision);
         plan_.shape = 1 + std::stoll(hex(sha256_of(described)).substr(0, 15), nullptr, 16);
     }
 

@@ -60,6 +60,9 @@ class Refresh {
                         ? INT64_MAX
                         : options.records_most);
         progress_.shape = plan_.shape;
+        if (has_computed_window_keys() && (is_whole || is_of_other_revision()))
+            progress_.key_check = {.revision = live::kSemanticsRevision,
+                                   .time = is_whole ? live::kNoTime : -live::kNoTime};
         refreshed.is_behind = inputs_.is_behind();
         refreshed.watched = inputs_.watched();
         const std::int64_t now_us = now_ms() * 1000;
@@ -68,6 +71,7 @@ class Refresh {
         refreshed.has_worked =
             is_whole || plan_.is_timed || inputs_.has_changed() || has_closed_some();
         if (!refreshed.has_worked || options.skips_records) return;
+        if (has_computed_window_keys()) check_stored_keys();
         if (plan_.definition.closes_windows() && !is_whole) set_late_aside();
         if (plan_.definition.is_final) return write_closed();
         if (is_whole || plan_.way == LivePlan::Way::kWhole || !write_changes()) write_whole();
@@ -77,7 +81,24 @@ class Refresh {
     /// Windows stay when retention deletes their records. All else follows its inputs.
     bool keeps_windows() const { return plan_.window && plan_.way != LivePlan::Way::kWhole; }
 
+    /// Whether another version may have computed other keys for the same records. The last group
+    /// is the window.
+    bool has_computed_window_keys() const {
+        if (!keeps_windows() || !plan_.clock || plan_.definition.is_final) return false;
+        const ExpressionTrees& groups = plan_.select().groups.group_expressions;
+        return std::any_of(groups.begin(), groups.end() - 1, [](const ExpressionTree& group) {
+            return group->GetExpressionClass() != duckdb::ExpressionClass::COLUMN_REF;
+        });
+    }
+
+    bool is_of_other_revision() const {
+        return progress_.key_check.revision != live::kSemanticsRevision;
+    }
+
     bool needs_whole() const {
+        const bool can_rebuild_windows = was_closed_ == live::kNoTime && !inputs_.is_trimmed();
+        if (has_computed_window_keys() && is_of_other_revision() && can_rebuild_windows)
+            return true;
         return progress_.shape != plan_.shape || inputs_.have_lost_end() ||
                (inputs_.have_lost_start() && !keeps_windows());
     }
@@ -367,6 +388,29 @@ class Refresh {
         keep_ending(*select, true, time);
         inputs_.keep_since(*select, *plan_.clock, start, is_old);
         return select;
+    }
+
+    /// Throws if a window that new records reach lacks the group of one of its old records. That
+    /// record was counted under another key, so the group would be split.
+    void check_stored_keys() {
+        const auto oldest = inputs_.oldest_new(*plan_.clock);
+        const std::int64_t time = std::max(oldest.value_or(INT64_MAX), was_closed_);
+        if (time >= progress_.key_check.time) return;
+        // A changed table may give the old records other keys too.
+        for (std::size_t source = 0; source < plan_.sources.size(); ++source)
+            if (source != plan_.clock && inputs_.has_changed(source)) return;
+        const std::int64_t start =
+            plan_.has_sessions() ? start_of_sessions(time) : time - plan_.window->size_us;
+        const Collected old = session_.run(windows_after(time, start, true));
+        for (DataChunk& chunk : old->Chunks())
+            if (store_.find(keys_in(chunk, plan_.names.size(), plan_.key_count)).size() <
+                chunk.size())
+                raise({.sqlstate = "55000",
+                       .message =
+                           "an earlier version computed other GROUP BY values for an open window",
+                       .hint = "Save the rows that you need with AT (TIMESTAMP => now()). Then "
+                               "drop the view, and create it again."});
+        progress_.key_check.time = time;
     }
 
     /// A new record makes a session, or makes one longer, or joins two.

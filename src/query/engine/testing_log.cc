@@ -325,9 +325,10 @@ Result<void> TestingLog::create(NewTopic topic) {
     const std::int32_t count = partitions ? std::stoi(partitions.mapped()) : 1;
     state.partitions.resize(static_cast<std::size_t>(count));
     state.settings = std::move(topic.settings);
-    state.topic = std::make_shared<const Topic>(
-        changed_topic({.name = topic.name, .partition_count = count, .id = new_id()},
-                      {.fields = std::move(topic.fields), .settings = state.settings}));
+    Topic created{.name = topic.name, .partition_count = count, .id = new_id()};
+    created.live.is_own = true;
+    state.topic = std::make_shared<const Topic>(changed_topic(
+        std::move(created), {.fields = std::move(topic.fields), .settings = state.settings}));
     topics_.emplace(topic.name, std::move(state));
     return {};
 }

@@ -43,6 +43,10 @@ bool parse_part(std::string_view part, Progress& progress) {
         return true;
     }
     if (words[0] != "t" || numbers.size() % 4 != 0) return false;
+    if (name == "keys" && !numbers.empty()) {
+        progress.key_check = {.revision = numbers[0], .time = numbers[1]};
+        return true;
+    }
     for (std::size_t i = 0; i < numbers.size(); i += 4)
         progress.times[name].push_back(
             TimeIndex({numbers[i], numbers[i + 1]}, {numbers[i + 2], numbers[i + 3]}));
@@ -63,6 +67,10 @@ std::string progress_text(const Progress& progress) {
         for (const TimeIndex& index : partitions)
             append(text, {index.used().offset, index.used().newest, index.last().offset,
                           index.last().newest});
+    }
+    if (progress.key_check.revision != 0) {
+        text += ";t keys";
+        append(text, {progress.key_check.revision, progress.key_check.time, 0, 0});
     }
     return text;
 }

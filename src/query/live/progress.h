@@ -13,6 +13,16 @@
 
 namespace dlog::live {
 
+/// Increment this when the results of expressions change, so that a view does not mix the keys and
+/// states of two versions.
+inline constexpr std::int64_t kSemanticsRevision = 2;
+
+/// The stored windows that end after `time` have the keys that this revision computes.
+struct KeyCheck {
+    std::int64_t revision = 0;
+    std::int64_t time = kNoTime;
+};
+
 /// The records of a partition that the rows are computed from.
 struct Covered {
     std::int64_t first = 0;
@@ -33,9 +43,13 @@ struct Progress {
     /// Both have an element for each partition. The names have no blank and no semicolon.
     std::map<std::string, std::vector<Covered>> inputs = {};  ///< by the topic's id
     std::map<std::string, std::vector<TimeIndex>> times = {};
+    /// Only for windows with computed keys, since `shape` ignores the revision for windows.
+    KeyCheck key_check = {};
 };
 
-/// `1 shape closed late missed;i ID first end ...;t NAME offset newest offset newest ...`
+/// `1 shape closed late missed;i ID first end ...;t NAME offset newest offset newest ...`, and
+/// perhaps `;t keys revision time 0 0`. Earlier versions drop that as the times of an unknown
+/// input.
 [[nodiscard]] std::string progress_text(const Progress& progress);
 /// Returns nothing for a text of another form or version.
 [[nodiscard]] std::optional<Progress> parse_progress(std::string_view text);
