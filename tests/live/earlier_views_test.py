@@ -1,6 +1,6 @@
-"""Materialized views that an earlier version declared with other column types."""
+"""Materialized views that an earlier version declared with other column types or settings."""
 
-from following import error_of
+from following import dlog, error_of
 from waiting import eventually
 
 
@@ -18,3 +18,12 @@ def test_a_view_keeps_its_floating_point_columns_unless_they_are_keys_of_windows
     eventually(lambda: sql.execute("FROM fare_means").fetchall(), equals=[(5.0, 3.0)])
     declare_view(sql, "fare_bands", "band DOUBLE", "fares", f"SELECT floor(price / 2) AS band {windows}, band")
     eventually(lambda: "other columns" in error_of(sql, "FROM fare_bands"), "it stops")
+
+
+def test_compaction_keeps_the_progress_tombstone_of_a_view_that_closes_windows(node, sql):
+    sql.execute("CREATE TABLE ticks (t TIMESTAMP)")
+    query = "SELECT count(*) AS n FROM ticks GROUP BY TUMBLE(t, INTERVAL '1' MINUTE) EMIT FINAL"
+    sql.execute(f"CREATE MATERIALIZED VIEW new_ticks AS {query}")
+    declare_view(sql, "old_ticks", "n BIGINT", "ticks", query)
+    for view in ("new_ticks", "old_ticks"):
+        eventually(lambda view=view: "3153600000000" in dlog(node, "topic", "describe", view, "--json").stdout, view)

@@ -42,6 +42,10 @@ def dlog(node: Node, *words: str, stdin: str = "") -> subprocess.CompletedProces
     return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=PATIENCE_S)
 
 
+def view_state(node: Node, view: str) -> str:
+    return json.loads(dlog(node, "view", "describe", view, "--json").stdout)["state"]
+
+
 def http_sql_error(node: Node) -> dict:
     with pytest.raises(urllib.error.HTTPError) as refused:
         urllib.request.urlopen(f"http://{node.host}:{node.http_port}/v1/sql", b"SELECT 1", timeout=PATIENCE_S)
@@ -89,13 +93,16 @@ def test_views_alerts_and_column_files_wait_for_the_engine(program, building, tm
         with connect(node) as session:
             session.execute("CREATE TABLE sales (amount INT) WITH (columns = 'always')")
             session.execute("CREATE MATERIALIZED VIEW large AS SELECT amount FROM sales WHERE amount > 10")
+        eventually(lambda: view_state(node, "large"), equals="live")
         assert node.stop() == 0
         node.log_file.unlink()
     with Node(tmp_path / "node", {"alerts-rules": "builtin"}, program=program) as node:
         eventually(lambda: "alert rules wait" in node.log, "the alert evaluator waits")
         assert dlog(node, "produce", "sales", stdin='{"amount":4711}\n').returncode == 0
+        eventually(lambda: view_state(node, "large"), equals="waiting")
         assert sql_warnings(node.log) == []
         install_engine(program)
+        eventually(lambda: view_state(node, "large"), equals="live")
         eventually(lambda: "4711" in dlog(node, "consume", "large").stdout, "the view is refreshed")
         eventually(lambda: node.metric("dlog_alerts_evaluations_total") > 0, "rules are evaluated")
         assert node.metric("dlog_live_views_broken") == 0

@@ -300,6 +300,7 @@ class CreateStatement final : public engine::Statement {
         settings.merge(
             ddl::Settings{{"min.compaction.lag.ms", kHistoryMs}, {"segment.ms", kHistoryMs}});
         if (plan.definition.closes_windows()) {
+            settings.emplace(live::kTombstoneRetentionSetting, live::kTombstoneRetentionMs);
             const std::string late = schema::late_topic_of(name_);
             DLOG_TRY(ddl::check_free(database, late));
             DLOG_TRY(database.create(

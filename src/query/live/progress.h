@@ -17,6 +17,11 @@ namespace dlog::live {
 /// states of two versions.
 inline constexpr std::int64_t kSemanticsRevision = 2;
 
+/// The last record of a view may be a tombstone, and only its progress says which windows are
+/// closed. So views that close windows get this setting, of 100 years.
+inline constexpr const char* kTombstoneRetentionSetting = "delete.retention.ms";
+inline constexpr const char* kTombstoneRetentionMs = "3153600000000";
+
 /// The stored windows that end after `time` have the keys that this revision computes.
 struct KeyCheck {
     std::int64_t revision = 0;

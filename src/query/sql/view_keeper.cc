@@ -10,6 +10,8 @@
 #include "base/text.h"
 #include "client/admin.h"
 #include "client/transaction_admin.h"
+#include "live/definition.h"
+#include "live/progress.h"
 #include "metadata/config_definition.h"
 #include "node/first_leader.h"
 #include "port/clock.h"
@@ -29,6 +31,9 @@ constexpr Duration kRetryMost = seconds(30);
 /// An error that may pass by itself is shown after the view has stood still for so long.
 constexpr Duration kTransientErrorGrace = seconds(5);
 constexpr std::size_t kReasonBytesMost = 500;
+/// `dlog view` finds it in the metadata of the group's offsets, until the next report replaces
+/// that.
+constexpr std::string_view kWaitingNote = ";waiting=engine";
 
 bool is_live(const node::TopicView* topic) {
     return topic != nullptr && !setting_of(*topic, schema::kLiveQuerySetting).empty();
@@ -129,8 +134,11 @@ port::Task<void> ViewKeeper::keep(KeptPtr kept) {
     const port::Gate::Hold hold = work_.enter();
     port::Clock& clock = core_.ports.clock;
     Duration pause = kRetryLeast;
-    while (kept->is_wanted && service_.is_compiling())
-        (void)co_await changed_.wait_until(clock, clock.now() + seconds(1));
+    co_await retain_tombstones(kept);
+    for (bool is_shown = false; kept->is_wanted && service_.is_compiling();) {
+        if (!is_shown) is_shown = co_await show_waiting(kept);
+        if (kept->is_wanted) (void)co_await changed_.wait_until(clock, clock.now() + seconds(1));
+    }
     Instant stands_since = clock.now();
     while (kept->is_wanted) {
         const wire::Error error = co_await attempt(kept);
@@ -151,6 +159,35 @@ port::Task<void> ViewKeeper::keep(KeptPtr kept) {
     // If this fails, the group expires.
     (void)co_await client::delete_group(cluster(), schema::lag_group_of(kept->name),
                                         cluster().default_deadline());
+}
+
+port::Task<void> ViewKeeper::retain_tombstones(KeptPtr kept) {
+    const auto definition = live::read_definition(setting(*kept, schema::kLiveQuerySetting));
+    if (!definition || !definition->closes_windows() ||
+        !setting(*kept, live::kTombstoneRetentionSetting).empty())
+        co_return;
+    std::vector<client::SettingChange> changes;
+    changes.push_back(
+        {.name = live::kTombstoneRetentionSetting, .value = live::kTombstoneRetentionMs});
+    const auto changed = co_await client::alter_settings(
+        cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = kept->name},
+        std::move(changes), false, cluster().default_deadline());
+    if (!changed && kept->is_wanted)
+        core_.ports.log.warn("cannot set delete.retention.ms of a view; the next start retries",
+                             {{"view", kept->name}});
+}
+
+port::Task<bool> ViewKeeper::show_waiting(KeptPtr kept) {
+    const std::string group = schema::lag_group_of(kept->name);
+    const Instant deadline = cluster().default_deadline();
+    auto offsets = co_await client::committed_offsets(cluster(), group, deadline);
+    // A view without offsets is listed as filling.
+    if (!offsets || offsets->empty() || !kept->is_wanted) co_return offsets.has_value();
+    for (client::CommittedOffset& one : *offsets)
+        if (!one.metadata.ends_with(kWaitingNote)) one.metadata += kWaitingNote;
+    const auto committed =
+        co_await client::commit_offsets(cluster(), group, {}, *std::move(offsets), deadline);
+    co_return committed.has_value();
 }
 
 port::Task<wire::Error> ViewKeeper::attempt(KeptPtr kept) {

@@ -62,6 +62,10 @@ class ViewKeeper {
     [[nodiscard]] client::Cluster& cluster();
 
     [[nodiscard]] port::Task<void> keep(KeptPtr kept);
+    /// Adds the setting that views of earlier versions lack.
+    [[nodiscard]] port::Task<void> retain_tombstones(KeptPtr kept);
+    /// Notes in the view's group that it waits for the engine. Returns false if that has failed.
+    [[nodiscard]] port::Task<bool> show_waiting(KeptPtr kept);
     /// Runs one session, and returns why it has ended.
     [[nodiscard]] port::Task<wire::Error> attempt(KeptPtr kept);
     /// Takes the lines in which the statement says how far it is.

@@ -58,7 +58,8 @@ struct View {
     }
     [[nodiscard]] std::string state() const {
         if (!is_live()) return "stored";
-        return !error().empty() ? "broken" : is_filling ? "filling" : "live";
+        if (!error().empty()) return "broken";
+        return note.contains("waiting") ? "waiting" : is_filling ? "filling" : "live";
     }
     [[nodiscard]] std::string owner() const {
         const auto caller = access::parse_caller(text_in(settings, schema::kLiveOwnerSetting));
