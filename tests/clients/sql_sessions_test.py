@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 
+import confluent_kafka
 import psycopg
 import pytest
 from node import BINARY, NodeCluster, suspend
@@ -209,6 +210,20 @@ def test_kafka_clients_send_and_follow_notifications(guarded, session):
     dlog(guarded, "topic", "delete", "__notifications")
     session("root").execute("NOTIFY news, 'anew'")
     assert heard(listener, 1) == [("news", "anew")]
+
+
+def test_a_notification_batch_that_decompresses_to_more_than_2_mib_is_skipped(guarded, session):
+    listener = session("root")
+    listener.execute("LISTEN bulk")
+    settings = {"compression.type": "gzip", "linger.ms": 60_000, "batch.size": 8 << 20, "message.max.bytes": 8 << 20}
+    producer = confluent_kafka.Producer({"bootstrap.servers": guarded.node.bootstrap, **settings})
+    # The padding is for another channel, but shares its batch with the notification.
+    for payload, padding_bytes in (("skipped", 3 << 20), ("delivered", 1 << 20)):
+        producer.produce("__notifications", key="bulk", value=payload, partition=0)
+        producer.produce("__notifications", key="padding", value=b"x" * padding_bytes, partition=0)
+        assert producer.flush(PATIENCE_S) == 0
+    assert heard(listener, 1) == [("bulk", "delivered")]
+    guarded.node.wait_for_log("skipped a batch of notifications")
 
 
 def test_notifications_follow_the_rules(session):
