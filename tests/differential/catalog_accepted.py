@@ -54,9 +54,8 @@ ACCEPTED: dict[str, list[Accepted]] = {
         Accepted("right", "^value.*'-2147483648'", "PostgreSQL overflows when it negates the count."),
     ],
     "numbers": [
-        Accepted("", "^accepts.*(out of range: (over|under)flow|out of range for type (real|double)|overflows numeric)",
-                 "Floats overflow to Infinity and underflow to zero, as in IEEE 754."),
-        Accepted(r"(\^|pow|power|acosh)\(float8", "^accepts.*-> '(NaN|-?Infinity|0)'", "Domain errors as in IEEE 754."),
+        Accepted("", "^accepts.*-> '-?0'; .*(out of range: underflow|out of range for type (real|double))",
+                 "Floats underflow to zero, as in IEEE 754."),
         Accepted("corr|covar|regr|var|stddev|percentile_cont|to_char", "^value.*(Infinity|NaN)'::float",
                  "The statistics and the formatting of values that are not finite are arbitrary."),
         Accepted("cot|atan2d|to_char|width_bucket", r"cot\('0'|'(-0|1e-307|1e308)'::float",

@@ -3,7 +3,7 @@
 
 #include "base/bytes.h"
 #include "base/hex.h"
-#include "digest/digest.h"
+#include "digest/hash.h"
 #include "duck/testing_session.h"
 #include "live/progress.h"
 #include "schema/live.h"
