@@ -151,19 +151,18 @@ bool exceeds_request_limit(const CreateTopics& request, const Defaults& defaults
     return total > kPartitionsPerRequestMax;
 }
 
-PartitionState new_partition(const std::vector<NodeId>& replicas, const ConfigMap& topic,
-                             const ConfigMap& broker) {
-    const std::size_t quorum =
-        group_quorum_of(effective_topic_config(topic, broker), replicas.size());
+PartitionState new_partition(const std::vector<NodeId>& replicas, const TopicConfig& config) {
+    const std::size_t quorum = group_quorum_of(config, replicas.size());
     return {.replicas = replicas, .first_quorum = static_cast<std::int16_t>(quorum)};
 }
 
 void record_partitions(std::vector<Record>& records, const TopicState& topic,
                        const Assignments& assignments, const ConfigMap& broker) {
+    const TopicConfig config = effective_topic_config(topic.configs, broker);
     for (std::size_t i = 0; i < assignments.size(); ++i) {
         const auto number = static_cast<std::int32_t>(topic.partitions.size() + i);
-        records.emplace_back(partition_record(
-            topic.id, number, new_partition(assignments[i], topic.configs, broker)));
+        records.emplace_back(
+            partition_record(topic.id, number, new_partition(assignments[i], config)));
     }
 }
 
@@ -171,8 +170,9 @@ void record_created_topic(std::vector<Record>& records, const CreatedTopic& crea
                           const Assignments& assignments, const ConfigMap& broker) {
     TopicState topic{
         .name = created.name, .id = created.id, .partitions = {}, .configs = created.configs};
+    const TopicConfig config = effective_topic_config(created.configs, broker);
     for (const auto& replicas : assignments) {
-        topic.partitions.push_back(new_partition(replicas, created.configs, broker));
+        topic.partitions.push_back(new_partition(replicas, config));
     }
     metadata::record_topic(records, topic);
 }
