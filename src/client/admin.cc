@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
+#include <set>
 
 #include "base/result.h"
 #include "client/access.h"
@@ -238,17 +239,23 @@ struct OffsetRound {
             return unexpected(
                 broker_error(answer.error_code, partition_text(topic, answer.partition_index)));
         }
-        std::erase(open, answer.partition_index);
         found.push_back(
             {answer.partition_index, Offset{answer.offset}, Timestamp{answer.timestamp}});
         return {};
     }
 
+    /// Stops at the first error.
     Result<void> take_all(const std::string& topic, const protocol::ListOffsetsResponse& response) {
+        Result<void> taken;
+        std::set<std::int32_t> done;
         for (const auto& answered : response.topics) {
-            for (const OffsetAnswer& one : answered.partitions) DLOG_TRY(take(topic, one));
+            for (const OffsetAnswer& one : answered.partitions) {
+                if (taken) taken = take(topic, one);
+                if (taken) done.insert(one.partition_index);
+            }
         }
-        return {};
+        std::erase_if(open, [&](std::int32_t partition) { return done.contains(partition); });
+        return taken;
     }
 };
 
