@@ -13,6 +13,7 @@
 #include "node/on.h"
 #include "port/spawn.h"
 #include "port/sync.h"
+#include "port/time_slice.h"
 #include "replicas/owner.h"
 
 namespace dlog::coordinators {
@@ -73,7 +74,9 @@ Task<void> write_one(node::Core* owner, Written one, Instant deadline, port::Gat
 /// All markers of one core.
 Task<void> write_all(node::Core* owner, const std::vector<Written>* markers, Instant deadline) {
     port::Gate writes;
+    port::TimeSlice slice;
     for (const Written& one : *markers) {
+        co_await slice.yield_if_due(owner->ports);
         owner->ports.spawn.spawn(write_one(owner, one, deadline, &writes));
     }
     while (writes.held() > 0) co_await writes.left().wait();
