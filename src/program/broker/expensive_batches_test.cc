@@ -306,10 +306,12 @@ TEST_CASE("the view after a change with many records is built in the compute poo
 
 TEST_CASE("a request with too many elements closes its connection") {
     Cluster().run([](Wire& wire) -> Task<void> {
+        // The base limit has room for these partitions, so they do not raise it.
+        co_await create_topic(wire, "t", 10);
         auto request = fetch_request("t", 0, 0);
-        request.topics[0].partitions.resize(2 * kafka::kRequestElementsBase);
+        request.topics[0].partitions.resize(kafka::kRequestElementsBase + 1);
         co_await send(wire, 12, request);
-        CHECK_FALSE((co_await receive<protocol::FetchResponse>(wire, 12, 1)).has_value());
+        CHECK_FALSE((co_await receive<protocol::FetchResponse>(wire, 12, 2)).has_value());
     });
 }
 

@@ -497,7 +497,7 @@ port::Task<Response> handle_fetch(Request request) {
     request.frame = {};
     const bool uses_topic_ids = request.version >= kFirstVersionWithTopicIds;
     FetchSessionRequest wanted = session_request(*body, uses_topic_ids);
-    wanted.items_max = request_elements_max(core);
+    wanted.items_max = request_elements_max(request);
     auto session =
         request.gateway->sessions().begin(std::move(wanted), begin, core.ports.entropy.next());
     if (!session) {

@@ -1,5 +1,7 @@
 #include "kafka/handlers/respond.h"
 
+#include <algorithm>
+
 #include "kafka/api_table.h"
 #include "kafka/loop_budget.h"
 #include "node/core.h"
@@ -16,11 +18,14 @@ std::string protocol_error_text(const Request& request, std::string_view what,
 
 }  // namespace
 
-std::size_t request_elements_max(const node::Core& core) {
+std::size_t request_elements_max(const Request& request) {
     // A reassignment has an element for the partition, and usually three for its replicas.
     constexpr std::size_t kPerPartition = 4;
-    const std::size_t partitions = core.view == nullptr ? 0 : core.view->state().partition_count();
-    return kRequestElementsBase + kPerPartition * partitions;
+    const node::ViewPtr& view = request.core->view;
+    const std::size_t grown = view == nullptr ? 0 : kPerPartition * view->state().partition_count();
+    // The controller decides large changes in the compute pool.
+    if (request.api->is_for_controller) return kRequestElementsBase + grown;
+    return std::max(kRequestElementsBase, grown);
 }
 
 Response undecodable(const Request& request, const protocol::Error& error) {

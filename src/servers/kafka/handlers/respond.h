@@ -20,12 +20,12 @@ namespace dlog::kafka {
 inline constexpr std::size_t kDecodedBytesMax = std::size_t{64} << 20;
 
 /// The limit grows with the cluster, so that a request can always name all partitions.
-[[nodiscard]] std::size_t request_elements_max(const node::Core& core);
+[[nodiscard]] std::size_t request_elements_max(const Request& request);
 
 template <class Message>
 [[nodiscard]] protocol::Result<Message> decode_request(const Request& request) {
     protocol::Reader reader(request.body, kDecodedBytesMax);
-    reader.limit_elements(request_elements_max(*request.core));
+    reader.limit_elements(request_elements_max(request));
     return protocol::decode_body<Message>(reader, request.version);
 }
 
