@@ -2,7 +2,8 @@
 kept the event loop from its sockets. The time is the thread's CPU time, so other load on the machine hardly matters.
 
 Kafka requests are generated from the schemas: each array in turn is filled up to the node's limit and far beyond it,
-and each byte field with 90 MB. The other cases are written by hand. Each type gets a new node.
+and each byte field with 90 MB. The other cases are written by hand. Each type gets a new node, except that
+`wide_topic` and `many_topics` send all types to one node with 10,000 partitions.
 """
 
 import argparse
@@ -20,6 +21,8 @@ import sys
 import tempfile
 import time
 
+import grpc as grpcio
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/support"))
 
@@ -29,6 +32,9 @@ from node import BUILD, Node, exact_cpu_s, free_port  # noqa: E402
 
 GOAL_MS = 50
 ELEMENTS = 32_700
+PARTITIONS = 10_000
+# The limits with so many partitions: the higher one is for requests to the controller.
+LARGE_CLUSTER_ELEMENTS = (4 * PARTITIONS - 100, ELEMENTS + 4 * PARTITIONS)
 LARGE = 90 << 20
 # Later versions name topics by id, or are for brokers only.
 VERSIONS = {"Produce": 9, "Fetch": 12, "OffsetCommit": 9, "OffsetFetch": 9, "AddPartitionsToTxn": 3, "DeleteTopics": 5}
@@ -81,7 +87,7 @@ class Flood(Codec):
         name, index = "@" * 7, 0x23232323
         one = (self.flood(self.parts(field), (), 0, name, index) if self.is_struct(field)
                else self.field({**self.item(field), "name": "Index", "default": None}, (), 0, name, index))
-        if count > ELEMENTS:
+        if count > max(LARGE_CLUSTER_ELEMENTS):
             return self.write_size(count, False) + one * count
         return self.write_size(count, False) + b"".join(
             one.replace(name.encode(), b"n%06d" % i).replace(b"####", struct.pack(">i", i)) for i in range(count))
@@ -89,7 +95,7 @@ class Flood(Codec):
 
 def exchange(port: int, data: bytes) -> None:
     """Returns with the first byte of the response, or when the node closes the connection."""
-    with socket.create_connection(("127.0.0.1", port), timeout=20) as connection, contextlib.suppress(OSError):
+    with socket.create_connection(("127.0.0.1", port), timeout=120) as connection, contextlib.suppress(OSError):
         connection.sendall(data)
         connection.recv(1)
 
@@ -104,8 +110,8 @@ def call(node: Node, api: str, version: int, **values) -> None:
     exchange(node.port, frame(codec, codec.write(values)))
 
 
-def create(node: Node, name: str, settings: dict[str, str]) -> None:
-    topic = {"Name": name, "NumPartitions": 1, "ReplicationFactor": 1,
+def create(node: Node, name: str, settings: dict[str, str], partitions: int = 1) -> None:
+    topic = {"Name": name, "NumPartitions": partitions, "ReplicationFactor": 1,
              "Configs": [{"Name": key, "Value": value} for key, value in settings.items()]}
     with Client(node.bootstrap) as client:
         (created,) = client.ask("CreateTopics", 7, Topics=[topic])["Topics"]
@@ -203,6 +209,148 @@ def many_resources(node: Node):
     yield "DeleteTopics"
 
 
+def get(node: Node, path: str) -> str:
+    """Reads the first line, which in a stream is its first event."""
+    with contextlib.closing(http.client.HTTPConnection(node.host, node.http_port, timeout=120)) as connection:
+        connection.request("GET", path)
+        response = connection.getresponse()
+        response.readline()
+        return f"GET {path} ({response.status})"
+
+
+def large_cluster(node: Node, topics: dict[str, range]):
+    """The arrays of generated requests name the topics n000000 and so on, or the partitions of `t`."""
+    call(node, "FindCoordinator", 3, Key="t")
+    data = [{"Name": name, "PartitionData": [{"Index": i, "Records": batch(1)} for i in partitions]}
+            for name, partitions in topics.items()]
+    for label in ("first", "second"):
+        call(node, "Produce", 9, Acks=1, TimeoutMs=60_000, TopicData=data)
+        yield f"{label} Produce to all"
+    call(node, "Fetch", 12, MaxBytes=LARGE, Topics=[
+        {"Topic": name, "Partitions": [{"Partition": i, "PartitionMaxBytes": LARGE} for i in partitions]}
+        for name, partitions in topics.items()])
+    yield "Fetch from all"
+    call(node, "OffsetCommit", 9, GroupId="all", GenerationIdOrMemberEpoch=-1, Topics=[
+        {"Name": name, "Partitions": [{"PartitionIndex": i} for i in partitions]} for name, partitions in topics.items()])
+    yield "OffsetCommit for all"
+    call(node, "OffsetFetch", 9, Groups=[{"GroupId": "all", "Topics": None}])
+    yield "OffsetFetch of all"
+    call(node, "Metadata", 12, Topics=None, IncludeTopicAuthorizedOperations=True)
+    yield "Metadata of all"
+    call(node, "DescribeLogDirs", 4, Topics=None)
+    yield "DescribeLogDirs of all"
+    first = next(iter(topics))
+    for path in ("/metrics", "/v1/cluster", "/v1/cluster/past?minutes=30", "/v1/groups/all", "/v1/access",
+                 f"/v1/topics/{first}", f"/v1/topics/{first}/times?hours=24&steps=96", f"/v1/topics/{first}/live"):
+        yield get(node, path)
+    call(node, "IncrementalAlterConfigs", 1, Resources=[
+        {"ResourceType": 4, "ResourceName": "", "Configs": [{"Name": "log.retention.ms", "Value": "99999999"}]}])
+    yield "a default of all topics changes"
+    node.stop()
+    yield None
+    node.start()
+    yield "start, which loads the metadata"
+    for api, version in sorted(served_apis().items(), key=lambda one: one[0] in ("CreateTopics", "DeleteTopics")):
+        codec = Flood(f"{api}Request", version)
+        fields = codec.message["fields"]
+        for path, is_array in codec.paths(fields):
+            for count in (PARTITIONS, *LARGE_CLUSTER_ELEMENTS) * is_array:
+                exchange(node.port, frame(codec, codec.flood(fields, path, count, "t")))
+                yield f"{api}, {count} {'.'.join(path)}"
+
+
+def wide_topic(node: Node):
+    create(node, "t", {}, PARTITIONS)
+    yield "CreateTopics"
+    yield from large_cluster(node, {"t": range(PARTITIONS)})
+
+
+def create_many(node: Node) -> list[str]:
+    names = [f"n{i:06}" for i in range(PARTITIONS)]
+    call(node, "CreateTopics", 7, Topics=[{"Name": name, "NumPartitions": 1, "ReplicationFactor": 1} for name in names])
+    return names
+
+
+def many_topics(node: Node):
+    create(node, "t", {})
+    names = create_many(node)
+    yield "CreateTopics"
+    yield from large_cluster(node, dict.fromkeys(names, range(1)))
+
+
+def group_settings(node: Node):
+    setting = [{"Name": "consumer.session.timeout.ms", "Value": "50000"}]
+    for step in range(20):
+        groups = [{"ResourceType": 32, "ResourceName": f"{step}-{i}", "Configs": setting} for i in range(10_000)]
+        call(node, "IncrementalAlterConfigs", 1, Resources=groups)
+    yield "200000 groups get settings"
+    create(node, "t", {})
+    yield "a small change after that"
+    call(node, "ListConfigResources", 1, ResourceTypes=[32])
+    yield "ListConfigResources"
+
+
+def large_groups(node: Node):
+    def join(group: str, members: int, **subscription) -> None:
+        for i in range(members):
+            call(node, "ConsumerGroupHeartbeat", 1, GroupId=group, MemberId=f"m{i}", RebalanceTimeoutMs=60_000,
+                 TopicPartitions=[], **subscription)
+
+    create(node, "t", {}, PARTITIONS)
+    names = create_many(node)
+    call(node, "FindCoordinator", 3, Key="t")
+    yield None
+    for assignor in ("uniform", "range"):
+        join(assignor, 500, SubscribedTopicNames=["t"], ServerAssignor=assignor)
+        yield f"500 members share {PARTITIONS} partitions, {assignor}"
+        join(f"{assignor}-names", 20, SubscribedTopicNames=names, ServerAssignor=assignor)
+        yield f"20 members name {PARTITIONS} topics, {assignor}"
+        join(f"{assignor}-regex", 100, SubscribedTopicRegex="n.*", ServerAssignor=assignor)
+        yield f"100 members match {PARTITIONS} topics, {assignor}"
+    for group in ("uniform", "uniform-names", "uniform-regex"):
+        call(node, "ConsumerGroupDescribe", 1, GroupIds=[group])
+        yield f"ConsumerGroupDescribe of {group}"
+        yield get(node, f"/v1/groups/{group}")
+    yield get(node, "/v1/cluster")
+    create(node, "n", {})
+    yield "a new topic matches"
+    codec = Codec("JoinGroupRequest", 2)
+    body = codec.write({"GroupId": "classic", "SessionTimeoutMs": 60_000, "RebalanceTimeoutMs": 2_000,
+                        "ProtocolType": "consumer", "Protocols": [{"Name": "range", "Metadata": bytes(1_000)}]})
+    with contextlib.ExitStack() as stack:
+        members = [stack.enter_context(socket.create_connection((node.host, node.port), 120)) for _ in range(900)]
+        for member in members:
+            member.sendall(frame(codec, body))
+        for member in members:
+            member.recv(1)
+    yield "900 classic members join"
+    call(node, "DescribeGroups", 5, Groups=["classic"])
+    yield "DescribeGroups of them"
+
+
+def grpc(node: Node):
+    def h2(kind: int, flags: int, stream: int, payload: bytes = b"") -> bytes:
+        return struct.pack(">I", len(payload))[1:] + struct.pack(">BBI", kind, flags, stream) + payload
+
+    path = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
+    address = node.settings["otlp-grpc"]
+    for label, options in {"plain": {}, "gzip": {"compression": grpcio.Compression.Gzip}}.items():
+        with grpcio.insecure_channel(address, **options) as channel:
+            calls = [channel.unary_unary(path).future(b"\n\0" * 2_000_000) for _ in range(16)]
+            codes = {one.code().name for one in calls}
+        yield f"16 calls of 4 MB, {label} ({', '.join(codes)})"
+    fields = {":method": "POST", ":scheme": "http", ":authority": "a", ":path": path, "content-type": "application/grpc"}
+    head = b"".join(bytes([0, len(name), *name.encode(), len(value), *value.encode()]) for name, value in fields.items())
+    floods = {"100000 calls": b"".join(h2(1, 4, i, head) + h2(0, 1, i, bytes(5)) for i in range(1, 200_000, 2)),
+              "1000000 empty frames": h2(1, 4, 1, head) + h2(0, 0, 1) * 1_000_000,
+              "1000000 pings": h2(6, 0, 0, bytes(8)) * 1_000_000,
+              "endless headers": h2(1, 0, 1, head) + h2(9, 0, 1, b"\0\1a\1b" * 3000) * 300}
+    for label, flood in floods.items():
+        with socket.create_connection(address.split(":"), 5) as connection, contextlib.suppress(OSError):
+            connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + h2(4, 0, 0) + flood)
+        yield label
+
+
 def sasl(node: Node):
     greet, send = Codec("SaslHandshakeRequest", 1), Codec("SaslAuthenticateRequest", 2)
     marks = "\u0301\u0316" * 15_000
@@ -259,17 +407,23 @@ def web(node: Node):
         yield f"{path} ({status})"
 
 
-def cases() -> dict:
+@functools.cache
+def served_apis() -> dict[str, int]:
+    """The version of each API that is measured."""
     with Node() as node, Client(node.bootstrap) as client:
-        listed = client.ask("ApiVersions", 3, ClientSoftwareName="dlog", ClientSoftwareVersion="1")["ApiKeys"]
-    served = {api["ApiKey"]: api["MaxVersion"] for api in listed}
-    found = {api.name: functools.partial(generated, api.name, VERSIONS.get(api.name, served[api.key]))
-             for api in apis() if api.key in served}
+        served = client.versions()
+    return {api.name: VERSIONS.get(api.name, served[api.key]) for api in apis() if api.key in served}
+
+
+def cases() -> dict:
+    found = {api: functools.partial(generated, api, version) for api, version in served_apis().items()}
     topics = {"plain": {}, "encrypted": {"encryption": "per-key"}, "verified": {"verification": "true"},
               "compacted": {"cleanup.policy": "compact"},
               "ranked": {"cleanup.policy": "compact", "compaction.strategy": "timestamp"}}
     found |= {f"{kind} records": functools.partial(records, settings) for kind, settings in topics.items()}
-    return found | {case.__name__: case for case in (tagged_fields, many_resources, snapshot, sasl, postgres, web)}
+    others = (tagged_fields, many_resources, snapshot, wide_topic, many_topics, group_settings, large_groups, sasl,
+              postgres, web, grpc)
+    return found | {case.__name__: case for case in others}
 
 
 def wait_until_idle(node: Node) -> None:
@@ -286,6 +440,8 @@ def measure(case, probe: pathlib.Path) -> list[tuple[float, str]]:
     port = free_port()
     if case is sasl:
         settings["listen"] = f"SASL_PLAINTEXT://127.0.0.1:{port}"
+    if case is grpc:
+        settings["otlp-grpc"] = f"127.0.0.1:{free_port()}"
     found = []
     with tempfile.NamedTemporaryFile() as file:
         file.truncate(8)
