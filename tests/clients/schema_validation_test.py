@@ -23,6 +23,7 @@ COLUMNS = {
     "more": "JSON",
     "day": "DATE",
     "seen": "TIMESTAMPTZ",
+    "local": "TIMESTAMP",
     "id": "UUID",
 }
 # What the columns are given, in JSON. Each goes into each column.

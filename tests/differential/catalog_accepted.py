@@ -20,8 +20,6 @@ LONG_OVERLAY = Accepted("overlay", "^accepts.*integer out of range", "Positions 
 
 ACCEPTED: dict[str, list[Accepted]] = {
     "json": [
-        Accepted(r"::json\(", r"^accepts.*(,\]|NaN|Infinity).*\[columns\]",
-                 "DuckDB's cast is lenient. Literals and stored values are checked."),
         Accepted("::jsonb", "^accepts.*u0000", "Text may contain NUL, since records may."),
         Accepted("json_strip_nulls", "^value.*u00e4", "Strings keep their escapes, and are equal."),
     ],
@@ -36,19 +34,15 @@ ACCEPTED: dict[str, list[Accepted]] = {
         Accepted(r"avg\(interval", r"^value.*(20:37:14\.0|12:00:00\.000001)",
                  "PostgreSQL divides in floating point, and rounds the fraction of a day to six digits."),
         Accepted(r"mode\(interval", "'1 mon'; PostgreSQL: '30 days'", "The two intervals are equal."),
-        Accepted(r"to_char\(timestamptz", r"^value.*'TZ'\)", "ICU has no abbreviations, so TZ is the zone's offset."),
     ],
     "bytes": [
         LONG_OVERLAY,
-        Accepted(r"::bit\([a-z]", "^value", "A cast to bit without a length keeps all bits, as in DuckDB."),
         Accepted("::bytea", r"^accepts: 'a\\x61'", "This is the format of bytes in records."),
     ],
     "text": [
         LONG_OVERLAY,
         Accepted(r"regexp_|!?~\*?\(|substring", r"^value.*[^\x00-\x7f].*'(\\[wsy]|\[\[:upper:)",
                  'Character classes are ASCII, as in PostgreSQL with DLog\'s lc_ctype "C". The test uses C.UTF-8.'),
-        Accepted(r".*\(bpchar", r"^value.*('b  '::bpchar|PostgreSQL: '. ')",
-                 "An open bug (docs/plan.md): char(n) is text, so it is not padded and its trailing spaces count."),
         Accepted("chr", r"^accepts: chr\('0'", "Text may contain NUL, since records may."),
         Accepted("like escape", "^accepts: NULL", "The escape character is not checked if the text is NULL."),
         Accepted("right", "^value.*'-2147483648'", "PostgreSQL overflows when it negates the count."),
