@@ -86,7 +86,7 @@ bool is_nullable_input(const LogicalOperator& plan, idx_t input) {
     return type == JoinType::OUTER || type == (input == 0 ? JoinType::RIGHT : JoinType::LEFT);
 }
 
-bool has_column(LogicalOperator& plan, const duckdb::ColumnBinding& column) {
+bool outputs_column(LogicalOperator& plan, const duckdb::ColumnBinding& column) {
     return std::ranges::count(plan.GetColumnBindings(), column) > 0;
 }
 
@@ -200,7 +200,7 @@ class NullRewriter {
                              EnclosingJoins enclosing) {
         for (idx_t i = 0; i < plan.children.size(); ++i) {
             LogicalOperator& input = *plan.children[i];
-            if (!has_column(input, column)) continue;
+            if (!outputs_column(input, column)) continue;
             const MatchMarker lower =
                 input.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY
                     ? group_marker(input.Cast<duckdb::LogicalAggregate>(), column, enclosing)
@@ -229,7 +229,7 @@ class NullRewriter {
         if (enclosing.empty()) return std::nullopt;
         duckdb::LogicalDependentJoin& join = *enclosing.back();
         const EnclosingJoins outer = enclosing.first(enclosing.size() - 1);
-        const MatchMarker marker = has_column(*join.children[0], column)
+        const MatchMarker marker = outputs_column(*join.children[0], column)
                                        ? input_marker(join, column, outer)
                                        : correlated_marker(column, outer);
         auto& passed = join.correlated_columns;
