@@ -84,7 +84,15 @@ TEST_CASE_FIXTURE(UpgradedView, "windows with computed keys are rebuilt if all r
 }
 
 TEST_CASE_FIXTURE(UpgradedView, "a view stops before it splits a group that it cannot rebuild") {
-    create(by_minutes);
+    SUBCASE("merged") {
+        create(by_minutes);
+    }
+    SUBCASE("touched groups") {
+        create(by_minutes + " HAVING count(*) > 0");
+    }
+    SUBCASE("sessions") {
+        create(by_ties + ", SESSION(ms, INTERVAL '1' SECOND)");
+    }
     round_up(progress_without_key_check());
     expire_first_record();
     CHECK(insert_and_refresh("(120000, 5)") == "0|1\n3|1\n5|1\n");

@@ -390,11 +390,21 @@ class Refresh {
         return select;
     }
 
+    /// Returns INT64_MAX if no new record has a time. A merge keeps no index of times.
+    std::int64_t read_oldest_new_time() {
+        SelectTree records = select_of("SELECT 1", table_of(plan_.sources[*plan_.clock]));
+        records->select_list[0] = expression_of("min(dlog_micros($1))", {plan_.window->time.get()});
+        inputs_.keep_new(*records, *plan_.clock);
+        const Collected rows = session_.run(std::move(records));
+        const duckdb::Value oldest = rows->GetRows().GetValue(0, 0);
+        return oldest.IsNull() ? INT64_MAX : oldest.GetValue<std::int64_t>();
+    }
+
     /// Throws if a window that new records reach lacks the group of one of its old records. That
     /// record was counted under another key, so the group would be split.
     void check_stored_keys() {
-        const auto oldest = inputs_.oldest_new(*plan_.clock);
-        const std::int64_t time = std::max(oldest.value_or(INT64_MAX), was_closed_);
+        if (progress_.key_check.time <= was_closed_) return;
+        const std::int64_t time = std::max(read_oldest_new_time(), was_closed_);
         if (time >= progress_.key_check.time) return;
         // A changed table may give the old records other keys too.
         for (std::size_t source = 0; source < plan_.sources.size(); ++source)
