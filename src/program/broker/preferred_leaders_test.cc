@@ -108,6 +108,8 @@ TEST_CASE("a node that is lost again and again leads nothing until it stays") {
 TEST_CASE("a node that stops is not called lost, and different nodes take over from it") {
     Nodes nodes(3);
     make_cluster(nodes);
+    // A follower that has not heard of the first election yet would take over nothing.
+    nodes.world.run_for(seconds(1));
     nodes.program(1).stop_soon();
     REQUIRE(nodes.world.run_until([&] { return nodes.program(1).has_stopped; }, seconds(20)));
     nodes.world.run_for(seconds(2));
