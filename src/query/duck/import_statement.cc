@@ -13,6 +13,7 @@
 #include "duck/errors.h"
 #include "duck/import_columns.h"
 #include "duck/plan_copies.h"
+#include "duck/postgres_names.h"
 #include "duck/received_file.h"
 #include "duck/received_rows.h"
 #include "duck/session.h"
@@ -173,6 +174,7 @@ std::unique_ptr<engine::Statement> prepare_import(DuckSession& session, const st
     // The end of the text may be a comment. The parser has this path for STDIN; it is not opened.
     if (!copy.is_from || copy.file_path != "/dev/stdin") return nullptr;
     session.expect_writable("COPY FROM");
+    check_table_case(session.context(), *parser.statements[0], text);
     return std::make_unique<ImportStatement>(session, copy);
 }
 

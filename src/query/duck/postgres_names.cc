@@ -11,6 +11,7 @@
 #include <duckdb/parser/keyword_helper.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
+#include <duckdb/parser/statement/copy_statement.hpp>
 #include <duckdb/parser/statement/delete_statement.hpp>
 #include <duckdb/parser/statement/explain_statement.hpp>
 #include <duckdb/parser/statement/insert_statement.hpp>
@@ -241,6 +242,8 @@ std::string target_table_name(const duckdb::SQLStatement& statement) {
             return name_of(statement.Cast<duckdb::DeleteStatement>().table);
         case duckdb::StatementType::MERGE_INTO_STATEMENT:
             return name_of(statement.Cast<duckdb::MergeIntoStatement>().target);
+        case duckdb::StatementType::COPY_STATEMENT:
+            return statement.Cast<duckdb::CopyStatement>().info->table;
         case duckdb::StatementType::EXPLAIN_STATEMENT:
             return target_table_name(*statement.Cast<duckdb::ExplainStatement>().stmt);
         case duckdb::StatementType::PREPARE_STATEMENT:

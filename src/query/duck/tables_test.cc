@@ -5,6 +5,7 @@
 #include <map>
 
 #include "duck/testing_session.h"
+#include "engine/parquet_import.h"
 #include "engine/topic_name.h"
 
 namespace dlog::engine {
@@ -68,6 +69,8 @@ TEST_CASE("a name without quotes never means the topic with capitals if both exi
           "UPDATE Twin SET n = 2", "DELETE FROM public.Twin", "EXPLAIN ANALYZE DELETE FROM Twin",
           "MERGE INTO Twin USING range(1) ON true WHEN MATCHED THEN DELETE", "FROM v"})
         CHECK_MESSAGE(sql(statement).starts_with("42P09"), statement);
+    CHECK_FALSE(sql.session().prepare(parquet_import_text("Twin", "")).has_value());
+    CHECK(sql.session().prepare(parquet_import_text("twin", "")).has_value());
     CHECK(sql("INSERT INTO \"Twin\" VALUES (1, 1)") == "");
     CHECK(sql("INSERT INTO twin VALUES (1, 2)") == "");
     CHECK(sql("SELECT a.n, b.n, c.n FROM \"Twin\" a, twin b, TWIN c") == "1|2|2\n");
