@@ -273,9 +273,22 @@ void Loop::dispatch(int count) {
     event_count_ = 0;
 }
 
+/// One request can wake the writers of thousands of partitions. Those that do not fit into this
+/// turn are the first of the next one, so the order is kept.
 void Loop::run_ready() {
+    constexpr std::size_t kResumesPerCheck = 16;
     running_.swap(ready_);
-    for (const std::coroutine_handle<> handle : running_) handle.resume();
+    Instant end = kNever;
+    for (std::size_t next = 0; next < running_.size();) {
+        running_[next++].resume();
+        if (next % kResumesPerCheck != 0) continue;
+        const Instant now = clock_.exact_now();
+        if (next == kResumesPerCheck) end = now + port::kLoopTurnMax;
+        if (now < end) continue;
+        ready_.insert(ready_.begin(), running_.begin() + static_cast<std::ptrdiff_t>(next),
+                      running_.end());
+        break;
+    }
     running_.clear();
 }
 
