@@ -24,7 +24,7 @@ bool has_template(const Call& call) {
     return !call.text(1).empty();
 }
 
-std::string_view session_abbreviation(Call& call, const builtins::Moment& moment) {
+std::string session_abbreviation(Call& call, const builtins::Moment& moment) {
     if (!moment.offset) return {};
     return forms::abbreviation_at(call.zones().session().name(), moment.local_micros,
                                   *moment.offset);
@@ -171,7 +171,7 @@ constexpr Builtin kTimeBuiltins[] = {
     {"zone_abbreviation", "timestamptz -> text",
      [](Call& call) {
          const auto name = session_abbreviation(call, call.moment(0).value_or(builtins::Moment()));
-         return name.empty() ? Value() : text_value(name);
+         return name.empty() ? Value() : Value(name);
      },
      kStable},
     // For OVERLAPS

@@ -77,7 +77,7 @@ OptionalName column_name_of(const ParsedExpression& expression);
 OptionalName name_of_function(const duckdb::FunctionExpression& function) {
     if (function.is_operator) return std::nullopt;
     const std::string name(plain_name(function.function_name));
-    if ((name == kModifierFunction || name == kFitFunction) && !function.children.empty())
+    if (is_part_of_cast(name) && !function.children.empty())
         return column_name_of(*function.children[0]);
     // The parser names the schema of what has a syntax of its own.
     if (name == "date_part" && !function.schema.empty()) return Name{"extract"};

@@ -229,7 +229,7 @@ std::string ColumnOrigins::type_of_call(std::string_view name,
         const std::string* const declared = literal_in(*arguments.back());
         if (declared == nullptr || *declared != kAnyChar) return declared ? *declared : "";
         // A cast to `bpchar` keeps the length.
-        if (const std::string* const text = literal_in(first))
+        if (const std::string* const text = literal_in(without_casts(first)))
             return *declared + '(' + std::to_string(count_characters(*text)) + ')';
         const std::string own = type_of(first);
         return ddl::is_padded(own) ? own : *declared;

@@ -88,10 +88,8 @@ void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStateme
                      LogicalOperator* plan) {
     if (std::ranges::none_of(columns, can_say_more)) return;
     const auto expressions = column_expressions(statement, columns.size());
-    const bool has_rows = statement.type == duckdb::StatementType::SELECT_STATEMENT ||
-                          statement.type == duckdb::StatementType::INSERT_STATEMENT;
     std::vector<std::string> found(columns.size());
-    if (plan != nullptr && has_rows) {
+    if (plan != nullptr && statement.type != duckdb::StatementType::EXPLAIN_STATEMENT) {
         ColumnOrigins origins(*plan);
         const auto bindings = plan->GetColumnBindings();
         for (std::size_t i = 0; i < columns.size() && bindings.size() == columns.size(); ++i)

@@ -231,6 +231,7 @@ struct CastTarget {
         return SqlReader(written).peek().is(word);
     }
     [[nodiscard]] bool is_padded() const {
+        if (equal_ignoring_case(written.substr(0, 2), "n'")) return true;
         SqlReader reader(written);
         reader.take({"national"});
         return (reader.take({"char"}) || reader.take({"character"}) || reader.take({"nchar"}) ||
@@ -286,14 +287,14 @@ bool translate_text_cast(duckdb::CastExpression& cast, const CastTarget& target)
     if (is_byte && target.dimension_count == 0) {
         if (is_parameter) cast_operand(cast, cast.cast_type);
         wrap_operand(cast, "first_byte");
-        return true;
+        return false;
     }
     if (!target.modifier && !target.is_padded() && !is_byte) {
         // Trailing spaces of an untyped literal would not count against a `char(n)`.
         if (target.dimension_count > 0 || is_parameter || (is_constant && !literal.ends_with(' ')))
             return false;
         wrap_operand(cast, "nested_text", Value(target.is_written_as("text") ? "TEXT" : "VARCHAR"));
-        return true;
+        return !is_constant;
     }
     cast_operand(cast, cast.cast_type);
     if (target.modifier || is_byte)
@@ -303,14 +304,13 @@ bool translate_text_cast(duckdb::CastExpression& cast, const CastTarget& target)
     return false;
 }
 
-bool translate_bit_cast(duckdb::CastExpression& cast, const CastTarget& target) {
+void translate_bit_cast(duckdb::CastExpression& cast, const CastTarget& target) {
     if (target.dimension_count > 1)
         refuse("a cast to bit(n) with several dimensions is not supported", "Cast to varbit[][].");
     if (cast.try_cast || is_operand(cast, duckdb::ExpressionClass::PARAMETER))
         cast_operand(cast, cast.cast_type);
     wrap_operand(cast, target.dimension_count == 0 ? kModifierFunction : "fit_bit_array",
                  *target.modifier, Value::BOOLEAN(target.name == "bit"));
-    return target.dimension_count > 0;
 }
 
 void translate_time_cast(duckdb::CastExpression& cast, const CastTarget& target) {
@@ -333,6 +333,11 @@ std::span<const Builtin> modifier_builtins() {
     return kModifierBuiltins;
 }
 
+bool is_part_of_cast(std::string_view function) {
+    return function == "nested_text" ||
+           std::ranges::count(kModifierBuiltins, function, &Builtin::name) > 0;
+}
+
 bool translate_cast(duckdb::CastExpression& cast, std::string_view text) {
     const auto target = cast_target(cast, text);
     if (!target) return false;
@@ -345,7 +350,7 @@ bool translate_cast(duckdb::CastExpression& cast, std::string_view text) {
         return true;
     }
     if (!target->modifier) return false;
-    if (name == "bit" || name == "varbit") return translate_bit_cast(cast, *target);
+    if (name == "bit" || name == "varbit") translate_bit_cast(cast, *target);
     if (name.starts_with("time") || name == "interval") translate_time_cast(cast, *target);
     return false;
 }

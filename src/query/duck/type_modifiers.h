@@ -12,7 +12,7 @@
 
 namespace dlog::duck {
 
-/// The `Builtin` that truncates or rounds the operand. It does not name a result column.
+/// The `Builtin` that truncates or rounds the operand.
 inline constexpr std::string_view kModifierFunction = "apply_modifier";
 
 /// The `Builtin` of `copy_fitted`. Its second argument also tells `ColumnOrigins` the type.
@@ -25,6 +25,9 @@ inline constexpr std::string_view kAnyChar = "CHAR";
 /// Wraps the operand in these functions as the type requires. `text` is the user's statement.
 /// Returns whether the result column needs an alias to keep its name.
 bool translate_cast(duckdb::CastExpression& cast, std::string_view text);
+
+/// Whether `translate_cast` inserts calls of this `Builtin`, which do not name a result column.
+bool is_part_of_cast(std::string_view function);
 
 inline std::string_view without_padding(std::string_view text) {
     return text.substr(0, text.find_last_not_of(' ') + 1);

@@ -50,6 +50,7 @@ TEST_CASE("char(n) is padded, and its trailing spaces do not count") {
                 {"SELECT x::char(5), 'abc'::char(2), 'a '::bpchar, 'abc'::char FROM t",
                  "ab   |ab|a |a\n"},
             });
+        if (table.ends_with("KEY")) CHECK(sql("UPDATE t SET c = 'ab ' RETURNING c") == "ab  \n");
         CHECK(sql("SELECT c FROM t WHERE c = $1", {"ab  "}) == "ab  \n");
         CHECK(sql("SELECT c FROM t WHERE c = ANY ($1)", {"{\"ab \"}"}) == "ab  \n");
     }

@@ -157,20 +157,21 @@ const Abbreviation* find_abbreviation(std::string_view name) {
     return found != all_abbreviations().end() && found->name == upper ? &*found : nullptr;
 }
 
-std::string_view abbreviation_at(std::string_view zone, std::int64_t local_us,
-                                 std::int32_t offset_s) {
+std::string abbreviation_at(std::string_view zone, std::int64_t local_us, std::int32_t offset_s) {
     constexpr std::int64_t k1997Us = 852'076'800 * kSecondUs;
     if (zone == "UTC" || zone == "Etc/UTC") return "UTC";
     if (zone == "GMT" || zone == "Etc/GMT") return "GMT";
-    if (zone.starts_with('<')) return zone.substr(1, zone.find('>') - 1);
+    if (zone.starts_with("Etc/GMT"))
+        return (offset_s < 0 ? "-" : "+") +
+               std::to_string(100 + std::abs(offset_s) / 3600).substr(1);
     for (const CommonZones& common : kCommonZones) {
         const std::size_t at = common.zones.find(zone);
         if (local_us < k1997Us || at == std::string_view::npos ||
             (at > 0 && common.zones[at - 1] != ' ') ||
             common.zones.substr(at, common.zones.find(' ', at) - at) != zone)
             continue;
-        if (offset_s == common.minutes * 60) return common.standard;
-        if (offset_s == (common.minutes + 60) * 60) return common.daylight;
+        if (offset_s == common.minutes * 60) return std::string(common.standard);
+        if (offset_s == (common.minutes + 60) * 60) return std::string(common.daylight);
     }
     return {};
 }

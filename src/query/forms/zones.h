@@ -39,10 +39,9 @@ struct Abbreviation {
 [[nodiscard]] const Abbreviation* find_abbreviation(std::string_view name);
 
 /// The abbreviation that a zone has at a local time, at which it has that offset. Empty if it is
-/// unknown: ICU has none, so only fixed offsets, and common zones since 1997, are covered. The
-/// result may view `zone`.
-[[nodiscard]] std::string_view abbreviation_at(std::string_view zone, std::int64_t local_us,
-                                               std::int32_t offset_s);
+/// unknown: ICU has none, so only fixed offsets, and common zones since 1997, are covered.
+[[nodiscard]] std::string abbreviation_at(std::string_view zone, std::int64_t local_us,
+                                          std::int32_t offset_s);
 
 /// "UTC-2", "<+02>-02" or "-02:00": POSIX counts westwards, so all three are ahead of UTC.
 [[nodiscard]] std::optional<std::int32_t> posix_offset_s(std::string_view name);
