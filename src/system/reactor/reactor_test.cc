@@ -303,3 +303,31 @@ TEST_CASE("wait returns after a core has asked for the stop") {
     reactor.stop();
     reactor.stop();  // once more changes nothing
 }
+
+namespace {
+
+port::Task<void> work_after_yield(port::Ports* ports, int number, std::vector<int>* finished) {
+    co_await port::yield(ports->spawn);
+    const Instant end = ports->clock.exact_now() + microseconds(100);
+    while (ports->clock.exact_now() < end) {
+    }
+    finished->push_back(number);
+}
+
+port::Task<void> wake_many(port::Ports* ports) {
+    constexpr int kCount = 500;
+    std::vector<int> finished;
+    for (int i = 0; i < kCount; ++i) ports->spawn.spawn(work_after_yield(ports, i, &finished));
+    while (finished.empty()) co_await port::sleep_for(ports->clock, microseconds(1));
+    CHECK(finished.size() < kCount);
+    co_await port::yield(ports->spawn);
+    CHECK(finished.size() == kCount);
+    CHECK(std::ranges::is_sorted(finished));
+}
+
+}  // namespace
+
+TEST_CASE("coroutines that are woken together run over several turns, in their order") {
+    Reactor reactor({.core_count = 1});
+    reactor.run_and_wait(CoreId(0), [](port::Ports& ports) { return wake_many(&ports); });
+}
