@@ -4,7 +4,9 @@
 #include <cmath>
 #include <map>
 #include <utility>
+#include <vector>
 
+#include <duckdb/planner/expression/bound_function_expression.hpp>
 #include <duckdb/planner/expression/bound_window_expression.hpp>
 
 #include "base/assert.h"
@@ -177,6 +179,27 @@ void count_keys(duckdb::ClientContext& context, AggregateFunction& function,
     arguments[0] = bind_jsonb_sort_key(context, std::move(arguments[0]));
 }
 
+/// DuckDB groups by the sort key and adds `first(value)` for the output, unless the value has a
+/// subquery. Collects the groups that have no such aggregate.
+void find_bare_keys(duckdb::LogicalOperator& plan, std::vector<duckdb::ColumnBinding>& keys) {
+    for (const auto& child : plan.children) find_bare_keys(*child, keys);
+    if (plan.type != Operator::LOGICAL_AGGREGATE_AND_GROUP_BY) return;
+    const auto& aggregate = plan.Cast<duckdb::LogicalAggregate>();
+    for (idx_t i = 0; i < aggregate.groups.size(); ++i) {
+        if (aggregate.groups[i]->GetExpressionType() != duckdb::ExpressionType::BOUND_FUNCTION)
+            continue;
+        const auto& key = aggregate.groups[i]->Cast<duckdb::BoundFunctionExpression>();
+        if (plain_name(key.function.name) != "jsonb_sort_key") continue;
+        const auto keeps_value = [&](const BoundPtr& each) {
+            return each->GetAlias() == "__collated_group" &&
+                   each->Cast<duckdb::BoundAggregateExpression>().children.at(0)->Equals(
+                       *key.children.at(0));
+        };
+        if (std::ranges::none_of(aggregate.expressions, keeps_value))
+            keys.emplace_back(aggregate.group_index, i);
+    }
+}
+
 }  // namespace
 
 void define_jsonb_aggregates(duckdb::ClientContext& context) {
@@ -194,9 +217,20 @@ void define_jsonb_aggregates(duckdb::ClientContext& context) {
     }
 }
 
-void count_distinct_keys(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
+void correct_jsonb_aggregates(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
+    // Its plan was corrected when it was bound, and has been optimized since.
+    if (plan.type == Operator::LOGICAL_EXECUTE) return;
+    std::vector<duckdb::ColumnBinding> bare_keys;
+    find_bare_keys(plan, bare_keys);
     for_each_expression(plan, [&](const BoundPtr& expression) {
-        if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_AGGREGATE) {
+        if (expression->GetExpressionType() == duckdb::ExpressionType::BOUND_COLUMN_REF) {
+            if (std::ranges::count(
+                    bare_keys, expression->Cast<duckdb::BoundColumnRefExpression>().binding) > 0)
+                refuse(
+                    "selecting a jsonb value that GROUP BY computes with a subquery is not "
+                    "supported",
+                    "Compute the value in a derived table, and group by its column.");
+        } else if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_AGGREGATE) {
             auto& call = expression->Cast<duckdb::BoundAggregateExpression>();
             if (call.IsDistinct()) count_keys(context, call.function, call.children);
         } else if (expression->GetExpressionType() == duckdb::ExpressionType::WINDOW_AGGREGATE) {

@@ -8,7 +8,8 @@ namespace dlog::duck {
 /// Makes min(), max(), mode() and percentile_disc() compare by sort keys. Within a transaction.
 void define_jsonb_aggregates(duckdb::ClientContext& context);
 
-/// Makes count(DISTINCT) count sort keys.
-void count_distinct_keys(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
+/// Makes count(DISTINCT) count sort keys. Throws if a group's sort key would be output as its
+/// value.
+void correct_jsonb_aggregates(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 
 }  // namespace dlog::duck

@@ -380,7 +380,7 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     cast_row_fields(input.context, *statement.plan);
     read_literals(input.context, *statement.plan);
     check_aggregates(*statement.plan);
-    count_distinct_keys(input.context, *statement.plan);
+    correct_jsonb_aggregates(input.context, *statement.plan);
     correct_text_casts(input.context, *statement.plan);
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);

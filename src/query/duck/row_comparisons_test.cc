@@ -132,6 +132,9 @@ TEST_CASE("unsupported comparisons of rows with subqueries name an alternative")
              {"SELECT (1, rank() OVER ()) IN (SELECT 1, 1)",
               "SELECT (1, n) IN (SELECT 1, 1) FROM (SELECT rank() OVER () AS n)"},
              {"SELECT (1, 2) = (SELECT 1, 2)", "SELECT (1, 2) = ANY (SELECT 1, 2)"},
+             {"SELECT (SELECT ['1'::JSONB]) AS j GROUP BY j",
+              "SELECT j = ['1'::JSONB] FROM (SELECT (SELECT ['1'::JSONB]) AS j) GROUP BY ROLLUP "
+              "(j) ORDER BY j LIMIT 1"},
          }) {
         CHECK_MESSAGE(sql(rejected).starts_with("0A000"), rejected);
         CHECK(sql(alternative) == "true\n");
