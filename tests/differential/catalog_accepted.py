@@ -43,6 +43,8 @@ ACCEPTED: dict[str, list[Accepted]] = {
         LONG_OVERLAY,
         Accepted(r"regexp_|!?~\*?\(|substring", r"^value.*[^\x00-\x7f].*'(\\[wsy]|\[\[:upper:)",
                  'Character classes are ASCII, as in PostgreSQL with DLog\'s lc_ctype "C". The test uses C.UTF-8.'),
+        Accepted(r"::bpchar|.*\(bpchar", r"^rejects.*trailing spaces.*|^value.*'b'; PostgreSQL: 'b +'",
+                 "A bpchar without a length loses its trailing spaces (docs/limitations.md)."),
         Accepted("chr", r"^accepts: chr\('0'", "Text may contain NUL, since records may."),
         Accepted("like escape", "^accepts: NULL", "The escape character is not checked if the text is NULL."),
         Accepted("right", "^value.*'-2147483648'", "PostgreSQL overflows when it negates the count."),

@@ -40,8 +40,8 @@ Declared read_type(std::string_view text) {
     if (word.is("char") || word.is("character")) name = is_varying ? "varchar" : "bpchar";
     if (word.is("bit") && is_varying) name = "varbit";
     if (word.is("decimal") || word.is("dec")) name = "numeric";
-    if (word.is("char") || word.is("character") || word.is("bit"))
-        declared.first = is_varying ? -1 : 1;
+    // A column of the type CHAR has any length. In a cast it means CHAR(1), which the plan shows.
+    if (word.is("bit") && !is_varying) declared.first = 1;
     const auto take_number = [&] {
         const auto number = forms::number_in<std::uint32_t>(lexer.next().text).value_or(0);
         next = lexer.next();

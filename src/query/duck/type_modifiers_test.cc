@@ -59,8 +59,9 @@ TEST_CASE("char(n) is padded, and its trailing spaces do not count") {
 TEST_CASE("a function that needs the padding of a bpchar of unknown length is rejected") {
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE t (c bpchar)") == "");
-    check_statements(sql,
-                     {{"SELECT c LIKE 'a' FROM t", "0A000"}, {"SELECT c LIKE 'a%' FROM t", ""}});
+    CHECK(sql("INSERT INTO t VALUES ('') RETURNING c") == "\n");
+    check_statements(
+        sql, {{"SELECT c LIKE 'a' FROM t", "0A000"}, {"SELECT c LIKE 'a%' FROM t", "false\n"}});
 }
 
 TEST_CASE("keys and constraints compare values as their columns store them") {
