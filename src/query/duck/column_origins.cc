@@ -93,6 +93,9 @@ std::string declared_type_of(const duckdb::TableCatalogEntry& table, const std::
 
 void ColumnOrigins::add(LogicalOperator& plan) {
     for (const duckdb::idx_t index : plan.GetTableIndex()) by_index_[index] = &plan;
+    // DuckDB does not list this one.
+    if (plan.type == Operator::LOGICAL_UPDATE)
+        by_index_[plan.Cast<duckdb::LogicalUpdate>().table_index] = &plan;
     for (const auto& child : plan.children) add(*child);
 }
 
