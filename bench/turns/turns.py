@@ -290,6 +290,16 @@ def group_settings(node: Node):
     yield "ListConfigResources"
 
 
+def stored_sql(node: Node):
+    """Twenty topics are few enough to be decided on the loop."""
+    settings = {"schema": ", ".join(f"c{i} INT DEFAULT {i}" for i in range(900)),
+                "sql.authors": "\n".join(f"1 {i}" for i in range(4_800))}
+    configs = [{"Name": key, "Value": value} for key, value in settings.items()]
+    call(node, "CreateTopics", 7, Topics=[
+        {"Name": f"n{i}", "NumPartitions": 1, "ReplicationFactor": 1, "Configs": configs} for i in range(20)])
+    yield "20 topics with 900 defaults and 4800 authors"
+
+
 def large_groups(node: Node):
     def join(group: str, members: int, **subscription) -> None:
         for i in range(members):
@@ -421,8 +431,8 @@ def cases() -> dict:
               "compacted": {"cleanup.policy": "compact"},
               "ranked": {"cleanup.policy": "compact", "compaction.strategy": "timestamp"}}
     found |= {f"{kind} records": functools.partial(records, settings) for kind, settings in topics.items()}
-    others = (tagged_fields, many_resources, snapshot, wide_topic, many_topics, group_settings, large_groups, sasl,
-              postgres, web, grpc)
+    others = (tagged_fields, many_resources, snapshot, wide_topic, many_topics, group_settings, stored_sql,
+              large_groups, sasl, postgres, web, grpc)
     return found | {case.__name__: case for case in others}
 
 

@@ -2,10 +2,12 @@
 /// these definitions can use a privilege. The format is in docs/formats/metadata-log.md.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace dlog::schema {
 
@@ -31,7 +33,11 @@ class AuthorList {
     [[nodiscard]] std::string text() const;
 
   private:
-    std::map<std::string, std::set<std::string>> hashes_by_user_;
+    /// May have duplicates.
+    std::vector<std::string> users_;
+    /// Indexes into `users_`. A client can send thousands of users, or one long name with thousands
+    /// of hashes.
+    std::map<std::string, std::set<std::size_t>> users_by_hash_;
 };
 
 }  // namespace dlog::schema
