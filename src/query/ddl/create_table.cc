@@ -9,6 +9,7 @@
 #include "ddl/sequences.h"
 #include "ddl/tables.h"
 #include "ddl/words.h"
+#include "schema/authors.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::ddl {
@@ -113,6 +114,10 @@ Result<Settings> read_settings(Database& database, SqlReader& reader) {
         if (!name) name = schema::take_identifier(reader);
         if (!name) return syntax_error(reader);
         while (reader.take_sign('.')) *name += '.' + schema::take_identifier(reader).value_or("");
+        // A staged table uses it before the controller has checked it, which would reveal the
+        // privileges of the users that it names.
+        if (name == schema::kAuthorsSetting)
+            return refuse("sql.authors cannot be set in SQL", "Use dlog topic alter.");
         std::string value = "true";
         if (reader.take_sign('=')) {
             DLOG_TRY_ASSIGN(value, read_setting_value(database, reader));

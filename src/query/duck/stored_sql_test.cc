@@ -201,6 +201,11 @@ TEST_CASE("ALTER TABLE names the authors of the defaults that it writes back") {
     CHECK(log->authors == "1 bob;1 bob;");
 }
 
+TEST_CASE_FIXTURE(StoredSql, "a transaction cannot probe a user's privileges by naming an author") {
+    must("BEGIN");
+    CHECK(sqlstate("CREATE TABLE t (n INT) WITH (sql.authors = '1 bob')") == "0A000");
+}
+
 TEST_CASE("RENAME TO keeps the authors of the defaults") {
     struct RecordingLog : TestingLog {
         Result<void> create(NewTopic topic) override {
