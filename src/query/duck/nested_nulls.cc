@@ -24,6 +24,7 @@
 #include "duck/numeric_aggregates.h"
 #include "duck/plan_expressions.h"
 #include "duck/scan_conditions.h"
+#include "duck/type_modifiers.h"
 
 namespace dlog::duck {
 namespace {
@@ -50,12 +51,21 @@ BoundArguments* call_arguments(Expression& expression, const char* name) {
     return call.function.name == name ? &call.children : nullptr;
 }
 
+/// Returns null unless the field is a column that the binder has added, perhaps with padding.
+const BoundColumnRefExpression* generated_column(Expression& field) {
+    static const std::string pad = builtin_name(kPadFunction);
+    if (const BoundArguments* const padded = call_arguments(field, pad.c_str()))
+        return generated_column(*padded->front());
+    const bool is_generated = field.GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF &&
+                              !field.GetQueryLocation().IsValid();
+    return is_generated ? &field.Cast<BoundColumnRefExpression>() : nullptr;
+}
+
 /// Returns null unless the expression is a whole-row reference.
 BoundArguments* whole_row_columns(Expression& expression) {
     BoundArguments* const columns = call_arguments(expression, "struct_pack");
-    const auto is_generated = [](const BoundPtr& column) {
-        return column->GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF &&
-               !column->GetQueryLocation().IsValid();
+    const auto is_generated = [](const BoundPtr& field) {
+        return generated_column(*field) != nullptr;
     };
     return columns != nullptr && std::ranges::all_of(*columns, is_generated) ? columns : nullptr;
 }
@@ -173,7 +183,7 @@ class NullRewriter {
     void make_null_if_unmatched(LogicalOperator& plan, BoundPtr& row) {
         const BoundArguments* const columns = whole_row_columns(*row);
         if (columns == nullptr || columns->empty()) return;
-        const auto& first = columns->front()->Cast<BoundColumnRefExpression>();
+        const BoundColumnRefExpression& first = *generated_column(*columns->front());
         const MatchMarker marker = find_marker(plan, first, enclosing_);
         if (!marker) return;
         BoundArguments witnesses;

@@ -56,6 +56,16 @@ TEST_CASE("char(n) is padded, and its trailing spaces do not count") {
     }
 }
 
+TEST_CASE("an unmatched row of an outer join is NULL, also if it has a char(n)") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (c char(2), a char(2)[], n int)") == "");
+    REQUIRE(sql("INSERT INTO t VALUES ('a', NULL, 1)") == "");
+    const std::string from = " FROM generate_series(1, 2) i LEFT JOIN t ON n = i";
+    check_statements(sql, {{"SELECT json_agg(t ORDER BY i)" + from + " WHERE i = 2", "[null]\n"},
+                           {"SELECT coalesce(to_json(t)::text, '-')" + from + " ORDER BY i",
+                            "{\"c\":\"a \",\"a\":null,\"n\":1}\n-\n"}});
+}
+
 TEST_CASE("a function that needs the padding of a bpchar of unknown length is rejected") {
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE t (c bpchar)") == "");
