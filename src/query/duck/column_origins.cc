@@ -70,6 +70,14 @@ bool is_literal_or_parameter(Expression& expression) {
     return kind == ExpressionClass::BOUND_CONSTANT || kind == ExpressionClass::BOUND_PARAMETER;
 }
 
+/// DuckDB binds `ARRAY(query)` as a CASE that has this branch.
+bool is_empty_array(Expression& expression) {
+    const Expression& inner = without_casts(expression);
+    if (inner.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return false;
+    const auto& call = inner.Cast<duckdb::BoundFunctionExpression>();
+    return call.function.name == "list_value" && call.children.empty();
+}
+
 Branches places_in(duckdb::vector<BoundPtr>& expressions) {
     Branches places;
     for (BoundPtr& expression : expressions) places.push_back(&expression);
@@ -109,8 +117,15 @@ std::string ColumnOrigins::type_of(duckdb::ColumnBinding binding) {
 std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBinding binding) {
     const duckdb::idx_t column = binding.column_index;
     switch (source.type) {
-        case Operator::LOGICAL_GET:
-            return scanned_type(source.Cast<duckdb::LogicalGet>(), column);
+        case Operator::LOGICAL_GET: {
+            const auto& get = source.Cast<duckdb::LogicalGet>();
+            if (get.function.name != "unnest" || get.children.empty())
+                return scanned_type(get, column);
+            const auto& ids = get.GetColumnIds();
+            const bool is_element = column < ids.size() && ids[column].GetPrimaryIndex() == 0;
+            const std::string type = type_of(get.children[0]->GetColumnBindings().at(0));
+            return is_element && ddl::is_padded(type) ? type : "";
+        }
         case Operator::LOGICAL_INSERT:
         case Operator::LOGICAL_UPDATE:
         case Operator::LOGICAL_DELETE:
@@ -260,7 +275,7 @@ std::string ColumnOrigins::padded_type_of(const Branches& branches) {
     std::string first;
     bool is_mixed = false;
     for (BoundPtr* const branch : branches) {
-        if (has_no_value(**branch)) continue;
+        if (has_no_value(**branch) || is_empty_array(**branch)) continue;
         const std::string type = type_of(**branch);
         const bool is_padded = ddl::is_padded(type);
         if (!is_padded && type != kLiteralType && (first.empty() || !ddl::is_varchar(type)))

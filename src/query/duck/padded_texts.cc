@@ -44,6 +44,10 @@ constexpr std::string_view kPrintingFunctions[] = {"array_to_json",
                                                    "to_json",
                                                    "to_jsonb"};
 
+/// These compare the elements of their first argument with their second.
+constexpr std::string_view kSearchingFunctions[] = {
+    "&&", "<@", "@>", "array_position", "array_positions", "array_remove", "array_replace"};
+
 bool is_text_or_texts(const LogicalType& type) {
     if (type.id() != LogicalTypeId::LIST) return type == LogicalType::VARCHAR;
     return is_text_or_texts(duckdb::ListType::GetChildType(type));
@@ -125,6 +129,9 @@ class PaddingCorrector {
             auto& operands = expression.Cast<duckdb::BoundOperatorExpression>().children;
             for (std::size_t i = 1; i < operands.size(); ++i) compare(operands[0], operands[i]);
         } else if (auto* const call = as_bound_call(expression)) {
+            if (call->children.size() > 1 &&
+                std::ranges::count(kSearchingFunctions, plain_name(call->function.name)) > 0)
+                compare(call->children[0], call->children[1]);
             pad_arguments(*call);
         }
         if (is_text_or_texts(expression.return_type)) unite(ColumnOrigins::branches_of(expression));

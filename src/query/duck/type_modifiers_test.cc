@@ -66,6 +66,18 @@ TEST_CASE("an unmatched row of an outer join is NULL, also if it has a char(n)")
                             "{\"c\":\"a \",\"a\":null,\"n\":1}\n-\n"}});
 }
 
+TEST_CASE("the trailing spaces of an array's char(n) elements do not count") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (a char(2)[])") == "");
+    REQUIRE(sql("INSERT INTO t VALUES ('{a}')") == "");
+    check_statements(
+        sql,
+        {{R"(SELECT a @> '{"a "}', a && '{"a "}', '{"a "}' <@ a FROM t)", "true|true|true\n"},
+         {"SELECT array_position(a, 'a '), cardinality(array_remove(a, 'a ')) FROM t", "1|0\n"},
+         {"SELECT x, x = 'a ', n FROM t, unnest(a) WITH ORDINALITY u (x, n)", "a |true|1\n"},
+         {"SELECT ARRAY(SELECT a[1] FROM t)", "{\"a \"}\n"}});
+}
+
 TEST_CASE("a function that needs the padding of a bpchar of unknown length is rejected") {
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE t (c bpchar)") == "");
