@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include <duckdb/planner/expression/list.hpp>
 #include <duckdb/planner/operator/logical_cteref.hpp>
@@ -273,7 +274,7 @@ std::string ColumnOrigins::common_type(const Branches& branches) {
 /// PostgreSQL 15 §10.5: `text` wins over the others, and else the first type does.
 std::string ColumnOrigins::padded_type_of(const Branches& branches) {
     std::string first;
-    bool is_mixed = false;
+    std::set<std::optional<std::size_t>> lengths;
     for (BoundPtr* const branch : branches) {
         if (has_no_value(**branch) || is_empty_array(**branch)) continue;
         const std::string type = type_of(**branch);
@@ -281,9 +282,13 @@ std::string ColumnOrigins::padded_type_of(const Branches& branches) {
         if (!is_padded && type != kLiteralType && (first.empty() || !ddl::is_varchar(type)))
             return {};
         if (is_padded && first.empty()) first = type;
-        is_mixed = is_mixed || !is_padded || ddl::length_of(type) != ddl::length_of(first);
+        // A literal of the same length, as in `coalesce(flag, 'N')`, keeps the type.
+        if (const std::string* const text = literal_in(**branch))
+            lengths.insert(count_characters(*text));
+        else
+            lengths.insert(is_padded ? ddl::length_of(type) : std::nullopt);
     }
-    return is_mixed && !first.empty() ? std::string(kAnyChar) : first;
+    return lengths.size() > 1 && !first.empty() ? std::string(kAnyChar) : first;
 }
 
 const duckdb::TableCatalogEntry* written_table(LogicalOperator& plan) {

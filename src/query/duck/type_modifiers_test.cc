@@ -78,6 +78,15 @@ TEST_CASE("the trailing spaces of an array's char(n) elements do not count") {
          {"SELECT ARRAY(SELECT a[1] FROM t)", "{\"a \"}\n"}});
 }
 
+TEST_CASE("a literal of the same length does not make the length of a char(n) unknown") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (c char(2))") == "");
+    REQUIRE(sql("INSERT INTO t VALUES ('a'), (NULL)") == "");
+    const std::string from = " FROM (SELECT coalesce(c, 'no') AS c FROM t) u ORDER BY c";
+    check_statements(sql, {{"SELECT c, c LIKE '_ ', to_json(u)" + from,
+                            "a |true|{\"c\":\"a \"}\nno|false|{\"c\":\"no\"}\n"}});
+}
+
 TEST_CASE("a function that needs the padding of a bpchar of unknown length is rejected") {
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE t (c bpchar)") == "");
