@@ -272,7 +272,20 @@ Value count_arguments(Call& call) {
     return Value::INTEGER(count);
 }
 
+/// Returns the fraction or array of fractions of a descending percentile. DuckDB would sort in
+/// ascending order if all of them were zero (`reverse_zero_percentile`).
+Value descending_fractions(Call& call) {
+    const std::string text = call.value(0).ToString();
+    if (text.contains('0') && text.find_first_of("123456789") == std::string::npos)
+        raise({.sqlstate = "0A000",
+               .message = "a descending percentile of 0 is supported only as a single literal",
+               .hint = "Use max(), or the fraction 1 in ascending order."});
+    return call.value(0);
+}
+
 constexpr Builtin kNumberBuiltins[] = {
+    {"descending_fractions", "float -> float", descending_fractions},
+    {"descending_fractions", "array -> array", descending_fractions},
     {"to_char", "numeric text -> text", number_text},
     {"to_number", "text text -> numeric", to_number},
     {"div", "numeric numeric -> huge", whole_quotient},

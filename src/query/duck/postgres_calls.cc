@@ -283,9 +283,10 @@ void reverse_zero_percentile(FunctionExpression& call) {
         return;
     const Value* const fraction = constant_in(*call.children[0]);
     duckdb::OrderType& order = call.order_bys->orders[0].type;
-    if (order != duckdb::OrderType::DESCENDING || fraction == nullptr ||
-        !fraction->type().IsNumeric() || fraction->GetValue<double>() != 0)
-        return;
+    if (order != duckdb::OrderType::DESCENDING) return;
+    if (fraction == nullptr || !fraction->type().IsNumeric())
+        return wrap_in_formula(call.children[0], R"("pg:descending_fractions"($1))");
+    if (fraction->GetValue<double>() != 0) return;
     order = duckdb::OrderType::ASCENDING;
     call.children[0] = duckdb::make_uniq<duckdb::ConstantExpression>(Value::INTEGER(1));
 }

@@ -31,6 +31,20 @@ TEST_CASE("functions that return sets give rows") {
     CHECK(sql("SELECT count(*), max(n) FROM t") == "7|7\n");
 }
 
+TEST_CASE("a descending percentile of zero is never the minimum") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    const auto query = [](const std::string& fraction) {
+        return "SELECT percentile_disc(" + fraction +
+               ") WITHIN GROUP (ORDER BY i DESC) FROM generate_series(1, 10) i";
+    };
+    CHECK(sql(query("0")) == "10\n");
+    CHECK(sql(query("$1"), {"0.2"}) == "9\n");
+    CHECK(sql(query("0.1 + 0.1")) == "9\n");
+    CHECK(sql(query("$1"), {"0"}).contains("0A000"));
+    CHECK(sql(query("ARRAY[0.0]")).contains("0A000"));
+    CHECK(!sql(query("ARRAY[0, 0.5]")).contains("0A000"));
+}
+
 TEST_CASE("a series has the type of its arguments, also in a copied plan") {
     TestingSession sql(std::make_shared<TestingLog>());
     CHECK(sql("SELECT sum(i) / 4 FROM generate_series(1, $1::INT) i", {"4"}) == "2\n");
