@@ -5,18 +5,18 @@
 #include <functional>
 #include <utility>
 
-#include "partition/decoding.h"
+#include "kafka/compute_pool.h"
 #include "port/task.h"
 
 namespace dlog::web {
 
 /// Runs `work` in the compute pool if the text is large, and at once otherwise.
-[[nodiscard]] inline port::Task<void> work_on_text(partition::Offload offload,
+[[nodiscard]] inline port::Task<void> work_on_text(node::Core* home, const access::Caller* caller,
                                                    std::size_t size_bytes,
                                                    std::move_only_function<void()> work) {
     constexpr std::size_t kOnLoopBytes = 256 << 10;
     if (size_bytes <= kOnLoopBytes) co_return work();
-    co_await offload(std::move(work));
+    co_await kafka::offload_for(*home, *caller)(std::move(work));
 }
 
 }  // namespace dlog::web

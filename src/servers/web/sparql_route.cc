@@ -205,7 +205,7 @@ port::Task<Response> handle_sparql(sql::Service* service, node::Core* home, http
                                    access::Caller caller) {
     std::expected<Question, Response> question;
     std::string statement;
-    co_await work_on_text(kafka::offload_for(*home, caller), request.body.size(), [&] {
+    co_await work_on_text(home, &caller, request.body.size(), [&] {
         question = read_question(request);
         if (question) statement = statement_for(*question);
     });

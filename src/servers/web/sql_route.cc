@@ -7,7 +7,6 @@
 #include "base/quotes.h"
 #include "http/accept.h"
 #include "http/response.h"
-#include "kafka/compute_pool.h"
 #include "port/clock.h"
 #include "web/answer_stream.h"
 #include "web/json_answer.h"
@@ -67,7 +66,7 @@ port::Task<http::Response> answer_cypher(sql::Service* service, node::Core* home
     if (graph == nullptr) {
         co_return http::say(400, "name the graph, as in /v1/cypher?graph=social");
     }
-    co_await work_on_text(kafka::offload_for(*home, caller), request.body.size(), [&] {
+    co_await work_on_text(home, &caller, request.body.size(), [&] {
         request.body = "CALL cypher(" + in_quotes(*graph, '\'') + ", " +
                        in_quotes(request.body, '\'') + ", " +
                        in_quotes(parameters == nullptr ? "{}" : *parameters, '\'') + ')';
