@@ -231,7 +231,8 @@ def large_cluster(node: Node, topics: dict[str, range]):
         for name, partitions in topics.items()])
     yield "Fetch from all"
     call(node, "OffsetCommit", 9, GroupId="all", GenerationIdOrMemberEpoch=-1, Topics=[
-        {"Name": name, "Partitions": [{"PartitionIndex": i} for i in partitions]} for name, partitions in topics.items()])
+        {"Name": name, "Partitions": [{"PartitionIndex": i} for i in partitions]}
+        for name, partitions in topics.items()])
     yield "OffsetCommit for all"
     call(node, "OffsetFetch", 9, Groups=[{"GroupId": "all", "Topics": None}])
     yield "OffsetFetch of all"
@@ -349,8 +350,10 @@ def grpc(node: Node):
             calls = [channel.unary_unary(path).future(b"\n\0" * 2_000_000) for _ in range(16)]
             codes = {one.code().name for one in calls}
         yield f"16 calls of 4 MB, {label} ({', '.join(codes)})"
-    fields = {":method": "POST", ":scheme": "http", ":authority": "a", ":path": path, "content-type": "application/grpc"}
-    head = b"".join(bytes([0, len(name), *name.encode(), len(value), *value.encode()]) for name, value in fields.items())
+    fields = {":method": "POST", ":scheme": "http", ":authority": "a", ":path": path,
+              "content-type": "application/grpc"}
+    head = b"".join(bytes([0, len(name), *name.encode(), len(value), *value.encode()])
+                    for name, value in fields.items())
     floods = {"100000 calls": b"".join(h2(1, 4, i, head) + h2(0, 1, i, bytes(5)) for i in range(1, 200_000, 2)),
               "1000000 empty frames": h2(1, 4, 1, head) + h2(0, 0, 1) * 1_000_000,
               "1000000 pings": h2(6, 0, 0, bytes(8)) * 1_000_000,
