@@ -43,7 +43,7 @@ ACCEPTED: dict[str, list[Accepted]] = {
         LONG_OVERLAY,
         Accepted(r"regexp_|!?~\*?\(|substring", r"^value.*[^\x00-\x7f].*'(\\[wsy]|\[\[:upper:)",
                  'Character classes are ASCII, as in PostgreSQL with DLog\'s lc_ctype "C". The test uses C.UTF-8.'),
-        Accepted(r"::bpchar|.*\(bpchar", r"^rejects.*trailing spaces.*|^value.*'b'; PostgreSQL: 'b +'",
+        Accepted(r"::bpchar|.*\(bpchar", r"^rejects.*trailing spaces.*|^value.*'b?'; PostgreSQL: 'b? +'",
                  "A bpchar without a length loses its trailing spaces (docs/limitations.md)."),
         Accepted("chr", r"^accepts: chr\('0'", "Text may contain NUL, since records may."),
         Accepted("like escape", "^accepts: NULL", "The escape character is not checked if the text is NULL."),

@@ -35,7 +35,7 @@ std::optional<idx_t> inserted_place(const ColumnPlaces& places, const ColumnDefi
 class AssignmentFitter {
   public:
     AssignmentFitter(duckdb::Binder& binder, duckdb::LogicalOperator& write)
-        : binder_(binder), table_(*written_table(write)), origins_(write) {}
+        : binder_(binder), table_(*write_target(write)), origins_(write) {}
 
     void fit_insert(duckdb::LogicalInsert& insert) {
         fit_defaults(insert.bound_defaults);
@@ -133,7 +133,7 @@ class AssignmentFitter {
 
 void fit_assigned_values(duckdb::Binder& binder, duckdb::LogicalOperator& plan,
                          const ConflictClause& clause) {
-    if (plan.type == Operator::LOGICAL_INSERT && written_table(plan)->IsDuckTable()) {
+    if (plan.type == Operator::LOGICAL_INSERT && write_target(plan)->IsDuckTable()) {
         AssignmentFitter(binder, plan).fit_insert(plan.Cast<duckdb::LogicalInsert>());
     } else if (plan.type == Operator::LOGICAL_UPDATE) {
         auto& update = plan.Cast<duckdb::LogicalUpdate>();

@@ -131,7 +131,7 @@ std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBindin
         case Operator::LOGICAL_UPDATE:
         case Operator::LOGICAL_DELETE:
         case Operator::LOGICAL_MERGE_INTO: {
-            const duckdb::TableCatalogEntry& table = *written_table(source);
+            const duckdb::TableCatalogEntry& table = *write_target(source);
             if (column >= table.GetColumns().LogicalColumnCount()) return {};
             return declared_type_of(table, table.GetColumn(duckdb::LogicalIndex(column)).Name());
         }
@@ -291,7 +291,7 @@ std::string ColumnOrigins::padded_type_of(const Branches& branches) {
     return lengths.size() > 1 && !first.empty() ? std::string(kAnyChar) : first;
 }
 
-const duckdb::TableCatalogEntry* written_table(LogicalOperator& plan) {
+const duckdb::TableCatalogEntry* write_target(LogicalOperator& plan) {
     switch (plan.type) {
         case Operator::LOGICAL_INSERT:
             return &plan.Cast<duckdb::LogicalInsert>().table;

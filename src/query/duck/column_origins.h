@@ -51,7 +51,7 @@ class ColumnOrigins {
                                            const std::string& column);
 
 /// Null unless the operator is an INSERT, UPDATE, DELETE or MERGE.
-[[nodiscard]] const duckdb::TableCatalogEntry* written_table(duckdb::LogicalOperator& plan);
+[[nodiscard]] const duckdb::TableCatalogEntry* write_target(duckdb::LogicalOperator& plan);
 
 [[nodiscard]] duckdb::Expression& without_casts(duckdb::Expression& expression);
 

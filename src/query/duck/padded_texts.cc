@@ -53,7 +53,7 @@ bool is_text_or_texts(const LogicalType& type) {
     return is_text_or_texts(duckdb::ListType::GetChildType(type));
 }
 
-BoundFunctionExpression* as_bound_call(Expression& expression) {
+BoundFunctionExpression* scalar_call_in(Expression& expression) {
     if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return nullptr;
     return &expression.Cast<BoundFunctionExpression>();
 }
@@ -80,7 +80,7 @@ bool ignores_padding(const BoundFunctionExpression& call) {
 bool is_quantified_match(BoundFunctionExpression& call) {
     if (call.function.name != "list_transform" || !call.bind_info) return false;
     const auto& body = call.bind_info->Cast<duckdb::ListLambdaBindData>().lambda_expr;
-    const auto* const match = body ? as_bound_call(*body) : nullptr;
+    const auto* const match = body ? scalar_call_in(*body) : nullptr;
     return match != nullptr && is_pattern_match(*match) &&
            match->children[0]->GetExpressionClass() == ExpressionClass::BOUND_REF;
 }
@@ -128,7 +128,7 @@ class PaddingCorrector {
         } else if (type == COMPARE_IN || type == COMPARE_NOT_IN) {
             auto& operands = expression.Cast<duckdb::BoundOperatorExpression>().children;
             for (std::size_t i = 1; i < operands.size(); ++i) compare(operands[0], operands[i]);
-        } else if (auto* const call = as_bound_call(expression)) {
+        } else if (auto* const call = scalar_call_in(expression)) {
             if (call->children.size() > 1 &&
                 std::ranges::count(kSearchingFunctions, plain_name(call->function.name)) > 0)
                 compare(call->children[0], call->children[1]);
@@ -140,8 +140,8 @@ class PaddingCorrector {
   private:
     void compare(BoundPtr& left, BoundPtr& right) {
         if (left->return_type.id() == LogicalTypeId::STRUCT) {
-            auto* const first = as_bound_call(without_casts(*left));
-            auto* const second = as_bound_call(without_casts(*right));
+            auto* const first = scalar_call_in(without_casts(*left));
+            auto* const second = scalar_call_in(without_casts(*right));
             if (first == nullptr || second == nullptr || first->function.name != "row" ||
                 second->function.name != "row" || first->children.size() != second->children.size())
                 return;
@@ -221,7 +221,7 @@ class PaddingCorrector {
 
 /// A cast from one text type to another only had to be seen by `ColumnOrigins`.
 void remove_text_casts(BoundPtr& expression) {
-    auto* const call = as_bound_call(*expression);
+    auto* const call = scalar_call_in(*expression);
     if (call == nullptr || plain_name(call->function.name) != kFitFunction) return;
     const std::string* const declared = literal_in(*call->children.back());
     if (declared == nullptr || ddl::has_modifier(*declared)) return;
