@@ -35,10 +35,21 @@ class MarkedPartition {
         return end;
     }
 
+    /// Deletes the partition without opening it.
+    void restart_and_remove() {
+        world_.restart(host);
+        REQUIRE(sim::run_task(world_, host.ports(), remove()));
+        world_.kill(host);
+    }
+
     sim::Host& host = world_.add_host("node");
     const std::string directory = partition_folder("data", kKey);
 
   private:
+    port::Task<void> remove() {
+        REQUIRE((co_await shard_on(host).remove(kKey.topic_id, kKey.partition)).has_value());
+    }
+
     port::Task<void> append(int batches, Result<Offset>* end) {
         storage::LogConfig config;
         config.segment_bytes = 2'000;
@@ -69,6 +80,15 @@ TEST_CASE("a partition whose directory was deleted stays closed until its marker
     CHECK(partition.host.log().has("delete the marker to accept the loss"));
     REQUIRE(image.remove(segment_marker_path("data", kKey)).has_value());
     CHECK(partition.reopen_and_append(0) == Offset{0});
+}
+
+TEST_CASE("the marker of a partition that is not open is deleted with the partition") {
+    MarkedPartition partition;
+    auto& image = partition.host.disk().image;
+    REQUIRE(partition.reopen_and_append(1) == Offset{1});
+    REQUIRE(image.remove_all(partition.directory).has_value());
+    partition.restart_and_remove();
+    CHECK(image.files_under("data/last-segments").empty());
 }
 
 TEST_CASE("the deletion of a last segment that no checkpoint lists is detected") {

@@ -122,7 +122,13 @@ Task<Result<void>> Shard::remove(TopicId topic, PartitionId partition) {
         co_return co_await delete_files(services_.get(), key);
     }
     const auto found = partitions_.find(id);
-    if (found == partitions_.end()) co_return {};
+    if (found == partitions_.end()) {
+        // A replica that could not be opened has left its marker.
+        const PartitionKey key{.topic = {}, .topic_id = topic, .partition = partition};
+        (void)co_await services_->ports.disk.remove(
+            segment_marker_path(services_->config.data_dir, key));
+        co_return {};
+    }
     const PartitionPtr removed = found->second;
     partitions_.erase(found);
     removed->close();
