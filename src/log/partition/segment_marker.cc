@@ -27,6 +27,13 @@ static_assert(storage::kCrcAt == sizeof(Offset::value));
 
 }  // namespace
 
+std::optional<Offset> decode_segment_marker(ByteView bytes) {
+    if (bytes.size() != kMarkerBytes) return std::nullopt;
+    const auto crc = load_little_endian<std::uint32_t>(bytes.data() + storage::kCrcAt);
+    if (crc != storage::file_crc(bytes)) return std::nullopt;
+    return Offset(load_little_endian<std::int64_t>(bytes.data()));
+}
+
 SegmentMarker::SegmentMarker(ShardServices& services, const PartitionKey& key)
     : services_(services), path_(segment_marker_path(services.config.data_dir, key)) {}
 
@@ -39,9 +46,7 @@ Task<DiskResult<std::optional<Offset>>> SegmentMarker::read() {
     // An unreadable marker must not take an intact partition offline.
     const auto count = co_await disk.read(*std::move(file), 0, bytes.mutable_view());
     if (count != kMarkerBytes) co_return std::nullopt;
-    const auto crc = load_little_endian<std::uint32_t>(bytes.data() + storage::kCrcAt);
-    if (crc != storage::file_crc(bytes.view())) co_return std::nullopt;
-    co_return Offset(load_little_endian<std::int64_t>(bytes.data()));
+    co_return decode_segment_marker(bytes.view());
 }
 
 Task<void> SegmentMarker::write(Offset segment) {

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "partition/partition_types.h"
 #include "port/disk.h"
@@ -15,6 +16,9 @@
 namespace dlog::partition {
 
 struct ShardServices;
+
+/// Returns the base offset in a marker file, or nothing if the file is torn.
+[[nodiscard]] std::optional<Offset> decode_segment_marker(ByteView bytes);
 
 /// Belongs to one core.
 ///

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "cli/files/other_files.h"
 #include "cli/files/segment_scan.h"
+#include "partition/segment_marker.h"
 #include "replicas/missing_journal.h"
 #include "storage/checkpoint.h"
 #include "storage/index.h"
@@ -27,6 +28,8 @@ namespace fs = std::filesystem;
 struct PartitionFiles {
     std::string folder;
     std::vector<std::string> names;
+    /// The last segment according to the partition's marker.
+    std::optional<Offset> marked;
 };
 
 /// The results of reading one segment file.
@@ -68,6 +71,7 @@ class PartitionCheck {
             previous = std::move(facts);
         }
         check_missing_segments();
+        check_marked_segment(previous ? previous->end_offset : Offset{0});
     }
 
   private:
@@ -231,6 +235,18 @@ class PartitionCheck {
         }
     }
 
+    /// Applies the rule of `partition::open_log`.
+    void check_marked_segment(Offset end) {
+        if (image_ && !image_->segments.empty()) {
+            end = std::max(end, image_->segments.back().end_offset);
+        }
+        if (!files_.marked || end > *files_.marked) return;
+        const std::string name =
+            storage::segment_file_name(*files_.marked, storage::FileKind::kLog);
+        if (std::ranges::find(files_.names, name) != files_.names.end()) return;
+        note(path_of(name), 0, "is missing: it was the last segment", true);
+    }
+
     void check_index(const SegmentFacts& facts,
                      const std::map<storage::FileKind, std::string>& kinds) {
         const auto offsets = kinds.find(storage::FileKind::kIndex);
@@ -313,6 +329,35 @@ std::expected<FoundFiles, std::string> find_files(const std::string& folder) {
     return found;
 }
 
+/// Assigns each marker in `last-segments` to its partition, and reports those without one.
+void read_markers(const fs::path& folder, FoundFiles& found, CheckReport& report) {
+    constexpr std::size_t kTopicIdDigits = 32;
+    constexpr std::size_t kDigitsInDirectory = 8;
+    std::map<std::string, PartitionFiles*> by_directory;
+    for (auto& [path, files] : found.partitions) {
+        const fs::path within = fs::path(path).lexically_relative(folder);
+        if (*within.begin() == "topics") by_directory.emplace(within.filename(), &files);
+    }
+    for (const std::string& path : found.others) {
+        const fs::path within = fs::path(path).lexically_relative(folder);
+        const std::string name = within.filename();
+        if (within.parent_path() != "last-segments" || name.size() <= kTopicIdDigits) continue;
+        const auto bytes = read_whole(path, kSmallFileBytesMax);
+        const auto marked = bytes ? partition::decode_segment_marker(*bytes) : std::nullopt;
+        if (!marked) continue;
+        const std::string directory =
+            name.substr(kTopicIdDigits + 1) + '-' + name.substr(0, kDigitsInDirectory);
+        if (const auto files = by_directory.find(directory); files != by_directory.end()) {
+            files->second->marked = marked;
+            continue;
+        }
+        report.findings.push_back({path, 0,
+                                   "the log in topics/*/" + directory +
+                                       " is missing; if its topic was deleted, delete this marker",
+                                   true});
+    }
+}
+
 /// Finds what a node's folder lacks. Only a node makes the file `lock`.
 void check_missing_files(const std::string& folder, std::span<const std::string> others,
                          CheckReport& report) {
@@ -376,10 +421,11 @@ std::string check_json(const CheckReport& report, bool is_quiet) {
 }
 
 std::expected<CheckReport, std::string> check_folder(const std::string& folder) {
-    DLOG_TRY_ASSIGN(const FoundFiles found, find_files(folder));
+    DLOG_TRY_ASSIGN(FoundFiles found, find_files(folder));
     CheckReport report;
     report.partitions = found.partitions.size();
     check_missing_files(folder, found.others, report);
+    read_markers(folder, found, report);
     for (const std::string& path : found.others) {
         const FileCondition file = check_other_file(path);
         if (file.state == FileState::kWell) continue;

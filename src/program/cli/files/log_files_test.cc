@@ -19,6 +19,7 @@
 #include "record/builder.h"
 #include "sealing/keyring.h"
 #include "storage/checkpoint.h"
+#include "storage/file_crc.h"
 #include "storage/index.h"
 #include "storage/segment.h"
 
@@ -239,6 +240,25 @@ TEST_CASE("a file of another program is named, and one that a node lacks") {
     const CheckReport without_votes = check_with("groups-2-1-of-2.journal", votes.view());
     CHECK(without_votes.has_damage());
     CHECK(all_text(without_votes).contains("groups-2-0-of-2.journal at 0: is missing"));
+}
+
+TEST_CASE("a marker reveals a deleted directory, and a last segment that no checkpoint lists") {
+    const DataFolder folder;
+    const std::string markers = folder.temporary.path + "/last-segments/";
+    fs::create_directories(markers);
+    const auto check_with_marker = [&](std::int64_t segment) {
+        std::vector<std::uint8_t> bytes(storage::kCrcAt + sizeof(std::uint32_t));
+        store_little_endian(bytes.data(), segment);
+        store_little_endian(bytes.data() + storage::kCrcAt, storage::file_crc(bytes));
+        write_file(markers + std::string(32, '0') + "-0", bytes);
+        return folder.check();
+    };
+    CHECK(check_with_marker(40).findings.empty());
+    // Compaction has merged this segment into its predecessor.
+    CHECK(check_with_marker(20).findings.empty());
+    CHECK(all_text(check_with_marker(60)).contains("60.log at 0: is missing"));
+    fs::remove_all(folder.partition);
+    CHECK(folder.check().has_damage());
 }
 
 TEST_CASE("missing segments, foreign offsets and damaged small files are named") {

@@ -105,7 +105,8 @@ FileCondition check_other_file(const std::string& path) {
     std::string_view rest = path;
     const std::string_view name = take_name(rest);
     const std::string_view folder = take_name(rest);
-    if (is_disposable(folder, name)) return {};
+    // A start ignores a torn marker, and writes it again.
+    if (is_disposable(folder, name) || folder == "last-segments") return {};
     if (name.ends_with(".tmp")) {
         return {.state = FileState::kLeftover,
                 .text = "was being written when the node ended; the next start does without it"};
