@@ -188,8 +188,8 @@ class Attempt {
         }
         if (found.reports.empty()) {
             return unavailable(
-                "No replica is left. Start one of its nodes again; with an empty "
-                "data folder the partition can begin again, empty.");
+                "No replica is available. If one of its nodes is up, that node's log says why. "
+                "Otherwise start one; with an empty data directory the partition begins empty.");
         }
         const raft::Rescue& last = one.topic->partition(one.number).rescue;
         const raft::Diagnosis diagnosis = raft::diagnose(found.reports, last.id);

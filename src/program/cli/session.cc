@@ -50,7 +50,7 @@ std::string_view advice(const client::Error& error) {
         case ErrorCode::kRecordListTooLarge:
             return "raise the topic's max.message.bytes, or send smaller records";
         case ErrorCode::kKafkaStorageError:
-            return "the node's disk is full or failing; its log says more";
+            return "the node's disk is full or failing, or files are missing; its log says more";
         default:
             return {};
     }

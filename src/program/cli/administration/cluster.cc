@@ -238,9 +238,12 @@ Task<int> status(Session& session, bool waits, bool is_json) {
     }
     static_cast<void>(write_out(is_json ? overview_json(overview) : overview_text(overview)));
     if (overview.without_leader == 0 || is_json) co_return kOk;
-    co_return tell(kOk, plural(overview.without_leader, "partition") +
-                            " without a leader\n  start the nodes that are down; if their data is "
-                            "lost for good, see `dlog cluster rescue --dry-run`");
+    const bool are_all_up =
+        std::ranges::all_of(overview.nodes, [](const auto& node) { return node.second.is_up; });
+    co_return tell(kOk, plural(overview.without_leader, "partition") + " without a leader\n  " +
+                            (are_all_up ? "if that lasts, the nodes' logs say why"
+                                        : "start the nodes that are down") +
+                            "; if data is lost for good, see `dlog cluster rescue --dry-run`");
 }
 
 std::expected<std::int32_t, std::string> node_of(const Invocation& invocation) {
