@@ -24,6 +24,7 @@
 #include <duckdb/storage/table/scan_state.hpp>
 #include <duckdb/transaction/duck_transaction.hpp>
 
+#include "duck/column_origins.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "duck/transaction_hooks.h"
@@ -302,21 +303,6 @@ struct TemporaryState : duckdb::ClientContextState {
 };
 
 /// The table whose rows the operator changes; null if it changes none.
-const duckdb::TableCatalogEntry* written_table(duckdb::LogicalOperator& plan) {
-    switch (plan.type) {
-        case Operator::LOGICAL_INSERT:
-            return &plan.Cast<duckdb::LogicalInsert>().table;
-        case Operator::LOGICAL_UPDATE:
-            return &plan.Cast<duckdb::LogicalUpdate>().table;
-        case Operator::LOGICAL_DELETE:
-            return &plan.Cast<duckdb::LogicalDelete>().table;
-        case Operator::LOGICAL_MERGE_INTO:
-            return &plan.Cast<duckdb::LogicalMergeInto>().table;
-        default:
-            return nullptr;
-    }
-}
-
 bool changes_temporary_entries(duckdb::LogicalOperator& plan) {
     switch (plan.type) {
         case Operator::LOGICAL_CREATE_TABLE:
@@ -343,7 +329,7 @@ bool changes_temporary_entries(duckdb::LogicalOperator& plan) {
 
 void note_temporary_change(ClientContext& context, duckdb::LogicalOperator& plan) {
     if (context.transaction.IsAutoCommit()) return;
-    const duckdb::TableCatalogEntry* const table = written_table(plan);
+    const duckdb::TableCatalogEntry* const table = write_target(plan);
     if (table != nullptr ? !table->catalog.IsTemporaryCatalog() : !changes_temporary_entries(plan))
         return;
     const auto entries =
