@@ -82,10 +82,15 @@ port::Task<Result<SettingValues>> read_value_settings(Cluster* cluster, std::str
         for (const Setting& one : *all) values.emplace(one.name, one.value.value_or(""));
         co_return values;
     }
-    if (all.error().code == protocol::ErrorCode::kTopicAuthorizationFailed) {
-        std::vector<std::string> names = {"constraints", "model", "schema"};
-        DLOG_CO_TRY_ASSIGN(values, co_await describe_table_settings(*cluster, std::move(topic),
-                                                                    std::move(names), deadline));
+    if (all.error().code != protocol::ErrorCode::kTopicAuthorizationFailed)
+        co_return unexpected(all.error());
+    std::vector<std::string> names = {"model", "schema", "constraints"};
+    DLOG_CO_TRY_ASSIGN(values, co_await describe_table_settings(*cluster, topic, names, deadline));
+    if (values.empty()) {
+        // A node from before feature level 12 denies a request that names the constraints.
+        names.pop_back();
+        DLOG_CO_TRY_ASSIGN(values,
+                           co_await describe_table_settings(*cluster, topic, names, deadline));
     }
     if (values.empty()) co_return unexpected(all.error());
     co_return values;
