@@ -283,7 +283,8 @@ std::string ColumnOrigins::padded_type_of(const Branches& branches) {
             return {};
         if (is_padded && first.empty()) first = type;
         // A literal of the same length, as in `coalesce(flag, 'N')`, keeps the type.
-        if (const std::string* const text = literal_in(**branch))
+        const std::string* const text = literal_in(without_casts(**branch));
+        if (text != nullptr && !(*branch)->return_type.IsNested())
             lengths.insert(count_characters(*text));
         else
             lengths.insert(is_padded ? ddl::length_of(type) : std::nullopt);

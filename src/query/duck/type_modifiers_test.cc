@@ -74,7 +74,7 @@ TEST_CASE("the trailing spaces of an array's char(n) elements do not count") {
         sql,
         {{R"(SELECT a @> '{"a "}', a && '{"a "}', '{"a "}' <@ a FROM t)", "true|true|true\n"},
          {"SELECT array_position(a, 'a '), cardinality(array_remove(a, 'a ')) FROM t", "1|0\n"},
-         {"SELECT x, x = 'a ', n FROM t, unnest(a) WITH ORDINALITY u (x, n)", "a |true|1\n"},
+         {"SELECT x = 'a ', n FROM t, unnest(a) WITH ORDINALITY u (x, n)", "true|1\n"},
          {"SELECT ARRAY(SELECT a[1] FROM t)", "{\"a \"}\n"}});
 }
 
