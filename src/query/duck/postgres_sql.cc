@@ -136,17 +136,45 @@ class Translator {
         }
     }
 
+    /// In ORDER BY and DISTINCT ON, the name of an output hides an input column (PostgreSQL 15
+    /// §7.5), as in `SELECT a::INT ... ORDER BY a`. DuckDB knows only explicit aliases.
+    void name_sorted_outputs(duckdb::SelectNode& select) {
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(select, [&](ParsedPtr& key) {
+            if (key->GetExpressionClass() != ExpressionClass::COLUMN_REF) return;
+            const auto& names = key->Cast<duckdb::ColumnRefExpression>().column_names;
+            if (names.size() != 1) return;
+            const auto has_name = [&](const ParsedPtr& output) {
+                return duckdb::StringUtil::CIEquals(column_name(*output), names[0]);
+            };
+            if (std::ranges::count_if(select.select_list, has_name) != 1) return;
+            const auto output = std::ranges::find_if(select.select_list, has_name);
+            if ((*output)->HasAlias() ||
+                (*output)->GetExpressionClass() == ExpressionClass::COLUMN_REF)
+                return;
+            ++change_count_;
+            const auto is_open = [](const ParsedPtr& one) { return may_expand(*one); };
+            if (std::any_of(select.select_list.begin(), output, is_open))
+                return (*output)->SetAlias(column_name(**output));
+            key = duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value::INTEGER(
+                static_cast<std::int32_t>(output - select.select_list.begin() + 1)));
+        });
+    }
+
+    /// Whether an output may stand for several columns.
+    static bool may_expand(const duckdb::ParsedExpression& output) {
+        return has_part(output, [](const duckdb::ParsedExpression& part) {
+            return part.GetExpressionClass() == ExpressionClass::STAR ||
+                   (part.GetExpressionClass() == ExpressionClass::FUNCTION &&
+                    part.Cast<duckdb::FunctionExpression>().function_name == "unnest");
+        });
+    }
+
     /// Names the last of these outputs by its position. Returns false if that is unknown, because
     /// an earlier one may stand for several columns.
     static bool name_last(std::span<const ParsedPtr> outputs, const std::string& name,
                           ColumnAliases& aliases) {
-        const auto may_expand = [](const duckdb::ParsedExpression& part) {
-            return part.GetExpressionClass() == ExpressionClass::STAR ||
-                   (part.GetExpressionClass() == ExpressionClass::FUNCTION &&
-                    part.Cast<duckdb::FunctionExpression>().function_name == "unnest");
-        };
         for (const ParsedPtr& output : outputs)
-            if (has_part(*output, may_expand)) return false;
+            if (may_expand(*output)) return false;
         for (std::size_t i = aliases.size(); i < outputs.size(); ++i)
             aliases.push_back(i + 1 == outputs.size() ? name : outputs[i]->GetName());
         return true;
@@ -216,6 +244,7 @@ class Translator {
         if (query.type == QueryNodeType::SELECT_NODE) {
             auto& select = query.Cast<duckdb::SelectNode>();
             visit(select.from_table);
+            name_sorted_outputs(select);
             visit_outputs(select.select_list, aliases);
             visit(select.groups.group_expressions);
             for (ParsedPtr* const condition :

@@ -15,7 +15,8 @@ namespace {
 using duckdb::LogicalTypeId;
 
 /// Lists within it are its further dimensions, even if their lengths differ.
-std::string array_text(duckdb::ClientContext& context, const duckdb::Value& list) {
+std::string array_text(duckdb::ClientContext& context, const duckdb::Value& list,
+                       decltype(&postgres_text) element_text) {
     const duckdb::LogicalType* element_type = &list.type();
     while (element_type->id() == LogicalTypeId::LIST)
         element_type = &duckdb::ListType::GetChildType(*element_type);
@@ -26,9 +27,9 @@ std::string array_text(duckdb::ClientContext& context, const duckdb::Value& list
         if (element.IsNull()) {
             text += "NULL";
         } else if (element.type().id() == LogicalTypeId::LIST) {
-            text += array_text(context, element);
+            text += array_text(context, element, element_text);
         } else {
-            forms::append_array_element(text, postgres_text(context, element), delimiter);
+            forms::append_array_element(text, element_text(context, element), delimiter);
         }
     }
     return text + '}';
@@ -40,7 +41,7 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
     char text[forms::kPrintedBytesMax];
     switch (value.type().id()) {
         case LogicalTypeId::LIST:
-            return array_text(context, value);
+            return array_text(context, value, postgres_text);
         case LogicalTypeId::INTERVAL: {
             const auto interval = value.GetValue<duckdb::interval_t>();
             return {text,
@@ -78,6 +79,7 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
 }
 
 std::string composite_text(duckdb::ClientContext& context, const duckdb::Value& value) {
+    if (value.type().id() == LogicalTypeId::LIST) return array_text(context, value, composite_text);
     if (value.type().id() != LogicalTypeId::STRUCT) return postgres_text(context, value);
     std::string text;
     for (const duckdb::Value& field : duckdb::StructValue::GetChildren(value)) {

@@ -31,6 +31,17 @@ TEST_CASE("functions that return sets give rows") {
     CHECK(sql("SELECT count(*), max(n) FROM t") == "7|7\n");
 }
 
+TEST_CASE("ORDER BY prefers an output's name to an input column, and rows print as rows") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    const std::string from = " FROM (VALUES ('10', [1, 9]), ('9', [2, 3])) t(a, b)";
+    CHECK(sql("SELECT a::INT" + from + " ORDER BY a") == "9\n10\n");
+    CHECK(sql("SELECT a::INT" + from + " ORDER BY t.a") == "10\n9\n");
+    CHECK(sql("SELECT a, b[2]" + from + " ORDER BY b") == "9|3\n10|9\n");
+    CHECK(sql("SELECT u.*, b[2]" + from + ", (SELECT 0 AS z) u ORDER BY b") == "0|3\n0|9\n");
+    CHECK(sql("SELECT count(*)" + from + " GROUP BY a ORDER BY count") == "1\n1\n");
+    CHECK(sql("SELECT array_agg(t)::TEXT FROM (VALUES (1, 'x')) t(a, b)") == "{\"(1,x)\"}\n");
+}
+
 TEST_CASE("a descending percentile of zero is never the minimum") {
     TestingSession sql(std::make_shared<TestingLog>());
     const auto query = [](const std::string& fraction) {
