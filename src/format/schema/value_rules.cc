@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/row_key.h"
 #include "base/text.h"
@@ -237,7 +238,12 @@ std::expected<ValueRules, std::string> ValueRules::of(const std::vector<Column>&
         rules.columns_.push_back({.name = column.name,
                                   .type = *std::move(type),
                                   .is_required = column.is_required && !column.is_key});
-        if (column.is_key) rules.key_.push_back(rules.columns_.back());
+        if (!column.is_key) continue;
+        rules.key_.push_back(rules.columns_.back());
+        // Only in a key does `char(n)` differ from the other texts.
+        const std::string declared = lower_ascii(column.type);
+        if (declared.starts_with("char") || declared.starts_with("bpchar"))
+            rules.key_.back().type.name = "CHAR";
     }
     return rules;
 }

@@ -82,6 +82,11 @@ TEST_CASE("the records' keys are checked by the columns of a PRIMARY KEY") {
     CHECK(judge("id DECIMAL(3,3) PRIMARY KEY", "-.500") == "");
     CHECK(judge("id DECIMAL(3,3) PRIMARY KEY", "-0.500") != "");
     CHECK(judge("a DECIMAL(3,3), b INTEGER, PRIMARY KEY (a, b)", "[\".500\",1]") == "");
+    CHECK(judge("id CHAR(2) PRIMARY KEY", "a") == "");
+    CHECK(judge("id CHAR(2) PRIMARY KEY", "a ") ==
+          "id: the key \"a \" is no CHAR as SQL writes it");
+    CHECK(judge("id VARCHAR(2) PRIMARY KEY", "a ") == "");
+    CHECK(judge("a bpchar, b INTEGER, PRIMARY KEY (a, b)", "[\"a \",1]") != "");
     constexpr std::string_view kTwo = "a BIGINT, b VARCHAR, c DATE, PRIMARY KEY (a, b)";
     CHECK(judge(kTwo, "[7,\"x\"]") == "");
     for (const char* const key : {"[7, \"x\"]", "[\"7\",\"x\"]", "[7,8]", "[7,null]", "[7,[]]"}) {

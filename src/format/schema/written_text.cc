@@ -150,6 +150,7 @@ bool is_written(std::string_view text, const ColumnType& type) {
         case TypeKind::kDecimal:
             return is_written_number(text, type.scale, type.width > type.scale);
         case TypeKind::kText:
+            if (type.name == "CHAR" && text.ends_with(' ')) return false;
             return is_utf8(text) && (type.name != "JSON" || is_json(text));
         case TypeKind::kDate:
             return is_infinite(text) || (skip_written_date(text) && text.empty());
