@@ -101,6 +101,18 @@ bool is_written_alike(const std::string& first, const std::string& second) {
     return family(first) == family(second);
 }
 
+/// Selects the rows whose records may have trailing spaces that only a `char(n)` hides. Kafka
+/// producers and older versions write them. A keyed table does not show its records.
+std::string may_hide_padding(const Table& table, const engine::Field& field) {
+    const std::string has_value = quoted(field.name) + " IS NOT NULL";
+    const bool hides_records =
+        table.topic != nullptr &&
+        (table.topic->is_keyed() || table.topic->find_field("_value") != nullptr);
+    if (hides_records) return has_value;
+    return "CASE WHEN " + has_value + " THEN (_value::json -> " + in_quotes(field.name, '\'') +
+           R"sql()::text ~ ' "\s*($|[],])' END)sql";
+}
+
 Done change_owner(Database& database, const std::vector<engine::TopicPtr>& sequences,
                   const std::string& table, const std::string& column) {
     for (const engine::TopicPtr& topic : sequences) {
@@ -223,9 +235,11 @@ Done change_type(Database& database, Table& table, const std::string& column,
     const std::string cast = assignment_cast(value, type);
     engine::Field& field = *table.find_field(column);
     DLOG_TRY(check_members_declared(database, table, field));
-    const std::string differs = is_written_alike(field.type, type)
-                                    ? cast + "::VARCHAR IS DISTINCT FROM " + name + "::VARCHAR"
-                                    : cast + " IS NOT NULL OR " + name + " IS NOT NULL";
+    std::string differs = is_written_alike(field.type, type)
+                              ? cast + "::VARCHAR IS DISTINCT FROM " + name + "::VARCHAR"
+                              : cast + " IS NOT NULL OR " + name + " IS NOT NULL";
+    if (is_padded(field.type) && !is_padded(type) && !field.is_key)
+        differs += " OR " + may_hide_padding(table, field);
     DLOG_TRY_ASSIGN(const bool is_rewritten, has_rows(database, table, differs));
     if (is_rewritten && table.key_columns().empty())
         return refuse_log(table, "their values keep their types");
