@@ -32,6 +32,10 @@ constexpr std::string_view kSelectingFunctions[] = {
     "any_value",    "array_agg", "array_extract", "array_slice", "last",         "list",
     "list_extract", "max",       "min",           "mode",        "quantile_disc"};
 
+/// Functions whose arguments are all results, or parts of a resulting array.
+constexpr std::string_view kUnitingFunctions[] = {
+    "array_append", "array_cat", "array_prepend", "greatest", "least", "list_concat", "list_value"};
+
 std::string declared_field_type(const engine::Topic& topic, const std::string& column) {
     const engine::Field* const field = topic.find_field(column);
     return field == nullptr ? "" : field->type;
@@ -154,6 +158,11 @@ std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBindin
     }
 }
 
+LogicalOperator* ColumnOrigins::operator_of(duckdb::idx_t table_index) const {
+    const auto found = by_index_.find(table_index);
+    return found == by_index_.end() ? nullptr : found->second;
+}
+
 BoundPtr* ColumnOrigins::source_of(duckdb::ColumnBinding binding) const {
     const auto found = by_index_.find(binding.table_index);
     if (found == by_index_.end()) return nullptr;
@@ -203,9 +212,10 @@ Branches ColumnOrigins::branches_of(Expression& expression) {
     }
     if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return {};
     auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
-    const std::string& name = call.function.name;
-    const bool chooses = name == "greatest" || name == "least" || name == "list_value";
-    return chooses ? places_in(call.children) : Branches();
+    const std::string_view name = plain_name(call.function.name);
+    const bool unites = std::ranges::count(kUnitingFunctions, name) > 0 ||
+                        (name == "||" && call.return_type.id() == duckdb::LogicalTypeId::LIST);
+    return unites ? places_in(call.children) : Branches();
 }
 
 std::string ColumnOrigins::type_of(Expression& expression) {
@@ -213,6 +223,10 @@ std::string ColumnOrigins::type_of(Expression& expression) {
     switch (expression.GetExpressionClass()) {
         case ExpressionClass::BOUND_COLUMN_REF:
             return type_of(expression.Cast<duckdb::BoundColumnRefExpression>().binding);
+        case ExpressionClass::BOUND_REF: {
+            const duckdb::idx_t place = expression.Cast<duckdb::BoundReferenceExpression>().index;
+            return place < row_types_.size() ? row_types_[place] : "";
+        }
         case ExpressionClass::BOUND_UNNEST: {
             Expression& array = *expression.Cast<duckdb::BoundUnnestExpression>().child;
             const std::string type = type_of(array);
@@ -290,6 +304,25 @@ std::string ColumnOrigins::padded_type_of(const Branches& branches) {
             lengths.insert(is_padded ? ddl::length_of(type) : std::nullopt);
     }
     return lengths.size() > 1 && !first.empty() ? std::string(kAnyChar) : first;
+}
+
+std::vector<std::string> stored_types_of(LogicalOperator& query,
+                                         const duckdb::vector<duckdb::LogicalType>& types) {
+    constexpr std::string_view kText = "VARCHAR";
+    ColumnOrigins origins(query);
+    const auto bindings = query.GetColumnBindings();
+    std::vector<std::string> stored;
+    for (std::size_t i = 0; i < types.size(); ++i) {
+        const bool has_no_type = types[i].id() == duckdb::LogicalTypeId::SQLNULL;
+        std::string& type = stored.emplace_back(has_no_type ? kText : types[i].ToString());
+        if (!type.starts_with(kText) || i >= bindings.size()) continue;
+        const std::string declared = origins.type_of(bindings[i]);
+        if (!ddl::is_padded(declared)) continue;
+        const auto length = ddl::length_of(declared);
+        type.replace(0, kText.size(),
+                     std::string(kAnyChar) + (length ? '(' + std::to_string(*length) + ')' : ""));
+    }
+    return stored;
 }
 
 const duckdb::TableCatalogEntry* write_target(LogicalOperator& plan) {

@@ -24,11 +24,16 @@ class ColumnOrigins {
   public:
     explicit ColumnOrigins(duckdb::LogicalOperator& plan) { add(plan); }
 
+    /// For a CHECK constraint, which refers to the table's columns by their positions.
+    explicit ColumnOrigins(std::vector<std::string> row_types) : row_types_(std::move(row_types)) {}
+
     [[nodiscard]] std::string type_of(duckdb::ColumnBinding binding);
     [[nodiscard]] std::string type_of(duckdb::Expression& expression);
     /// Returns `CHAR(n)`, or `CHAR` if their lengths differ. Empty if they resolve to another type.
     [[nodiscard]] std::string padded_type_of(const Branches& branches);
 
+    /// Null if the plan has no operator with this table index.
+    [[nodiscard]] duckdb::LogicalOperator* operator_of(duckdb::idx_t table_index) const;
     /// The expression that computes a column of a projection or an aggregate. Null for others.
     [[nodiscard]] BoundPtr* source_of(duckdb::ColumnBinding binding) const;
     /// The inputs of a column of VALUES or of a set operation. Empty for other operators.
@@ -44,9 +49,15 @@ class ColumnOrigins {
 
     std::map<duckdb::idx_t, duckdb::LogicalOperator*> by_index_;
     std::map<std::pair<duckdb::idx_t, duckdb::idx_t>, std::string> types_;
+    std::vector<std::string> row_types_;
 };
 
-/// Empty if the table has no such column, or is temporary and was created from a query.
+/// The declared types for a table that stores the query's columns, whose types are `types`.
+[[nodiscard]] std::vector<std::string> stored_types_of(
+    duckdb::LogicalOperator& query, const duckdb::vector<duckdb::LogicalType>& types);
+
+/// Empty if the table has no such column, and for most types of a temporary table
+/// that was created from a query.
 [[nodiscard]] std::string declared_type_of(const duckdb::TableCatalogEntry& table,
                                            const std::string& column);
 

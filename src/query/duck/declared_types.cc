@@ -2,14 +2,19 @@
 
 #include <algorithm>
 
+#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/parser/expression/cast_expression.hpp>
+#include <duckdb/parser/expression/constant_expression.hpp>
 #include <duckdb/parser/expression/parameter_expression.hpp>
 
 #include "base/sql_lexer.h"
 #include "ddl/column_types.h"
+#include "duck/builtin.h"
 #include "duck/column_names.h"
 #include "duck/column_origins.h"
+#include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "duck/type_modifiers.h"
 #include "forms/fields.h"
 #include "forms/types.h"
 
@@ -113,6 +118,41 @@ std::vector<std::size_t> padded_lengths(std::span<const engine::Column> columns)
         lengths[i] = static_cast<std::size_t>(columns[i].modifier - kHeaderBytes);
     }
     return lengths;
+}
+
+std::vector<std::size_t> columns_without_length(std::span<const engine::Column> columns,
+                                                std::span<const duckdb::LogicalType> types) {
+    static const std::int32_t bpchar = forms::find_type("bpchar")->oid;
+    std::vector<std::size_t> places;
+    for (std::size_t i = 0; i < columns.size(); ++i)
+        if ((columns[i].oid == bpchar && columns[i].modifier <= kHeaderBytes) ||
+            duckdb::TypeVisitor::Contains(types[i], duckdb::LogicalTypeId::STRUCT))
+            places.push_back(i);
+    return places;
+}
+
+duckdb::unique_ptr<duckdb::SQLStatement> with_text_parameters(
+    const duckdb::SQLStatement& statement, std::span<const duckdb::Value> parameters) {
+    const auto ends_with_space = [](const duckdb::Value& value) {
+        return value.type() == duckdb::LogicalType::VARCHAR && !value.IsNull() &&
+               duckdb::StringValue::Get(value).ends_with(' ');
+    };
+    if (std::ranges::none_of(parameters, ends_with_space)) return nullptr;
+    auto typed = statement.Copy();
+    bool is_changed = false;
+    StatementWalk walk;
+    walk.at_expression = [&](const StatementWalk::ExpressionPtr& expression) {
+        if (!SqlLexer(cast_type_text(statement, expression.get())).next().is("text")) return;
+        auto& child = expression->Cast<duckdb::CastExpression>().child;
+        if (child->GetExpressionClass() != duckdb::ExpressionClass::PARAMETER) return;
+        const auto& name = child->Cast<duckdb::ParameterExpression>().identifier;
+        if (!ends_with_space(parameters[statement.named_param_map.at(name) - 1])) return;
+        child = call_of(builtin_name(kFitFunction).c_str(), std::move(child),
+                        duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value("TEXT")));
+        is_changed = true;
+    };
+    walk.visit(*typed);
+    return is_changed ? std::move(typed) : nullptr;
 }
 
 void declare_parameters(std::span<engine::Column> parameters, duckdb::SQLStatement& statement) {

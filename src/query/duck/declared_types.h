@@ -25,6 +25,15 @@ void declare_columns(std::span<engine::Column> columns, const duckdb::SQLStateme
 /// The length of each `char(n)` column, and 0 for the others. Empty if there is no such column.
 std::vector<std::size_t> padded_lengths(std::span<const engine::Column> columns);
 
+/// The positions of the columns that only a plan can pad: `bpchar` without a length, and rows.
+std::vector<std::size_t> columns_without_length(std::span<const engine::Column> columns,
+                                                std::span<const duckdb::LogicalType> types);
+
+/// DuckDB binds `$1::text` like an untyped literal, which is trimmed beside a `char(n)`. Returns a
+/// copy of the statement that shows the type of such parameters with trailing spaces, or null.
+duckdb::unique_ptr<duckdb::SQLStatement> with_text_parameters(
+    const duckdb::SQLStatement& statement, std::span<const duckdb::Value> parameters);
+
 /// Like `declare_columns`, for the parameters that the statement casts.
 void declare_parameters(std::span<engine::Column> parameters, duckdb::SQLStatement& statement);
 

@@ -252,12 +252,9 @@ bool is_window_key(const LivePlan& plan, const std::string& column) {
 std::vector<engine::Field> fields_of(const LivePlan& plan) {
     std::vector<engine::Field> fields;
     const RowEncoder encoder(plan);
-    for (const std::size_t place : encoder.places()) {
-        if (place >= plan.names.size()) continue;
-        const bool has_no_type = plan.types[place].id() == duckdb::LogicalTypeId::SQLNULL;
-        fields.push_back({.name = plan.names[place],
-                          .type = has_no_type ? "VARCHAR" : plan.types[place].ToString()});
-    }
+    for (const std::size_t place : encoder.places())
+        if (place < plan.names.size())
+            fields.push_back({.name = plan.names[place], .type = plan.stored_types[place]});
     return fields;
 }
 

@@ -374,7 +374,7 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     // The plan below an EXECUTE has been through this.
     if (statement.plan->type != duckdb::LogicalOperatorType::LOGICAL_EXECUTE) {
         fit_assigned_values(input.binder, *statement.plan, session->on_conflict);
-        correct_padded_texts(input.context, *statement.plan);
+        correct_padded_texts(input.context, statement.plan);
     }
     correct_nested_nulls(input.binder, *statement.plan);
     cast_row_fields(input.context, *statement.plan);

@@ -13,6 +13,7 @@
 #include "base/joined.h"
 #include "ddl/words.h"
 #include "digest/hash.h"
+#include "duck/column_origins.h"
 #include "duck/errors.h"
 #include "duck/groups.h"
 #include "duck/json_fields.h"
@@ -155,6 +156,7 @@ class LivePlanner {
         query_ = std::move(parsed->Cast<duckdb::SelectStatement>().node);
         session_.bind(*query_, [&](duckdb::Planner& planner) {
             plan_.types = planner.types;
+            plan_.stored_types = stored_types_of(*planner.plan, planner.types);
             contents_.add(*planner.plan);
         });
         // A continuous query computes each row once, whatever the time.

@@ -32,6 +32,8 @@ struct LivePlan {
     std::int64_t shape = 0;
     std::vector<std::string> names;
     duckdb::vector<duckdb::LogicalType> types;
+    /// The types as a topic's schema declares them.
+    std::vector<std::string> stored_types;
 
     Way way = Way::kWhole;
     /// Why no cheaper way is possible, without commas.

@@ -1,17 +1,31 @@
 #include "duck/padded_texts.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <span>
 #include <utility>
 
 #include <duckdb/common/type_visitor.hpp>
+#include <duckdb/function/aggregate/distributive_function_utils.hpp>
+#include <duckdb/function/function_binder.hpp>
 #include <duckdb/function/lambda_functions.hpp>
+#include <duckdb/parser/constraints/check_constraint.hpp>
+#include <duckdb/parser/expression/cast_expression.hpp>
+#include <duckdb/parser/expression/columnref_expression.hpp>
+#include <duckdb/planner/constraints/bound_check_constraint.hpp>
 #include <duckdb/planner/expression/list.hpp>
+#include <duckdb/planner/operator/logical_cteref.hpp>
 #include <duckdb/planner/operator/logical_dependent_join.hpp>
+#include <duckdb/planner/operator/logical_distinct.hpp>
+#include <duckdb/planner/operator/logical_merge_into.hpp>
+#include <duckdb/planner/operator/logical_set_operation.hpp>
+#include <duckdb/planner/operator/logical_update.hpp>
 
 #include "ddl/column_types.h"
 #include "duck/builtin.h"
 #include "duck/column_origins.h"
+#include "duck/sql_trees.h"
 #include "duck/type_modifiers.h"
 
 namespace dlog::duck {
@@ -97,8 +111,8 @@ void wrap_in_builtin(duckdb::ClientContext& context, BoundPtr& value, std::strin
 
 class PaddingCorrector {
   public:
-    PaddingCorrector(duckdb::ClientContext& context, duckdb::LogicalOperator& plan)
-        : context_(context), origins_(plan) {}
+    PaddingCorrector(duckdb::ClientContext& context, ColumnOrigins& origins)
+        : context_(context), origins_(origins) {}
 
     void correct_operators(duckdb::LogicalOperator& plan) {
         for (const auto& child : plan.children) correct_operators(*child);
@@ -216,8 +230,226 @@ class PaddingCorrector {
     }
 
     duckdb::ClientContext& context_;
-    ColumnOrigins origins_;
+    ColumnOrigins& origins_;
 };
+
+struct PaddedResultColumns : duckdb::ClientContextState {
+    static constexpr const char* kName = "dlog_padded_result";
+    std::vector<std::size_t> columns;
+};
+
+/// Pads result columns that have no single length.
+/// 1. It follows a column down to the expressions that have a length, and pads these.
+/// 2. The columns on the way now have trailing spaces, so all other uses of them are trimmed.
+///    A UNION becomes a UNION ALL below a DISTINCT, which is such a use.
+/// It has to run first: `origins` remembers the types that the columns had before.
+class ResultPadder {
+  public:
+    ResultPadder(duckdb::ClientContext& context, ColumnOrigins& origins)
+        : context_(context), origins_(origins) {}
+
+    void pad_result(duckdb::unique_ptr<duckdb::LogicalOperator>& plan,
+                    std::span<const std::size_t> columns) {
+        for_each_expression(*plan, [&](BoundPtr& part) {
+            if (const auto* const column = reference_in(*part))
+                ++use_counts_[key_of(column->binding)];
+        });
+        const auto bindings = plan->GetColumnBindings();
+        for (const std::size_t column : columns)
+            if (column < bindings.size()) pad_column(bindings[column]);
+        if (!padded_.empty()) trim_other_uses(plan);
+    }
+
+  private:
+    using ColumnKey = std::pair<duckdb::idx_t, duckdb::idx_t>;
+
+    static duckdb::BoundColumnRefExpression* reference_in(Expression& expression) {
+        if (expression.GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF) return nullptr;
+        return &expression.Cast<duckdb::BoundColumnRefExpression>();
+    }
+
+    /// All references to a WITH query share its columns.
+    ColumnKey key_of(duckdb::ColumnBinding binding) const {
+        const auto* const source = origins_.operator_of(binding.table_index);
+        if (source != nullptr && source->type == Operator::LOGICAL_CTE_REF)
+            return {source->Cast<duckdb::LogicalCTERef>().cte_index, binding.column_index};
+        return {binding.table_index, binding.column_index};
+    }
+
+    /// Returns whether the column's values may have trailing spaces now.
+    bool pad_column(duckdb::ColumnBinding binding) {
+        const ColumnKey key = key_of(binding);
+        duckdb::LogicalOperator* const source = origins_.operator_of(key.first);
+        if (source == nullptr || !visited_.insert(key).second) return padded_.contains(key);
+        const bool is_padded = ddl::is_padded(origins_.type_of(binding));
+        if (source->type == Operator::LOGICAL_UNION) {
+            for (const auto& child : source->children)
+                pad_column(child->GetColumnBindings().at(key.second));
+            if (is_padded) unions_.insert(source);
+        } else if (source->type == Operator::LOGICAL_MATERIALIZED_CTE) {
+            pad_column(source->children.at(0)->GetColumnBindings().at(key.second));
+        } else if (source->type == Operator::LOGICAL_EXPRESSION_GET) {
+            for (BoundPtr* const value : origins_.branches_of(*source, key.second)) pad(*value);
+        } else if (source->type == Operator::LOGICAL_UNNEST) {
+            pad(source->expressions.at(key.second)->Cast<duckdb::BoundUnnestExpression>().child);
+        } else if (BoundPtr* const value = origins_.source_of(binding);
+                   value != nullptr && grouping_of(binding) == nullptr) {
+            pad(*value);
+        } else {
+            return false;
+        }
+        if (is_padded) padded_.insert(key);
+        return is_padded;
+    }
+
+    void pad(BoundPtr& value) {
+        const bool has_rows =
+            duckdb::TypeVisitor::Contains(value->return_type, LogicalTypeId::STRUCT);
+        if (!has_rows) {
+            const std::string type = origins_.type_of(*value);
+            if (!is_text_or_texts(value->return_type) || !ddl::is_padded(type)) return;
+            if (const auto length = ddl::length_of(type))
+                return wrap_in_builtin(context_, value, kPadFunction,
+                                       Value::BIGINT(static_cast<std::int64_t>(*length)));
+        }
+        auto* const call = scalar_call_in(*value);
+        const std::string_view name = call == nullptr ? "" : plain_name(call->function.name);
+        if (auto* const column = reference_in(*value)) {
+            // Rows cannot be trimmed for their other uses.
+            if (column->depth > 0 || (has_rows && use_counts_[key_of(column->binding)] > 1)) return;
+            if (!has_rows) replace_group(*column);
+            if (!pad_column(column->binding)) return;
+            final_uses_.insert(column);
+            // As a text, it does not have the literals beside it trimmed.
+            fit_expression(context_, value, "TEXT");
+        } else if (name == kFitFunction) {
+            // A cast to `bpchar` keeps the spaces that its operand has.
+            value = BoundPtr(std::move(call->children[0]));
+            pad(value);
+        } else if (name == "row" || name == "struct_pack") {
+            for (BoundPtr& field : call->children) pad(field);
+        } else if (value->GetExpressionClass() == ExpressionClass::BOUND_AGGREGATE) {
+            auto& aggregate = value->Cast<duckdb::BoundAggregateExpression>();
+            const std::string& function = aggregate.function.name;
+            const bool compares_none =
+                function == "first" || function == "array_agg" || function == "list";
+            if (compares_none && !aggregate.IsDistinct()) pad(aggregate.children.at(0));
+        } else {
+            for (BoundPtr* const branch : ColumnOrigins::branches_of(*value)) pad(*branch);
+        }
+    }
+
+    /// Null unless the column is a key of GROUP BY.
+    duckdb::LogicalAggregate* grouping_of(duckdb::ColumnBinding binding) const {
+        auto* const source = origins_.operator_of(binding.table_index);
+        if (source == nullptr || source->type != Operator::LOGICAL_AGGREGATE_AND_GROUP_BY)
+            return nullptr;
+        auto& grouping = source->Cast<duckdb::LogicalAggregate>();
+        return grouping.group_index == binding.table_index ? &grouping : nullptr;
+    }
+
+    /// A key has to stay trimmed, so the group's first value is shown in its place.
+    void replace_group(duckdb::BoundColumnRefExpression& column) {
+        duckdb::LogicalAggregate* const grouping = grouping_of(column.binding);
+        if (grouping == nullptr || grouping->grouping_sets.size() > 1) return;
+        const Expression& key = *grouping->groups.at(column.binding.column_index);
+        if (key.IsVolatile()) return;
+        BoundArguments arguments;
+        arguments.push_back(key.Copy());
+        grouping->expressions.push_back(duckdb::FunctionBinder(context_).BindAggregateFunction(
+            duckdb::FirstFunctionGetter::GetFunction(key.return_type), std::move(arguments)));
+        grouping->expressions.back()->Cast<duckdb::BoundAggregateExpression>().function.name =
+            "first";
+        column.binding = {grouping->aggregate_index, grouping->expressions.size() - 1};
+    }
+
+    void trim_other_uses(duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+        for (auto& child : plan->children) trim_other_uses(child);
+        if (unions_.contains(plan.get())) separate_distinct(plan);
+        const auto trim = [&](BoundPtr* expression) {
+            duckdb::ExpressionIterator::EnumerateExpression(*expression, [&](BoundPtr& part) {
+                const auto* const column = reference_in(*part);
+                if (column != nullptr && padded_.contains(key_of(column->binding)) &&
+                    final_uses_.insert(column).second)
+                    fit_expression(context_, part, kAnyChar);
+            });
+        };
+        duckdb::LogicalOperatorVisitor::EnumerateExpressions(*plan, trim);
+        if (plan->type != Operator::LOGICAL_DEPENDENT_JOIN) return;
+        auto& join = plan->Cast<duckdb::LogicalDependentJoin>();
+        trim(&join.join_condition);
+        for (BoundPtr& operand : join.expression_children) trim(&operand);
+    }
+
+    static void separate_distinct(duckdb::unique_ptr<duckdb::LogicalOperator>& rows) {
+        if (std::exchange(rows->Cast<duckdb::LogicalSetOperation>().setop_all, true)) return;
+        rows->ResolveOperatorTypes();
+        duckdb::vector<BoundPtr> keys;
+        for (const duckdb::ColumnBinding binding : rows->GetColumnBindings())
+            keys.push_back(duckdb::make_uniq<duckdb::BoundColumnRefExpression>(
+                rows->types.at(keys.size()), binding));
+        auto distinct = duckdb::make_uniq<duckdb::LogicalDistinct>(std::move(keys),
+                                                                   duckdb::DistinctType::DISTINCT);
+        distinct->AddChild(std::move(rows));
+        rows = std::move(distinct);
+    }
+
+    duckdb::ClientContext& context_;
+    ColumnOrigins& origins_;
+    std::map<ColumnKey, std::size_t> use_counts_;
+    std::set<ColumnKey> visited_;
+    std::set<ColumnKey> padded_;
+    std::set<const duckdb::LogicalOperator*> unions_;
+    /// References that are trimmed already, or that take the spaces to the result.
+    std::set<const Expression*> final_uses_;
+};
+
+/// The binder drops a cast to `text`, so the parsed condition has to tell.
+bool casts_column(const duckdb::ParsedExpression& condition, const std::string& column) {
+    return has_part(condition, [&](const duckdb::ParsedExpression& part) {
+        if (part.GetExpressionClass() != ExpressionClass::CAST) return false;
+        const duckdb::ParsedExpression& operand = *part.Cast<duckdb::CastExpression>().child;
+        return operand.GetExpressionClass() == ExpressionClass::COLUMN_REF &&
+               duckdb::StringUtil::CIEquals(
+                   operand.Cast<duckdb::ColumnRefExpression>().GetColumnName(), column);
+    });
+}
+
+/// DuckDB evaluates the CHECK constraints of temporary tables, outside of the plan's expressions.
+void correct_temporary_checks(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
+    for (const auto& child : plan.children) correct_temporary_checks(context, *child);
+    const duckdb::TableCatalogEntry* const table = write_target(plan);
+    if (table == nullptr || !table->IsDuckTable() || plan.type == Operator::LOGICAL_DELETE) return;
+    const auto& bound = plan.type == Operator::LOGICAL_INSERT
+                            ? plan.Cast<duckdb::LogicalInsert>().bound_constraints
+                        : plan.type == Operator::LOGICAL_UPDATE
+                            ? plan.Cast<duckdb::LogicalUpdate>().bound_constraints
+                            : plan.Cast<duckdb::LogicalMergeInto>().bound_constraints;
+    for (std::size_t i = 0; i < bound.size(); ++i) {
+        if (bound[i]->type != duckdb::ConstraintType::CHECK) continue;
+        const auto& parsed = table->GetConstraints().at(i)->Cast<duckdb::CheckConstraint>();
+        std::vector<std::string> types;
+        for (const auto& column : table->GetColumns().Physical())
+            types.push_back(casts_column(*parsed.expression, column.Name())
+                                ? ""
+                                : declared_type_of(*table, column.Name()));
+        ColumnOrigins origins(std::move(types));
+        PaddingCorrector corrector(context, origins);
+        duckdb::ExpressionIterator::EnumerateExpression(
+            bound[i]->Cast<duckdb::BoundCheckConstraint>().expression,
+            [&](BoundPtr& part) { corrector.correct(*part); });
+    }
+}
+
+/// CREATE TABLE AS passes `char(n)` on in the table's tags, where temporary tables keep types.
+void tag_padded_columns(duckdb::LogicalOperator& plan) {
+    if (plan.type != Operator::LOGICAL_CREATE_TABLE || plan.children.empty()) return;
+    duckdb::CreateTableInfo& table = plan.Cast<duckdb::LogicalCreateTable>().info->Base();
+    const auto names = table.columns.GetColumnNames();
+    const auto types = stored_types_of(*plan.children[0], table.columns.GetColumnTypes());
+    for (std::size_t i = 0; i < types.size(); ++i)
+        if (ddl::is_padded(types[i])) table.tags[names[i]] = types[i];
+}
 
 /// A cast from one text type to another only had to be seen by `ColumnOrigins`.
 void remove_text_casts(BoundPtr& expression) {
@@ -235,11 +467,29 @@ void fit_expression(duckdb::ClientContext& context, BoundPtr& value, std::string
     wrap_in_builtin(context, value, kFitFunction, Value(std::string(declared)));
 }
 
-void correct_padded_texts(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
-    PaddingCorrector corrector(context, plan);
-    corrector.correct_operators(plan);
-    for_each_expression(plan, [&](BoundPtr& expression) { corrector.correct(*expression); });
-    for_each_expression(plan, remove_text_casts);
+PaddedResultScope::PaddedResultScope(duckdb::ClientContext& context,
+                                     std::vector<std::size_t> columns)
+    : context_(context) {
+    context.registered_state->GetOrCreate<PaddedResultColumns>(PaddedResultColumns::kName)
+        ->columns = std::move(columns);
+}
+
+PaddedResultScope::~PaddedResultScope() {
+    context_.registered_state->Remove(PaddedResultColumns::kName);
+}
+
+void correct_padded_texts(duckdb::ClientContext& context,
+                          duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+    tag_padded_columns(*plan);
+    correct_temporary_checks(context, *plan);
+    ColumnOrigins origins(*plan);
+    if (const auto result =
+            context.registered_state->Get<PaddedResultColumns>(PaddedResultColumns::kName))
+        ResultPadder(context, origins).pad_result(plan, result->columns);
+    PaddingCorrector corrector(context, origins);
+    corrector.correct_operators(*plan);
+    for_each_expression(*plan, [&](BoundPtr& expression) { corrector.correct(*expression); });
+    for_each_expression(*plan, remove_text_casts);
 }
 
 }  // namespace dlog::duck

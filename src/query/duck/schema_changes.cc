@@ -46,8 +46,13 @@ LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntr
             {.sqlstate = "42P07", .message = "relation \"" + existing->name + "\" already exists"});
     engine::NewTopic topic{
         .name = info.table, .fields = {}, .settings = settings_of(context, info)};
-    for (const auto& column : info.columns.Logical())
-        topic.fields.push_back({.name = column.Name(), .type = column.Type().ToString()});
+    for (const auto& column : info.columns.Logical()) {
+        // `padded_texts.cc` tags the `char(n)` columns.
+        const auto tag = info.tags.find(column.Name());
+        topic.fields.push_back(
+            {.name = column.Name(),
+             .type = tag == info.tags.end() ? column.Type().ToString() : tag->second});
+    }
     // A table keeps its rows for ever, while a topic's default is one week.
     topic.settings.emplace("retention.ms", "-1");
     value_or_raise(transaction.log().create(std::move(topic)));

@@ -15,6 +15,7 @@
 #include "duck/key_groups.h"
 #include "duck/numeric.h"
 #include "duck/operand_types.h"
+#include "duck/padded_texts.h"
 #include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
 #include "duck/retries.h"
@@ -442,9 +443,13 @@ std::unique_ptr<engine::Rows> DuckStatement::start(
 
 std::unique_ptr<engine::Rows> DuckStatement::start_with(
     const std::vector<duckdb::Value>& parameters) {
-    if (point_ || entity_)
+    if ((point_ || entity_) && !with_text_parameters(*parsed_, parameters))
         if (auto rows = run_point(parameters)) return rows;
+    std::optional<PaddedResultScope> padding;
+    if (auto places = columns_without_length(columns_, column_types_); !places.empty())
+        padding.emplace(session_.context(), std::move(places));
     auto result = query(parameters);
+    padding.reset();
     if (result->properties.return_type == duckdb::StatementReturnType::QUERY_RESULT) {
         return std::make_unique<DuckRows>(
             std::make_unique<RunningQuery>(session_, std::move(result), text_), column_types_,
@@ -506,7 +511,8 @@ duckdb::unique_ptr<duckdb::QueryResult> DuckStatement::execute(
     duckdb::unique_ptr<duckdb::QueryResult> result;
     repeat([&]() -> std::optional<duckdb::ErrorData> {
         result.reset();
-        auto statement = parsed_->Copy();
+        auto statement = with_text_parameters(*parsed_, parameters);
+        if (!statement) statement = parsed_->Copy();
         keep_digits(*statement, decimals);
         auto pending = session_.context().PendingQuery(std::move(statement), named,
                                                        duckdb::QueryParameters(true));

@@ -87,6 +87,105 @@ TEST_CASE("a literal of the same length does not make the length of a char(n) un
                             "a |true|{\"c\":\"a \"}\nno|false|{\"c\":\"no\"}\n"}});
 }
 
+TEST_CASE("a result that mixes lengths keeps the padding of each value") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (n int PRIMARY KEY, c char(2), d char(3), a char(2)[])") == "");
+    REQUIRE(sql("INSERT INTO t VALUES (1, 'a', 'a', '{a}'), (2, NULL, 'b', NULL)") == "");
+    const std::string mixed = "(SELECT n, coalesce(c, d) AS x FROM t)";
+    check_statements(
+        sql,
+        {
+            {"SELECT coalesce(c, ''), coalesce(c, ' '), nullif(d, 'b') FROM t ORDER BY n",
+             "a |a |a  \n| |NULL\n"},
+            {"SELECT CASE n WHEN 1 THEN c ELSE d END AS x FROM t ORDER BY x DESC", "b  \na \n"},
+            {"SELECT c FROM t WHERE n = 1 UNION ALL SELECT d FROM t WHERE n = 2 ORDER BY 1",
+             "a \nb  \n"},
+            {"SELECT d FROM t UNION SELECT 'b  ' UNION SELECT 'c' ORDER BY 1", "a  \nb  \nc\n"},
+            {"SELECT count(*), x FROM " + mixed + " u GROUP BY x HAVING x = 'b'", "1|b  \n"},
+            {"SELECT DISTINCT x FROM " + mixed + " u ORDER BY 1", "a \nb  \n"},
+            {"SELECT x, length(x), x || '.' FROM " + mixed + " u WHERE x = 'a'", "a |1|a.\n"},
+            {"WITH u AS " + mixed + " SELECT u.x FROM u, u v WHERE u.x = v.x AND v.x = 'b'",
+             "b  \n"},
+            {"SELECT x FROM " + mixed + " u WHERE x IN (SELECT d FROM t WHERE n = u.n) ORDER BY n",
+             "a \nb  \n"},
+            {"SELECT x FROM " + mixed +
+                 " u JOIN LATERAL (SELECT d FROM t WHERE n = u.n) v ON x = d ORDER BY n",
+             "a \nb  \n"},
+            {"SELECT (SELECT coalesce(c, '') FROM t WHERE n = 1), (SELECT coalesce(c, d) FROM t "
+             "WHERE n = u.n) FROM t u ORDER BY n",
+             "a |a \na |b  \n"},
+            {"SELECT array_agg(x ORDER BY x) FROM " + mixed + " u", "{\"a \",\"b  \"}\n"},
+            {"SELECT array_append(a, d), a || a, a || d FROM t WHERE n = 1",
+             "{\"a \",\"a  \"}|{\"a \",\"a \"}|{\"a \",\"a  \"}\n"},
+            {"SELECT x FROM t, unnest(a) u (x)", "a \n"},
+            {"SELECT unnest(ARRAY[c, d]) FROM t WHERE n = 1", "a \na  \n"},
+            {"SELECT x FROM (VALUES ('a'::char(2)), ('b'::char(3))) u (x)", "a \nb  \n"},
+            {"SELECT row(c, coalesce(d, '')), (c || ' ')::bpchar FROM t WHERE n = 1",
+             "(\"a \",\"a  \")|a \n"},
+            {"UPDATE t SET d = 'b' WHERE n = 2 RETURNING coalesce(c, d)", "b  \n"},
+        });
+    CHECK(sql("SELECT coalesce(c, $1) FROM t ORDER BY n", {"no"}) == "a \nno\n");
+    // Which of two equal values stays is not defined.
+    const std::string once = sql("SELECT c FROM t WHERE n = 1 UNION SELECT d FROM t WHERE n = 1");
+    CHECK((once == "a \n" || once == "a  \n"));
+}
+
+TEST_CASE("a table that is created from a query keeps char(n)") {
+    for (const std::string kind : {"TABLE", "TEMP TABLE", "MATERIALIZED VIEW"}) {
+        CAPTURE(kind);
+        TestingSession sql(std::make_shared<TestingLog>());
+        check_statements(
+            sql,
+            {{"CREATE TABLE t (c char(2), a char(2)[])", ""},
+             {"INSERT INTO t VALUES ('a', '{a}')", ""},
+             {"CREATE " + kind + " u AS SELECT c, a, c::text AS x, coalesce(c, '') AS m FROM t",
+              ""},
+             {"SELECT c, a, x FROM u WHERE c = 'a ' AND m = 'a '", "a |{\"a \"}|a\n"}});
+    }
+}
+
+TEST_CASE("a parameter that is cast to text keeps its trailing spaces beside a char(n)") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (c char(2) PRIMARY KEY)") == "");
+    REQUIRE(sql("INSERT INTO t VALUES ('a')") == "");
+    CHECK(sql("SELECT c FROM t WHERE c = $1::text", {"a "}) == "");
+    CHECK(sql("SELECT c FROM t WHERE c = $1::text", {"a"}) == "a \n");
+    CHECK(sql("SELECT c FROM t WHERE c = $1::varchar", {"a "}) == "a \n");
+    CHECK(sql("SELECT c = CAST($1 AS text), $1::text FROM t", {"a "}) == "false|a \n");
+}
+
+TEST_CASE("a change from char(n) to text does not show the padding of records") {
+    const auto log = std::make_shared<TestingLog>();
+    TestingSession sql(log);
+    REQUIRE(sql("CREATE TABLE t (k char(2) PRIMARY KEY, c char(3))") == "");
+    log->append("t", 0, {{.topic = nullptr, .key = "k", .value = R"({"c":"a  "})"}});
+    check_statements(
+        sql,
+        {{"ALTER TABLE t ALTER c TYPE text", ""},
+         {"ALTER TABLE t ALTER k TYPE text", ""},
+         {"SELECT k, c FROM t", "k|a\n"},
+         {"CREATE TABLE l (c char(3), d char(3), a char(3)[])", ""},
+         {R"(INSERT INTO l (_value) VALUES ('{"c":"a  ","d":"b","a":["x ", "y"]}'), ('?'))", ""},
+         {"ALTER TABLE l ALTER d TYPE text", ""},
+         // The records of a table without a key cannot be rewritten.
+         {"ALTER TABLE l ALTER c TYPE text", "0A000"},
+         {"ALTER TABLE l ALTER a TYPE text[]", "0A000"}});
+}
+
+TEST_CASE("a CHECK constraint of a temporary table knows that its column is a char(n)") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    check_statements(
+        sql, {{"CREATE TEMP TABLE t (n int PRIMARY KEY, c char(2) CHECK (c <> ' ' AND c LIKE '__') "
+               "CHECK (c::text LIKE '_'))",
+               ""},
+              {"INSERT INTO t VALUES (1, 'a')", ""},
+              {"UPDATE t SET c = 'b'", ""},
+              {"INSERT INTO t VALUES (1, 'c') ON CONFLICT (n) DO UPDATE SET c = excluded.c", ""},
+              {"SELECT c FROM t", "c \n"},
+              {"CREATE TEMP TABLE u (c char(2) CHECK (c <> ' '))", ""}});
+    CHECK(sql.run("INSERT INTO u VALUES ('')").error);
+}
+
 TEST_CASE("a function that needs the padding of a bpchar of unknown length is rejected") {
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE t (c bpchar)") == "");
