@@ -15,6 +15,7 @@
 #include "duck/builtin.h"
 #include "duck/builtin_operators.h"
 #include "duck/builtin_signature.h"
+#include "duck/jsonb_aggregates.h"
 #include "duck/jsonb_type.h"
 #include "duck/plan_expressions.h"
 #include "duck/replaced_bind.h"
@@ -154,6 +155,7 @@ bool compare_by_digits(ClientContext& context, BoundPtr& operand, const LogicalT
     if (type != LogicalType::BIT || wanted != duckdb::CollationType::ALL_COLLATIONS) return false;
     operand = duckdb::BoundCastExpression::AddCastToType(context, std::move(operand),
                                                          LogicalType::VARCHAR);
+    operand->SetAlias(kSortKeyAlias);
     return true;
 }
 

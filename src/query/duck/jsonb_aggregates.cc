@@ -3,9 +3,13 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include <duckdb/function/aggregate/distributive_function_utils.hpp>
+#include <duckdb/function/function_binder.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 #include <duckdb/planner/expression/bound_window_expression.hpp>
 
@@ -22,6 +26,9 @@ using duckdb::AggregateFunction;
 using duckdb::idx_t;
 using duckdb::LogicalType;
 using duckdb::Value;
+
+/// DuckDB gives it to the aggregate that keeps the value of a group.
+constexpr const char* kGroupValueAlias = "__collated_group";
 
 enum class Pick : std::uint8_t { kMin, kMax, kMode, kPercentile };
 
@@ -179,25 +186,62 @@ void count_keys(duckdb::ClientContext& context, AggregateFunction& function,
     arguments[0] = bind_jsonb_sort_key(context, std::move(arguments[0]));
 }
 
+/// Returns the value of which a group's expression is the sort key, or null if it is none.
+const duckdb::Expression* sorted_value(const duckdb::Expression& group) {
+    if (group.GetExpressionClass() == duckdb::ExpressionClass::BOUND_CAST &&
+        group.GetAlias() == kSortKeyAlias)
+        return group.Cast<duckdb::BoundCastExpression>().child.get();
+    if (group.GetExpressionType() != duckdb::ExpressionType::BOUND_FUNCTION) return nullptr;
+    const auto& call = group.Cast<duckdb::BoundFunctionExpression>();
+    const std::string& name = call.function.name;
+    const bool is_key = plain_name(name) == "jsonb_sort_key" || name == "normalized_interval" ||
+                        name == "timetz_byte_comparable" || name.starts_with("icu_collate_");
+    return is_key ? call.children.at(0).get() : nullptr;
+}
+
+/// A group whose output is the sort key of its value.
+struct BareKey {
+    duckdb::ColumnBinding binding;
+    std::optional<duckdb::ColumnBinding> value;  ///< the output to read instead
+};
+
 /// DuckDB groups by the sort key and adds `first(value)` for the output, unless the value has a
-/// subquery. Collects the groups that have no such aggregate.
-void find_bare_keys(duckdb::LogicalOperator& plan, std::vector<duckdb::ColumnBinding>& keys) {
-    for (const auto& child : plan.children) find_bare_keys(*child, keys);
+/// subquery. Collects the groups that have no such aggregate. It can be added here only if the key
+/// has the value's type, because the rest of the plan is bound already.
+void find_bare_keys(duckdb::ClientContext& context, duckdb::LogicalOperator& plan,
+                    std::vector<BareKey>& keys) {
+    for (const auto& child : plan.children) find_bare_keys(context, *child, keys);
     if (plan.type != Operator::LOGICAL_AGGREGATE_AND_GROUP_BY) return;
-    const auto& aggregate = plan.Cast<duckdb::LogicalAggregate>();
+    auto& aggregate = plan.Cast<duckdb::LogicalAggregate>();
     for (idx_t i = 0; i < aggregate.groups.size(); ++i) {
-        if (aggregate.groups[i]->GetExpressionType() != duckdb::ExpressionType::BOUND_FUNCTION)
-            continue;
-        const auto& key = aggregate.groups[i]->Cast<duckdb::BoundFunctionExpression>();
-        if (plain_name(key.function.name) != "jsonb_sort_key") continue;
+        const duckdb::Expression* const value = sorted_value(*aggregate.groups[i]);
         const auto keeps_value = [&](const BoundPtr& each) {
-            return each->GetAlias() == "__collated_group" &&
-                   each->Cast<duckdb::BoundAggregateExpression>().children.at(0)->Equals(
-                       *key.children.at(0));
+            return each->GetAlias() == kGroupValueAlias &&
+                   each->Cast<duckdb::BoundAggregateExpression>().children.at(0)->Equals(*value);
         };
-        if (std::ranges::none_of(aggregate.expressions, keeps_value))
-            keys.emplace_back(aggregate.group_index, i);
+        if (value == nullptr || std::ranges::any_of(aggregate.expressions, keeps_value)) continue;
+        keys.push_back({.binding = {aggregate.group_index, i}});
+        if (value->return_type != aggregate.groups[i]->return_type ||
+            aggregate.grouping_sets.size() > 1)
+            continue;
+        keys.back().value.emplace(aggregate.aggregate_index, aggregate.expressions.size());
+        BoundArguments arguments;
+        arguments.push_back(value->Copy());
+        aggregate.expressions.push_back(duckdb::FunctionBinder(context).BindAggregateFunction(
+            duckdb::FirstFunctionGetter::GetFunction(value->return_type), std::move(arguments)));
+        aggregate.expressions.back()->SetAlias(kGroupValueAlias);
     }
+}
+
+void read_group_value(duckdb::ColumnBinding& binding, const std::vector<BareKey>& keys) {
+    const auto key = std::ranges::find(keys, binding, &BareKey::binding);
+    if (key == keys.end()) return;
+    if (!key->value)
+        refuse(
+            "selecting a value that GROUP BY computes with a subquery is not supported for "
+            "this type",
+            "Compute the value in a derived table, and group by its column.");
+    binding = *key->value;
 }
 
 }  // namespace
@@ -220,16 +264,12 @@ void define_jsonb_aggregates(duckdb::ClientContext& context) {
 void correct_jsonb_aggregates(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
     // Its plan was corrected when it was bound, and has been optimized since.
     if (plan.type == Operator::LOGICAL_EXECUTE) return;
-    std::vector<duckdb::ColumnBinding> bare_keys;
-    find_bare_keys(plan, bare_keys);
+    std::vector<BareKey> bare_keys;
+    find_bare_keys(context, plan, bare_keys);
     for_each_expression(plan, [&](const BoundPtr& expression) {
         if (expression->GetExpressionType() == duckdb::ExpressionType::BOUND_COLUMN_REF) {
-            if (std::ranges::count(
-                    bare_keys, expression->Cast<duckdb::BoundColumnRefExpression>().binding) > 0)
-                refuse(
-                    "selecting a jsonb value that GROUP BY computes with a subquery is not "
-                    "supported",
-                    "Compute the value in a derived table, and group by its column.");
+            read_group_value(expression->Cast<duckdb::BoundColumnRefExpression>().binding,
+                             bare_keys);
         } else if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_AGGREGATE) {
             auto& call = expression->Cast<duckdb::BoundAggregateExpression>();
             if (call.IsDistinct()) count_keys(context, call.function, call.children);
