@@ -1,5 +1,6 @@
 #include "duck/assigned_values.h"
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <utility>
@@ -8,9 +9,12 @@
 #include <duckdb/planner/operator/logical_merge_into.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
+#include <duckdb/storage/table_storage_info.hpp>
 
 #include "ddl/column_types.h"
+#include "duck/builtin.h"
 #include "duck/column_origins.h"
+#include "duck/jsonb_type.h"
 #include "duck/padded_texts.h"
 
 namespace dlog::duck {
@@ -98,6 +102,20 @@ class AssignmentFitter {
     void fit(BoundPtr& value, const ColumnDefinition& column) {
         const std::string type = declared_type_of(table_, column.Name());
         if (ddl::has_modifier(type)) fit_expression(binder_.context, value, type);
+        if (!is_temporary_jsonb_key(column)) return;
+        BoundArguments arguments;
+        arguments.push_back(std::move(value));
+        value = bind_function(binder_.context, builtin_name("jsonb_key"), std::move(arguments));
+    }
+
+    /// DuckDB's indexes compare the texts.
+    bool is_temporary_jsonb_key(const ColumnDefinition& column) const {
+        if (!table_.IsDuckTable() || !is_jsonb(column.Type())) return false;
+        const auto storage =
+            const_cast<duckdb::TableCatalogEntry&>(table_).GetStorageInfo(binder_.context);
+        return std::ranges::any_of(storage.index_info, [&](const duckdb::IndexInfo& index) {
+            return index.is_unique && index.column_set.contains(column.Physical().index);
+        });
     }
 
     BoundPtr* source_of(const duckdb::Expression& value) const {

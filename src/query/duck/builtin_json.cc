@@ -356,6 +356,11 @@ const char* unless_jsonb(BoundArguments& arguments) {
     return wants_greatest ? "greatest" : "least";
 }
 
+Value canonical_key(Call& call) {
+    expect_canonical_key(call.value(0));
+    return call.value(0);
+}
+
 constexpr Builtin kJsonBuiltins[] = {
     {"greatest", "jsonb... -> jsonb", extreme_jsonb<true>, kTakesNull, unless_jsonb<true>},
     {"least", "jsonb... -> jsonb", extreme_jsonb<false>, kTakesNull, unless_jsonb<false>},
@@ -410,6 +415,7 @@ constexpr Builtin kJsonBuiltins[] = {
      [](Call& call) { return Value::BLOB_RAW(builtins::sort_key(call.text(0))); }},
     {"jsonb_sort_key", "any -> bytea",
      [](Call& call) { return Value::BLOB_RAW(jsonb_sort_key(call.value(0))); }},
+    {"jsonb_key", "jsonb -> jsonb", canonical_key},
     {"json_record_field", "json text element -> element", record_field, kTakesNull},
     {"row_to_json", "any -> json", to_json},
     {"array_to_json", "array -> json", to_json},

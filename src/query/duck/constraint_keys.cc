@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "duck/errors.h"
+#include "duck/jsonb_type.h"
 #include "duck/postgres_names.h"
 #include "duck/postgres_sql.h"
 #include "duck/transaction.h"
@@ -29,6 +30,7 @@ std::string canonical_text(const Value& value) {
     if (is_float && value.GetValue<double>() == 0) return "0";
     if (type == duckdb::LogicalTypeId::INTERVAL)
         return Value::INTERVAL(value.GetValue<duckdb::interval_t>().Normalize()).ToString();
+    if (contains_jsonb(value.type())) return with_canonical_numbers(value).ToString();
     return value.ToString();
 }
 

@@ -133,6 +133,27 @@ void append_sort_key(std::string& key, const duckdb::Value& value) {
     key += *Texts(bytes, 1).at(0);
 }
 
+/// JSONB numbers have no exponent and no negative zero.
+std::string without_fraction_zeros(std::string_view jsonb) {
+    std::string text;
+    bool is_string = false;
+    for (std::size_t at = 0; at < jsonb.size();) {
+        if (!is_string && jsonb[at] == '.') {
+            const auto fraction =
+                jsonb.substr(at, jsonb.find_first_not_of("0123456789", at + 1) - at);
+            if (const std::size_t last = fraction.find_last_not_of('0'); last > 0)
+                text += fraction.substr(0, last + 1);
+            at += fraction.size();
+            continue;
+        }
+        if (jsonb[at] == '"') is_string = !is_string;
+        const std::size_t size = jsonb[at] == '\\' ? 2 : 1;
+        text += jsonb.substr(at, size);
+        at += size;
+    }
+    return text;
+}
+
 }  // namespace
 
 LogicalType jsonb_type() {
@@ -166,6 +187,30 @@ duckdb::unique_ptr<duckdb::Expression> bind_jsonb_sort_key(
 duckdb::Value comparable_value(duckdb::Value value) {
     if (value.IsNull() || !contains_jsonb(value.type())) return value;
     return duckdb::Value::BLOB_RAW(jsonb_sort_key(value));
+}
+
+duckdb::Value with_canonical_numbers(const duckdb::Value& value) {
+    using duckdb::Value;
+    const LogicalType& type = value.type();
+    if (value.IsNull() || !contains_jsonb(type)) return value;
+    if (is_jsonb(type)) {
+        Value canonical(without_fraction_zeros(duckdb::StringValue::Get(value)));
+        canonical.Reinterpret(type);
+        return canonical;
+    }
+    const bool is_list = type.id() == LogicalTypeId::LIST;
+    if (!is_list && type.id() != LogicalTypeId::STRUCT) return value;
+    duckdb::vector<Value> parts =
+        is_list ? duckdb::ListValue::GetChildren(value) : duckdb::StructValue::GetChildren(value);
+    for (Value& part : parts) part = with_canonical_numbers(part);
+    return is_list ? Value::LIST(duckdb::ListType::GetChildType(type), std::move(parts))
+                   : Value::STRUCT(type, std::move(parts));
+}
+
+void expect_canonical_key(const duckdb::Value& value) {
+    if (with_canonical_numbers(value).ToString() != value.ToString())
+        refuse("a jsonb number with trailing zeros in its fraction is not supported in a key",
+               "Write 1 for 1.0, and 1.5 for 1.50.");
 }
 
 LogicalType with_plain_json(const LogicalType& type) {

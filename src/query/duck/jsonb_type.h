@@ -36,4 +36,12 @@ duckdb::Value comparable_value(duckdb::Value value);
 /// transaction, after `add_builtins`.
 void add_jsonb_type(duckdb::ClientContext& context);
 
+/// Removes trailing zeros from the fractions of JSONB numbers, also in arrays and rows, so that
+/// equal values have equal texts.
+duckdb::Value with_canonical_numbers(const duckdb::Value& value);
+
+/// Throws 0A000 if `with_canonical_numbers` changes the value, which is for a key that is compared
+/// as text.
+void expect_canonical_key(const duckdb::Value& value);
+
 }  // namespace dlog::duck

@@ -282,9 +282,12 @@ void KeyedRows::clear() {
 }
 
 RowKeys::RowKeys(const KeyedTable& table) : table_(table), columns_(table.key_columns()) {
-    for (const std::size_t column : columns_)
+    for (const std::size_t column : columns_) {
         names_ += (names_.empty() ? "" : ", ") +
                   table.topic()->fields[field_index(table.sources()[column])].name;
+        if (contains_jsonb(table.GetColumn(duckdb::LogicalIndex(column)).Type()))
+            jsonb_columns_.push_back(column);
+    }
 }
 
 std::vector<std::optional<std::string>> RowKeys::read(duckdb::DataChunk& rows) const {
@@ -308,6 +311,11 @@ std::vector<std::optional<std::string>> RowKeys::read(duckdb::DataChunk& rows) c
     for (auto& key : keys)
         if (is_list && key) *key += ']';
     return keys;
+}
+
+void RowKeys::check_new(const duckdb::DataChunk& rows, idx_t row) const {
+    for (const std::size_t column : jsonb_columns_)
+        expect_canonical_key(rows.GetValue(column, row));
 }
 
 void RowKeys::refuse_null(const duckdb::DataChunk& rows, idx_t row) const {

@@ -109,12 +109,15 @@ class RowKeys {
     std::vector<std::optional<std::string>> read(duckdb::DataChunk& rows) const;
     /// Raises 23502 for such a row.
     [[noreturn]] void refuse_null(const duckdb::DataChunk& rows, duckdb::idx_t row) const;
+    /// Applies `expect_canonical_key` to a row that gets a new key.
+    void check_new(const duckdb::DataChunk& rows, duckdb::idx_t row) const;
     /// "id", or "a, b".
     const std::string& names() const { return names_; }
 
   private:
     const KeyedTable& table_;
     std::vector<std::size_t> columns_;
+    std::vector<std::size_t> jsonb_columns_;
     std::string names_;
 };
 

@@ -192,6 +192,7 @@ class RowWriter {
                 continue;
             }
             if (!keys[row]) state.keys.refuse_null(state.rows, row);
+            if (layout_.original == kNoColumn) state.keys.check_new(state.rows, row);
             if (layout_.original != kNoColumn)
                 value = with_rest(context, state, row, std::move(value),
                                   rest_in(context, state, chunk.GetValue(layout_.original, row)));
@@ -273,6 +274,7 @@ class RowWriter {
             state.updated.push_back(std::move(old));
             return;
         }
+        state.keys.check_new(state.rows, row);
         state.removed.push_back(std::move(old));
         state.inserted.push_back({*std::move(key), engine::kNoRecord, std::move(value)});
     }
