@@ -146,6 +146,12 @@ def test_times_are_in_the_zone_of_the_session(dlog):
     assert answer(dlog, "SELECT date_part('epoch', to_timestamp('1970-01-01 06:30', 'YYYY-MM-DD HH24:MI'))") == "3600"
 
 
+def test_a_fixed_session_zone_has_its_own_abbreviation(dlog):
+    for zone, name in {"'EST'": "EST", "'UTC+3'": "UTC", "'<ABC>-05:30'": "ABC", "5.5": "+05:30"}.items():
+        dlog.execute(f"SET timezone = {zone}")
+        assert answer(dlog, "SELECT to_char(now(), 'TZ')") == name
+
+
 def test_duckdb_keeps_its_own(dlog):
     own = ("SELECT main.format('{}!', 1), list_transform([1], x -> x + 1)[1], "
            "json_extract('[[7]]', '$[0][0]'), main.mod(1, 0)")

@@ -7,6 +7,7 @@
 
 #include "builtins/time_template.h"
 #include "duck/builtin.h"
+#include "duck/client_functions.h"
 #include "duck/memory_limit.h"
 #include "forms/zones.h"
 
@@ -26,6 +27,12 @@ bool has_template(const Call& call) {
 
 std::string session_abbreviation(Call& call, const builtins::Moment& moment) {
     if (!moment.offset) return {};
+    // For a POSIX offset such as UTC+3 or <-03>+03, the engine uses another zone of that offset.
+    engine::Client* const client = client_of(call.context());
+    const std::string name = client == nullptr ? "" : client->setting("timezone").value_or("");
+    if (forms::posix_offset_s(name))
+        return name.starts_with('<') ? name.substr(1, name.find('>') - 1)
+                                     : name.substr(0, name.find_first_of("+-0123456789"));
     return forms::abbreviation_at(call.zones().session().name(), moment.local_micros,
                                   *moment.offset);
 }
@@ -33,8 +40,9 @@ std::string session_abbreviation(Call& call, const builtins::Moment& moment) {
 Value moment_text(Call& call) {
     const auto moment = call.moment(0);
     if (!moment || !has_template(call)) return Value();
-    return text_value(
-        builtins::format_moment(*moment, call.text(1), session_abbreviation(call, *moment)));
+    const bool may_have_zone = call.text(1).contains("TZ") || call.text(1).contains("tz");
+    return text_value(builtins::format_moment(
+        *moment, call.text(1), may_have_zone ? session_abbreviation(call, *moment) : ""));
 }
 
 Value interval_text(const Call& call, const builtins::Interval& interval) {

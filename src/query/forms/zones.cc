@@ -102,20 +102,20 @@ struct CommonZones {
 };
 
 constexpr CommonZones kCommonZones[] = {
-    {-600, "HST", "", "Pacific/Honolulu"},
+    {-600, "HST", "", "HST Pacific/Honolulu"},
     {-540, "AKST", "AKDT", "America/Anchorage"},
     {-480, "PST", "PDT", "America/Los_Angeles US/Pacific PST8PDT"},
-    {-420, "MST", "MDT", "America/Denver America/Phoenix US/Mountain MST7MDT"},
+    {-420, "MST", "MDT", "MST America/Denver America/Phoenix US/Mountain MST7MDT"},
     {-360, "CST", "CDT", "America/Chicago America/Mexico_City US/Central CST6CDT"},
-    {-300, "EST", "EDT", "America/New_York America/Toronto US/Eastern EST5EDT"},
+    {-300, "EST", "EDT", "EST America/New_York America/Toronto US/Eastern EST5EDT"},
     {-180, "-03", "-02", "America/Sao_Paulo"},
     {0, "GMT", "BST", "Europe/London"},
-    {0, "WET", "WEST", "Europe/Lisbon"},
+    {0, "WET", "WEST", "WET Europe/Lisbon"},
     {60, "CET", "CEST",
      "Europe/Amsterdam Europe/Berlin Europe/Brussels Europe/Budapest Europe/Copenhagen "
      "Europe/Madrid Europe/Oslo Europe/Paris Europe/Prague Europe/Rome Europe/Stockholm "
-     "Europe/Vienna Europe/Warsaw Europe/Zurich"},
-    {120, "EET", "EEST", "Europe/Athens Europe/Bucharest Europe/Helsinki Europe/Kyiv"},
+     "Europe/Vienna Europe/Warsaw Europe/Zurich CET"},
+    {120, "EET", "EEST", "EET Europe/Athens Europe/Bucharest Europe/Helsinki Europe/Kyiv"},
     {330, "IST", "", "Asia/Calcutta Asia/Kolkata"},
     {480, "+08", "", "Asia/Singapore"},
     {480, "CST", "", "Asia/Shanghai"},
