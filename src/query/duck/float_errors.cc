@@ -1,10 +1,14 @@
 #include "duck/float_errors.h"
 
+#include <algorithm>
+#include <array>
 #include <cmath>
 #include <span>
 
+#include "base/assert.h"
 #include "duck/builtin_operators.h"
 #include "duck/errors.h"
+#include "duck/numeric_aggregates.h"
 
 namespace dlog::duck {
 namespace {
@@ -62,6 +66,54 @@ void add_result_check(duckdb::ScalarFunction& function, OperandCheck check) {
         });
 }
 
+constexpr std::array kRegressionAggregates = {
+    "corr",    "covar_pop",  "covar_samp", "regr_avgx", "regr_avgy", "regr_intercept",
+    "regr_r2", "regr_slope", "regr_sxx",   "regr_sxy",  "regr_syy"};
+
+/// DuckDB's states do not show whether an infinity is an input or an overflow. Below this bound,
+/// the products of 2^63 rows cannot overflow.
+constexpr double kRegressionInputMax = 1e144;
+
+void check_regression_inputs(duckdb::Vector* inputs, idx_t count) {
+    std::array<duckdb::UnifiedVectorFormat, 2> columns;
+    for (std::size_t i = 0; i < columns.size(); ++i) inputs[i].ToUnifiedFormat(count, columns[i]);
+    for (const auto& cells : columns)
+        for (idx_t row = 0; row < count; ++row) {
+            const auto has_value = [row](const duckdb::UnifiedVectorFormat& each) {
+                return each.validity.RowIsValid(each.sel->get_index(row));
+            };
+            const double value =
+                duckdb::UnifiedVectorFormat::GetData<double>(cells)[cells.sel->get_index(row)];
+            if (std::abs(value) > kRegressionInputMax && std::isfinite(value) &&
+                std::ranges::all_of(columns, has_value))
+                raise({.sqlstate = "22003",
+                       .message = "value out of range: overflow",
+                       .hint = "corr, covar_* and regr_* take values up to 1e144. Scale them."});
+        }
+}
+
+/// The callbacks are plain pointers, so each aggregate needs its own instance.
+template <std::size_t kIndex = 0>
+void add_regression_checks(duckdb::ClientContext& context) {
+    auto& function = aggregates_named(context, kRegressionAggregates[kIndex]).at(0);
+    static const auto update = function.GetStateUpdateCallback();
+    static const auto simple_update = function.GetStateSimpleUpdateCallback();
+    DLOG_ASSERT(function.arguments.size() == 2 && simple_update != nullptr, function.name);
+    function.SetStateUpdateCallback([](duckdb::Vector* inputs, duckdb::AggregateInputData& data,
+                                       idx_t input_count, duckdb::Vector& states, idx_t count) {
+        check_regression_inputs(inputs, count);
+        update(inputs, data, input_count, states, count);
+    });
+    function.SetStateSimpleUpdateCallback([](duckdb::Vector* inputs,
+                                             duckdb::AggregateInputData& data, idx_t input_count,
+                                             duckdb::data_ptr_t state, idx_t count) {
+        check_regression_inputs(inputs, count);
+        simple_update(inputs, data, input_count, state, count);
+    });
+    if constexpr (kIndex + 1 < kRegressionAggregates.size())
+        add_regression_checks<kIndex + 1>(context);
+}
+
 }  // namespace
 
 void check_float_results(duckdb::ScalarFunction& function) {
@@ -76,6 +128,7 @@ void add_float_errors(duckdb::ClientContext& context) {
     for (const char* const name : {"+", "-", "*", "exp", "degrees"}) add(name, check_arithmetic);
     add("pow", check_power);
     add("acosh", check_area_cosine);
+    add_regression_checks(context);
 }
 
 void raise_float_overflow() {
