@@ -253,6 +253,17 @@ std::string target_table_name(const duckdb::SQLStatement& statement) {
     }
 }
 
+/// The identifier in `query_table(Orders)` or `histogram(Orders, n)`. Empty for other functions.
+std::string table_identifier(const duckdb::TableFunctionRef& ref) {
+    if (ref.function->GetExpressionClass() != ExpressionClass::FUNCTION) return "";
+    const auto& call = ref.function->Cast<FunctionExpression>();
+    const std::string name = lower_ascii(call.function_name);
+    if ((name != "query_table" && !name.starts_with("histogram")) || call.children.empty() ||
+        call.children[0]->GetExpressionClass() != ExpressionClass::COLUMN_REF)
+        return "";
+    return call.children[0]->Cast<duckdb::ColumnRefExpression>().GetColumnName();
+}
+
 class Resolver {
   public:
     explicit Resolver(duckdb::ClientContext& context) : context_(context) {}
@@ -389,6 +400,8 @@ void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& stat
     std::set<std::string, std::less<>> names = {target_table_name(statement)};
     StatementWalk walk;
     walk.at_table = [&](const TableTree& ref) {
+        if (ref->type == TableReferenceType::TABLE_FUNCTION)
+            names.insert(table_identifier(ref->Cast<duckdb::TableFunctionRef>()));
         if (ref->type != TableReferenceType::BASE_TABLE) return;
         const auto& table = ref->Cast<duckdb::BaseTableRef>();
         if (!walk.is_of_with(table)) names.insert(table.table_name);

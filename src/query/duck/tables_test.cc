@@ -67,7 +67,8 @@ TEST_CASE("a name without quotes never means the topic with capitals if both exi
     for (const std::string statement :
          {"FROM Twin", "SELECT n FROM Twin WHERE id = 1", "INSERT INTO Twin VALUES (1, 1)",
           "UPDATE Twin SET n = 2", "DELETE FROM public.Twin", "EXPLAIN ANALYZE DELETE FROM Twin",
-          "MERGE INTO Twin USING range(1) ON true WHEN MATCHED THEN DELETE", "FROM v"})
+          "MERGE INTO Twin USING range(1) ON true WHEN MATCHED THEN DELETE", "FROM v",
+          "FROM query_table(Twin)"})
         CHECK_MESSAGE(sql(statement).starts_with("42P09"), statement);
     CHECK_FALSE(sql.session().prepare(parquet_import_text("Twin", "")).has_value());
     CHECK(sql.session().prepare(parquet_import_text("twin", "")).has_value());
