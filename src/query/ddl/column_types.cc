@@ -30,7 +30,7 @@ constexpr std::string_view kZone = " WITH TIME ZONE";
 constexpr std::string_view kZonedTime = "TIME WITH TIME ZONE";
 constexpr std::string_view kZonedTimestamp = "TIMESTAMP WITH TIME ZONE";
 
-constexpr std::array<KeptType, 25> kKept = {{
+constexpr std::array<KeptType, 28> kKept = {{
     {"text", "TEXT", "VARCHAR"},
     {"varchar", "VARCHAR", "VARCHAR", 1, kLengthMost},
     {"character varying", "VARCHAR", "VARCHAR", 1, kLengthMost},
@@ -38,6 +38,10 @@ constexpr std::array<KeptType, 25> kKept = {{
     {"char", "CHAR", "VARCHAR", 1, kLengthMost},
     {"character", "CHAR", "VARCHAR", 1, kLengthMost},
     {"bpchar", "CHAR", "VARCHAR", 1, kLengthMost},
+    // A topic's BIT without a length has any: earlier versions stored it for all three.
+    {"bit", "BIT", "BIT", 1, kLengthMost},
+    {"varbit", "VARBIT", "BIT", 1, kLengthMost},
+    {"bit varying", "VARBIT", "BIT", 1, kLengthMost},
     {"timestamp", "TIMESTAMP", "TIMESTAMP", 0, 6},
     {"timestamp without time zone", "TIMESTAMP", "TIMESTAMP", 0, 6},
     {"timestamptz", "TIMESTAMP", kZonedTimestamp, 0, 6, kZone},
@@ -106,6 +110,7 @@ Result<std::string> declared_type(Database& database, std::string_view written) 
         return (number && *number <= kRealBits ? "FLOAT" : "DOUBLE") + brackets;
     }
     if (!number && kept->name == "CHAR" && kept->written != "bpchar") number = 1;
+    if (!number && kept->name == "BIT") number = 1;
     const std::string size = number ? '(' + std::to_string(*number) + ')' : "";
     return std::string(kept->name) + size + std::string(kept->ending) + brackets;
 }
@@ -155,8 +160,8 @@ bool has_modifier(std::string_view declared) {
 }
 
 std::string assignment_cast(const std::string& value, const std::string& declared) {
-    // In a cast, BIT means BIT(1).
-    const std::string type = (declared.starts_with("BIT") ? "VAR" : "") + engine_type(declared);
+    std::string type = engine_type(declared);
+    if (type.starts_with("BIT")) type.insert(0, "VAR");  // In a cast, BIT means BIT(1).
     const std::string cast = "CAST((" + value + ") AS " + type + ')';
     if (!has_modifier(declared)) return cast;
     return R"("pg:fit_type"()" + cast + ", " + in_quotes(declared, '\'') + ')';

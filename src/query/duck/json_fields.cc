@@ -353,9 +353,10 @@ Fit store_nested(duckdb::ClientContext& context, yyjson_val* value,
     duckdb::Value to;
     std::string reason;
     // From JSON, DuckDB would take the escapes in the text of a BLOB for its bytes, and round the
-    // numbers of nested documents.
+    // numbers of nested documents. It cannot read a BIT.
     const auto is_read_as_text = [](const LogicalType& part) {
-        return part.id() == LogicalTypeId::BLOB || holds_json(part);
+        return part.id() == LogicalTypeId::BLOB || part.id() == LogicalTypeId::BIT ||
+               holds_json(part);
     };
     if (duckdb::TypeVisitor::Contains(type, is_read_as_text)) {
         const LogicalType texts = duckdb::TypeVisitor::VisitReplace(type, [&](const auto& part) {

@@ -17,6 +17,7 @@
 #include "duck/client_functions.h"
 #include "duck/plan_expressions.h"
 #include "duck/time_zones.h"
+#include "duck/type_modifiers.h"
 #include "forms/binary.h"
 #include "forms/time_input.h"
 #include "forms/zones.h"
@@ -243,6 +244,24 @@ duckdb::BoundCastInfo bind_session_cast(duckdb::BindCastInput& input, const Logi
             duckdb::make_uniq<SessionCastData>(*input.context)};
 }
 
+const LogicalType& innermost_type(const LogicalType& type) {
+    return type.id() == LogicalTypeId::LIST ? innermost_type(duckdb::ListType::GetChildType(type))
+                                            : type;
+}
+
+/// DuckDB's casts accept NaN and trailing commas. `translate_cast` covers the plain cast to JSON.
+void check_json_operand(duckdb::ClientContext& context, duckdb::BoundCastExpression& cast) {
+    if (!innermost_type(cast.return_type).IsJSONType() ||
+        innermost_type(cast.child->return_type) != LogicalType::VARCHAR ||
+        (!cast.try_cast && cast.return_type.IsJSONType()))
+        return;
+    BoundArguments arguments;
+    arguments.push_back(std::move(cast.child));
+    arguments.push_back(
+        duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value::BOOLEAN(cast.try_cast)));
+    cast.child = bind_function(context, builtin_name(kJsonTextFunction), std::move(arguments));
+}
+
 }  // namespace
 
 void add_postgres_casts(duckdb::DatabaseInstance& database) {
@@ -261,9 +280,9 @@ void correct_text_casts(duckdb::ClientContext& context, duckdb::LogicalOperator&
     static constexpr LogicalTypeId kSources[] = {DATE, TIMESTAMP, TIMESTAMP_TZ, INTERVAL,
                                                  BLOB, FLOAT,     DOUBLE,       DECIMAL};
     for_each_expression(plan, [&](BoundPtr& expression) {
-        if (expression->GetExpressionClass() != duckdb::ExpressionClass::BOUND_CAST ||
-            expression->return_type != VARCHAR)
-            return;
+        if (expression->GetExpressionClass() != duckdb::ExpressionClass::BOUND_CAST) return;
+        check_json_operand(context, expression->Cast<duckdb::BoundCastExpression>());
+        if (expression->return_type != VARCHAR) return;
         BoundPtr& source = expression->Cast<duckdb::BoundCastExpression>().child;
         if (std::ranges::count(kSources, source->return_type.id()) == 0) return;
         // Unlike a replaced cast function, a call survives when the optimizer copies the plan.

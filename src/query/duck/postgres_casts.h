@@ -14,7 +14,8 @@ void add_postgres_casts(duckdb::DatabaseInstance& database);
 bool has_postgres_input(const duckdb::LogicalType& type);
 
 /// Replaces the casts to text in a plan. They are not registered, because DuckDB also uses the
-/// registered ones for the members of nested values that go into records.
+/// registered ones for the members of nested values that go into records. Also makes casts from
+/// text to `json[]`, and TRY_CAST to `json`, check their input.
 void correct_text_casts(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 
 }  // namespace dlog::duck

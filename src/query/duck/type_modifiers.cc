@@ -60,6 +60,29 @@ Value fit_bit_array(Call& call) {
     return call.list(std::move(elements));
 }
 
+/// Does nothing unless the vector has bit strings or lists of them.
+void check_bit_lengths(duckdb::Vector& flat, std::size_t count, std::size_t length,
+                       std::string_view declared) {
+    if (flat.GetType().id() == LogicalTypeId::LIST)
+        return check_bit_lengths(duckdb::ListVector::GetEntry(flat),
+                                 duckdb::ListVector::GetListSize(flat), length, declared);
+    if (flat.GetType().id() != LogicalTypeId::BIT) return;
+    const bool is_varying = lower_ascii(declared).contains("var");
+    const std::string modifier = '(' + std::to_string(length) + ')';
+    for (std::size_t row = 0; row < count; ++row) {
+        if (duckdb::FlatVector::IsNull(flat, row)) continue;
+        const std::size_t given =
+            duckdb::Bit::BitLength(duckdb::FlatVector::GetData<duckdb::string_t>(flat)[row]);
+        if (is_varying && given > length)
+            raise({.sqlstate = "22001",
+                   .message = "bit string too long for type bit varying" + modifier});
+        if (!is_varying && given != length)
+            raise({.sqlstate = "22026",
+                   .message = "bit string length " + std::to_string(given) +
+                              " does not match type bit" + modifier});
+    }
+}
+
 /// The type "char" has one byte, which may also be given as a number or as an octal escape.
 Value first_byte(Call& call) {
     const std::string_view text = call.type(0).IsIntegral() ? "" : call.text(0);
@@ -173,6 +196,23 @@ void check_json(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*/,
     result.Reinterpret(input.data[0]);
 }
 
+void check_json_cells(duckdb::Vector& flat, std::size_t count, bool is_try) {
+    if (flat.GetType().id() == LogicalTypeId::LIST)
+        return check_json_cells(duckdb::ListVector::GetEntry(flat),
+                                duckdb::ListVector::GetListSize(flat), is_try);
+    const Texts texts(flat, count);
+    for (std::size_t row = 0; row < count; ++row) {
+        const auto text = texts.at(row);
+        if (text && !is_try) expect_valid_json(*text);
+        if (text && is_try && !is_valid_json(*text)) duckdb::FlatVector::SetNull(flat, row, true);
+    }
+}
+
+void run_json(const duckdb::Vector& from, duckdb::Vector& to, std::size_t count, const Call& call) {
+    duckdb::VectorOperations::Copy(from, to, count, 0, 0);
+    check_json_cells(to, count, call.truth_or(1, false));
+}
+
 constexpr Builtin modifier_for(std::string_view signature) {
     return {kModifierFunction, signature, nullptr, 0, nullptr, copy_chunk<run_cast>};
 }
@@ -198,12 +238,15 @@ constexpr Builtin kModifierBuiltins[] = {
          return arguments[0]->return_type == duckdb::LogicalType::VARCHAR ? nullptr : "";
      },
      check_json},
+    {kJsonTextFunction, "text bool -> text", nullptr, 0, nullptr, copy_chunk<run_json>},
+    {kJsonTextFunction, "array bool -> array", nullptr, 0, nullptr, copy_chunk<run_json>},
     fit_for("text text -> text"),
     fit_for("timestamp text -> timestamp"),
     fit_for("timestamptz text -> timestamptz"),
     fit_for("time text -> time"),
     fit_for("timetz text -> timetz"),
     fit_for("interval text -> interval"),
+    fit_for("bit text -> bit"),
     fit_for("array text -> array"),
     {kPadFunction, "text int -> text", nullptr, 0, nullptr, copy_chunk<run_pad>},
     {kPadFunction, "array int -> array", nullptr, 0, nullptr, copy_chunk<run_pad>},
@@ -360,6 +403,7 @@ void copy_fitted(const duckdb::Vector& source, duckdb::Vector& result, std::size
     duckdb::VectorOperations::Copy(source, result, count, 0, 0);
     if (const auto digits = ddl::precision_of(declared)) return fit_cells(result, count, *digits);
     const std::size_t length = ddl::length_of(declared).value_or(SIZE_MAX);
+    if (length != SIZE_MAX) check_bit_lengths(result, count, length, declared);
     const bool is_padded = ddl::is_padded(declared);
     change_texts(result, count, [&](std::string_view text, duckdb::Vector& /*owner*/) {
         if (is_padded) text = without_padding(text);

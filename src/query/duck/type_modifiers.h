@@ -19,6 +19,9 @@ inline constexpr std::string_view kModifierFunction = "apply_modifier";
 inline constexpr std::string_view kFitFunction = "fit_type";
 /// The `Builtin` that pads a text, or the elements of an array, to a length.
 inline constexpr std::string_view kPadFunction = "pad_char";
+/// The `Builtin` that rejects a text, or an array's element, that is not JSON. If its second
+/// argument is true, it returns NULL for them instead.
+inline constexpr std::string_view kJsonTextFunction = "json_texts";
 /// The declared type `bpchar`: a `char(n)` of any length.
 inline constexpr std::string_view kAnyChar = "CHAR";
 
@@ -33,8 +36,9 @@ inline std::string_view without_padding(std::string_view text) {
     return text.substr(0, text.find_last_not_of(' ') + 1);
 }
 
-/// Copies texts, times or lists of them to an empty vector, as a column of the declared type stores
-/// them. Throws 22001 for a text that is too long by more than trailing spaces.
+/// Copies texts, times, bit strings or lists of them to an empty vector, as a column of the
+/// declared type stores them. Throws 22001 for a value that is too long by more than trailing
+/// spaces, and 22026 for a `bit(n)` of another length.
 void copy_fitted(const duckdb::Vector& source, duckdb::Vector& result, std::size_t count,
                  std::string_view declared);
 duckdb::Value fit_value(const duckdb::Value& value, std::string_view declared);

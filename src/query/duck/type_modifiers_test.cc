@@ -280,5 +280,103 @@ TEST_CASE("a record's date does not fit if its column would lose a part of it") 
     CHECK(read(R"({"c":"a  "})") == "a.|true\n");
 }
 
+TEST_CASE("bit(n) and varbit(n) columns check the length of their values") {
+    for (const std::string table :
+         {"TABLE t (k int", "TABLE t (k int PRIMARY KEY", "TEMP TABLE t (k int"}) {
+        CAPTURE(table);
+        TestingSession sql(std::make_shared<TestingLog>());
+        REQUIRE(sql("CREATE " + table + ", b bit(3), v varbit(2), o bit, x varbit, a bit(2)[])") ==
+                "");
+        check_statements(sql,
+                         {{"INSERT INTO t (k, b) VALUES (1, '10')", "22026"},
+                          {"INSERT INTO t (k, v) VALUES (1, '101')", "22001"},
+                          {"INSERT INTO t (k, o) VALUES (1, '10')", "22026"},
+                          {"INSERT INTO t (k, a) VALUES (1, '{10,1}')", "22026"},
+                          {"INSERT INTO t VALUES (1, '101', '1', '0', '10101', '{10,NULL}')", ""},
+                          {"SELECT b, v, o, x, a FROM t", "101|1|0|10101|{10,NULL}\n"}});
+        if (table != "TABLE t (k int")
+            check_statements(sql, {{"UPDATE t SET b = '1010' WHERE k = 1", "22026"}});
+    }
+}
+
+TEST_CASE("a BIT column of an earlier version takes any length") {
+    const auto log = std::make_shared<TestingLog>();
+    log->add_topic({.name = "t", .fields = {{"b", "BIT"}}});
+    TestingSession sql(log);
+    check_statements(sql, {{"INSERT INTO t (b) VALUES ('101')", ""}, {"SELECT b FROM t", "101\n"}});
+}
+
+TEST_CASE("equal jsonb values are never two keys") {
+    for (const std::string kind : {"", "TEMP"}) {
+        CAPTURE(kind);
+        TestingSession sql(std::make_shared<TestingLog>());
+        check_statements(
+            sql, {{"CREATE " + kind + " TABLE t (k jsonb PRIMARY KEY, j jsonb)", ""},
+                  {R"(INSERT INTO t VALUES ('1', '1.0'), ('[10, 1.05, "\"1.0"]', '1'))", ""},
+                  {"INSERT INTO t VALUES ('1.0', '1')", "0A000"},
+                  {R"(INSERT INTO t VALUES ('{"a": [1.50]}', '1'))", "0A000"},
+                  {"UPDATE t SET k = '2.0' WHERE k = '1'", "0A000"},
+                  {"SELECT j FROM t WHERE k = '1.00'", "1.0\n"}});
+    }
+}
+
+TEST_CASE("a row whose jsonb key has trailing zeros can still be changed") {
+    TestingSession sql([] {
+        const auto log = std::make_shared<TestingLog>();
+        log->add_topic({.name = "t", .fields = {{"k", "JSONB", true}, {"n", "INT"}}});
+        log->append("t", 0, {{.key = "1.0", .value = R"({"n":1})"}});
+        return log;
+    }());
+    check_statements(sql, {{"UPDATE t SET n = 2 RETURNING k, n", "1.0|2\n"},
+                           {"UPDATE t SET k = '1' RETURNING k", "1\n"}});
+}
+
+TEST_CASE("a foreign key compares jsonb by value") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    check_statements(sql, {{"CREATE TABLE t (k int PRIMARY KEY, j jsonb UNIQUE)", ""},
+                           {"CREATE TABLE f (k int PRIMARY KEY, j jsonb REFERENCES t (j))", ""},
+                           {"INSERT INTO t VALUES (1, '[1.0]')", ""},
+                           {"INSERT INTO t VALUES (2, '[1]')", "23505"},
+                           {"INSERT INTO f VALUES (1, '[1.00]')", ""},
+                           {"DELETE FROM t", "23503"}});
+}
+
+TEST_CASE("casts to json[] and TRY_CAST to json take only JSON") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    check_statements(
+        sql, {{"SELECT ARRAY['[1,]']::json[]", "22P02"},
+              {"SELECT '{NaN}'::json[]", "22P02"},
+              {"SELECT '[1,]'::json[]", "22P02"},
+              {"SELECT a::json[] FROM (VALUES (ARRAY['1', 'NaN'])) t(a)", "22P02"},
+              {"SELECT ARRAY['[1]', NULL]::json[], '{1,true}'::json[]", "{[1],NULL}|{1,true}\n"},
+              {"SELECT TRY_CAST(x AS json) FROM (VALUES ('[1,]'), ('NaN'), ('[1]')) t(x)",
+               "NULL\nNULL\n[1]\n"},
+              {"SELECT TRY_CAST('[1,]' AS json), TRY_CAST(ARRAY['NaN', '1'] AS json[])",
+               "NULL|{NULL,1}\n"}});
+    CHECK(sql("SELECT $1::json[]", {"{NaN}"}).starts_with("22P02"));
+}
+
+TEST_CASE("GROUP BY with a subquery never outputs a sort key") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    check_statements(
+        sql,
+        {{"SELECT (SELECT interval '36 hours'), count(*) FROM range(2) GROUP BY 1", "36:00:00|2\n"},
+         {"SELECT (SELECT '10:00+02'::timetz) GROUP BY 1", "0A000"},
+         {"SELECT (SELECT '101'::varbit) GROUP BY 1", "0A000"},
+         {"SELECT b, b::text, t FROM (SELECT '101'::varbit AS b, '10:00+02'::timetz AS t) "
+          "GROUP BY 1, 2, 3",
+          "101|101|10:00:00+02\n"}});
+}
+
+TEST_CASE("covariances and regressions report an overflow") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    const std::string from = " FROM (VALUES (1e200::float8), (-1e200::float8), (3)) t(x)";
+    check_statements(sql, {{"SELECT covar_pop(x, x)" + from, "22003"},
+                           {"SELECT regr_sxy(x, x)" + from + " GROUP BY x = 3", "22003"},
+                           {"SELECT covar_samp(x, x) OVER ()" + from, "22003"},
+                           {"SELECT regr_avgx(x, x) FILTER (WHERE x = 3)" + from, "3\n"},
+                           {"SELECT regr_avgx(CASE x WHEN 3 THEN x END, x)" + from, "3\n"}});
+}
+
 }  // namespace
 }  // namespace dlog::engine

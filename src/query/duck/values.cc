@@ -179,8 +179,8 @@ duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text
         element = levels.emplace_back(&duckdb::ListType::GetChildType(*element));
     }
     duckdb::vector<duckdb::Value> values;
-    // The strict cast to BLOB reads the format of records.
-    if (element->id() == LogicalTypeId::BLOB || array->elements.empty() ||
+    // The strict cast to BLOB reads the format of records, and that to JSON accepts NaN.
+    if (element->id() == LogicalTypeId::BLOB || element->IsJSONType() || array->elements.empty() ||
         !cast_together(context, array->elements, *element, values)) {
         // Casting one by one shows which value does not fit.
         values.clear();
