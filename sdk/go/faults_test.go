@@ -1,0 +1,198 @@
+//go:build linux
+
+package dlog_test
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"dlog"
+	"dlog/dlogtest"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Only root can listen on this port.
+const nowhere = "127.0.0.1:1"
+
+func TestAMissingOrSilentListenerIsUnavailable(t *testing.T) {
+	ctx, node := t.Context(), start(t, nil)
+	silent := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer silent.Close()
+	is(t, errorOf(dlog.Connect(ctx, dlog.Config{Address: nowhere, Timeout: patience})), dlog.ErrUnavailable)
+	is(t, errorOf(dlog.Connect(ctx, dlog.Config{Address: silent.Addr().String(), Timeout: time.Second})),
+		dlog.ErrUnavailable)
+	node.Config.Address, node.Config.Postgres = nowhere+","+node.Config.Address, nowhere+","+node.Config.Postgres
+	must(node.Connect().Exec(ctx, "SELECT 1"))
+	node.Config.Postgres, node.Config.HTTP = nowhere, nowhere
+	client := node.Connect()
+	is(t, errorOf(client.Exec(ctx, "SELECT 1")), dlog.ErrUnavailable)
+	is(t, errorOf(client.LogKeys(ctx, "t", 0)), dlog.ErrUnavailable)
+	node.Config.Postgres = ""
+	is(t, errorOf(node.Connect().Exec(ctx, "SELECT 1")), dlog.ErrUsage)
+}
+
+func TestAWriteWithoutItsReceiptReportsItsPosition(t *testing.T) {
+	ctx, node := t.Context(), start(t, nil)
+	client := node.Connect()
+	forbidding := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(403) }))
+	defer forbidding.Close()
+	node.Config.HTTP = forbidding.URL
+	_, err := node.Connect().Notarize(ctx, "notary", dlog.ContentOf(nil))
+	is(t, err, dlog.ErrReceiptUnavailable)
+	must(client.Prove(ctx, err.(*dlog.Error).Position, dlog.ContentOf(nil)))
+}
+
+func TestAnInvalidConfigIsAUsageError(t *testing.T) {
+	for _, config := range []dlog.Config{
+		{Address: "localhost"}, {Profile: "../escape"}, {Profile: "no-such-profile"}, {User: "ann"}, {Timeout: 30},
+		{CAFile: "no-such-file"}, {Postgres: "https://127.0.0.1:5432"}, {LogKeys: []string{}},
+	} {
+		is(t, errorOf(dlog.Connect(t.Context(), config)), dlog.ErrUsage)
+	}
+}
+
+// signalAll also signals the SQL engine, which holds the PostgreSQL sockets. It waits until the signal has acted.
+func signalAll(node *dlogtest.Node, signal syscall.Signal) {
+	ids := []string{strconv.Itoa(node.Process.Pid)}
+	for _, file := range must(filepath.Glob("/proc/" + ids[0] + "/task/*/children")) {
+		children, _ := os.ReadFile(file)
+		ids = append(ids, strings.Fields(string(children))...)
+	}
+	for _, id := range ids {
+		syscall.Kill(must(strconv.Atoi(id)), signal)
+		threads, _ := filepath.Glob("/proc/" + id + "/task/*/stat")
+		for _, file := range threads {
+			for {
+				state, err := os.ReadFile(file)
+				if text := string(state); err != nil || strings.Contains(text, ") T ") || strings.Contains(text, ") Z ") {
+					break
+				}
+				time.Sleep(time.Millisecond)
+			}
+		}
+	}
+}
+
+func TestACrashMakesASQLCommitUnknownAndReadsUnavailable(t *testing.T) {
+	ctx, node := t.Context(), start(t, nil)
+	client := node.Connect()
+	must(client.Exec(ctx, "CREATE TABLE t (n INT); INSERT INTO t VALUES (1)"))
+	next := puller(t, client.StreamSQL(ctx, "SELECT * FROM t"))
+	must(next())
+	rows := must(client.QuerySQL(ctx, "SELECT * FROM range(1000000000000)"))
+	is(t, client.TransactSQL(ctx, func(tx *dlog.SQLTx) error {
+		must(tx.Exec(ctx, "INSERT INTO t VALUES (2)"))
+		must(client.Exec(ctx, "SELECT 'this leaves an idle connection in the pool'"))
+		signalAll(node, syscall.SIGKILL)
+		return nil
+	}), dlog.ErrOutcomeUnknown)
+	for rows.Next() {
+	}
+	is(t, rows.Err(), dlog.ErrUnavailable)
+	is(t, errorOf(next()), dlog.ErrUnavailable)
+	is(t, errorOf(client.Exec(ctx, "INSERT INTO t VALUES (3)")), dlog.ErrUnavailable)
+}
+
+// The preparation has a context with a deadline, so the short Timeout applies almost only after the fault.
+func TestNoCallWaitsForeverForAFailedNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for timeouts")
+	}
+	for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGKILL} {
+		t.Run(signal.String(), func(t *testing.T) {
+			t.Parallel()
+			ctx, node := t.Context(), start(t, nil)
+			patient, cancel := context.WithTimeout(ctx, patience)
+			defer cancel()
+			must(node.Connect().Produce(ctx, record("t", "x")))
+			node.Config.Timeout, node.Config.QueryTimeout = 3*time.Second, 3*time.Second
+			client := must(dlog.Connect(patient, node.Config))
+			defer client.Close()
+			member := must(client.NewConsumer(patient, dlog.ConsumerConfig{Topics: []string{"t"}, Group: "g"}))
+			records, producer := must(member.Poll(patient)), must(client.NewProducer())
+			for errors.Join(producer.Send(patient, record("t", "x")), producer.Flush(patient)) != nil {
+				is(t, patient.Err(), nil)
+			}
+			transactor := must(client.NewTransactionalProducer(patient, "id", kgo.RecordDeliveryTimeout(patience)))
+			is(t, transactor.Transact(patient, func(tx *dlog.Tx) error {
+				is(t, errors.Join(tx.Send(record("t", "y")), tx.Flush()), nil)
+				signalAll(node, signal)
+				return nil
+			}), dlog.ErrOutcomeUnknown)
+			is(t, producer.Send(ctx, record("t", "y")), nil)
+			is(t, producer.Flush(ctx), dlog.ErrOutcomeUnknown)
+			is(t, member.Commit(ctx, records...), dlog.ErrOutcomeUnknown)
+			is(t, errorOf(client.Produce(ctx, record("t", "y"))), dlog.ErrUnavailable)
+			is(t, errorOf(client.Exec(ctx, "SELECT 1")), dlog.ErrUnavailable)
+			is(t, errorOf(client.Table(ctx, "t")), dlog.ErrUnavailable)
+			is(t, errorOf(client.LogKeys(ctx, "t", 0)), dlog.ErrUnavailable)
+			is(t, errorOf(collect(client.StreamSQL(ctx, "SELECT 1"))), dlog.ErrUnavailable)
+			is(t, client.Transact(ctx, nil), dlog.ErrUnavailable)
+		})
+	}
+}
+
+func TestAProfileSecuresAllThreeProtocols(t *testing.T) {
+	const password, secure = "it's a=secret\\ ", "sasl+tls://127.0.0.1:0"
+	ctx, directory := t.Context(), t.TempDir()
+	key, certificate, keystore, passwordFile := directory+"/key", directory+"/crt", directory+"/pem", directory+"/password"
+	run(t, "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
+		"/CN=node", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate)
+	is(t, os.WriteFile(keystore, append(must(os.ReadFile(certificate)), must(os.ReadFile(key))...), 0o600), nil)
+	is(t, os.WriteFile(passwordFile, []byte(password+"\n"), 0o600), nil)
+	node := start(t, map[string]string{"listen": secure, "postgres": secure, "http": secure,
+		"ssl.keystore.location": keystore, "super.users": "User:ann"})
+	run(t, "dlog", "user", "add", "ann", "--password-file", passwordFile, "--bootstrap",
+		fmt.Sprintf("unix:%s/dlog.sock", node.DataDir))
+	t.Setenv("XDG_CONFIG_HOME", directory)
+	run(t, "dlog", "profile", "add", "prod", "--bootstrap", node.Config.Address, "--ca", certificate, "--user", "ann",
+		"--password-file", passwordFile)
+	address := node.Config.Address
+	node.Config.Address, node.Config.Profile = "", "prod"
+	ann := node.Connect()
+	must(ann.Notarize(ctx, "notary", dlog.ContentOf([]byte("x"))))
+	equal(t, scalar(t, ann, "SELECT current_user::VARCHAR"), any("ann"))
+
+	changed := func(change func(*dlog.Config)) error {
+		config := node.Config
+		change(&config)
+		return errorOf(dlog.Connect(ctx, config))
+	}
+	is(t, changed(func(c *dlog.Config) { c.Password = "hunter2" }), dlog.ErrAuthentication)
+	is(t, changed(func(c *dlog.Config) { c.User = "bob" }), dlog.ErrUsage)
+	is(t, changed(func(c *dlog.Config) { c.Profile, c.Address, c.TLS = "", address, &tls.Config{} }), dlog.ErrTLS)
+	is(t, changed(func(c *dlog.Config) { c.Address = strings.Replace(address, "127.0.0.1", "localhost", 1) }), dlog.ErrTLS)
+	config := node.Config
+	config.Postgres = strings.Replace(config.Postgres, "127.0.0.1", "localhost", 1)
+	config.HTTP = strings.Replace(config.HTTP, "127.0.0.1", "localhost", 1)
+	renamed := must(dlog.Connect(ctx, config))
+	defer renamed.Close()
+	is(t, errorOf(renamed.Exec(ctx, "SELECT 1")), dlog.ErrTLS)
+	is(t, errorOf(renamed.LogKeys(ctx, "notary", 0)), dlog.ErrTLS)
+
+	is(t, ann.Admin().CreateUser(ctx, "bob", password), nil)
+	must(ann.Exec(ctx, "GRANT SELECT ON notary TO ann; GRANT INSERT ON notary TO bob"))
+	node.Config.User, node.Config.Password = "bob", password
+	bob, former := node.Connect(), node.Connect()
+	is(t, errorOf(bob.Exec(ctx, "SELECT * FROM notary")), dlog.ErrPermissionDenied)
+	is(t, errorOf(collect(bob.Consume(ctx, "notary", dlog.Beginning()))), dlog.ErrPermissionDenied)
+	member := must(bob.NewConsumer(ctx, dlog.ConsumerConfig{Topics: []string{"notary"}, Group: "g"}))
+	is(t, errorOf(member.Poll(ctx)), dlog.ErrPermissionDenied)
+	must(ann.Exec(ctx, "REVOKE ALL ON notary FROM bob"))
+	is(t, ann.Admin().DeleteUser(ctx, "bob"), nil)
+	is(t, errorOf(former.Exec(ctx, "SELECT 1")), dlog.ErrAuthentication)
+	is(t, errorOf(former.LogKeys(ctx, "notary", 0)), dlog.ErrAuthentication)
+}

@@ -1,0 +1,191 @@
+package dlog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Record is franz-go's record. A nil Value is a tombstone. When it is written, its Key selects the partition as in
+// [PartitionFor], its Partition field is ignored, and a zero Timestamp means now.
+type Record = kgo.Record
+
+// Header is a record header.
+type Header = kgo.RecordHeader
+
+// Position is the place of a record in the log.
+type Position struct {
+	Topic     string
+	Partition int32
+	Offset    int64
+}
+
+func (p Position) String() string { return fmt.Sprintf("%s:%d@%d", p.Topic, p.Partition, p.Offset) }
+
+// A writer has one record in flight, because the node rejects the whole batch of a conditional or invalid record.
+type writer struct {
+	kafka   *kgo.Client
+	layouts map[string]layout // The topics that kafka has cached.
+}
+
+type layout struct {
+	id         [16]byte
+	partitions int
+}
+
+// Produce writes one record and waits for its acknowledgement. It creates a missing topic if the cluster allows that,
+// and does not modify record. It fails with [ErrOutcomeUnknown] if the record was sent but not acknowledged.
+// A [Producer] is much faster for many records.
+func (c *Client) Produce(ctx context.Context, record *Record) (Position, error) {
+	return c.write(ctx, &c.writers, *record, kgo.AllowAutoTopicCreation())
+}
+
+func (c *Client) write(ctx context.Context, pool *freeList[*writer], record Record, own ...kgo.Opt) (Position, error) {
+	if record.Topic == "" {
+		return Position{}, newError(ErrUsage, "the record has no Topic")
+	}
+	ctx, cancel := c.bound(ctx, c.config.Timeout)
+	defer cancel()
+	// The topic may have been recreated or have grown, and a table ignores records in the wrong partition.
+	topic, err := c.Admin().describe(ctx, record.Topic)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return Position{}, err
+	}
+	current := layout{topic.TopicID, len(topic.Partitions)}
+	w := pool.take()
+	if w != nil {
+		if cached, has := w.layouts[record.Topic]; has && cached != current {
+			c.release(w.kafka)
+			w = nil
+		}
+	}
+	if w == nil {
+		w = &writer{layouts: map[string]layout{}}
+		if w.kafka, err = c.newKafka(append(own, kgo.ProducerLinger(0), unknownTopicRetries)...); err != nil {
+			return Position{}, err
+		}
+	}
+	w.layouts[record.Topic] = current
+	record.Context = nil
+	position, err := call(ctx, c, fmt.Sprintf("write to %q", record.Topic), writes,
+		func(ctx context.Context) (Position, error) {
+			if err := w.kafka.ProduceSync(ctx, &record).FirstErr(); err != nil {
+				return Position{}, err
+			}
+			return Position{record.Topic, record.Partition, record.Offset}, nil
+		})
+	// After most errors the record may still be in flight.
+	if err != nil && errorCode(err) != "INVALID_RECORD" || !pool.offer(w) {
+		c.release(w.kafka)
+	}
+	return position, err
+}
+
+// A node may learn of a new topic later than the client. These retries take a few seconds.
+var unknownTopicRetries = kgo.UnknownTopicRetries(20)
+
+// deliveries collects the errors of records that were sent asynchronously.
+type deliveries struct {
+	mutex sync.Mutex
+	first error
+	count int
+}
+
+func (d *deliveries) report(record *Record, err error) {
+	if err == nil {
+		return
+	}
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	if d.count++; d.first == nil {
+		d.first = translate(err, fmt.Sprintf("write to %q", record.Topic), writes)
+	}
+}
+
+func (d *deliveries) take() error {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	first, count := d.first, d.count
+	if d.first, d.count = nil, 0; count > 1 {
+		return reclassify(first, first.(*Error).Kind, fmt.Sprintf("%d records failed, and the first one reports", count))
+	}
+	return first
+}
+
+// Producer writes records in batches, without duplicates, and in order within each partition. It is safe for
+// concurrent use.
+type Producer struct {
+	client     *Client
+	kafka      *kgo.Client
+	deliveries deliveries
+	report     func(*Record, error) // A method value would be allocated for each record.
+	closed     atomic.Bool
+}
+
+func (c *Client) producerOptions(options []kgo.Opt, required ...kgo.Opt) []kgo.Opt {
+	defaults := []kgo.Opt{kgo.AllowAutoTopicCreation(), unknownTopicRetries, kgo.RecordDeliveryTimeout(c.config.Timeout)}
+	return slices.Concat(defaults, options, required)
+}
+
+// NewProducer returns a batching producer. The options are franz-go's, such as kgo.ProducerBatchCompression.
+func (c *Client) NewProducer(options ...kgo.Opt) (*Producer, error) {
+	// Without this option, a record that is in flight would wait forever for a dead node.
+	kafka, err := c.newKafka(c.producerOptions(options, kgo.AllowIdempotentProduceCancellation())...)
+	if err != nil {
+		return nil, err
+	}
+	p := &Producer{client: c, kafka: kafka}
+	p.report = p.deliveries.report
+	return p, c.adopt(kafka, p.Close)
+}
+
+// Kafka returns the underlying client.
+func (p *Producer) Kafka() *kgo.Client { return p.kafka }
+
+// Send queues a record, and blocks only while the queue is full. Do not touch the record until Flush has returned;
+// it then has its Partition and Offset. If ctx ends before the acknowledgement, the record fails. Flush and Close
+// report delivery errors, so Send itself fails only with [ErrUsage].
+func (p *Producer) Send(ctx context.Context, record *Record) error {
+	if p.closed.Load() {
+		return errClosed("producer")
+	}
+	if record.Topic == "" {
+		return newError(ErrUsage, "the record has no Topic")
+	}
+	p.kafka.Produce(ctx, record, p.report)
+	return nil
+}
+
+// Flush waits until all queued records are acknowledged, and returns the first delivery error since the last Flush.
+// Records that were sent after a failed one may have been written.
+func (p *Producer) Flush(ctx context.Context) error {
+	if p.closed.Load() {
+		return errClosed("producer")
+	}
+	return p.flush(ctx)
+}
+
+func (p *Producer) flush(ctx context.Context) error {
+	// The margin lets records expire first, because their errors name the cause.
+	ctx, cancel := p.client.bound(ctx, p.client.config.Timeout+2*time.Second)
+	defer cancel()
+	if err := p.kafka.Flush(ctx); err != nil {
+		return translate(err, "write records", writes)
+	}
+	return p.deliveries.take()
+}
+
+// Close flushes and closes the producer.
+func (p *Producer) Close() error {
+	if p.closed.Swap(true) {
+		return nil
+	}
+	defer p.client.release(p.kafka)
+	return p.flush(context.Background())
+}
