@@ -1,0 +1,197 @@
+package dlog;
+
+import static org.junit.jupiter.api.Assertions.*;
+
+import com.sun.net.httpserver.HttpServer;
+import dlog.DLogException.*;
+import dlog.testing.TestNode;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.*;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class FaultsTest extends Support {
+    /** Only root can listen on this port. */
+    private static final String NOWHERE = "127.0.0.1:1";
+
+    @Test
+    void aMissingOrSilentListenerIsUnavailable(TestNode node) throws IOException {
+        assertThrows(Unavailable.class, DLogClient.builder().address(NOWHERE).timeout(PATIENCE)::connect);
+        try (var silent = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
+            assertThrows(Unavailable.class,
+                    DLogClient.builder().address("127.0.0.1:" + silent.getLocalPort())
+                            .timeout(Duration.ofSeconds(1))::connect);
+        }
+        var builder = node.client().timeout(PATIENCE).address(NOWHERE + "," + node.address("listen"));
+        try (var client = builder.postgres(NOWHERE + "," + node.address("postgres")).connect()) {
+            client.execute("SELECT 1");
+        }
+        try (var client = builder.postgres(NOWHERE).http(NOWHERE).connect()) {
+            assertThrows(Unavailable.class, () -> client.execute("SELECT 1"));
+            assertThrows(Unavailable.class, () -> client.logKeys("t", 0));
+        }
+        try (var client = builder.postgres(null).connect()) {
+            assertThrows(Usage.class, () -> client.execute("SELECT 1"));
+        }
+    }
+
+    @Test
+    void aWriteWithoutItsReceiptReportsItsPosition(TestNode node, DLogClient client) throws IOException {
+        var forbidding = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        forbidding.createContext("/", exchange -> exchange.sendResponseHeaders(403, -1));
+        forbidding.start();
+        var content = Content.of(new byte[0]);
+        try (var writer = node.client().timeout(PATIENCE).http("127.0.0.1:" + forbidding.getAddress().getPort())
+                .connect()) {
+            var failure = assertThrows(ReceiptUnavailable.class, () -> writer.notarize("notary", content));
+            client.prove(failure.position(), content);
+        } finally {
+            forbidding.stop(0);
+        }
+    }
+
+    @Test
+    void anInvalidSettingIsAUsageError() {
+        for (var builder : List.of(DLogClient.builder().address("localhost"), DLogClient.builder().profile("../escape"),
+                DLogClient.builder().profile("no-such-profile"), DLogClient.builder().user("ann"),
+                DLogClient.builder().ca(Path.of("no-such-file")), DLogClient.builder().logKeys(List.of()),
+                DLogClient.builder().postgres("https://127.0.0.1:5432"), DLogClient.builder().timeout(Duration.ZERO))) {
+            assertThrows(Usage.class, builder::connect);
+        }
+        var failure = assertThrows(RuntimeException.class, () -> TestNode.start(Map.of("no.such.setting", "1")));
+        assertTrue(failure.getMessage().contains("no-such-setting"));
+    }
+
+    /** Also signals the SQL engine, which holds the PostgreSQL sockets. It waits until the signal has acted. */
+    private static void signal(TestNode node, String name) {
+        for (var process : Stream.concat(node.process().descendants(), Stream.of(node.process().toHandle())).toList()) {
+            assertDoesNotThrow(() -> run("sh", "-c", """
+                    kill -%s $0
+                    while grep -qs ') [^TZ] ' /proc/$0/task/*/stat; do sleep 0.01; done
+                    """.formatted(name), process.pid()));
+        }
+    }
+
+    @Test
+    void aCrashMakesASqlCommitUnknownAndReadsUnavailable(TestNode node, DLogClient client) {
+        client.execute("CREATE TABLE t (n INT)");
+        client.execute("INSERT INTO t VALUES (1)");
+        var changes = client.streamSql("SELECT * FROM t");
+        changes.next();
+        var rows = client.querySql("SELECT * FROM range(1000000000000)");
+        assertThrows(OutcomeUnknown.class, () -> client.transactSql(tx -> {
+            tx.execute("INSERT INTO t VALUES (2)");
+            client.execute("SELECT 'this leaves an idle connection in the pool'");
+            signal(node, "KILL");
+        }));
+        assertThrows(Unavailable.class, rows::toList);
+        assertThrows(Unavailable.class, changes::next);
+        assertThrows(Unavailable.class, () -> client.execute("INSERT INTO t VALUES (3)"));
+    }
+
+    /** A busy machine can exceed a short timeout before the fault. */
+    private static <T> T retrying(Supplier<T> attempt) {
+        for (long begin = System.nanoTime(); ; ) {
+            try {
+                return attempt.get();
+            } catch (Unavailable | OutcomeUnknown error) {
+                if (System.nanoTime() - begin > PATIENCE.toNanos()) throw error;
+            }
+        }
+    }
+
+    private static void assertNoCallWaitsForever(TestNode node, String signal) {
+        var limit = Duration.ofSeconds(3);
+        try (var client = retrying(node.client().timeout(limit).queryTimeout(limit)::connect)) {
+            var producer = client.producer();
+            retrying(() -> { producer.send("t", null, "x"); producer.flush(); return null; });
+            var member = client.consumer("t").group("g").setting("session.timeout.ms", 1_800_000).open();
+            var records = member.poll(PATIENCE);
+            retrying(() -> assertThrows(DLogException.class, () -> client.transact(tx -> {
+                tx.send("t", null, "y");
+                tx.flush();
+                signal(node, signal);
+            })) instanceof OutcomeUnknown unknown ? unknown : throwUnavailable());
+            producer.send("t", null, "y");
+            assertThrows(OutcomeUnknown.class, producer::flush);
+            assertThrows(OutcomeUnknown.class, () -> member.commit(records));
+            assertThrows(Unavailable.class, () -> client.produce("t", null, "y"));
+            assertThrows(Unavailable.class, () -> client.execute("SELECT 1"));
+            assertThrows(Unavailable.class, () -> client.table("t"));
+            assertThrows(Unavailable.class, () -> client.logKeys("t", 0));
+            assertThrows(Unavailable.class, () -> client.streamSql("SELECT 1"));
+            assertThrows(Unavailable.class, () -> client.transact(tx -> {}));
+        }
+    }
+
+    private static OutcomeUnknown throwUnavailable() { throw new Unavailable("the commit's outcome was not unknown"); }
+
+    @Test
+    @Tag("slow")
+    void noCallWaitsForeverForAFrozenNode(TestNode node) { assertNoCallWaitsForever(node, "STOP"); }
+
+    @Test
+    @Tag("slow")
+    void noCallWaitsForeverForAKilledNode(TestNode node) { assertNoCallWaitsForever(node, "KILL"); }
+
+    private static Path secret(Path file, String text) throws IOException {
+        return Files.setPosixFilePermissions(Files.writeString(file, text),
+                PosixFilePermissions.fromString("rw-------"));
+    }
+
+    @Test
+    void tlsAndScramSecureAllThreeProtocols(@TempDir Path directory) throws Exception {
+        String password = "it's \"a=secret\\ ", secure = "sasl+tls://127.0.0.1:0";
+        Path key = directory.resolve("key"), certificate = directory.resolve("crt");
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
+                "/CN=node", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate);
+        Path keystore = secret(directory.resolve("pem"), Files.readString(certificate) + Files.readString(key));
+        try (var node = TestNode.start(Map.of("listen", secure, "postgres", secure, "http", secure,
+                "ssl.keystore.location", keystore.toString(), "super.users", "User:ann"))) {
+            run("dlog", "user", "add", "ann", "--password-file", secret(directory.resolve("password"), password + "\n"),
+                    "--bootstrap", "unix:" + node.dataDirectory().resolve("dlog.sock"));
+            Supplier<DLogClient.Builder> asAnn =
+                    () -> node.client().timeout(PATIENCE).ca(certificate).user("ann").password(password);
+            assertThrows(Authentication.class, asAnn.get().password("hunter2")::connect);
+            assertThrows(Tls.class, asAnn.get().ca(null).tls()::connect);
+            assertThrows(Tls.class, asAnn.get().address(byName(node, "listen"))::connect);
+            try (var renamed = asAnn.get().postgres(byName(node, "postgres")).http(byName(node, "http")).connect()) {
+                assertThrows(Tls.class, () -> renamed.execute("SELECT 1"));
+                assertThrows(Tls.class, () -> renamed.logKeys("notary", 0));
+            }
+            try (var ann = asAnn.get().connect()) {
+                ann.notarize("notary", Content.of(new byte[1]));
+                ann.admin().createUser("bob", password);
+                ann.execute("GRANT SELECT ON notary TO ann");
+                ann.execute("GRANT INSERT ON notary TO bob");
+                assertPrivilegesApply(ann, asAnn.get().user("bob"));
+            }
+        }
+    }
+
+    private static String byName(TestNode node, String listener) {
+        return node.address(listener).replace("127.0.0.1", "localhost");
+    }
+
+    private static void assertPrivilegesApply(DLogClient ann, DLogClient.Builder asBob) {
+        try (var bob = asBob.connect(); var former = asBob.connect()) {
+            assertThrows(PermissionDenied.class, () -> bob.execute("SELECT * FROM notary"));
+            assertThrows(PermissionDenied.class, () -> bob.consume("notary", Start.BEGINNING).toList());
+            assertThrows(PermissionDenied.class, () -> bob.consumer("notary").group("g").open().poll(PATIENCE));
+            ann.execute("REVOKE ALL ON notary FROM bob");
+            ann.admin().deleteUser("bob");
+            assertThrows(Authentication.class, () -> former.execute("SELECT 1"));
+            assertThrows(Authentication.class, () -> former.logKeys("notary", 0));
+        }
+    }
+}
