@@ -1,4 +1,4 @@
-"""Fixtures for the Python client. Nodes come from its own `dlog.testing`."""
+"""Fixtures for the tests of the clients. Nodes come from the Python client's `dlog.testing`."""
 
 import subprocess
 import uuid

@@ -11,10 +11,9 @@ import dlog
 import pytest
 from certificates import Authority
 from dlog.testing import Node
-from node import BINARY, NodeCluster, children_of, free_port, suspend
+from node import BINARY, children_of, free_port, suspend
+from secure_nodes import PASSWORD, SecureCluster, add_ann, secure_settings
 from waiting import PATIENCE_S, eventually
-
-PASSWORD = "it's a=secret\\ "
 
 
 def test_a_missing_listener_is_unavailable(node):
@@ -174,17 +173,6 @@ def test_no_call_waits_forever_for_a_failed_node(own_node, killed):
     client.close()
 
 
-def secure_settings(authority):
-    return {"ssl-keystore-location": str(authority.issue("node")), "super-users": "User:ann"}
-
-
-def add_ann(run, data, directory):
-    file = directory / "password"
-    file.touch(0o600)
-    file.write_text(PASSWORD + "\n")
-    run(BINARY, "user", "add", "ann", "--password-file", file, "--bootstrap", f"unix:{data}/dlog.sock")
-
-
 @pytest.fixture(scope="module")
 def secure(run, tmp_path_factory):
     """The options for a node that requires TLS and a password on all listeners."""
@@ -271,27 +259,6 @@ def test_a_user_can_do_only_what_was_granted(secure, run):
         ann.admin.delete_user("bob")
     with pytest.raises(dlog.AuthenticationError):
         dlog.connect(**secure | {"user": "bob"})
-
-
-class SecureCluster(NodeCluster):
-    """Each node has a second Kafka listener, and a PostgreSQL listener, that require TLS and SCRAM."""
-
-    def start(self, number, known):
-        self.plain_port = free_port()
-        self.settings["listen"] = f"127.0.0.1:{self.plain_port},sasl+tls://127.0.0.1:{free_port()}"
-        self.settings["postgres"] = f"sasl+tls://127.0.0.1:{free_port()}"
-        super().start(number, known)
-
-    def place(self, number):
-        return {"port": self.plain_port}
-
-    def options(self, first):
-        nodes = sorted(self.nodes.values(), key=lambda node: node is not self.nodes[first])
-        return {
-            "address": ",".join(node.settings["listen"].rpartition("/")[2] for node in nodes),
-            "postgres": ",".join(node.settings["postgres"].rpartition("/")[2] for node in nodes),
-            "http": ",".join(f"http://127.0.0.1:{node.http_port}" for node in nodes),
-        }
 
 
 @pytest.mark.full

@@ -145,7 +145,7 @@ step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console
     die "npm could not install the packages of console/package-lock.json"
 if [ $packages = test ]; then
     install_wheels
-    install_jars copy clients console-tools frameworks broker
+    install_jars copy clients console-tools frameworks broker sdk
 fi
 case $level in
 full | bench)
