@@ -149,8 +149,8 @@ func (c *Client) NewProducer(options ...kgo.Opt) (*Producer, error) {
 func (p *Producer) Kafka() *kgo.Client { return p.kafka }
 
 // Send queues a record, and blocks only while the queue is full. Do not touch the record until Flush has returned;
-// it then has its Partition and Offset. If ctx ends before the acknowledgement, the record fails. Flush and Close
-// report delivery errors, so Send itself fails only with [ErrUsage].
+// it then has its Partition and Offset. ctx replaces its Context: if it ends before the acknowledgement, the record
+// fails. Flush and Close report delivery errors, so Send itself fails only with [ErrUsage].
 func (p *Producer) Send(ctx context.Context, record *Record) error {
 	if p.closed.Load() {
 		return errClosed("producer")
@@ -158,6 +158,7 @@ func (p *Producer) Send(ctx context.Context, record *Record) error {
 	if record.Topic == "" {
 		return newError(ErrUsage, "the record has no Topic")
 	}
+	record.Context = ctx // Otherwise a record that is sent again would fail with its earlier context.
 	p.kafka.Produce(ctx, record, p.report)
 	return nil
 }

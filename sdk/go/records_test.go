@@ -97,6 +97,16 @@ func TestATransactionCommitsOrAbortsAsAWhole(t *testing.T) {
 	equal(t, join([]*dlog.Record{must(next()), must(next())}), "a b")
 }
 
+func TestARecordCanBeSentAgain(t *testing.T) {
+	ctx, client := t.Context(), connect(t)
+	same := record("t", "x")
+	for range 2 {
+		is(t, client.Transact(ctx, func(tx *dlog.Tx) error { return tx.Send(same) }), nil)
+	}
+	producer := must(client.NewProducer())
+	is(t, errors.Join(producer.Send(ctx, same), producer.Close()), nil)
+}
+
 func TestConsumeEndsAfterAnAbortedRecordWhoseMarkerIsNotYetReadable(t *testing.T) {
 	ctx, client := t.Context(), connect(t)
 	must(client.Produce(ctx, record("t", "a")))

@@ -29,6 +29,7 @@ func (tx *Tx) Send(record *Record) error {
 	if record.Topic == "" {
 		return newError(ErrUsage, "the record has no Topic")
 	}
+	record.Context = tx.ctx // Otherwise a retry would fail with the context of the earlier transaction.
 	tx.producer.kafka.Produce(tx.ctx, record, tx.deliveries.report)
 	return nil
 }
