@@ -150,7 +150,8 @@ func (p *Producer) Kafka() *kgo.Client { return p.kafka }
 
 // Send queues a record, and blocks only while the queue is full. Do not touch the record until Flush has returned;
 // it then has its Partition and Offset. ctx replaces its Context: if it ends before the acknowledgement, the record
-// fails. Flush and Close report delivery errors, so Send itself fails only with [ErrUsage].
+// fails. Flush and Close report delivery errors, so Send itself fails only with [ErrUsage], or with
+// [ErrOutcomeUnknown] if it overlaps with Close.
 func (p *Producer) Send(ctx context.Context, record *Record) error {
 	if p.closed.Load() {
 		return errClosed("producer")
@@ -160,11 +161,15 @@ func (p *Producer) Send(ctx context.Context, record *Record) error {
 	}
 	record.Context = ctx // Otherwise a record that is sent again would fail with its earlier context.
 	p.kafka.Produce(ctx, record, p.report)
+	if p.closed.Load() { // Close may have flushed already, and then nothing would report this record's error.
+		return newError(ErrOutcomeUnknown, "the producer was closed while the record was being queued")
+	}
 	return nil
 }
 
 // Flush waits until all queued records are acknowledged, and returns the first delivery error since the last Flush.
-// Records that were sent after a failed one may have been written.
+// Records that were sent after a failed one may have been written. Only one Flush gets each error, whichever
+// goroutine sent the record.
 func (p *Producer) Flush(ctx context.Context) error {
 	if p.closed.Load() {
 		return errClosed("producer")

@@ -76,6 +76,16 @@ func TestFlushReportsFailuresAndCloseFlushes(t *testing.T) {
 	equal(t, values(t, node.Connect(), "t"), "last")
 }
 
+type onBuffered func()
+
+func (hook onBuffered) OnProduceRecordBuffered(*dlog.Record) { hook() }
+
+func TestASendThatOverlapsWithCloseFails(t *testing.T) {
+	var producer *dlog.Producer
+	producer = must(connect(t).NewProducer(kgo.WithHooks(onBuffered(func() { producer.Close() }))))
+	is(t, producer.Send(t.Context(), record("t", "x")), dlog.ErrOutcomeUnknown)
+}
+
 func TestATransactionCommitsOrAbortsAsAWhole(t *testing.T) {
 	ctx, client := t.Context(), connect(t)
 	producer := must(client.NewTransactionalProducer(ctx, "id"))

@@ -44,11 +44,15 @@ public sealed class RecordProducer implements AutoCloseable permits Transactiona
      */
     public Future<RecordMetadata> send(ProducerRecord<byte[], byte[]> record) {
         Errors.check(!closed, "the producer is closed");
+        Future<RecordMetadata> result;
         try {
-            return kafka.send(record, report);
+            result = kafka.send(record, report);
         } catch (RuntimeException error) {
             throw Errors.translate(error, "write to '" + record.topic() + "'", READS);
         }
+        // close() may have flushed already, and then nothing would report this record's error.
+        if (closed) throw new DLogException.OutcomeUnknown("the producer was closed while the record was being queued");
+        return result;
     }
 
     /** Queues a record, with the key and value of {@link DLogClient#produce(String, Object, Object)}. */
@@ -58,10 +62,15 @@ public sealed class RecordProducer implements AutoCloseable permits Transactiona
 
     /**
      * Waits until all queued records are acknowledged or have timed out, and throws the first delivery error since the
-     * last flush. Records that were sent after a failed one may have been written.
+     * last flush. Records that were sent after a failed one may have been written. Only one flush gets each error,
+     * whichever thread sent the record.
      */
     public void flush() {
         Errors.check(!closed, "the producer is closed");
+        awaitDeliveries();
+    }
+
+    private void awaitDeliveries() {
         Errors.run("write records", WRITES, kafka::flush);
         DLogException first = failure.getAndSet(null);
         if (first != null) throw first;
@@ -70,8 +79,10 @@ public sealed class RecordProducer implements AutoCloseable permits Transactiona
     /** Flushes and closes the producer. */
     @Override
     public void close() {
+        if (closed) return;
+        closed = true; // A later send would miss the flush.
         try {
-            if (!closed) flush();
+            awaitDeliveries();
         } finally {
             abandon();
         }

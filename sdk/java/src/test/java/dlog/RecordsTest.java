@@ -58,6 +58,18 @@ class RecordsTest extends Support {
     }
 
     @Test
+    void aClosingProducerAcceptsNoRecordThatItWouldDrop(DLogClient client) throws Exception {
+        var producer = client.producer(Map.of("linger.ms", 60_000));
+        client.produce("t", null, "x");
+        var late = new CompletableFuture<Object>();
+        // This callback runs during the flush of close().
+        producer.kafka().send(new ProducerRecord<>("t", new byte[1]),
+                (metadata, error) -> late.completeAsync(() -> producer.send("t", null, "late"), Runnable::run));
+        producer.close();
+        assertInstanceOf(Usage.class, assertThrows(ExecutionException.class, late::get).getCause());
+    }
+
+    @Test
     void flushReportsFailuresAndCloseFlushes(TestNode node, DLogClient client) {
         var closing = node.client().timeout(PATIENCE).connect();
         var producer = closing.producer(Map.of("linger.ms", 60_000));
