@@ -56,6 +56,8 @@ public final class RecordConsumer implements AutoCloseable {
     private final String group;
     private final KafkaConsumer<byte[], byte[]> kafka;
     private final Object lock = new Object();
+    /** The records that a cursor has fetched but not yet returned. */
+    private final Queue<ConsumerRecord<byte[], byte[]>> unread = new ArrayDeque<>();
     private volatile boolean closed;
 
     private RecordConsumer(Builder given, Map<TopicPartition, Long> offsets) {
@@ -101,6 +103,7 @@ public final class RecordConsumer implements AutoCloseable {
      * @throws DLogException.NotFound if there is no group, and an offset is no longer or not yet in the log
      */
     public ConsumerRecords<byte[], byte[]> poll(Duration timeout) {
+        if (!unread.isEmpty()) rewind(List.of());
         return call("read records", READS, () -> kafka.poll(timeout));
     }
 
@@ -109,10 +112,10 @@ public final class RecordConsumer implements AutoCloseable {
 
     /** Null means no end. */
     Cursor<ConsumerRecord<byte[], byte[]>> recordsBefore(Map<Integer, Long> ends) {
-        var batch = new ArrayDeque<ConsumerRecord<byte[], byte[]>>();
         return new Cursor<>(() -> {
-            long deadline = batch.isEmpty() ? client.deadline() : 0;
-            for (long progress = -1; batch.isEmpty(); ) {
+            Errors.check(!closed, "the consumer is closed");
+            long deadline = unread.isEmpty() ? client.deadline() : 0;
+            for (long progress = -1; unread.isEmpty(); ) {
                 if (ends != null) {
                     long remaining = call("read records", READS, () -> pauseAt(ends));
                     if (remaining == 0) return null;
@@ -123,10 +126,10 @@ public final class RecordConsumer implements AutoCloseable {
                     }
                 }
                 for (var record : poll(WAKE_INTERVAL)) {
-                    if (ends == null || record.offset() < ends.get(record.partition())) batch.add(record);
+                    if (ends == null || record.offset() < ends.get(record.partition())) unread.add(record);
                 }
             }
-            return batch.remove();
+            return unread.remove();
         }, this::close);
     }
 
@@ -162,11 +165,14 @@ public final class RecordConsumer implements AutoCloseable {
         call("commit offsets of group '" + group + "'", WRITES, () -> { kafka.commitSync(offsets); return null; });
     }
 
-    /** Makes {@link #poll} return the records and their successors again, for example after an aborted transaction. */
+    /** Makes the consumer return the records and their successors again, for example after an aborted transaction. */
     public void rewind(Iterable<ConsumerRecord<byte[], byte[]>> records) {
         var offsets = new HashMap<TopicPartition, Long>();
-        records.forEach(each ->
-                offsets.merge(new TopicPartition(each.topic(), each.partition()), each.offset(), Math::min));
+        for (var part : List.of(records, unread)) {
+            part.forEach(each ->
+                    offsets.merge(new TopicPartition(each.topic(), each.partition()), each.offset(), Math::min));
+        }
+        unread.clear();
         call("rewind the consumer", READS, () -> {
             offsets.keySet().retainAll(kafka.assignment());
             offsets.forEach(kafka::seek);

@@ -42,6 +42,18 @@ class RecordsTest extends Support {
     }
 
     @Test
+    void noRecordIsLostBetweenCursorsPollsAndRewinds(DLogClient client) {
+        for (String value : List.of("a", "b", "c")) client.produce("t", null, value);
+        var consumer = client.consumer("t").open();
+        var cursor = consumer.records();
+        consumer.rewind(List.of(cursor.next()));
+        assertEquals("a", join(List.of(cursor.next())));
+        client.produce("t", null, "d"); // A consumer that skips records fails the test instead of waiting.
+        assertEquals("b", join(List.of(consumer.records().next())));
+        assertEquals("c", join(List.of(consumer.poll(PATIENCE).iterator().next())));
+    }
+
+    @Test
     void aGroupResumesAfterItsCommit(DLogClient client) {
         client.produce("t", null, "a");
         client.produce("t", null, "b");
