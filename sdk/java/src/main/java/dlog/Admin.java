@@ -133,11 +133,11 @@ public final class Admin {
                 .map(GroupListing::groupId).sorted().toList();
     }
 
-    /** Maps each partition to the next offset that the group will read. */
+    /** Maps each partition to the group's committed offset. A transaction's offsets appear soon after its commit. */
     public Map<TopicPartition, Long> groupOffsets(String group) {
-        var options = new ListConsumerGroupOffsetsOptions().requireStable(true);
+        // With requireStable, Kafka's client would silently omit the partitions of an open transaction.
         return request("list the offsets of group '" + group + "'", READS,
-                () -> kafka.listConsumerGroupOffsets(group, options).partitionsToOffsetAndMetadata())
+                () -> kafka.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata())
                 .entrySet().stream().filter(each -> each.getValue() != null)
                 .collect(toMap(Map.Entry::getKey, each -> each.getValue().offset()));
     }

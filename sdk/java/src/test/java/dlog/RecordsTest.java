@@ -132,7 +132,14 @@ class RecordsTest extends Support {
             tx.send("out", null, join(again));
             tx.sendOffsets(consumer, again);
         });
-        assertEquals(Map.of(new TopicPartition("in", 0), 1L), client.admin().groupOffsets("g"));
+        var committed = Map.of(new TopicPartition("in", 0), 1L);
+        assertTimeoutPreemptively(PATIENCE, () -> {
+            while (!client.admin().groupOffsets("g").equals(committed)) Thread.sleep(10);
+        });
+        client.transact(tx -> {
+            tx.sendOffsets(consumer, again);
+            assertEquals(committed, client.admin().groupOffsets("g"));
+        });
         assertEquals("a", firstValues(client, "out", 1));
     }
 
