@@ -188,6 +188,8 @@ func TestConcurrentCompareAndSetsLoseNoUpdate(t *testing.T) {
 	}
 	group.Wait()
 	equal(t, string(must(table.Get(ctx, "n")).Value), "20")
+	is(t, errorOf(table.Put(ctx, "n", []byte{0xff})), dlog.ErrUsage)
+	is(t, errorOf(table.Put(ctx, "\xff", "")), dlog.ErrUsage)
 	must(table.Put(ctx, "", ""))
 	equal(t, must(table.Get(ctx, "")).Value, []byte{})
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -220,8 +221,8 @@ func (t *Table) Scan(ctx context.Context, prefix string) iter.Seq2[Entry, error]
 }
 
 // Put replaces the key's whole value and returns its version. A string or []byte is written as it is, and any other
-// value as JSON. SQL defaults do not apply. It fails with [ErrUsage] if a NOT NULL column has no value, or if the table
-// has a constraint that only SQL checks.
+// value as JSON. SQL defaults do not apply. It fails with [ErrUsage] if the key or value is not UTF-8, if a NOT NULL
+// column has no value, or if the table has a constraint that only SQL checks.
 func (t *Table) Put(ctx context.Context, key, value any) (int64, error) {
 	return t.put(ctx, key, value, nil)
 }
@@ -247,6 +248,9 @@ func (t *Table) put(ctx context.Context, key, value any, version *int64) (int64,
 	data, err := encodeValue(value)
 	if err != nil {
 		return Absent, err
+	}
+	if text, _ := EncodeKey(key); !utf8.ValidString(text) || !utf8.Valid(data) {
+		return Absent, newError(ErrUsage, "Get cannot return a key or value that is not UTF-8; encode it, or use Produce")
 	}
 	if t.hasColumns {
 		var columns map[string]json.RawMessage

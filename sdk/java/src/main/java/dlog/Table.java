@@ -121,7 +121,8 @@ public final class Table {
      * Replaces the key's whole value and returns its version. SQL defaults do not apply.
      *
      * @param value encoded by {@link Encoding#value}; it must give a JSON object if the table has columns
-     * @throws Usage if a NOT NULL column has no value, or if the table has a constraint that only SQL checks
+     * @throws Usage if the value is not UTF-8, if a NOT NULL column has no value, or if the table has a constraint that
+     *     only SQL checks
      */
     public long put(Object key, Object value) { return write(key, encode(value), null); }
 
@@ -137,6 +138,8 @@ public final class Table {
     private byte[] encode(Object value) {
         check(value != null, "the value is null; use delete()");
         byte[] data = Encoding.value(value);
+        check(Arrays.equals(new String(data, UTF_8).getBytes(UTF_8), data),
+                "get() cannot return a value that is not UTF-8; encode it, or use produce()");
         if (definition.hasColumns) {
             Map<?, ?> columns = Encoding.fromJson(new String(data, UTF_8), Map.class);
             check(columns != null, "a value of '" + name + "' must be a JSON object of columns");

@@ -182,6 +182,7 @@ class RecordsTest extends Support {
         for (var result : threads.invokeAll(Collections.nCopies(4, addFive))) result.get();
         threads.shutdown();
         assertEquals("20", table.get("n").value());
+        assertThrows(Usage.class, () -> table.put("n", new byte[] {(byte) 0xff}));
     }
 
     record Row(long n) {}
