@@ -64,6 +64,9 @@ var (
 )
 
 func parseAddresses(text string, allowScheme bool) ([]address, error) {
+	if strings.ContainsAny(text, "@=") { // A connection URL or string may contain a password, so it is not shown.
+		return nil, newError(ErrUsage, "invalid address: expected HOST:PORT; set Config.User and Config.Password instead")
+	}
 	var addresses []address
 	for part := range strings.SplitSeq(text, ",") {
 		match := addressPattern.FindStringSubmatch(strings.TrimSpace(part))

@@ -62,6 +62,10 @@ func TestAnInvalidConfigIsAUsageError(t *testing.T) {
 	} {
 		is(t, errorOf(dlog.Connect(t.Context(), config)), dlog.ErrUsage)
 	}
+	for _, address := range []string{"postgres://ann:hunter2,@db:5432", "host=db password=hunter2"} {
+		_, err := dlog.Connect(t.Context(), dlog.Config{Postgres: address})
+		equal(t, strings.Contains(err.Error(), "hunter2"), false)
+	}
 }
 
 // signalAll also signals the SQL engine, which holds the PostgreSQL sockets. It waits until the signal has acted.

@@ -79,6 +79,9 @@ final class Config {
     }
 
     private static List<Address> parse(String text, boolean allowsScheme) {
+        // A connection URL may contain a password, so it is not shown.
+        check(!text.contains("@") && !text.contains("="),
+                "invalid address: expected HOST:PORT; call user() and password() instead");
         return Stream.of(text.split(",", -1)).map(part -> {
             var match = ADDRESS.matcher(part.strip());
             boolean isValid = match.matches() && (allowsScheme || match.group(1) == null);

@@ -68,6 +68,10 @@ class FaultsTest extends Support {
                 DLogClient.builder().postgres("https://127.0.0.1:5432"), DLogClient.builder().timeout(Duration.ZERO))) {
             assertThrows(Usage.class, builder::connect);
         }
+        for (String url : List.of("postgres://ann:hunter2,@db:5432", "jdbc:postgresql://db/dlog?password=hunter2")) {
+            var rejection = assertThrows(Usage.class, DLogClient.builder().postgres(url)::connect);
+            assertFalse(rejection.getMessage().contains("hunter2"));
+        }
         var failure = assertThrows(RuntimeException.class, () -> TestNode.start(Map.of("no.such.setting", "1")));
         assertTrue(failure.getMessage().contains("no-such-setting"));
     }
