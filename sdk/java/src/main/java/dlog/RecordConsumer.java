@@ -39,7 +39,8 @@ public final class RecordConsumer implements AutoCloseable {
 
         /** Opens the consumer. Without a group, a missing topic or partition is {@link DLogException.NotFound}. */
         public RecordConsumer open() {
-            Errors.check(!topics.isEmpty(), "a consumer needs a topic");
+            Errors.check(!topics.isEmpty() && topics.stream().noneMatch(String::isBlank), "a consumer needs a topic");
+            Errors.check(group == null || !group.isBlank(), "the group's name is empty");
             Errors.check(group == null || start instanceof Start.Edge,
                     "a group starts at BEGINNING or END; move it with `dlog group reset`");
             var offsets = new HashMap<TopicPartition, Long>();

@@ -35,6 +35,8 @@ class RecordsTest extends Support {
         assertEquals("d", join(consumer.poll(PATIENCE)));
         CompletableFuture.runAsync(consumer::close);
         assertThrows(Usage.class, () -> consumer.poll(PATIENCE));
+        assertThrows(Usage.class, client.consumer("").group("g")::open);
+        assertThrows(Usage.class, client.consumer("t").group("")::open);
         assertThrows(NotFound.class, () -> client.consume("missing", Start.BEGINNING));
         assertThrows(NotFound.class, () -> client.consume("t", new Start.Offsets(Map.of(1, 0L))));
         assertThrows(NotFound.class,
