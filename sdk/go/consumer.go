@@ -216,7 +216,7 @@ func (c *Client) Consume(ctx context.Context, topic string, start Start) iter.Se
 			for next := (Position{topic, partition, starts[partition]}); next.Offset < ends[partition]; {
 				from := next
 				batch, err := read(ctx, c, "read "+from.String(), func(ctx context.Context) (fetched, error) {
-					return c.fetch(ctx, from, ends[partition])
+					return c.fetch(ctx, from)
 				})
 				if err != nil {
 					return err
@@ -240,7 +240,7 @@ type fetched struct {
 
 // fetch bypasses franz-go's consumer, which does not tell when it has skipped aborted or compacted records. A
 // partition that ends with those would never seem to be complete.
-func (c *Client) fetch(ctx context.Context, from Position, end int64) (fetched, error) {
+func (c *Client) fetch(ctx context.Context, from Position) (fetched, error) {
 	topic, err := c.Admin().describe(ctx, from.Topic)
 	if err != nil {
 		return fetched{}, err
@@ -262,16 +262,12 @@ func (c *Client) fetch(ctx context.Context, from Position, end int64) (fetched, 
 	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
 		return fetched{}, errors.Join(errors.New("the response is empty"), kerr.ErrorForCode(response.ErrorCode))
 	}
-	raw := &response.Topics[0].Partitions[0]
 	result, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Offset: from.Offset, IsolationLevel: kgo.ReadCommitted(), Topic: from.Topic, Partition: from.Partition,
-	}, raw, kgo.DefaultDecompressor(), nil)
+	}, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
 	if result.Err == nil && next <= from.Offset {
-		// A new leader may lag behind, and a throttled response is empty.
-		if raw.LastStableOffset < end || response.ThrottleMillis > 0 || len(raw.RecordBatches) > 0 {
-			return fetched{}, kerr.OffsetNotAvailable
-		}
-		next = end
+		// Batches cover every offset, even after compaction, so this leader lags behind or is throttling the client.
+		return fetched{}, kerr.OffsetNotAvailable
 	}
 	return fetched{result.Records, next}, result.Err
 }
