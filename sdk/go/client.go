@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"net/http"
 	"slices"
 	"sync"
@@ -29,7 +30,8 @@ type Client struct {
 	config            *resolved
 	kafka             *kgo.Client
 	http              *http.Client
-	sessions, readers *pgxpool.Pool // Both are nil if the PostgreSQL listeners are unknown.
+	sessions, readers *pgxpool.Pool // The pools are nil if the PostgreSQL listeners are unknown.
+	subscriptions     *pgxpool.Pool // It has no limit, because a subscription keeps its connection.
 	writers           freeList[*writer]
 	tableWriters      freeList[*writer]
 	transactors       freeList[*TransactionalProducer]
@@ -67,10 +69,13 @@ func (c *Client) open(ctx context.Context) (err error) {
 		return err
 	}
 	if len(c.config.postgres) > 0 {
-		if c.sessions, err = c.newPool(writes); err != nil {
+		if c.sessions, err = c.newPool(writes, connectionsMax); err != nil {
 			return err
 		}
-		if c.readers, err = c.newPool(reads); err != nil {
+		if c.readers, err = c.newPool(reads, connectionsMax); err != nil {
+			return err
+		}
+		if c.subscriptions, err = c.newPool(reads, math.MaxInt32); err != nil {
 			return err
 		}
 	}
@@ -95,7 +100,7 @@ func (c *Client) Close() (err error) {
 		group.Wait()
 		c.cancel()
 		c.http.CloseIdleConnections()
-		for _, pool := range []*pgxpool.Pool{c.sessions, c.readers} {
+		for _, pool := range []*pgxpool.Pool{c.sessions, c.readers, c.subscriptions} {
 			if pool != nil {
 				go pool.Close() // It waits for any Rows that the caller has not closed.
 			}

@@ -86,6 +86,18 @@ func TestASubscriptionYieldsRowsAndThenChanges(t *testing.T) {
 	is(t, errorOf(collect(client.StreamSQL(ctx, "SELECT * FROM missing"))), dlog.ErrNotFound)
 }
 
+func TestSubscriptionsLeaveConnectionsForQueries(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it opens more connections than the pool has")
+	}
+	ctx, client := t.Context(), connect(t)
+	must(client.Exec(ctx, "CREATE TABLE t (n INT); INSERT INTO t VALUES (1)"))
+	for range 65 {
+		must(puller(t, client.StreamSQL(ctx, "SELECT n FROM t"))())
+	}
+	equal(t, scalar(t, client, "SELECT count(*) FROM t"), any(int64(1)))
+}
+
 func TestCypherKeepsParametersExact(t *testing.T) {
 	ctx, client := t.Context(), connect(t)
 	must(client.Exec(ctx, "CREATE GRAPH g"))

@@ -53,7 +53,7 @@ func decodeJSON(data []byte, target any) error {
 	return decoder.Decode(target)
 }
 
-func (c *Client) newPool(effect effect) (*pgxpool.Pool, error) {
+func (c *Client) newPool(effect effect, size int32) (*pgxpool.Pool, error) {
 	// An unauthenticated server must not be able to request the password in clear text.
 	options := "sslmode=disable require_auth=none,scram-sha-256"
 	if c.config.TLS != nil {
@@ -81,7 +81,7 @@ func (c *Client) newPool(effect effect) (*pgxpool.Pool, error) {
 	}
 	// A cached statement would fail after ALTER TABLE.
 	own.DefaultQueryExecMode = pgx.QueryExecModeDescribeExec
-	config.MaxConns, config.AfterConnect = connectionsMax, c.prepareConnection
+	config.MaxConns, config.AfterConnect = size, c.prepareConnection
 	// A connection that died while it was idle must not make the outcome of a statement unknown.
 	config.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return true }
 	config.PingTimeout = c.config.Timeout / 2
@@ -475,7 +475,11 @@ type Change struct {
 // rows and subscribe again.
 func (c *Client) StreamSQL(ctx context.Context, query string, arguments ...any) iter.Seq2[Change, error] {
 	return sequence(func(yield func(Change) bool) error {
-		rows, err := c.query(ctx, 0, "SUBSCRIBE "+query, append([]any{pgx.QueryExecModeSimpleProtocol}, arguments...)...)
+		s, err := c.borrow(ctx, c.subscriptions)
+		if err != nil {
+			return err
+		}
+		rows, err := s.query(ctx, 0, true, "SUBSCRIBE "+query, append([]any{pgx.QueryExecModeSimpleProtocol}, arguments...))
 		if err != nil {
 			return err
 		}
