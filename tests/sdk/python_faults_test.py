@@ -67,6 +67,12 @@ def test_an_invalid_argument_is_a_usage_error(client, call):
         call(client)
 
 
+def test_the_password_of_a_connection_url_is_not_shown():
+    with pytest.raises(dlog.UsageError, match="HOST:PORT") as raised:
+        dlog.connect("postgres://ann:hunter2@db:5432")
+    assert "hunter2" not in str(raised.value)
+
+
 def test_ports_are_not_guessed_for_a_node_with_a_custom_port(node):
     with dlog.connect(node.address) as client, pytest.raises(dlog.UsageError, match="postgres="):
         client.query_sql("SELECT 1")

@@ -29,6 +29,8 @@ class Address(NamedTuple):
 
 
 def parse_addresses(text: str) -> list[Address]:
+    if "@" in text or "=" in text:  # A connection URL or string may contain a password, so it is not shown.
+        raise UsageError("invalid address: expected HOST:PORT; pass user and password as arguments instead")
     addresses = []
     for part in text.split(","):
         match = _ADDRESS.fullmatch(part.strip())
