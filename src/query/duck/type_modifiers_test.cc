@@ -348,11 +348,11 @@ TEST_CASE("casts to json[] and TRY_CAST to json take only JSON") {
               {"SELECT '{NaN}'::json[]", "22P02"},
               {"SELECT '[1,]'::json[]", "22P02"},
               {"SELECT a::json[] FROM (VALUES (ARRAY['1', 'NaN'])) t(a)", "22P02"},
-              {"SELECT ARRAY['[1]', NULL]::json[], '{1,true}'::json[]", "{[1],NULL}|{1,true}\n"},
+              {"SELECT ARRAY['[1]', NULL]::json[], '{1,true}'::json[]", "[[1],null]|[1,true]\n"},
               {"SELECT TRY_CAST(x AS json) FROM (VALUES ('[1,]'), ('NaN'), ('[1]')) t(x)",
                "NULL\nNULL\n[1]\n"},
               {"SELECT TRY_CAST('[1,]' AS json), TRY_CAST(ARRAY['NaN', '1'] AS json[])",
-               "NULL|{NULL,1}\n"}});
+               "NULL|[null,1]\n"}});
     CHECK(sql("SELECT $1::json[]", {"{NaN}"}).starts_with("22P02"));
 }
 
