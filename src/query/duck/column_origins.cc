@@ -5,6 +5,7 @@
 #include <set>
 
 #include <duckdb/planner/expression/list.hpp>
+#include <duckdb/planner/operator/logical_comparison_join.hpp>
 #include <duckdb/planner/operator/logical_cteref.hpp>
 #include <duckdb/planner/operator/logical_delete.hpp>
 #include <duckdb/planner/operator/logical_expression_get.hpp>
@@ -104,12 +105,19 @@ std::string declared_type_of(const duckdb::TableCatalogEntry& table, const std::
     return tag == table.tags.end() ? "" : tag->second;
 }
 
-void ColumnOrigins::add(LogicalOperator& plan) {
+void ColumnOrigins::add(LogicalOperator& plan, LogicalOperator* correlating_join) {
     for (const duckdb::idx_t index : plan.GetTableIndex()) by_index_[index] = &plan;
     // DuckDB does not list this one.
     if (plan.type == Operator::LOGICAL_UPDATE)
         by_index_[plan.Cast<duckdb::LogicalUpdate>().table_index] = &plan;
-    for (const auto& child : plan.children) add(*child);
+    // A finished plan reads the outer columns of a subquery from this operator.
+    if (plan.type == Operator::LOGICAL_DELIM_GET && correlating_join != nullptr)
+        by_index_[plan.GetTableIndex().at(0)] = correlating_join;
+    for (const auto& child : plan.children) {
+        const bool is_subquery =
+            plan.type == Operator::LOGICAL_DELIM_JOIN && child == plan.children.back();
+        add(*child, is_subquery ? &plan : correlating_join);
+    }
 }
 
 std::string ColumnOrigins::type_of(duckdb::ColumnBinding binding) {
@@ -138,6 +146,14 @@ std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBindin
             const duckdb::TableCatalogEntry& table = *write_target(source);
             if (column >= table.GetColumns().LogicalColumnCount()) return {};
             return declared_type_of(table, table.GetColumn(duckdb::LogicalIndex(column)).Name());
+        }
+        case Operator::LOGICAL_DELIM_JOIN: {
+            const auto& join = source.Cast<duckdb::LogicalComparisonJoin>();
+            // A MARK join has a column of its own.
+            if (join.join_type == duckdb::JoinType::MARK && binding.table_index == join.mark_index)
+                return {};
+            const auto& outer = join.duplicate_eliminated_columns;
+            return column < outer.size() ? type_of(*outer[column]) : "";
         }
         case Operator::LOGICAL_CTE_REF:
             return type_of({source.Cast<duckdb::LogicalCTERef>().cte_index, column});

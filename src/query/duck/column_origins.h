@@ -42,7 +42,7 @@ class ColumnOrigins {
     [[nodiscard]] static Branches branches_of(duckdb::Expression& expression);
 
   private:
-    void add(duckdb::LogicalOperator& plan);
+    void add(duckdb::LogicalOperator& plan, duckdb::LogicalOperator* correlating_join = nullptr);
     std::string type_in(duckdb::LogicalOperator& source, duckdb::ColumnBinding binding);
     std::string type_of_call(std::string_view name, duckdb::vector<BoundPtr>& arguments);
     std::string common_type(const Branches& branches);

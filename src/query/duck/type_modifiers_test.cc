@@ -118,6 +118,7 @@ TEST_CASE("a result that mixes lengths keeps the padding of each value") {
             {"SELECT array_append(a, d), a || a, a || d FROM t WHERE n = 1",
              "{\"a \",\"a  \"}|{\"a \",\"a \"}|{\"a \",\"a  \"}\n"},
             {"SELECT x FROM t, unnest(a) u (x)", "a \n"},
+            {"SELECT x, (SELECT d) FROM t, LATERAL (SELECT c AS x) u WHERE n = 1", "a |a  \n"},
             {"SELECT unnest(ARRAY[c, d]) FROM t WHERE n = 1", "a \na  \n"},
             {"SELECT x FROM (VALUES ('a'::char(2)), ('b'::char(3))) u (x)", "a \nb  \n"},
             {"SELECT row(c, coalesce(d, '')), (c || ' ')::bpchar FROM t WHERE n = 1",
