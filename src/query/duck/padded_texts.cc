@@ -254,6 +254,7 @@ class ResultPadder {
             if (const auto* const column = reference_in(*part))
                 ++use_counts_[key_of(column->binding)];
         });
+        exclude_distinct_rows(*plan);
         const auto bindings = plan->GetColumnBindings();
         for (const std::size_t column : columns)
             if (column < bindings.size()) pad_column(bindings[column]);
@@ -274,6 +275,28 @@ class ResultPadder {
         if (source != nullptr && source->type == Operator::LOGICAL_CTE_REF)
             return {source->Cast<duckdb::LogicalCTERef>().cte_index, binding.column_index};
         return {binding.table_index, binding.column_index};
+    }
+
+    /// Rows cannot be trimmed for DISTINCT or UNION, where padding would make equal ones differ.
+    void exclude_distinct_rows(duckdb::LogicalOperator& plan) {
+        for (const auto& child : plan.children) exclude_distinct_rows(*child);
+        const auto exclude = [&](duckdb::ColumnBinding binding, const LogicalType& type) {
+            if (duckdb::TypeVisitor::Contains(type, LogicalTypeId::STRUCT))
+                visited_.insert(key_of(binding));
+        };
+        if (plan.type == Operator::LOGICAL_DISTINCT) {
+            for (BoundPtr& target : plan.Cast<duckdb::LogicalDistinct>().distinct_targets)
+                duckdb::ExpressionIterator::EnumerateExpression(target, [&](BoundPtr& part) {
+                    if (const auto* const column = reference_in(*part))
+                        exclude(column->binding, column->return_type);
+                });
+        } else if (plan.type == Operator::LOGICAL_UNION &&
+                   !plan.Cast<duckdb::LogicalSetOperation>().setop_all) {
+            plan.ResolveOperatorTypes();
+            const auto bindings = plan.GetColumnBindings();
+            for (std::size_t i = 0; i < bindings.size(); ++i)
+                exclude(bindings[i], plan.types.at(i));
+        }
     }
 
     /// Returns whether the column's values may have trailing spaces now.
@@ -334,7 +357,7 @@ class ResultPadder {
             const bool compares_none =
                 function == "first" || function == "array_agg" || function == "list";
             if (compares_none && !aggregate.IsDistinct()) pad(aggregate.children.at(0));
-        } else {
+        } else if (!has_rows || (name != "greatest" && name != "least")) {
             for (BoundPtr* const branch : ColumnOrigins::branches_of(*value)) pad(*branch);
         }
     }

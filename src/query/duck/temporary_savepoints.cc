@@ -302,7 +302,6 @@ struct TemporaryState : duckdb::ClientContextState {
     const std::shared_ptr<TemporaryEntries> entries;
 };
 
-/// The table whose rows the operator changes; null if it changes none.
 bool changes_temporary_entries(duckdb::LogicalOperator& plan) {
     switch (plan.type) {
         case Operator::LOGICAL_CREATE_TABLE:

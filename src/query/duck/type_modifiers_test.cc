@@ -1,4 +1,6 @@
 /// The expected values are PostgreSQL 15's.
+#include <algorithm>
+
 #include <doctest/doctest.h>
 
 #include "duck/testing_session.h"
@@ -76,6 +78,16 @@ TEST_CASE("the trailing spaces of an array's char(n) elements do not count") {
          {"SELECT array_position(a, 'a '), cardinality(array_remove(a, 'a ')) FROM t", "1|0\n"},
          {"SELECT x = 'a ', n FROM t, unnest(a) WITH ORDINALITY u (x, n)", "true|1\n"},
          {"SELECT ARRAY(SELECT a[1] FROM t)", "{\"a \"}\n"}});
+}
+
+TEST_CASE("padding does not make equal rows distinct") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (c char(2), d char(3))") == "");
+    REQUIRE(sql("INSERT INTO t VALUES ('a', 'a'), (NULL, 'a')") == "");
+    for (const std::string query : {"SELECT DISTINCT row(coalesce(c, d)) FROM t",
+                                    "SELECT row(c) FROM t WHERE c = d UNION SELECT row(d) FROM t"})
+        CHECK_MESSAGE(std::ranges::count(sql(query), '\n') == 1, query);
+    CHECK(sql("SELECT greatest(row(c, 7), row(d, 0)) FROM t WHERE c = d").contains('7'));
 }
 
 TEST_CASE("a literal of the same length does not make the length of a char(n) unknown") {
