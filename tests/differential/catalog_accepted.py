@@ -55,8 +55,6 @@ ACCEPTED: dict[str, list[Accepted]] = {
         Accepted(r"(\^|pow|power)\(float8", "^accepts.*'-Infinity'.* -> '0'; .*2201F", "Zero is the limit."),
         Accepted("avg|corr|stddev|var", "^accepts.*'1e308'.* -> ('0'|'5e.307'|NULL); .*overflow",
                  "The result is right. Only PostgreSQL's intermediate sums overflow."),
-        Accepted("covar|regr", "^accepts.*'1e308'.*overflow",
-                 "DuckDB's state cannot tell an overflow from an infinite input (docs/limitations.md)."),
         Accepted("corr|covar|regr|var|stddev|percentile_cont|to_char", "^value.*(Infinity|NaN)'::float",
                  "The statistics and the formatting of values that are not finite are arbitrary."),
         Accepted("cot|atan2d|to_char|width_bucket", r"cot\('0'|'(-0|1e-307|1e308)'::float",
