@@ -185,6 +185,8 @@ class Operands {
                 if (is_parameter(*operands[0])) give_type(operands[0], model_of(*operands[1]));
                 if (is_parameter(*operands[1])) give_type(operands[1], model_of(*operands[0]));
             }
+        } else if (auto* const bounds = arguments_of(*expression, "generate_series")) {
+            type_series(*bounds);
         } else if (ExpressionTree* const list = list_of_any(*expression)) {
             if (auto element = model_of(*expression->Cast<duckdb::SubqueryExpression>().child))
                 give_type(*list, call_of("list_value", std::move(element)));
@@ -198,6 +200,23 @@ class Operands {
     std::set<std::string> names;
 
   private:
+    /// A parameter fits both the INTEGER and the BIGINT series, so DuckDB chooses neither.
+    void type_series(duckdb::vector<ExpressionTree>& arguments) {
+        if (arguments.size() < 2) return;
+        ExpressionTree model = model_of(*arguments[0]);
+        if (!model) model = model_of(*arguments[1]);
+        const bool has_step = arguments.size() > 2;
+        if (!model && has_step) model = model_of(*arguments[2]);
+        if (!model && !has_step)
+            model = duckdb::make_uniq<duckdb::ConstantExpression>(Value::INTEGER(0));
+        if (!model) return;
+        // The step of a series of timestamps has another type than its bounds.
+        const bool is_integer = is_constant(*model) &&
+                                model->Cast<duckdb::ConstantExpression>().value.type().IsIntegral();
+        if (has_step && !is_integer) return;
+        for (ExpressionTree& argument : arguments) give_type(argument, model->Copy());
+    }
+
     void give_type(ExpressionTree& operand, ExpressionTree model) {
         if (model == nullptr || !is_parameter(*operand)) return;
         names.insert(parameter_name(*operand));

@@ -42,6 +42,19 @@ TEST_CASE("ORDER BY prefers an output's name to an input column, and rows print 
     CHECK(sql("SELECT array_agg(t)::TEXT FROM (VALUES (1, 'x')) t(a, b)") == "{\"(1,x)\"}\n");
 }
 
+TEST_CASE("a parameter of a series is described as an integer") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    for (const char* const text :
+         {"SELECT generate_series(1, $1)", "SELECT generate_series($1, $2)",
+          "SELECT generate_series(1, 9, $1)"}) {
+        CAPTURE(text);
+        const auto statement = sql.session().prepare(text);
+        REQUIRE(statement.has_value());
+        for (const Column& parameter : (*statement)->parameters())
+            CHECK(parameter.type != Type::kText);
+    }
+}
+
 TEST_CASE("a descending percentile of zero is never the minimum") {
     TestingSession sql(std::make_shared<TestingLog>());
     const auto query = [](const std::string& fraction) {
