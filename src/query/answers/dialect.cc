@@ -24,6 +24,9 @@ bool type_parameter(Rewriter& words, std::span<const std::int32_t> types) {
     if (number == 0 || number > types.size()) return false;
     const auto type = type_of(types[number - 1]);
     if (!type) return false;
+    // Only a cast tells the engine that trailing spaces count against a `char(n)`.
+    if (!type->is_list && forms::find_type(type->oid)->name == "text")
+        return words.replace(1, "CAST(" + std::string(name) + " AS text)");
     // The engine keeps all digits of a number, but not those of numbers in a list.
     const bool is_plain_text = type->type == engine::Type::kText &&
                                forms::find_type(type->oid)->form <= forms::Form::kChar;

@@ -37,6 +37,7 @@ TEST_CASE("parameters have the types that the client said") {
           "SELECT $2, CAST($1 AS BIGINT), CAST($3 AS INTEGER[]), $9");
     CHECK(in_engine_words("SELECT $1, $2", std::vector{1700, 1231}) ==
           "SELECT CAST($1 AS DECIMAL), $2");
+    CHECK(in_engine_words("c = $1", std::vector{25}) == "c = CAST($1 AS text)");
 }
 
 }  // namespace

@@ -109,8 +109,10 @@ Result<std::string> declared_type(Database& database, std::string_view written) 
         constexpr std::int64_t kRealBits = 24;
         return (number && *number <= kRealBits ? "FLOAT" : "DOUBLE") + brackets;
     }
-    if (!number && kept->name == "CHAR" && kept->written != "bpchar") number = 1;
-    if (!number && kept->name == "BIT") number = 1;
+    // Records have no padding, so only a length can restore it.
+    if (!number && kept->written == "bpchar")
+        return refuse("a column of type bpchar needs a length", "Use text, or char(n).");
+    if (!number && (kept->name == "CHAR" || kept->name == "BIT")) number = 1;
     const std::string size = number ? '(' + std::to_string(*number) + ')' : "";
     return std::string(kept->name) + size + std::string(kept->ending) + brackets;
 }

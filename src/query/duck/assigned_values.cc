@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
+#include <duckdb/planner/operator/logical_create_index.hpp>
 #include <duckdb/planner/operator/logical_merge_into.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
@@ -14,6 +15,7 @@
 #include "ddl/column_types.h"
 #include "duck/builtin.h"
 #include "duck/column_origins.h"
+#include "duck/errors.h"
 #include "duck/jsonb_type.h"
 #include "duck/padded_texts.h"
 
@@ -147,6 +149,15 @@ class AssignmentFitter {
     ColumnOrigins origins_;
 };
 
+/// Values that a temporary table had before its index have not passed `jsonb_key`.
+void check_new_index(const duckdb::LogicalCreateIndex& index) {
+    if (index.info->constraint_type == duckdb::IndexConstraintType::NONE) return;
+    for (const BoundPtr& key : index.unbound_expressions)
+        if (contains_jsonb(key->return_type))
+            refuse("a unique index on a jsonb column cannot be added to a temporary table",
+                   "Declare the column UNIQUE in CREATE TEMP TABLE.");
+}
+
 }  // namespace
 
 void fit_assigned_values(duckdb::Binder& binder, duckdb::LogicalOperator& plan,
@@ -162,6 +173,8 @@ void fit_assigned_values(duckdb::Binder& binder, duckdb::LogicalOperator& plan,
         AssignmentFitter(binder, plan)
             .fit_merge(plan.Cast<duckdb::LogicalMergeInto>(),
                        clause.action != duckdb::OnConflictAction::THROW);
+    } else if (plan.type == Operator::LOGICAL_CREATE_INDEX) {
+        check_new_index(plan.Cast<duckdb::LogicalCreateIndex>());
     } else {
         for (const auto& child : plan.children) fit_assigned_values(binder, *child, clause);
     }

@@ -4,6 +4,8 @@
 #include <optional>
 #include <set>
 
+#include <duckdb/common/type_visitor.hpp>
+#include <duckdb/function/scalar/struct_utils.hpp>
 #include <duckdb/planner/expression/list.hpp>
 #include <duckdb/planner/operator/logical_comparison_join.hpp>
 #include <duckdb/planner/operator/logical_cteref.hpp>
@@ -15,6 +17,7 @@
 #include "base/utf8.h"
 #include "ddl/column_types.h"
 #include "duck/builtin.h"
+#include "duck/errors.h"
 #include "duck/table.h"
 #include "duck/type_modifiers.h"
 #include "duck/written_rows.h"
@@ -95,6 +98,25 @@ Branches places_in(duckdb::vector<BoundPtr>& expressions) {
 Expression& without_casts(Expression& expression) {
     if (expression.GetExpressionClass() != ExpressionClass::BOUND_CAST) return expression;
     return without_casts(*expression.Cast<duckdb::BoundCastExpression>().child);
+}
+
+bool contains_rows(const duckdb::LogicalType& type) {
+    return duckdb::TypeVisitor::Contains(type, duckdb::LogicalTypeId::STRUCT);
+}
+
+bool is_field_selection(const Expression& expression) {
+    if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return false;
+    const auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
+    return call.bind_info && !call.children.empty() &&
+           call.children[0]->return_type.id() == duckdb::LogicalTypeId::STRUCT &&
+           (call.function.name.starts_with("struct_extract") ||
+            call.function.name == "array_extract");
+}
+
+void expect_storable_type(const std::string& column, std::string_view type) {
+    if (ddl::is_padded(type) && !ddl::length_of(type))
+        refuse("column \"" + column + "\" would mix char(n) values of different lengths",
+               "Cast it to text, or to char(n).");
 }
 
 std::string declared_type_of(const duckdb::TableCatalogEntry& table, const std::string& column) {
@@ -234,6 +256,93 @@ Branches ColumnOrigins::branches_of(Expression& expression) {
     return unites ? places_in(call.children) : Branches();
 }
 
+void ColumnOrigins::collect(Expression& rows, Constructors& found) const {
+    if (!contains_rows(rows.return_type)) return;
+    if (rows.GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF)
+        return collect(rows.Cast<duckdb::BoundColumnRefExpression>().binding, found);
+    if (rows.GetExpressionClass() == ExpressionClass::BOUND_FUNCTION) {
+        auto& call = rows.Cast<duckdb::BoundFunctionExpression>();
+        if (call.function.name == "row" || call.function.name == "struct_pack")
+            found.calls.push_back(&call);
+    }
+    duckdb::ExpressionIterator::EnumerateChildren(rows,
+                                                  [&](Expression& part) { collect(part, found); });
+}
+
+void ColumnOrigins::collect(duckdb::ColumnBinding column, Constructors& found) const {
+    LogicalOperator* const source = operator_of(column.table_index);
+    const duckdb::idx_t place = column.column_index;
+    if (source == nullptr || !found.visited_columns.emplace(column.table_index, place).second)
+        return;
+    if (BoundPtr* const computed = source_of(column)) return collect(**computed, found);
+    const auto collect_input = [&](LogicalOperator& input, duckdb::idx_t at) {
+        const auto bindings = input.GetColumnBindings();
+        if (at < bindings.size()) collect(bindings[at], found);
+    };
+    switch (source->type) {
+        case Operator::LOGICAL_CTE_REF:
+            return collect({source->Cast<duckdb::LogicalCTERef>().cte_index, place}, found);
+        case Operator::LOGICAL_UNNEST:
+        case Operator::LOGICAL_WINDOW:
+            if (place < source->expressions.size()) collect(*source->expressions[place], found);
+            return;
+        case Operator::LOGICAL_EXPRESSION_GET:
+            for (BoundPtr* const value : branches_of(*source, place)) collect(**value, found);
+            return;
+        case Operator::LOGICAL_DELIM_JOIN: {
+            auto& outer =
+                source->Cast<duckdb::LogicalComparisonJoin>().duplicate_eliminated_columns;
+            if (place < outer.size()) collect(*outer[place], found);
+            return;
+        }
+        case Operator::LOGICAL_GET:  // `FROM unnest(array)` has its argument as an input.
+            if (!source->children.empty()) collect_input(*source->children[0], 0);
+            return;
+        case Operator::LOGICAL_MATERIALIZED_CTE:
+            return collect_input(*source->children.at(0), place);
+        case Operator::LOGICAL_UNION:
+        case Operator::LOGICAL_EXCEPT:
+        case Operator::LOGICAL_INTERSECT:
+        case Operator::LOGICAL_RECURSIVE_CTE:
+            for (const auto& child : source->children) collect_input(*child, place);
+            return;
+        default:
+            return;
+    }
+}
+
+Branches ColumnOrigins::fields_of(Expression& rows) const {
+    Constructors found;
+    collect(rows, found);
+    Branches fields;
+    for (auto* const call : found.calls)
+        for (BoundPtr& field : call->children) fields.push_back(&field);
+    return fields;
+}
+
+bool ColumnOrigins::has_padded_field(Expression& rows) {
+    return std::ranges::any_of(fields_of(rows),
+                               [&](BoundPtr* field) { return ddl::is_padded(type_of(**field)); });
+}
+
+std::string ColumnOrigins::type_of_field(duckdb::BoundFunctionExpression& extraction) {
+    Expression& row = *extraction.children[0];
+    const duckdb::idx_t place = extraction.bind_info->Cast<duckdb::StructExtractBindData>().index;
+    Constructors found;
+    collect(row, found);
+    Branches fields;
+    // The others construct rows that are nested in this one, or that contain it.
+    for (auto* const call : found.calls)
+        if (call->children.size() == duckdb::StructType::GetChildCount(row.return_type) &&
+            call->children[place]->return_type == extraction.return_type)
+            fields.push_back(&call->children[place]);
+    // In a recursive query, a field may be computed from itself.
+    if (!open_fields_.insert(&extraction).second) return std::string(kLiteralType);
+    std::string type = padded_type_of(fields);
+    open_fields_.erase(&extraction);
+    return type;
+}
+
 std::string ColumnOrigins::type_of(Expression& expression) {
     if (is_literal_or_parameter(expression)) return std::string(kLiteralType);
     switch (expression.GetExpressionClass()) {
@@ -253,12 +362,14 @@ std::string ColumnOrigins::type_of(Expression& expression) {
             return type_of_call(call.function.name, call.children);
         }
         case ExpressionClass::BOUND_WINDOW: {
-            // Those without an aggregate are lag(), first_value() and so on, or return numbers.
+            // A window function that is no aggregate returns a number, or its argument as lag()
+            // does.
             auto& call = expression.Cast<duckdb::BoundWindowExpression>();
             return type_of_call(call.aggregate ? call.aggregate->name : "any_value", call.children);
         }
         case ExpressionClass::BOUND_FUNCTION: {
             auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
+            if (is_field_selection(call)) return type_of_field(call);
             const Branches branches = branches_of(expression);
             return branches.empty() ? type_of_call(plain_name(call.function.name), call.children)
                                     : padded_type_of(branches);
@@ -272,8 +383,12 @@ std::string ColumnOrigins::type_of_call(std::string_view name,
                                         duckdb::vector<BoundPtr>& arguments) {
     if (arguments.empty()) return {};
     Expression& first = *arguments[0];
-    if (name == kModifierFunction)
-        return first.return_type == duckdb::LogicalType::VARCHAR ? "VARCHAR" : "";
+    if (name == kModifierFunction) {
+        const Expression& length = without_casts(*arguments.back());
+        if (first.return_type != duckdb::LogicalType::VARCHAR) return {};
+        if (length.GetExpressionClass() != ExpressionClass::BOUND_CONSTANT) return "VARCHAR";
+        return "VARCHAR(" + length.Cast<duckdb::BoundConstantExpression>().value.ToString() + ')';
+    }
     if (name == kFitFunction) {
         const std::string* const declared = literal_in(*arguments.back());
         if (declared == nullptr || *declared != kAnyChar) return declared ? *declared : "";

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -41,7 +42,21 @@ class ColumnOrigins {
     /// The possible results of CASE, COALESCE and their like. Empty for other expressions.
     [[nodiscard]] static Branches branches_of(duckdb::Expression& expression);
 
+    /// The fields of all `ROW(...)` constructors that may compute the rows in this value, at any
+    /// depth. Empty if the value has no rows.
+    [[nodiscard]] Branches fields_of(duckdb::Expression& rows) const;
+    /// Whether one of these fields is a `char(n)`.
+    [[nodiscard]] bool has_padded_field(duckdb::Expression& rows);
+
   private:
+    struct Constructors {
+        std::vector<duckdb::BoundFunctionExpression*> calls;
+        std::set<std::pair<duckdb::idx_t, duckdb::idx_t>> visited_columns;
+    };
+
+    void collect(duckdb::Expression& rows, Constructors& found) const;
+    void collect(duckdb::ColumnBinding column, Constructors& found) const;
+    std::string type_of_field(duckdb::BoundFunctionExpression& extraction);
     void add(duckdb::LogicalOperator& plan, duckdb::LogicalOperator* correlating_join = nullptr);
     std::string type_in(duckdb::LogicalOperator& source, duckdb::ColumnBinding binding);
     std::string type_of_call(std::string_view name, duckdb::vector<BoundPtr>& arguments);
@@ -50,11 +65,15 @@ class ColumnOrigins {
     std::map<duckdb::idx_t, duckdb::LogicalOperator*> by_index_;
     std::map<std::pair<duckdb::idx_t, duckdb::idx_t>, std::string> types_;
     std::vector<std::string> row_types_;
+    std::set<const duckdb::Expression*> open_fields_;  ///< whose `type_of_field` is running
 };
 
 /// The declared types for a table that stores the query's columns, whose types are `types`.
 [[nodiscard]] std::vector<std::string> stored_types_of(
     duckdb::LogicalOperator& query, const duckdb::vector<duckdb::LogicalType>& types);
+
+/// Throws 0A000 for a `bpchar` without a length, whose padding a table cannot store.
+void expect_storable_type(const std::string& column, std::string_view type);
 
 /// Empty if the table has no such column, and for most types of a temporary table
 /// that was created from a query.
@@ -65,5 +84,8 @@ class ColumnOrigins {
 [[nodiscard]] const duckdb::TableCatalogEntry* write_target(duckdb::LogicalOperator& plan);
 
 [[nodiscard]] duckdb::Expression& without_casts(duckdb::Expression& expression);
+[[nodiscard]] bool contains_rows(const duckdb::LogicalType& type);
+/// Whether the expression is `(row).field`.
+[[nodiscard]] bool is_field_selection(const duckdb::Expression& expression);
 
 }  // namespace dlog::duck

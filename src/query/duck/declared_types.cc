@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/parser/expression/cast_expression.hpp>
 #include <duckdb/parser/expression/constant_expression.hpp>
 #include <duckdb/parser/expression/parameter_expression.hpp>
@@ -126,7 +125,7 @@ std::vector<std::size_t> columns_without_length(std::span<const engine::Column> 
     std::vector<std::size_t> places;
     for (std::size_t i = 0; i < columns.size(); ++i)
         if ((columns[i].oid == bpchar && columns[i].modifier <= kHeaderBytes) ||
-            duckdb::TypeVisitor::Contains(types[i], duckdb::LogicalTypeId::STRUCT))
+            contains_rows(types[i]))
             places.push_back(i);
     return places;
 }

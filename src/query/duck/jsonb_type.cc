@@ -207,8 +207,12 @@ duckdb::Value with_canonical_numbers(const duckdb::Value& value) {
                    : Value::STRUCT(type, std::move(parts));
 }
 
+bool is_canonical_key(const duckdb::Value& value) {
+    return with_canonical_numbers(value).ToString() == value.ToString();
+}
+
 void expect_canonical_key(const duckdb::Value& value) {
-    if (with_canonical_numbers(value).ToString() != value.ToString())
+    if (!is_canonical_key(value))
         refuse("a jsonb number with trailing zeros in its fraction is not supported in a key",
                "Write 1 for 1.0, and 1.5 for 1.50.");
 }

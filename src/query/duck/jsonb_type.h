@@ -40,8 +40,9 @@ void add_jsonb_type(duckdb::ClientContext& context);
 /// equal values have equal texts.
 duckdb::Value with_canonical_numbers(const duckdb::Value& value);
 
-/// Throws 0A000 if `with_canonical_numbers` changes the value, which is for a key that is compared
-/// as text.
+/// Whether `with_canonical_numbers` leaves the value as it is. Keys are compared as text.
+bool is_canonical_key(const duckdb::Value& value);
+/// Throws 0A000 unless `is_canonical_key`.
 void expect_canonical_key(const duckdb::Value& value);
 
 }  // namespace dlog::duck

@@ -70,6 +70,7 @@ bool store_text_as(const LogicalType& type, std::string_view text, Vector& vecto
 }
 
 std::string key_type_name(const JsonFields::Target& part) {
+    if (is_jsonb(part.type)) return "JSONB without trailing zeros";
     return part.is_padded ? "CHAR without trailing spaces" : part.type.ToString();
 }
 
@@ -268,7 +269,8 @@ std::string KeyedRows::fill_list(std::string_view key, std::size_t row) {
 
 bool KeyedRows::store_part(const JsonFields::Target& part, std::string_view text, std::size_t row) {
     if (part.is_padded && text.ends_with(' ')) return false;  // SQL would look for another key.
-    if (is_jsonb(part.type)) return store_jsonb(text, *part.vector, row);
+    if (is_jsonb(part.type))
+        return store_jsonb(text, *part.vector, row) && is_canonical_key(part.vector->GetValue(row));
     if (!part.type.IsJSONType()) return store_text_as(part.type, text, *part.vector, row);
     yyjson_read_err reason{};
     // Numbers beyond a double's are none for `schema.validation` either.

@@ -10,6 +10,7 @@
 #include "ddl/tables.h"
 #include "ddl/views.h"
 #include "ddl/words.h"
+#include "duck/column_origins.h"
 #include "duck/ddl_statement.h"
 #include "duck/errors.h"
 #include "duck/kept_view.h"
@@ -276,6 +277,8 @@ class CreateStatement final : public engine::Statement {
         const LivePlan plan = plan_of(session, std::move(definition));
         if (!plan.inputs.empty()) DLOG_TRY(log.ranges(plan.inputs));
         check_keepable(log, name_, plan);
+        for (const engine::Field& field : fields_of(plan))
+            expect_storable_type(field.name, field.type);
         return is_continuous_ ? create_query(database, plan, std::move(settings))
                               : create_view(database, plan, std::move(settings));
     }

@@ -6,13 +6,13 @@
 #include <span>
 #include <utility>
 
-#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/function/aggregate/distributive_function_utils.hpp>
 #include <duckdb/function/function_binder.hpp>
 #include <duckdb/function/lambda_functions.hpp>
 #include <duckdb/parser/constraints/check_constraint.hpp>
 #include <duckdb/parser/expression/cast_expression.hpp>
 #include <duckdb/parser/expression/columnref_expression.hpp>
+#include <duckdb/parser/expression/constant_expression.hpp>
 #include <duckdb/planner/constraints/bound_check_constraint.hpp>
 #include <duckdb/planner/expression/list.hpp>
 #include <duckdb/planner/operator/logical_cteref.hpp>
@@ -109,6 +109,40 @@ void wrap_in_builtin(duckdb::ClientContext& context, BoundPtr& value, std::strin
         context, bind_function(context, builtin_name(function), std::move(arguments)), type);
 }
 
+[[noreturn]] void reject_lost_padding() {
+    refuse(
+        "this query cannot keep the trailing spaces of char(n) values in rows, or of char(n) "
+        "values with different lengths",
+        "Cast the values to text, or select them as separate columns of one length.");
+}
+
+/// greatest() and least() would compare the padding.
+bool is_extreme(Expression& expression) {
+    const auto* const call = scalar_call_in(expression);
+    const std::string_view name = call == nullptr ? "" : plain_name(call->function.name);
+    return name == "greatest" || name == "least";
+}
+
+/// The fields of a row are padded where it is constructed, if a function prints the row. So a field
+/// is trimmed again where it is selected, and a row is only compared where it is constructed.
+void protect_row_fields(duckdb::ClientContext& context, ColumnOrigins& origins,
+                        duckdb::LogicalOperator& plan) {
+    const auto expect_comparable = [&](Expression& row) {
+        if (without_casts(row).GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF &&
+            origins.has_padded_field(row))
+            reject_lost_padding();
+    };
+    std::vector<std::pair<BoundPtr*, std::string>> selections;
+    for_each_expression(plan, [&](BoundPtr& part) {
+        if (part->GetExpressionClass() == ExpressionClass::BOUND_COMPARISON)
+            duckdb::ExpressionIterator::EnumerateChildren(*part, expect_comparable);
+        if (!is_field_selection(*part) || !is_text_or_texts(part->return_type)) return;
+        if (std::string type = origins.type_of(*part); ddl::is_padded(type))
+            selections.emplace_back(&part, std::move(type));
+    });
+    for (const auto& [selection, type] : selections) fit_expression(context, *selection, type);
+}
+
 class PaddingCorrector {
   public:
     PaddingCorrector(duckdb::ClientContext& context, ColumnOrigins& origins)
@@ -199,8 +233,9 @@ class PaddingCorrector {
     }
 
     void pad(BoundPtr& value) {
-        if (duckdb::TypeVisitor::Contains(value->return_type, LogicalTypeId::STRUCT))
-            return pad_fields(*value);
+        // Rows are padded where they are constructed, which for json_agg() is in an aggregate.
+        for (BoundPtr* const field : origins_.fields_of(*value))
+            if (!contains_rows((*field)->return_type)) pad(*field);
         if (!is_text_or_texts(value->return_type)) return;
         const std::string type = origins_.type_of(*value);
         if (!ddl::is_padded(type) || type == "CHAR(0)") return;
@@ -208,25 +243,12 @@ class PaddingCorrector {
             return wrap_in_builtin(context_, value, kPadFunction,
                                    Value::BIGINT(static_cast<std::int64_t>(*length)));
         const Branches branches = ColumnOrigins::branches_of(*value);
-        if (branches.empty())
+        if (branches.empty() || is_extreme(*value))
             refuse(
                 "a pattern match or a printing function needs the trailing spaces of a bpchar "
                 "value whose length is unknown",
                 "Cast the value to text, or to char(n).");
         for (BoundPtr* const branch : branches) pad(*branch);
-    }
-
-    /// Pads the fields where the row is built, which for json_agg() is in an aggregate below.
-    void pad_fields(Expression& rows) {
-        if (rows.GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF) {
-            const auto binding = rows.Cast<duckdb::BoundColumnRefExpression>().binding;
-            if (BoundPtr* const source = origins_.source_of(binding)) pad_fields(**source);
-            return;
-        }
-        duckdb::ExpressionIterator::EnumerateChildren(rows, [&](BoundPtr& part) {
-            const bool is_field = rows.GetExpressionClass() == ExpressionClass::BOUND_FUNCTION;
-            if (is_field || part->return_type.IsNested()) pad(part);
-        });
     }
 
     duckdb::ClientContext& context_;
@@ -242,6 +264,7 @@ struct PaddedResultColumns : duckdb::ClientContextState {
 /// 1. It follows a column down to the expressions that have a length, and pads these.
 /// 2. The columns on the way now have trailing spaces, so all other uses of them are trimmed.
 ///    A UNION becomes a UNION ALL below a DISTINCT, which is such a use.
+/// 3. It rejects a plan that compares such a column in any other way, or that it cannot follow.
 /// It has to run first: `origins` remembers the types that the columns had before.
 class ResultPadder {
   public:
@@ -254,10 +277,17 @@ class ResultPadder {
             if (const auto* const column = reference_in(*part))
                 ++use_counts_[key_of(column->binding)];
         });
-        exclude_distinct_rows(*plan);
+        plan->ResolveOperatorTypes();
         const auto bindings = plan->GetColumnBindings();
-        for (const std::size_t column : columns)
-            if (column < bindings.size()) pad_column(bindings[column]);
+        for (const std::size_t column : columns) {
+            if (column >= bindings.size()) continue;
+            duckdb::BoundColumnRefExpression output(plan->types.at(column), bindings[column]);
+            if (!needs_padding(output)) continue;
+            // Rows cannot be trimmed for ORDER BY or DISTINCT.
+            if (contains_rows(output.return_type) && use_counts_[key_of(output.binding)] > 0)
+                reject_lost_padding();
+            pad_column(output.binding);
+        }
         if (!padded_.empty()) trim_other_uses(plan);
     }
 
@@ -277,26 +307,9 @@ class ResultPadder {
         return {binding.table_index, binding.column_index};
     }
 
-    /// Rows cannot be trimmed for DISTINCT or UNION, where padding would make equal ones differ.
-    void exclude_distinct_rows(duckdb::LogicalOperator& plan) {
-        for (const auto& child : plan.children) exclude_distinct_rows(*child);
-        const auto exclude = [&](duckdb::ColumnBinding binding, const LogicalType& type) {
-            if (duckdb::TypeVisitor::Contains(type, LogicalTypeId::STRUCT))
-                visited_.insert(key_of(binding));
-        };
-        if (plan.type == Operator::LOGICAL_DISTINCT) {
-            for (BoundPtr& target : plan.Cast<duckdb::LogicalDistinct>().distinct_targets)
-                duckdb::ExpressionIterator::EnumerateExpression(target, [&](BoundPtr& part) {
-                    if (const auto* const column = reference_in(*part))
-                        exclude(column->binding, column->return_type);
-                });
-        } else if (plan.type == Operator::LOGICAL_UNION &&
-                   !plan.Cast<duckdb::LogicalSetOperation>().setop_all) {
-            plan.ResolveOperatorTypes();
-            const auto bindings = plan.GetColumnBindings();
-            for (std::size_t i = 0; i < bindings.size(); ++i)
-                exclude(bindings[i], plan.types.at(i));
-        }
+    bool needs_padding(Expression& value) {
+        if (contains_rows(value.return_type)) return origins_.has_padded_field(value);
+        return is_text_or_texts(value.return_type) && ddl::is_padded(origins_.type_of(value));
     }
 
     /// Returns whether the column's values may have trailing spaces now.
@@ -306,6 +319,9 @@ class ResultPadder {
         if (source == nullptr || !visited_.insert(key).second) return padded_.contains(key);
         const bool is_padded = ddl::is_padded(origins_.type_of(binding));
         if (source->type == Operator::LOGICAL_UNION) {
+            // Rows cannot be trimmed for a UNION without ALL.
+            if (!is_padded && !source->Cast<duckdb::LogicalSetOperation>().setop_all)
+                reject_lost_padding();
             for (const auto& child : source->children)
                 pad_column(child->GetColumnBindings().at(key.second));
             if (is_padded) unions_.insert(source);
@@ -318,28 +334,28 @@ class ResultPadder {
         } else if (BoundPtr* const value = origins_.source_of(binding);
                    value != nullptr && grouping_of(binding) == nullptr) {
             pad(*value);
+        } else if (write_target(*source) != nullptr ||
+                   (source->type == Operator::LOGICAL_GET && source->children.empty())) {
+            return false;  // Earlier versions created `bpchar` columns, and stored no padding.
         } else {
-            return false;
+            reject_lost_padding();
         }
         if (is_padded) padded_.insert(key);
         return is_padded;
     }
 
     void pad(BoundPtr& value) {
-        const bool has_rows =
-            duckdb::TypeVisitor::Contains(value->return_type, LogicalTypeId::STRUCT);
-        if (!has_rows) {
-            const std::string type = origins_.type_of(*value);
-            if (!is_text_or_texts(value->return_type) || !ddl::is_padded(type)) return;
-            if (const auto length = ddl::length_of(type))
-                return wrap_in_builtin(context_, value, kPadFunction,
-                                       Value::BIGINT(static_cast<std::int64_t>(*length)));
-        }
+        if (!needs_padding(*value)) return;
+        const bool has_rows = contains_rows(value->return_type);
+        if (const auto length = ddl::length_of(origins_.type_of(*value)); length && !has_rows)
+            return wrap_in_builtin(context_, value, kPadFunction,
+                                   Value::BIGINT(static_cast<std::int64_t>(*length)));
         auto* const call = scalar_call_in(*value);
         const std::string_view name = call == nullptr ? "" : plain_name(call->function.name);
         if (auto* const column = reference_in(*value)) {
             // Rows cannot be trimmed for their other uses.
-            if (column->depth > 0 || (has_rows && use_counts_[key_of(column->binding)] > 1)) return;
+            if (column->depth > 0 || (has_rows && use_counts_[key_of(column->binding)] > 1))
+                reject_lost_padding();
             if (!has_rows) replace_group(*column);
             if (!pad_column(column->binding)) return;
             final_uses_.insert(column);
@@ -347,8 +363,11 @@ class ResultPadder {
             fit_expression(context_, value, "TEXT");
         } else if (name == kFitFunction) {
             // A cast to `bpchar` keeps the spaces that its operand has.
+            if (is_field_selection(*call->children[0])) reject_lost_padding();
             value = BoundPtr(std::move(call->children[0]));
             pad(value);
+        } else if (value->GetExpressionClass() == ExpressionClass::BOUND_CAST) {
+            pad(value->Cast<duckdb::BoundCastExpression>().child);
         } else if (name == "row" || name == "struct_pack") {
             for (BoundPtr& field : call->children) pad(field);
         } else if (value->GetExpressionClass() == ExpressionClass::BOUND_AGGREGATE) {
@@ -356,9 +375,12 @@ class ResultPadder {
             const std::string& function = aggregate.function.name;
             const bool compares_none =
                 function == "first" || function == "array_agg" || function == "list";
-            if (compares_none && !aggregate.IsDistinct()) pad(aggregate.children.at(0));
-        } else if (!has_rows || (name != "greatest" && name != "least")) {
-            for (BoundPtr* const branch : ColumnOrigins::branches_of(*value)) pad(*branch);
+            if (!compares_none || aggregate.IsDistinct()) reject_lost_padding();
+            pad(aggregate.children.at(0));
+        } else {
+            const Branches branches = ColumnOrigins::branches_of(*value);
+            if (branches.empty() || is_extreme(*value)) reject_lost_padding();
+            for (BoundPtr* const branch : branches) pad(*branch);
         }
     }
 
@@ -427,15 +449,31 @@ class ResultPadder {
     std::set<const Expression*> final_uses_;
 };
 
-/// The binder drops a cast to `text`, so the parsed condition has to tell.
-bool casts_column(const duckdb::ParsedExpression& condition, const std::string& column) {
-    return has_part(condition, [&](const duckdb::ParsedExpression& part) {
+/// The binder drops casts to `text`, so only the parsed condition shows whether it uses a `char(n)`
+/// column as a text. Throws 0A000 if it does so in some places only.
+bool is_cast_everywhere(const duckdb::ParsedExpression& condition, const std::string& column) {
+    const auto is_column = [&](const duckdb::ParsedExpression& part) {
+        return part.GetExpressionClass() == ExpressionClass::COLUMN_REF &&
+               duckdb::StringUtil::CIEquals(
+                   part.Cast<duckdb::ColumnRefExpression>().GetColumnName(), column);
+    };
+    std::size_t use_count = 0;
+    std::size_t cast_count = 0;
+    bool casts_spaces = false;
+    has_part(condition, [&](const duckdb::ParsedExpression& part) {
+        use_count += is_column(part) ? 1 : 0;
         if (part.GetExpressionClass() != ExpressionClass::CAST) return false;
         const duckdb::ParsedExpression& operand = *part.Cast<duckdb::CastExpression>().child;
-        return operand.GetExpressionClass() == ExpressionClass::COLUMN_REF &&
-               duckdb::StringUtil::CIEquals(
-                   operand.Cast<duckdb::ColumnRefExpression>().GetColumnName(), column);
+        cast_count += is_column(operand) ? 1 : 0;
+        casts_spaces |= operand.GetExpressionClass() == ExpressionClass::CONSTANT &&
+                        operand.Cast<duckdb::ConstantExpression>().value.ToString().ends_with(' ');
+        return false;
     });
+    if (cast_count < use_count && (cast_count > 0 || casts_spaces))
+        refuse("a CHECK constraint of a temporary table cannot use the char(n) column \"" + column +
+                   "\" both as text and as char(n)",
+               "Cast the column to text everywhere in the condition, or remove the casts.");
+    return cast_count > 0;
 }
 
 /// DuckDB evaluates the CHECK constraints of temporary tables, outside of the plan's expressions.
@@ -452,10 +490,11 @@ void correct_temporary_checks(duckdb::ClientContext& context, duckdb::LogicalOpe
         if (bound[i]->type != duckdb::ConstraintType::CHECK) continue;
         const auto& parsed = table->GetConstraints().at(i)->Cast<duckdb::CheckConstraint>();
         std::vector<std::string> types;
-        for (const auto& column : table->GetColumns().Physical())
-            types.push_back(casts_column(*parsed.expression, column.Name())
-                                ? ""
-                                : declared_type_of(*table, column.Name()));
+        for (const auto& column : table->GetColumns().Physical()) {
+            std::string& type = types.emplace_back(declared_type_of(*table, column.Name()));
+            if (ddl::is_padded(type) && is_cast_everywhere(*parsed.expression, column.Name()))
+                type.clear();
+        }
         ColumnOrigins origins(std::move(types));
         PaddingCorrector corrector(context, origins);
         duckdb::ExpressionIterator::EnumerateExpression(
@@ -464,14 +503,23 @@ void correct_temporary_checks(duckdb::ClientContext& context, duckdb::LogicalOpe
     }
 }
 
-/// CREATE TABLE AS passes `char(n)` on in the table's tags, where temporary tables keep types.
-void tag_padded_columns(duckdb::LogicalOperator& plan) {
+/// CREATE TABLE AS passes lengths and precisions on in the table's tags, where temporary tables
+/// keep their declared types.
+void tag_declared_types(duckdb::LogicalOperator& plan) {
     if (plan.type != Operator::LOGICAL_CREATE_TABLE || plan.children.empty()) return;
     duckdb::CreateTableInfo& table = plan.Cast<duckdb::LogicalCreateTable>().info->Base();
     const auto names = table.columns.GetColumnNames();
     const auto types = stored_types_of(*plan.children[0], table.columns.GetColumnTypes());
-    for (std::size_t i = 0; i < types.size(); ++i)
-        if (ddl::is_padded(types[i])) table.tags[names[i]] = types[i];
+    const auto bindings = plan.children[0]->GetColumnBindings();
+    ColumnOrigins origins(*plan.children[0]);
+    for (std::size_t i = 0; i < std::min(types.size(), bindings.size()); ++i) {
+        expect_storable_type(names[i], types[i]);
+        const std::string declared = origins.type_of(bindings[i]);
+        if (ddl::is_padded(types[i]))
+            table.tags[names[i]] = types[i];
+        else if (ddl::has_modifier(declared) && declared.ends_with(']') == types[i].ends_with(']'))
+            table.tags[names[i]] = declared;
+    }
 }
 
 /// A cast from one text type to another only had to be seen by `ColumnOrigins`.
@@ -503,9 +551,10 @@ PaddedResultScope::~PaddedResultScope() {
 
 void correct_padded_texts(duckdb::ClientContext& context,
                           duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
-    tag_padded_columns(*plan);
+    tag_declared_types(*plan);
     correct_temporary_checks(context, *plan);
     ColumnOrigins origins(*plan);
+    protect_row_fields(context, origins, *plan);
     if (const auto result =
             context.registered_state->Get<PaddedResultColumns>(PaddedResultColumns::kName))
         ResultPadder(context, origins).pad_result(plan, result->columns);

@@ -47,7 +47,7 @@ LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntr
     engine::NewTopic topic{
         .name = info.table, .fields = {}, .settings = settings_of(context, info)};
     for (const auto& column : info.columns.Logical()) {
-        // `padded_texts.cc` tags the `char(n)` columns.
+        // `padded_texts.cc` tags the columns that have a length or a precision.
         const auto tag = info.tags.find(column.Name());
         topic.fields.push_back(
             {.name = column.Name(),

@@ -80,14 +80,52 @@ TEST_CASE("the trailing spaces of an array's char(n) elements do not count") {
          {"SELECT ARRAY(SELECT a[1] FROM t)", "{\"a \"}\n"}});
 }
 
-TEST_CASE("padding does not make equal rows distinct") {
+TEST_CASE("a query that would lose the padding of a result is rejected") {
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE t (c char(2), d char(3))") == "");
     REQUIRE(sql("INSERT INTO t VALUES ('a', 'a'), (NULL, 'a')") == "");
-    for (const std::string query : {"SELECT DISTINCT row(coalesce(c, d)) FROM t",
-                                    "SELECT row(c) FROM t WHERE c = d UNION SELECT row(d) FROM t"})
-        CHECK_MESSAGE(std::ranges::count(sql(query), '\n') == 1, query);
-    CHECK(sql("SELECT greatest(row(c, 7), row(d, 0)) FROM t WHERE c = d").contains('7'));
+    for (const std::string query : {
+             "SELECT DISTINCT row(coalesce(c, d)) FROM t",
+             "SELECT row(c) FROM t WHERE c = d UNION SELECT row(d) FROM t",
+             "SELECT greatest(row(c, 7), row(d, 0)) FROM t",
+             "SELECT greatest(c, d) FROM t",
+             "SELECT row(c) FROM t GROUP BY 1",
+             "SELECT row(coalesce(c, d)) FROM t ORDER BY 1",
+             "SELECT r, r FROM (SELECT t AS r FROM t) u",
+             "SELECT 1 FROM (SELECT row(c) AS r FROM t) u WHERE r = row('a ')",
+             "SELECT c FROM t INTERSECT SELECT d FROM t",
+             "SELECT coalesce(c, d) FROM t EXCEPT SELECT 'z'",
+             "SELECT coalesce(c, d) FROM t GROUP BY ROLLUP (coalesce(c, d))",
+             "SELECT lag(coalesce(c, d)) OVER () FROM t",
+             "SELECT max(coalesce(c, d)) FROM t",
+             "SELECT (ARRAY[c, d])[1] FROM t",
+             "SELECT x FROM t, unnest(ARRAY[c, d]) u (x)",
+             "SELECT (SELECT x) FROM (SELECT coalesce(c, d) AS x FROM t) u",
+             "WITH RECURSIVE u (x) AS (SELECT coalesce(c, d) FROM t UNION SELECT x FROM u) "
+             "SELECT x FROM u",
+             "CREATE TABLE u AS SELECT coalesce(c, d) AS x FROM t",
+             "CREATE MATERIALIZED VIEW u AS SELECT coalesce(c, d) AS x FROM t",
+             "CREATE TABLE u (x bpchar)",
+         })
+        check_statements(sql, {{query, "0A000"}});
+    check_statements(sql, {{"SELECT DISTINCT row(d::text) FROM t", "(a)\n"},
+                           {"SELECT d FROM t INTERSECT SELECT d FROM t", "a  \n"},
+                           {"SELECT greatest(c, d)::text FROM t", "a\na\n"}});
+}
+
+TEST_CASE("a char(n) that is selected from a row is still a char(n)") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    REQUIRE(sql("CREATE TABLE t (c char(2), x text)") == "");
+    REQUIRE(sql("INSERT INTO t VALUES ('a', 'a')") == "");
+    const std::string json = R"({"c":"a ","x":"a"})";
+    for (const std::string rows :
+         {"SELECT t AS r FROM t", "SELECT t AS r FROM t UNION ALL SELECT t FROM t WHERE x = ''"}) {
+        const std::string from = " FROM (" + rows + ") u";
+        check_statements(
+            sql, {{"SELECT (r).c, (r).c = 'a ', (r).x = 'a '" + from, "a |true|false\n"},
+                  {"SELECT to_json(r), (r).c = 'a', length((r).c)" + from, json + "|true|1\n"},
+                  {"SELECT r" + from, json + "\n"}});
+    }
 }
 
 TEST_CASE("a literal of the same length does not make the length of a char(n) unknown") {
@@ -147,13 +185,25 @@ TEST_CASE("a table that is created from a query keeps char(n)") {
     for (const std::string kind : {"TABLE", "TEMP TABLE", "MATERIALIZED VIEW"}) {
         CAPTURE(kind);
         TestingSession sql(std::make_shared<TestingLog>());
+        check_statements(sql, {{"CREATE TABLE t (c char(2), a char(2)[])", ""},
+                               {"INSERT INTO t VALUES ('a', '{a}')", ""},
+                               {"CREATE " + kind + " u AS SELECT c, a, c::text AS x FROM t", ""},
+                               {"SELECT c, a, x FROM u WHERE c = 'a '", "a |{\"a \"}|a\n"}});
+    }
+}
+
+TEST_CASE("CREATE TABLE AS keeps lengths and precisions") {
+    for (const std::string kind : {"TABLE", "TEMP TABLE"}) {
+        CAPTURE(kind);
+        TestingSession sql(std::make_shared<TestingLog>());
         check_statements(
             sql,
-            {{"CREATE TABLE t (c char(2), a char(2)[])", ""},
-             {"INSERT INTO t VALUES ('a', '{a}')", ""},
-             {"CREATE " + kind + " u AS SELECT c, a, c::text AS x, coalesce(c, '') AS m FROM t",
-              ""},
-             {"SELECT c, a, x FROM u WHERE c = 'a ' AND m = 'a '", "a |{\"a \"}|a\n"}});
+            {{"CREATE TABLE t (v varchar(2), m time(0))", ""},
+             {"CREATE " + kind + " u AS SELECT v, m, v::varchar(1) AS w, v || v AS x FROM t", ""},
+             {"INSERT INTO u (v) VALUES ('abc')", "22001"},
+             {"INSERT INTO u (w) VALUES ('ab')", "22001"},
+             {"INSERT INTO u (m, x) VALUES ('1:00:00.6', 'abcde')", ""},
+             {"SELECT m::text, x FROM u", "01:00:01|abcde\n"}});
     }
 }
 
@@ -197,11 +247,17 @@ TEST_CASE("a CHECK constraint of a temporary table knows that its column is a ch
               {"SELECT c FROM t", "c \n"},
               {"CREATE TEMP TABLE u (c char(2) CHECK (c <> ' '))", ""}});
     CHECK(sql.run("INSERT INTO u VALUES ('')").error);
+    check_statements(sql,
+                     {{"CREATE TEMP TABLE v (c char(2) CHECK (c::text <> '' AND c <> 'b '))", ""},
+                      {"INSERT INTO v VALUES ('b')", "0A000"},
+                      {"CREATE TEMP TABLE w (c char(2) CHECK (c <> 'b '::text))", ""},
+                      {"INSERT INTO w VALUES ('b')", "0A000"}});
 }
 
 TEST_CASE("a function that needs the padding of a bpchar of unknown length is rejected") {
-    TestingSession sql(std::make_shared<TestingLog>());
-    REQUIRE(sql("CREATE TABLE t (c bpchar)") == "");
+    const auto log = std::make_shared<TestingLog>();
+    log->add_topic({.name = "t", .fields = {{"c", "CHAR"}}});
+    TestingSession sql(log);
     CHECK(sql("INSERT INTO t VALUES ('') RETURNING c") == "\n");
     check_statements(
         sql, {{"SELECT c LIKE 'a' FROM t", "0A000"}, {"SELECT c LIKE 'a%' FROM t", "false\n"}});
@@ -333,15 +389,20 @@ TEST_CASE("equal jsonb values are never two keys") {
     }
 }
 
-TEST_CASE("a row whose jsonb key has trailing zeros can still be changed") {
+TEST_CASE("a record whose jsonb key has trailing zeros is reported, and is no second key") {
     TestingSession sql([] {
         const auto log = std::make_shared<TestingLog>();
         log->add_topic({.name = "t", .fields = {{"k", "JSONB", true}, {"n", "INT"}}});
         log->append("t", 0, {{.key = "1.0", .value = R"({"n":1})"}});
         return log;
     }());
-    check_statements(sql, {{"UPDATE t SET n = 2 RETURNING k, n", "1.0|2\n"},
-                           {"UPDATE t SET k = '1' RETURNING k", "1\n"}});
+    check_statements(sql, {{"SELECT k, n, _error LIKE '%trailing zeros%' FROM t", "NULL|1|true\n"},
+                           {"INSERT INTO t VALUES ('1', 2)", ""},
+                           {"SELECT n FROM t WHERE k = '1.0'", "2\n"},
+                           {"CREATE TEMP TABLE u (j jsonb)", ""},
+                           {"CREATE INDEX plain ON u (j)", ""},
+                           {"CREATE UNIQUE INDEX one ON u (j)", "0A000"},
+                           {"ALTER TABLE u ADD PRIMARY KEY (j)", "0A000"}});
 }
 
 TEST_CASE("a foreign key compares jsonb by value") {
