@@ -113,10 +113,22 @@ bool is_field_selection(const Expression& expression) {
             call.function.name == "array_extract");
 }
 
-void expect_storable_type(const std::string& column, std::string_view type) {
-    if (ddl::is_padded(type) && !ddl::length_of(type))
-        refuse("column \"" + column + "\" would mix char(n) values of different lengths",
-               "Cast it to text, or to char(n).");
+std::optional<std::size_t> find_unstorable_column(
+    LogicalOperator& query, const duckdb::vector<duckdb::LogicalType>& types) {
+    ColumnOrigins origins(query);
+    const auto bindings = query.GetColumnBindings();
+    for (std::size_t i = 0; i < std::min(types.size(), bindings.size()); ++i) {
+        duckdb::BoundColumnRefExpression column(types[i], bindings[i]);
+        const std::string type = origins.type_of(column);
+        if ((ddl::is_padded(type) && !ddl::length_of(type)) || origins.has_padded_field(column))
+            return i;
+    }
+    return std::nullopt;
+}
+
+void reject_unstorable_column(const std::string& name) {
+    refuse("column \"" + name + "\" cannot store char(n) values in rows, or of different lengths",
+           "Cast them to text or char(n), as in coalesce(code, 'none')::text.");
 }
 
 std::string declared_type_of(const duckdb::TableCatalogEntry& table, const std::string& column) {
@@ -184,6 +196,12 @@ std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBindin
             // As in PostgreSQL, the part that is not recursive gives the types.
             const auto bindings = source.children.at(0)->GetColumnBindings();
             return column < bindings.size() ? type_of(bindings[column]) : "";
+        }
+        case Operator::LOGICAL_EXCEPT: {
+            // All values are those of the left input.
+            const auto left = source.children.at(0)->GetColumnBindings();
+            const std::string type = column < left.size() ? type_of(left[column]) : "";
+            return ddl::is_padded(type) ? type : padded_type_of(branches_of(source, column));
         }
         case Operator::LOGICAL_UNNEST:
         case Operator::LOGICAL_WINDOW:
@@ -326,21 +344,25 @@ bool ColumnOrigins::has_padded_field(Expression& rows) {
 }
 
 std::string ColumnOrigins::type_of_field(duckdb::BoundFunctionExpression& extraction) {
+    // In a recursive query, a field may be computed from itself.
+    const auto [known, is_new] = field_types_.try_emplace(&extraction, kLiteralType);
+    if (!is_new) return known->second;
     Expression& row = *extraction.children[0];
     const duckdb::idx_t place = extraction.bind_info->Cast<duckdb::StructExtractBindData>().index;
     Constructors found;
     collect(row, found);
     Branches fields;
-    // The others construct rows that are nested in this one, or that contain it.
-    for (auto* const call : found.calls)
-        if (call->children.size() == duckdb::StructType::GetChildCount(row.return_type) &&
-            call->children[place]->return_type == extraction.return_type)
-            fields.push_back(&call->children[place]);
-    // In a recursive query, a field may be computed from itself.
-    if (!open_fields_.insert(&extraction).second) return std::string(kLiteralType);
-    std::string type = padded_type_of(fields);
-    open_fields_.erase(&extraction);
-    return type;
+    bool is_nested = false;
+    for (auto* const call : found.calls) {
+        if (place < call->children.size()) fields.push_back(&call->children[place]);
+        for (const BoundPtr& field : call->children) is_nested |= contains_rows(field->return_type);
+    }
+    // The constructors of all levels are mixed.
+    if (is_nested && extraction.return_type == duckdb::LogicalType::VARCHAR &&
+        has_padded_field(row))
+        refuse("selecting a text field from nested rows with a char(n) field is not supported",
+               "Cast the char(n) fields to text.");
+    return known->second = is_nested ? "" : padded_type_of(fields);
 }
 
 std::string ColumnOrigins::type_of(Expression& expression) {
@@ -416,7 +438,12 @@ std::string ColumnOrigins::common_type(const Branches& branches) {
     return common == kLiteralType ? "" : common.value_or("");
 }
 
-/// PostgreSQL 15 §10.5: `text` wins over the others, and else the first type does.
+bool ColumnOrigins::is_text(Expression& value) {
+    const std::string type = type_of(value);
+    return type != kLiteralType && !ddl::is_padded(type) && !ddl::is_varchar(type);
+}
+
+/// PostgreSQL 15 §10.5: the text types cast implicitly to each other, so the first one wins.
 std::string ColumnOrigins::padded_type_of(const Branches& branches) {
     std::string first;
     std::set<std::optional<std::size_t>> lengths;
@@ -424,8 +451,7 @@ std::string ColumnOrigins::padded_type_of(const Branches& branches) {
         if (has_no_value(**branch) || is_empty_array(**branch)) continue;
         const std::string type = type_of(**branch);
         const bool is_padded = ddl::is_padded(type);
-        if (!is_padded && type != kLiteralType && (first.empty() || !ddl::is_varchar(type)))
-            return {};
+        if (!is_padded && type != kLiteralType && first.empty()) return {};
         if (is_padded && first.empty()) first = type;
         // A literal of the same length, as in `coalesce(flag, 'N')`, keeps the type.
         const std::string* const text = literal_in(without_casts(**branch));

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -32,6 +33,8 @@ class ColumnOrigins {
     [[nodiscard]] std::string type_of(duckdb::Expression& expression);
     /// Returns `CHAR(n)`, or `CHAR` if their lengths differ. Empty if they resolve to another type.
     [[nodiscard]] std::string padded_type_of(const Branches& branches);
+    /// Whether the value is a `text`, and neither a `varchar`, a `char(n)` nor an untyped literal.
+    [[nodiscard]] bool is_text(duckdb::Expression& value);
 
     /// Null if the plan has no operator with this table index.
     [[nodiscard]] duckdb::LogicalOperator* operator_of(duckdb::idx_t table_index) const;
@@ -65,15 +68,18 @@ class ColumnOrigins {
     std::map<duckdb::idx_t, duckdb::LogicalOperator*> by_index_;
     std::map<std::pair<duckdb::idx_t, duckdb::idx_t>, std::string> types_;
     std::vector<std::string> row_types_;
-    std::set<const duckdb::Expression*> open_fields_;  ///< whose `type_of_field` is running
+    std::map<const duckdb::Expression*, std::string> field_types_;
 };
 
 /// The declared types for a table that stores the query's columns, whose types are `types`.
 [[nodiscard]] std::vector<std::string> stored_types_of(
     duckdb::LogicalOperator& query, const duckdb::vector<duckdb::LogicalType>& types);
 
-/// Throws 0A000 for a `bpchar` without a length, whose padding a table cannot store.
-void expect_storable_type(const std::string& column, std::string_view type);
+/// Records have no padding, so a table cannot store a mix of `char(n)` lengths, or a row with a
+/// `char(n)` field. Returns the position of the query's first such column.
+[[nodiscard]] std::optional<std::size_t> find_unstorable_column(
+    duckdb::LogicalOperator& query, const duckdb::vector<duckdb::LogicalType>& types);
+[[noreturn]] void reject_unstorable_column(const std::string& name);
 
 /// Empty if the table has no such column, and for most types of a temporary table
 /// that was created from a query.

@@ -157,6 +157,7 @@ class LivePlanner {
         session_.bind(*query_, [&](duckdb::Planner& planner) {
             plan_.types = planner.types;
             plan_.stored_types = stored_types_of(*planner.plan, planner.types);
+            plan_.unstorable_column = find_unstorable_column(*planner.plan, planner.types);
             contents_.add(*planner.plan);
         });
         // A continuous query computes each row once, whatever the time.

@@ -34,6 +34,7 @@ struct LivePlan {
     duckdb::vector<duckdb::LogicalType> types;
     /// The types as a topic's schema declares them.
     std::vector<std::string> stored_types;
+    std::optional<std::size_t> unstorable_column;  ///< see `find_unstorable_column`
 
     Way way = Way::kWhole;
     /// Why no cheaper way is possible, without commas.

@@ -277,8 +277,8 @@ class CreateStatement final : public engine::Statement {
         const LivePlan plan = plan_of(session, std::move(definition));
         if (!plan.inputs.empty()) DLOG_TRY(log.ranges(plan.inputs));
         check_keepable(log, name_, plan);
-        for (const engine::Field& field : fields_of(plan))
-            expect_storable_type(field.name, field.type);
+        if (plan.unstorable_column)
+            reject_unstorable_column(plan.names.at(*plan.unstorable_column));
         return is_continuous_ ? create_query(database, plan, std::move(settings))
                               : create_view(database, plan, std::move(settings));
     }

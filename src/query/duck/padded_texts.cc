@@ -143,10 +143,37 @@ void protect_row_fields(duckdb::ClientContext& context, ColumnOrigins& origins,
     for (const auto& [selection, type] : selections) fit_expression(context, *selection, type);
 }
 
+/// Whether the plan sorts, groups or joins by rows that have a `char(n)` field.
+bool has_padded_row_key(ColumnOrigins& origins, duckdb::LogicalOperator& plan) {
+    bool found = false;
+    const auto check = [&](Expression& key) { found = found || origins.has_padded_field(key); };
+    if (plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY) {
+        for (BoundPtr& key : plan.Cast<duckdb::LogicalAggregate>().groups) check(*key);
+    } else if (plan.type == Operator::LOGICAL_WINDOW) {
+        for (BoundPtr& call : plan.expressions) {
+            auto& window = call->Cast<duckdb::BoundWindowExpression>();
+            for (BoundPtr& key : window.partitions) check(*key);
+            for (auto& order : window.orders) check(*order.expression);
+        }
+    } else if (plan.type == Operator::LOGICAL_ORDER_BY || plan.type == Operator::LOGICAL_DISTINCT ||
+               plan.type == Operator::LOGICAL_COMPARISON_JOIN) {
+        duckdb::LogicalOperatorVisitor::EnumerateExpressions(plan,
+                                                             [&](BoundPtr* key) { check(**key); });
+    } else if (const auto* const set = dynamic_cast<duckdb::LogicalSetOperation*>(&plan);
+               set != nullptr && !(set->setop_all && plan.type == Operator::LOGICAL_UNION)) {
+        for (duckdb::idx_t column = 0; column < set->column_count; ++column)
+            for (BoundPtr* const value : origins.branches_of(plan, column)) check(**value);
+    }
+    return found || std::ranges::any_of(plan.children, [&](const auto& child) {
+               return has_padded_row_key(origins, *child);
+           });
+}
+
 class PaddingCorrector {
   public:
-    PaddingCorrector(duckdb::ClientContext& context, ColumnOrigins& origins)
-        : context_(context), origins_(origins) {}
+    PaddingCorrector(duckdb::ClientContext& context, ColumnOrigins& origins,
+                     bool has_padded_row_key = false)
+        : context_(context), origins_(origins), has_padded_row_key_(has_padded_row_key) {}
 
     void correct_operators(duckdb::LogicalOperator& plan) {
         for (const auto& child : plan.children) correct_operators(*child);
@@ -175,6 +202,12 @@ class PaddingCorrector {
             compare(between.input, between.upper);
         } else if (type == COMPARE_IN || type == COMPARE_NOT_IN) {
             auto& operands = expression.Cast<duckdb::BoundOperatorExpression>().children;
+            // PostgreSQL casts several constants to one type with the left operand.
+            Branches constants = {&operands[0]};
+            for (std::size_t i = 1; i < operands.size(); ++i)
+                if (operands[i]->IsScalar()) constants.push_back(&operands[i]);
+            if (constants.size() > 2 && is_text_or_texts(operands[0]->return_type))
+                unite(constants);
             for (std::size_t i = 1; i < operands.size(); ++i) compare(operands[0], operands[i]);
         } else if (auto* const call = scalar_call_in(expression)) {
             if (call->children.size() > 1 &&
@@ -196,7 +229,10 @@ class PaddingCorrector {
             for (std::size_t i = 0; i < first->children.size(); ++i)
                 compare(first->children[i], second->children[i]);
         }
-        if (!is_text_or_texts(left->return_type)) return;
+        // The operators of `text` win over those of `char(n)` (PostgreSQL 15 §10.2).
+        if (!is_text_or_texts(left->return_type) || origins_.is_text(*left) ||
+            origins_.is_text(*right))
+            return;
         unite({&left, &right});
         unite({&right, &left});
     }
@@ -233,6 +269,7 @@ class PaddingCorrector {
     }
 
     void pad(BoundPtr& value) {
+        if (has_padded_row_key_ && origins_.has_padded_field(*value)) reject_lost_padding();
         // Rows are padded where they are constructed, which for json_agg() is in an aggregate.
         for (BoundPtr* const field : origins_.fields_of(*value))
             if (!contains_rows((*field)->return_type)) pad(*field);
@@ -253,6 +290,7 @@ class PaddingCorrector {
 
     duckdb::ClientContext& context_;
     ColumnOrigins& origins_;
+    const bool has_padded_row_key_;
 };
 
 struct PaddedResultColumns : duckdb::ClientContextState {
@@ -373,6 +411,7 @@ class ResultPadder {
         } else if (value->GetExpressionClass() == ExpressionClass::BOUND_AGGREGATE) {
             auto& aggregate = value->Cast<duckdb::BoundAggregateExpression>();
             const std::string& function = aggregate.function.name;
+            if (!has_rows && (function == "min" || function == "max")) order_extreme(aggregate);
             const bool compares_none =
                 function == "first" || function == "array_agg" || function == "list";
             if (!compares_none || aggregate.IsDistinct()) reject_lost_padding();
@@ -382,6 +421,19 @@ class ResultPadder {
             if (branches.empty() || is_extreme(*value)) reject_lost_padding();
             for (BoundPtr* const branch : branches) pad(*branch);
         }
+    }
+
+    /// `max(x)` becomes `first(x ORDER BY x DESC)`, whose argument can be padded.
+    static void order_extreme(duckdb::BoundAggregateExpression& extreme) {
+        const auto order = extreme.function.name == "max" ? duckdb::OrderType::DESCENDING
+                                                          : duckdb::OrderType::ASCENDING;
+        extreme.order_bys = duckdb::make_uniq<duckdb::BoundOrderModifier>();
+        extreme.order_bys->orders.emplace_back(order, duckdb::OrderByNullType::NULLS_LAST,
+                                               extreme.children.at(0)->Copy());
+        extreme.function = duckdb::FirstFunctionGetter::GetFunction(extreme.return_type);
+        extreme.function.name = "first";
+        extreme.bind_info = nullptr;
+        extreme.aggr_type = duckdb::AggregateType::NON_DISTINCT;
     }
 
     /// Null unless the column is a key of GROUP BY.
@@ -463,7 +515,10 @@ bool is_cast_everywhere(const duckdb::ParsedExpression& condition, const std::st
     has_part(condition, [&](const duckdb::ParsedExpression& part) {
         use_count += is_column(part) ? 1 : 0;
         if (part.GetExpressionClass() != ExpressionClass::CAST) return false;
-        const duckdb::ParsedExpression& operand = *part.Cast<duckdb::CastExpression>().child;
+        const auto& cast = part.Cast<duckdb::CastExpression>();
+        const std::string target = duckdb::StringUtil::Lower(cast.cast_type.ToString());
+        if (!target.contains("char") && !target.contains("text")) return false;
+        const duckdb::ParsedExpression& operand = *cast.child;
         cast_count += is_column(operand) ? 1 : 0;
         casts_spaces |= operand.GetExpressionClass() == ExpressionClass::CONSTANT &&
                         operand.Cast<duckdb::ConstantExpression>().value.ToString().ends_with(' ');
@@ -509,11 +564,13 @@ void tag_declared_types(duckdb::LogicalOperator& plan) {
     if (plan.type != Operator::LOGICAL_CREATE_TABLE || plan.children.empty()) return;
     duckdb::CreateTableInfo& table = plan.Cast<duckdb::LogicalCreateTable>().info->Base();
     const auto names = table.columns.GetColumnNames();
+    if (const auto place =
+            find_unstorable_column(*plan.children[0], table.columns.GetColumnTypes()))
+        reject_unstorable_column(names.at(*place));
     const auto types = stored_types_of(*plan.children[0], table.columns.GetColumnTypes());
     const auto bindings = plan.children[0]->GetColumnBindings();
     ColumnOrigins origins(*plan.children[0]);
     for (std::size_t i = 0; i < std::min(types.size(), bindings.size()); ++i) {
-        expect_storable_type(names[i], types[i]);
         const std::string declared = origins.type_of(bindings[i]);
         if (ddl::is_padded(types[i]))
             table.tags[names[i]] = types[i];
@@ -555,10 +612,11 @@ void correct_padded_texts(duckdb::ClientContext& context,
     correct_temporary_checks(context, *plan);
     ColumnOrigins origins(*plan);
     protect_row_fields(context, origins, *plan);
+    const bool has_row_key = has_padded_row_key(origins, *plan);
     if (const auto result =
             context.registered_state->Get<PaddedResultColumns>(PaddedResultColumns::kName))
         ResultPadder(context, origins).pad_result(plan, result->columns);
-    PaddingCorrector corrector(context, origins);
+    PaddingCorrector corrector(context, origins, has_row_key);
     corrector.correct_operators(*plan);
     for_each_expression(*plan, [&](BoundPtr& expression) { corrector.correct(*expression); });
     for_each_expression(*plan, remove_text_casts);

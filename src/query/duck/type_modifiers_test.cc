@@ -97,7 +97,11 @@ TEST_CASE("a query that would lose the padding of a result is rejected") {
              "SELECT coalesce(c, d) FROM t EXCEPT SELECT 'z'",
              "SELECT coalesce(c, d) FROM t GROUP BY ROLLUP (coalesce(c, d))",
              "SELECT lag(coalesce(c, d)) OVER () FROM t",
-             "SELECT max(coalesce(c, d)) FROM t",
+             "SELECT mode(coalesce(c, d)) FROM t",
+             "SELECT ((w).r).c = 'a ' FROM (SELECT u AS w FROM (SELECT t AS r FROM t) u) v",
+             "SELECT to_json(r) FROM (SELECT row(c) AS r FROM t UNION SELECT row(d) FROM t) u",
+             "SELECT to_json(r), count(*) OVER (PARTITION BY r) FROM (SELECT t AS r FROM t) u",
+             "CREATE TABLE u AS SELECT t AS r FROM t",
              "SELECT (ARRAY[c, d])[1] FROM t",
              "SELECT x FROM t, unnest(ARRAY[c, d]) u (x)",
              "SELECT (SELECT x) FROM (SELECT coalesce(c, d) AS x FROM t) u",
@@ -110,6 +114,10 @@ TEST_CASE("a query that would lose the padding of a result is rejected") {
         check_statements(sql, {{query, "0A000"}});
     check_statements(sql, {{"SELECT DISTINCT row(d::text) FROM t", "(a)\n"},
                            {"SELECT d FROM t INTERSECT SELECT d FROM t", "a  \n"},
+                           {"SELECT d FROM t EXCEPT SELECT 'z'", "a  \n"},
+                           {"SELECT max(coalesce(c, '')), min(coalesce(c, '')) FROM t", "a |\n"},
+                           {"SELECT coalesce(c, 'x '::text) FROM t ORDER BY 1", "a \nx \n"},
+                           {"SELECT c FROM t WHERE c IN ('a '::text, 'b'::text)", "a \n"},
                            {"SELECT greatest(c, d)::text FROM t", "a\na\n"}});
 }
 
@@ -126,6 +134,13 @@ TEST_CASE("a char(n) that is selected from a row is still a char(n)") {
                   {"SELECT to_json(r), (r).c = 'a', length((r).c)" + from, json + "|true|1\n"},
                   {"SELECT r" + from, json + "\n"}});
     }
+    // Each of these fields depends on all others.
+    std::string arms;
+    for (int n = 0; n < 30; ++n)
+        arms += " WHEN " + std::to_string(n) + " THEN struct_pack(c := (r).c)";
+    CHECK(sql("WITH RECURSIVE w (r, n) AS (SELECT struct_pack(c := c), 1 FROM t UNION ALL "
+              "SELECT CASE n" +
+              arms + " END, n + 1 FROM w WHERE n < 2) SELECT max(n) FROM w") == "2\n");
 }
 
 TEST_CASE("a literal of the same length does not make the length of a char(n) unknown") {
@@ -250,6 +265,8 @@ TEST_CASE("a CHECK constraint of a temporary table knows that its column is a ch
     check_statements(sql,
                      {{"CREATE TEMP TABLE v (c char(2) CHECK (c::text <> '' AND c <> 'b '))", ""},
                       {"INSERT INTO v VALUES ('b')", "0A000"},
+                      {"CREATE TEMP TABLE x (c char(2) CHECK (c IS NULL OR c::int > 0))", ""},
+                      {"INSERT INTO x VALUES ('1')", ""},
                       {"CREATE TEMP TABLE w (c char(2) CHECK (c <> 'b '::text))", ""},
                       {"INSERT INTO w VALUES ('b')", "0A000"}});
 }
