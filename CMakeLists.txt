@@ -32,19 +32,19 @@ if(DLOG_SANITIZE)
         -fsanitize=$<IF:${is_test},${in_tests},${everywhere}> -fno-sanitize-recover=all)
     target_link_options(dlog_options INTERFACE -fsanitize=${DLOG_SANITIZE})
 endif()
-# A file is included as "room/file.h", whichever folder the room is in.
-file(GLOB folders ${CMAKE_SOURCE_DIR}/src/*/*/README.md)
-list(TRANSFORM folders REPLACE "/[^/]+/README.md$" "")
-list(REMOVE_DUPLICATES folders)
-target_include_directories(dlog_options INTERFACE ${CMAKE_SOURCE_DIR}/src ${folders})
+# A file is included as "module/file.h", whichever directory the module is in.
+file(GLOB directories ${CMAKE_SOURCE_DIR}/src/*/*/README.md)
+list(TRANSFORM directories REPLACE "/[^/]+/README.md$" "")
+list(REMOVE_DUPLICATES directories)
+target_include_directories(dlog_options INTERFACE ${CMAKE_SOURCE_DIR}/src ${directories})
 
 enable_testing()
-include(cmake/rooms.cmake)
+include(cmake/modules.cmake)
 add_subdirectory(src)
 include(cmake/install.cmake)
-foreach(folder tests/sim bench/load bench/floor bench/kafka bench/client bench/models bench/proofs bench/scale
+foreach(directory tests/sim bench/load bench/floor bench/kafka bench/client bench/models bench/proofs bench/scale
         bench/hashing bench/turns)
-    if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
-        add_subdirectory(${folder})
+    if(EXISTS ${CMAKE_SOURCE_DIR}/${directory}/CMakeLists.txt)
+        add_subdirectory(${directory})
     endif()
 endforeach()

@@ -1,4 +1,4 @@
-# Puts deploy/alerts.yml into the library of the room alerting, as the function `builtin_rules`.
+# Puts deploy/alerts.yml into the library of the module alerting, as the function `builtin_rules`.
 
 function(dlog_embed_rules)
     set(file ${CMAKE_SOURCE_DIR}/deploy/alerts.yml)

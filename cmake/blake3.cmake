@@ -16,7 +16,7 @@ target_compile_options(dlog_blake3 PRIVATE $<$<COMPILE_LANGUAGE:C>:-O3>)
 target_include_directories(dlog_blake3 SYSTEM INTERFACE ${DLOG_BLAKE3})
 
 # The shared library libdlog_verify.so, which checks proofs for programs in any language (include/dlog/verify.h): the
-# room proof/ and what it needs of those that it stands on. It exports the C interface and nothing else.
+# module proof/ and what it needs of those that it stands on. It exports the C interface and nothing else.
 function(dlog_verify_library)
     add_library(dlog_verify SHARED $<TARGET_OBJECTS:dlog_proof>)
     target_link_libraries(dlog_verify PRIVATE dlog_proof)

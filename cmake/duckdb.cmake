@@ -1,4 +1,5 @@
-# The room duck/, which is the only one that sees DuckDB. Only the program dlog-engine and the room's tests link it.
+# The modules in src/engine are the only ones that include DuckDB. They form one library with one precompiled header,
+# which only the program dlog-engine and their own tests link.
 
 set(DLOG_DUCKDB ${CMAKE_SOURCE_DIR}/.cache/duckdb)
 if(NOT EXISTS ${DLOG_DUCKDB}/libduckdb.so)
@@ -7,34 +8,43 @@ endif()
 # Programs find it beside themselves.
 file(CREATE_LINK ${DLOG_DUCKDB}/libduckdb.so ${CMAKE_BINARY_DIR}/libduckdb.so SYMBOLIC)
 
-function(dlog_duck_room)
-    dlog_room_folder(duck dir)
-    file(GLOB sources CONFIGURE_DEPENDS ${dir}/*.cc)
+function(dlog_engine_library)
+    dlog_module_directory(engine dir)
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${dir}/*.cc)
     set(tests ${sources})
     list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
     list(FILTER tests INCLUDE REGEX "_test\\.cc$")
 
-    dlog_unite(duck sources ${dir}/d ${dir}/l ${dir}/s)
-    add_library(dlog_duck STATIC ${sources})
-    dlog_room_dependencies(duck rooms)
-    target_compile_features(dlog_duck PRIVATE cxx_std_23)
+    dlog_unite(engine sources ${dir}/g ${dir}/s ${dir}/t)
+    add_library(dlog_engine STATIC ${sources})
+    file(GLOB own_modules RELATIVE ${dir} ${dir}/*/README.md)
+    list(TRANSFORM own_modules REPLACE "/.*" "")
+    foreach(module IN LISTS own_modules)
+        add_library(dlog_${module} ALIAS dlog_engine)
+        dlog_module_dependencies(${module} direct)
+        list(APPEND dependencies ${direct})
+        list(APPEND aliases dlog_${module})
+    endforeach()
+    list(REMOVE_DUPLICATES dependencies)
+    list(REMOVE_ITEM dependencies ${aliases})
+    target_compile_features(dlog_engine PRIVATE cxx_std_23)
     # DuckDB's headers are no C++23 with libstdc++ 12 unless its constexpr unique_ptr is an ordinary one.
-    target_compile_definitions(dlog_duck PRIVATE _GLIBCXX23_CONSTEXPR=)
-    target_include_directories(dlog_duck SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson)
-    dlog_precompile(dlog_duck DUCKDB ${dir}/duckdb.h)
-    target_link_libraries(dlog_duck PRIVATE ${rooms} ${DLOG_DUCKDB}/libduckdb.so -l:libpugixml.a)
+    target_compile_definitions(dlog_engine PRIVATE _GLIBCXX23_CONSTEXPR=)
+    target_include_directories(dlog_engine SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson)
+    dlog_precompile(dlog_engine DUCKDB ${dir}/duck/duckdb.h)
+    target_link_libraries(dlog_engine PRIVATE ${dependencies} ${DLOG_DUCKDB}/libduckdb.so -l:libpugixml.a)
     if(DLOG_SANITIZE)
         # DuckDB hides the types that "vptr" asks for.
-        target_compile_options(dlog_duck PRIVATE -fno-sanitize=vptr)
+        target_compile_options(dlog_engine PRIVATE -fno-sanitize=vptr)
     endif()
 
-    dlog_unite(duck_test tests)
-    add_executable(test_duck EXCLUDE_FROM_ALL ${tests} $<TARGET_OBJECTS:dlog_doctest_main>)
-    add_dependencies(unit_tests test_duck)
-    # Some tests ask DuckDB itself, by its C header, what it has.
-    target_include_directories(test_duck SYSTEM PRIVATE ${DLOG_DUCKDB}/include)
-    target_link_libraries(test_duck PRIVATE dlog_duck ${rooms} dlog_engine_testing dlog_cypher_testing
+    dlog_unite(engine_test tests)
+    add_executable(test_engine EXCLUDE_FROM_ALL ${tests} $<TARGET_OBJECTS:dlog_doctest_main>)
+    add_dependencies(unit_tests test_engine)
+    # Some tests query DuckDB directly, through its C header.
+    target_include_directories(test_engine SYSTEM PRIVATE ${DLOG_DUCKDB}/include)
+    target_link_libraries(test_engine PRIVATE dlog_engine ${dependencies} dlog_contract_testing dlog_cypher_testing
         -l:libpugixml.a ${DLOG_DUCKDB}/libduckdb.so)
-    dlog_compile_as(test_duck TEST STANDARD)
-    add_test(NAME duck COMMAND test_duck WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+    dlog_compile_as(test_engine TEST STANDARD)
+    add_test(NAME engine COMMAND test_engine WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 endfunction()

@@ -1,7 +1,7 @@
-# Puts the files of the room pgcatalog's folder facts/ into its library, as the function `fact_text`.
+# Puts the files of the module pgcatalog's directory facts/ into its library, as the function `fact_text`.
 
 function(dlog_embed_facts)
-    dlog_room_folder(pgcatalog dir)
+    dlog_module_directory(pgcatalog dir)
     file(GLOB files CONFIGURE_DEPENDS ${dir}/facts/*.tsv)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
     set(cases "")

@@ -1,12 +1,12 @@
-# `cmake --install`: the C++ client as a package, find_package(dlog) -> dlog::client. The rooms that it is made of are
+# `cmake --install`: the C++ client as a package, find_package(dlog) -> dlog::client. The modules that it is made of are
 # one archive, so that a program links one library and no order matters.
 
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 
-set(DLOG_CLIENT_ROOMS base schema codec record protocol pattern access digest proof leaves sasl port
+set(DLOG_CLIENT_MODULES base schema codec record protocol pattern access digest proof leaves sasl port
     reactor tls unicode sparql telemetry hashing tablefile files client mapped sdk blake3)
-list(TRANSFORM DLOG_CLIENT_ROOMS REPLACE "(.+)" "$<TARGET_OBJECTS:dlog_\\1>" OUTPUT_VARIABLE client_objects)
+list(TRANSFORM DLOG_CLIENT_MODULES REPLACE "(.+)" "$<TARGET_OBJECTS:dlog_\\1>" OUTPUT_VARIABLE client_objects)
 add_library(dlog_client_archive STATIC ${client_objects})
 set_target_properties(dlog_client_archive PROPERTIES
     OUTPUT_NAME dlog EXPORT_NAME client LINKER_LANGUAGE CXX ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
@@ -17,9 +17,9 @@ target_link_libraries(dlog_client_archive INTERFACE isal z lz4 zstd snappy -l:li
     ssl crypto idn unistring Threads::Threads)
 
 # ./run builds the program and no client: what is to be installed is built here.
-get_filename_component(folder ${CMAKE_BINARY_DIR} DIRECTORY)
+get_filename_component(directory ${CMAKE_BINARY_DIR} DIRECTORY)
 get_filename_component(preset ${CMAKE_BINARY_DIR} NAME)
-set(build_client ${CMAKE_COMMAND} -E env "DLOG_BUILD=${folder}"
+set(build_client ${CMAKE_COMMAND} -E env "DLOG_BUILD=${directory}"
     ${CMAKE_SOURCE_DIR}/tools/build.sh ${preset} dlog_client_archive dlog_verify)
 install(CODE "execute_process(COMMAND ${build_client} COMMAND_ERROR_IS_FATAL ANY)" COMPONENT client)
 

@@ -1,12 +1,12 @@
 # The product with a planted bug, for programs that have to notice it.
 
-# dlog_mutant(NAME FILE OLD NEW): the object library mutant_NAME, FILE ("room/file.cc") with the one place that says OLD
-# saying NEW. A program that links it does not get the file of the room's own library.
+# dlog_mutant(NAME FILE OLD NEW): the object library mutant_NAME, FILE ("module/file.cc") with the one place that says OLD
+# saying NEW. A program that links it does not get the file of the module's own library.
 function(dlog_mutant name source old new)
     get_filename_component(file ${source} NAME)
-    get_filename_component(room ${source} DIRECTORY)
-    string(REGEX REPLACE "/.*" "" room ${room})
-    dlog_room_folder(${room} original)
+    get_filename_component(module ${source} DIRECTORY)
+    string(REGEX REPLACE "/.*" "" module ${module})
+    dlog_module_directory(${module} original)
     string(REGEX REPLACE "^[a-z]+" "${original}" original ${source})
     if(NOT original IN_LIST DLOG_SEPARATE_FILES)
         message(FATAL_ERROR "${source} has a mutant: add it to the separately compiled files in src/CMakeLists.txt")
@@ -17,6 +17,6 @@ function(dlog_mutant name source old new)
                 -P ${CMAKE_SOURCE_DIR}/cmake/mutate.cmake
         DEPENDS ${original} ${CMAKE_SOURCE_DIR}/cmake/mutate.cmake VERBATIM)
     add_library(mutant_${name} OBJECT ${mutant})
-    target_link_libraries(mutant_${name} PRIVATE dlog_${room})
+    target_link_libraries(mutant_${name} PRIVATE dlog_${module})
     dlog_compile_as(mutant_${name} HOT STANDARD)
 endfunction()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # fuzz.sh NAME [SECONDS]: builds fuzz_NAME and runs it on its seed corpus for so long. What it finds is kept in
 # .cache/fuzz/NAME and used by the next run; a crashing input is left in build/debug/crashes and its path printed.
-# The seed corpus of ROOM's X_fuzz.cc is its folder testdata/fuzz/X.
+# The seed corpus of MODULE's X_fuzz.cc is its directory testdata/fuzz/X.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 name=${1:?usage: fuzz.sh NAME [SECONDS]}

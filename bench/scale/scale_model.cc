@@ -16,9 +16,9 @@
 
 #include "base/assert.h"
 #include "broker/broker.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/cluster.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "port/spawn.h"
 #include "sim/world.h"
 

@@ -4,11 +4,11 @@
 #include <functional>
 #include <set>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/cluster.h"
 #include "client/fake_broker.h"
-#include "client/fetcher.h"
-#include "client/producer.h"
+#include "client/consumer/fetcher.h"
+#include "client/producer/producer.h"
 #include "port/clock.h"
 #include "record/reader.h"
 #include "sim/world.h"

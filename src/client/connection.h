@@ -16,7 +16,7 @@
 #include "base/time.h"
 #include "client/channel.h"
 #include "client/error.h"
-#include "client/sign_in.h"
+#include "client/authentication.h"
 #include "port/net.h"
 #include "port/ports.h"
 #include "port/task.h"

@@ -12,7 +12,7 @@
 
 #include "base/buffer.h"
 #include "client/fake_partition.h"
-#include "client/fake_sign_in.h"
+#include "client/fake_authentication.h"
 #include "client/fake_transactions.h"
 #include "port/clock.h"
 #include "port/net.h"

@@ -8,7 +8,7 @@
 #include "base/key_partition.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "client/strategy.h"
+#include "client/compaction_strategy.h"
 #include "protocol/error_code.h"
 #include "schema/columns.h"
 

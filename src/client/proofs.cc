@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/partition_text.h"
 #include "port/clock.h"
 #include "protocol/messages/prove_record.h"

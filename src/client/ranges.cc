@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/partition_text.h"
 
 namespace dlog::client {

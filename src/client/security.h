@@ -8,7 +8,7 @@
 #include <string>
 
 #include "client/connection.h"
-#include "client/sign_in.h"
+#include "client/authentication.h"
 #include "port/ports.h"
 #include "tls/client_identity.h"
 #include "tls/secure_net.h"

@@ -15,7 +15,7 @@ cmake_minimum_required(VERSION 3.25)
 project(small CXX)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_EXTENSIONS OFF)
-include(cmake/rooms.cmake)
+include(cmake/modules.cmake)
 add_subdirectory(src)
 """
 PROGRAM = """
@@ -31,9 +31,9 @@ DAY_OF_THE_PACKAGE = 1_600_000_000
 class Tree:
     """A program that prints what two headers of a package say: one is precompiled, and includes the other."""
 
-    def __init__(self, folder: pathlib.Path, preset: str):
-        self.folder, self.preset = folder, preset
-        self.root = folder / "tree"
+    def __init__(self, directory: pathlib.Path, preset: str):
+        self.directory, self.preset = directory, preset
+        self.root = directory / "tree"
         (self.root / "src/base").mkdir(parents=True)
         (self.root / "tools").mkdir()
         for name in ("build.sh", "compile.sh", "machine.sh", "outdated.py", "progress.sh"):
@@ -43,7 +43,7 @@ class Tree:
         (self.root / "layers.txt").write_text("small:\n")
         (self.root / "CMakeLists.txt").write_text(CMAKE)
         (self.root / "src/CMakeLists.txt").write_text(PROGRAM)
-        (self.root / "src/base/doctest_main.cc").touch()  # rooms.cmake names it
+        (self.root / "src/base/doctest_main.cc").touch()  # modules.cmake names it
         (self.root / "src/small.cc").write_text(
             "#include <first.h>\n#include <second.h>\n#include <cstdio>\nint main() { std::puts(kVersion); }\n"
         )
@@ -51,17 +51,17 @@ class Tree:
     def install(self, version: str) -> None:
         headers = {"first.h": "#pragma once\n#include <second.h>\n",
                    "second.h": f'#pragma once\nconstexpr const char* kVersion = "{version}";\n'}
-        (self.folder / "include").mkdir(exist_ok=True)
+        (self.directory / "include").mkdir(exist_ok=True)
         for name, text in headers.items():
-            unpacked = self.folder / "include" / f"{name}.dpkg-new"
+            unpacked = self.directory / "include" / f"{name}.dpkg-new"
             unpacked.write_text(text)
             os.utime(unpacked, (DAY_OF_THE_PACKAGE, DAY_OF_THE_PACKAGE))
-            unpacked.rename(self.folder / "include" / name)
-        (self.folder / "status").write_text(version)
+            unpacked.rename(self.directory / "include" / name)
+        (self.directory / "status").write_text(version)
 
     def build(self, **environment: str) -> subprocess.CompletedProcess:
         environment |= {k: v for k, v in os.environ.items() if k != "DLOG_BUILD"}
-        environment |= {"DPKG_ADMINDIR": str(self.folder), "CPLUS_INCLUDE_PATH": str(self.folder / "include")}
+        environment |= {"DPKG_ADMINDIR": str(self.directory), "CPLUS_INCLUDE_PATH": str(self.directory / "include")}
         command = [self.root / "tools/build.sh", self.preset, "small"]
         return subprocess.run(command, env=environment, capture_output=True, text=True, stdin=subprocess.DEVNULL)
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "client/committed.h"
+#include "client/consumer/read_committed.h"
 #include "port/clock.h"
 #include "port/net.h"
 #include "record/batch.h"

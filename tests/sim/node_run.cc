@@ -12,7 +12,7 @@
 #include "fault_run.h"
 #include "group_clients.h"
 #include "metadata/features.h"
-#include "node/data_folder.h"
+#include "node/data_directory.h"
 #include "operators.h"
 #include "port/clock.h"
 #include "port/spawn.h"

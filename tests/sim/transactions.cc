@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "client/committed.h"
+#include "client/consumer/read_committed.h"
 #include "clients.h"
 #include "port/clock.h"
 #include "port/spawn.h"

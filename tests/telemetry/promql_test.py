@@ -1,4 +1,4 @@
-"""Prometheus' HTTP API on a real node. The cases of the language are in src/query/promql/testdata."""
+"""Prometheus' HTTP API on a real node. The cases of the language are in src/observability/promql/testdata."""
 
 import concurrent.futures
 import json

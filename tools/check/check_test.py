@@ -17,7 +17,7 @@ import page  # noqa: E402
 import paths  # noqa: E402
 import private_names  # noqa: E402
 import ratchets  # noqa: E402
-import rooms  # noqa: E402
+import modules  # noqa: E402
 import tidy  # noqa: E402
 
 LAYERS = """
@@ -38,12 +38,12 @@ CLEAN = "/// A word.\n#pragma once\n\nint word();\n"
 
 @pytest.fixture
 def tree(tmp_path, monkeypatch):
-    """A small house: two rooms, their READMEs, a map."""
+    """A small house: two modules, their READMEs, a map."""
     (tmp_path / "layers.txt").write_text(LAYERS)
-    write(tmp_path, "docs/architecture.md", "| floor | room | what |\n| 0 | `base/` | words |\n| 1 | `log/` | logs |\n")
-    for room in ("base", "upper/log"):
-        write(tmp_path, f"src/{room}/README.md", f"# {room}\n")
-        write(tmp_path, f"src/{room}/word.h", CLEAN)
+    write(tmp_path, "docs/architecture.md", "| floor | module | what |\n| 0 | `base/` | words |\n| 1 | `log/` | logs |\n")
+    for module in ("base", "upper/log"):
+        write(tmp_path, f"src/{module}/README.md", f"# {module}\n")
+        write(tmp_path, f"src/{module}/word.h", CLEAN)
     shutil.copy(HERE.parents[1] / ".clang-format", tmp_path / ".clang-format")
     shutil.copy(HERE.parents[1] / ".clang-tidy", tmp_path / ".clang-tidy")
     subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
@@ -61,7 +61,7 @@ def only(problems, *words):
         assert word in problems[0]
 
 
-@pytest.mark.parametrize("check", [layers, ratchets, rooms, private_names, paths, form])
+@pytest.mark.parametrize("check", [layers, ratchets, modules, private_names, paths, form])
 def test_a_clean_tree_has_no_problem(tree, check):
     assert check.check(tree) == []
 
@@ -86,18 +86,18 @@ def test_a_downward_include_is_allowed(tree):
 
 
 @pytest.mark.parametrize("header", ["thread", "sys/socket.h"])
-def test_a_banned_header_in_a_pure_room_is_found(tree, header):
+def test_a_banned_header_in_a_pure_module_is_found(tree, header):
     write(tree, "src/upper/log/impure.h", f"#include <{header}>\n")
-    only(layers.check(tree), "impure.h:1", "pure room")
+    only(layers.check(tree), "impure.h:1", "pure module")
 
 
-def test_a_banned_header_in_another_room_is_allowed(tree):
+def test_a_banned_header_in_another_module_is_allowed(tree):
     write(tree, "src/base/threads.h", "#include <thread>\n")
     assert layers.check(tree) == []
 
 
 @pytest.mark.parametrize("header", ["zlib.h", "boost/asio.hpp"])
-def test_a_third_party_header_outside_its_room_is_found(tree, header):
+def test_a_third_party_header_outside_its_module_is_found(tree, header):
     write(tree, "src/upper/log/foreign.h", f"#include <{header}>\n")
     only(layers.check(tree), "foreign.h:1", "belongs to base alone")
 
@@ -112,17 +112,25 @@ def test_a_test_may_include_doctest(tree):
     assert layers.check(tree) == []
 
 
-def test_an_include_by_the_folder_is_found(tree):
-    write(tree, "src/upper/log/folder.h", '#include "upper/log/word.h"\n')
-    only(layers.check(tree), "by its folder", 'it is "log/word.h"')
+def test_an_include_by_the_directory_is_found(tree):
+    write(tree, "src/upper/log/directory.h", '#include "upper/log/word.h"\n')
+    only(layers.check(tree), "by its directory", 'it is "log/word.h"')
 
 
-def test_a_room_in_another_folder_than_layers_says_is_found(tree):
+def test_a_module_in_another_directory_than_layers_says_is_found(tree):
     write(tree, "src/lower/log/word.h", CLEAN)
     only(layers.check(tree), "src/lower/log/word.h", "no line in [lower]")
 
 
-def test_a_room_without_a_line_is_found(tree):
+def test_a_flat_directory_of_more_than_8000_lines_is_found(tree):
+    write(tree, "src/upper/log/long_test.cc", "\n" * 8001)
+    write(tree, "src/upper/log/part/long.cc", "\n" * 8000)
+    assert layers.check(tree) == []
+    write(tree, "src/upper/log/long.cc", "\n" * 8000)
+    only(layers.check(tree), "src/upper/log", "the limit is 8000")
+
+
+def test_a_module_without_a_line_is_found(tree):
     write(tree, "src/attic/word.h", CLEAN)
     assert any("attic" in problem for problem in layers.check(tree))
 
@@ -146,25 +154,25 @@ def test_a_breach_of_a_ratchet_is_found(tree, name, text, words):
     only(ratchets.check(tree), name, words)
 
 
-def test_a_room_without_a_readme_is_found(tree):
+def test_a_module_without_a_readme_is_found(tree):
     (tree / "src/upper/log/README.md").unlink()
-    only(rooms.check(tree), "src/upper/log", "no README.md")
+    only(modules.check(tree), "src/upper/log", "no README.md")
 
 
 def test_a_readme_that_is_too_long_is_found(tree):
     write(tree, "src/upper/log/README.md", "x\n" * 41)
-    only(rooms.check(tree), "41 lines")
+    only(modules.check(tree), "41 lines")
 
 
-def test_a_room_missing_from_the_map_is_found(tree):
+def test_a_module_missing_from_the_map_is_found(tree):
     write(tree, "docs/architecture.md", "| 0 | `base/` | words |\n")
-    only(rooms.check(tree), "does not list the room log")
+    only(modules.check(tree), "does not list the module log")
 
 
-def test_a_room_on_the_map_that_does_not_exist_is_found(tree):
+def test_a_module_on_the_map_that_does_not_exist_is_found(tree):
     with (tree / "docs/architecture.md").open("a") as file:
         file.write("| 2 | `attic/` | nothing |\n")
-    only(rooms.check(tree), "lists the room attic")
+    only(modules.check(tree), "lists the module attic")
 
 
 @pytest.mark.parametrize("path", ["/ro" + "ot/.cache", "/wo" + "rk/main", "/ho" + "me/someone"])

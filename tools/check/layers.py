@@ -1,14 +1,16 @@
-"""Includes go down: what each room may include, what a pure room may not, who owns which third-party header.
+"""Includes go down: what each module may include, what a pure module may not, who owns which third-party header.
 
 All three tables are in layers.txt.
 """
 
+import collections
 import pathlib
 import re
 
 import tree
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
+DIRECTORY_LINES = 8000
 
 
 class Layers:
@@ -16,13 +18,13 @@ class Layers:
 
     def __init__(self, text: str):
         self.may: dict[str, set[str]] = {}
-        self.folder_of: dict[str, str] = {}
+        self.directory_of: dict[str, str] = {}
         self.pure: set[str] = set()
         self.banned: list[str] = []
         self.owners: dict[str, set[str]] = {}
         self.in_tests: set[str] = set()
         self.public: list[str] = []
-        folder = ""
+        directory = ""
         for line in text.split("\n"):
             words = line.split("#")[0].replace(":", " ").split()
             if not words:
@@ -39,52 +41,53 @@ class Layers:
                 case "@public":
                     self.public.extend(words[1:])
                 case name if name.startswith("["):
-                    folder = name.strip("[]")
-                case room:
-                    self.may[room] = set(words[1:])
-                    self.folder_of[room] = folder
+                    directory = name.strip("[]")
+                case module:
+                    self.may[module] = set(words[1:])
+                    self.directory_of[module] = directory
 
-    def place_of(self, room: str) -> str:
-        """The room's folder below src/. A room may be named as the folder that it fills."""
-        folder = self.folder_of[room]
-        return room if room.split("/")[0] == folder else f"{folder}/{room}"
+    def place_of(self, module: str) -> str:
+        """The module's directory below src/. A module may be named as the directory that it fills."""
+        directory = self.directory_of[module]
+        return module if module.split("/")[0] == directory else f"{directory}/{module}"
 
-    def room_of(self, path: str) -> str:
-        """The room of a header as it is included: a folder in a room is one of its own if it has a line."""
-        folders = path.split("/")[:-1]
-        for count in range(len(folders), 1, -1):
-            if (room := "/".join(folders[:count])) in self.may:
-                return room
-        return folders[0] if folders else ""
+    def module_of(self, path: str) -> str:
+        """The module of a header as it is included: a directory in a module is one of its own if it has a line."""
+        directories = path.split("/")[:-1]
+        for count in range(len(directories), 1, -1):
+            if (module := "/".join(directories[:count])) in self.may:
+                return module
+        return directories[0] if directories else ""
 
     def owners_of(self, header: str) -> set[str] | None:
-        """The rooms that may include a third-party header; None for a header of the system."""
-        for pattern, rooms in self.owners.items():
+        """The modules that may include a third-party header; None for a header of the system."""
+        for pattern, modules in self.owners.items():
             if header == pattern or (pattern.endswith("/") and header.startswith(pattern)):
-                return rooms
+                return modules
         return None
 
     def is_banned(self, header: str) -> bool:
         return any(header == b or (b.endswith("/") and header.startswith(b)) for b in self.banned)
 
 
-def problems_of(layers: Layers, room: str, header: str, quoted: bool, is_test: bool) -> list[str]:
+def problems_of(layers: Layers, module: str, header: str, quoted: bool, is_test: bool) -> list[str]:
     if quoted:
-        target = layers.room_of(header)
-        if target in layers.folder_of.values() and target not in layers.may:
-            return [f'includes "{header}" by its folder: it is "{header.partition("/")[2]}"']
+        target = layers.module_of(header)
+        if target in layers.directory_of.values() and target not in layers.may:
+            return [f'includes "{header}" by its directory: it is "{header.partition("/")[2]}"']
         if target not in layers.may:
             return []  # a generated header beside its user, or the compiler's own complaint
         if is_test and target in layers.in_tests:
             return []
-        if target != room and target not in layers.may[room]:
-            return [f'includes "{header}", but layers.txt does not let {room} include {target}']
+        if target != module and target not in layers.may[module]:
+            return [f'includes "{header}", but layers.txt does not let {module} include {target}']
         return []
     found = []
-    if room in layers.pure and not is_test and layers.is_banned(header):
-        found.append(f"includes <{header}>, which a pure room may not")
+    if module in layers.pure and not is_test and layers.is_banned(header):
+        found.append(f"includes <{header}>, which a pure module may not")
     owners = layers.owners_of(header)
-    if owners is not None and room not in owners and not (is_test and header in layers.in_tests):
+    is_owner = owners is not None and not owners.isdisjoint((module, layers.directory_of[module]))
+    if owners is not None and not is_owner and not (is_test and header in layers.in_tests):
         found.append(f"includes <{header}>, which belongs to {' '.join(sorted(owners))} alone")
     if owners is None and re.search(r"/|\.h(pp)?$", header) and not system_header(header):
         found.append(f"includes <{header}>, a third-party header that has no owner in layers.txt")
@@ -122,20 +125,27 @@ def check(root: pathlib.Path) -> list[str]:
                 problems.append(f"layers.txt: {upper} names {lower}, which has no line")
             elif order.index(lower) >= order.index(upper):
                 problems.append(f"layers.txt: {upper} may include {lower}, which does not stand below it")
+    sizes = collections.Counter()
     for file in tree.files(root, ".cc", ".h", ".inc", under="src"):
-        folder, _, path = str(file).removeprefix("src/").partition("/")
-        room = layers.room_of(f"{folder}/{path}" if folder in layers.may else path)
-        if room not in layers.may or not str(file).startswith(f"src/{layers.place_of(room)}/"):
-            problems.append(f"{file}: layers.txt has no line in [{folder}] for the room {room!r}")
+        directory, _, path = str(file).removeprefix("src/").partition("/")
+        module = layers.module_of(f"{directory}/{path}" if directory in layers.may else path)
+        if module not in layers.may or not str(file).startswith(f"src/{layers.place_of(module)}/"):
+            problems.append(f"{file}: layers.txt has no line in [{directory}] for the module {module!r}")
             continue
         is_test = file.stem.endswith(("_test", "_fuzz", "_bench")) or file.stem.startswith(("testing_", "doctest_main"))
-        for number, line in enumerate(tree.lines(root, file), 1):
+        lines = tree.lines(root, file)
+        if not is_test:
+            sizes[file.parent] += len(lines) - 1
+        for number, line in enumerate(lines, 1):
             if match := INCLUDE.match(line):
                 quoted = match[1] == '"'
-                for problem in problems_of(layers, room, match[2], quoted, is_test):
+                for problem in problems_of(layers, module, match[2], quoted, is_test):
                     problems.append(f"{file}:{number}: {problem}")
-    for folder in layers.public:
-        for file in tree.files(root, ".cc", ".h", under=folder):
+    for directory, count in sorted(sizes.items()):
+        if count > DIRECTORY_LINES:
+            problems.append(f"{directory}: {count} lines without tests, the limit is {DIRECTORY_LINES}; split it")
+    for directory in layers.public:
+        for file in tree.files(root, ".cc", ".h", under=directory):
             for number, line in enumerate(tree.lines(root, file), 1):
                 if (match := INCLUDE.match(line)) and (problem := public_problem(match[2])):
                     problems.append(f"{file}:{number}: {problem}")

@@ -1,4 +1,4 @@
-"""Nothing committed names a place on one machine: a home folder, an absolute path into somebody's tree."""
+"""Nothing committed names a place on one machine: a home directory, an absolute path into somebody's tree."""
 
 import pathlib
 import re

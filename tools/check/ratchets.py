@@ -1,4 +1,4 @@
-"""Sizes: a file, a header, a line, a room's README. The sizes of functions are clang-tidy's (see .clang-tidy)."""
+"""Sizes: a file, a header, a line, a module's README. The sizes of functions are clang-tidy's (see .clang-tidy)."""
 
 import pathlib
 import re

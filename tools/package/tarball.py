@@ -2,7 +2,7 @@
 
     bin/dlog                          a link to the launcher
     lib/dlog/dlog, dlog-engine        launchers (launcher.c)
-    lib/dlog/dlog-loader              glibc's loader; server/own_program.cc knows this name
+    lib/dlog/dlog-loader              glibc's loader; server/executable.cc knows this name
     lib/dlog/names/dlog, dlog-engine  links to the loader, which give the processes their names
     lib/dlog/bundled/                 the programs and their libraries
     lib/dlog/locale/                  UTF-8 for the SQL shell

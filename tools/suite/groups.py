@@ -107,7 +107,7 @@ def tidy_slice(number: int) -> Group:
 
 
 MODULES = programs.tested_modules()
-ENGINE = ("duck", "sandbox", "runner")
+ENGINE = ("engine", "sandbox", "runner")
 CPP_CLIENT = "cpp_client_test or typed_query_test"
 PROGRAM = ("server", "cli")
 
@@ -133,12 +133,12 @@ GROUPS = {
     "tsan_node": unit_slice("a node of two cores and the command line under TSan", 6, "tsan", "cli"),
     "tsan_quotas": unit_slice("the quotas that cores share, under TSan", 1, "tsan", "broker", files="*quota_meters*"),
     "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds),
-    "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker", files="*rescue_test*",
+    "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker", files="*unclean_recovery_test*",
                          DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
-    "column_files": unit_slice("new random records and queries, with and without column files", 10, "release", "duck",
+    "column_files": unit_slice("new random records and queries, with and without column files", 10, "release", "engine",
                                files="*column_files_test*", DLOG_COLUMN_SEED=str(NEW_SEED), DLOG_COLUMN_SEEDS="60"),
     "long_mirror": unit_slice("a mirror's failover and failback, killed at every step", 5, "release", "mirror",
-                              files="*takeover_test*", DLOG_MIRROR_STRIDE="1", DLOG_MIRROR_SEEDS="100"),
+                              files="*failover_test*", DLOG_MIRROR_STRIDE="1", DLOG_MIRROR_SEEDS="100"),
     "more_clients": python_slice("the other Kafka and PostgreSQL clients", 15,
                                  "tests/clients", "-m", "full", "-k", f"not ({CPP_CLIENT})", workers=3),
     "more_cpp": python_slice("the C++ client: optimised, each header alone, and against Apache Kafka", 10,

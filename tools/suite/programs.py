@@ -131,7 +131,8 @@ def check(name: str, *arguments: str) -> Outcome:
 
 def module_directories() -> dict[str, pathlib.Path]:
     readmes = [*(ROOT / "src").glob("*/README.md"), *(ROOT / "src").glob("*/*/README.md")]
-    return {readme.parent.name: readme.parent for readme in sorted(readmes)}
+    # The modules in src/engine share one library and one test program.
+    return {readme.parent.name: readme.parent for readme in sorted(readmes) if readme.parent.parent.name != "engine"}
 
 
 def tested_modules() -> list[str]:
@@ -176,11 +177,11 @@ def doctests(preset: str, *modules: str, files: str = "*", **settings: str) -> O
         return doctest(BUILD / preset / "src" / f"test_{module}", selection, **settings)
 
     jobs = [(module, f"--source-file={files}") for module in modules]
-    if files == "*" and "duck" in modules:
+    if files == "*" and "engine" in modules:
         # Its tests take as long as all others together, so two processes share them.
-        half = ",".join(f"*/{file.name}" for file in sorted(module_directories()["duck"].glob("*_test.cc"))[::2])
-        at = modules.index("duck")
-        jobs[at : at + 1] = [("duck", f"--source-file={half}"), ("duck", f"--source-file-exclude={half}")]
+        half = ",".join(f"*/{file.name}" for file in sorted(module_directories()["engine"].rglob("*_test.cc"))[::2])
+        at = modules.index("engine")
+        jobs[at : at + 1] = [("engine", f"--source-file={half}"), ("engine", f"--source-file-exclude={half}")]
     return in_parallel(run, jobs)
 
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "control/cluster_rescue.h"
+#include "control/controller_recovery.h"
 #include "control/controller_calls.h"
 #include "node/core.h"
 #include "replicas/cluster.h"

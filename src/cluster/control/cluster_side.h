@@ -11,12 +11,12 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "control/other_replicas.h"
+#include "control/replica_fetch.h"
 #include "control/preferred_leaders.h"
-#include "control/replica_keeper.h"
+#include "control/replica_reconciler.h"
 #include "port/task.h"
 #include "replicas/call_kinds.h"
-#include "replicas/user.h"
+#include "replicas/observer.h"
 
 namespace dlog::node {
 struct Call;

@@ -8,7 +8,7 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "control/hand_over.h"
+#include "control/leadership_transfer.h"
 #include "control/messages/node_calls.h"
 #include "metadata/controller.h"
 #include "metadata/nodes.h"

@@ -8,7 +8,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "consensus/raft/journal.h"
-#include "metadata/leader_return.h"
+#include "metadata/preferred_leader_delay.h"
 #include "port/sync.h"
 #include "port/task.h"
 

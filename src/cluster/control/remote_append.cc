@@ -7,7 +7,7 @@
 #include "control/messages/node_calls.h"
 #include "node/core.h"
 #include "node/errors.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "partition/partition.h"
 #include "port/clock.h"
 #include "record/validate.h"

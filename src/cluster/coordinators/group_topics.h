@@ -7,7 +7,7 @@
 
 #include "coordination/group/input.h"
 #include "metadata/group_config.h"
-#include "node/view.h"
+#include "node/metadata_snapshot.h"
 
 namespace dlog::coordinators {
 

@@ -9,7 +9,7 @@
 #include "coordinators/state_topic.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "port/spawn.h"
 
 namespace dlog::coordinators {

@@ -6,7 +6,7 @@
 #include "coordinators/messages/transaction_calls.h"
 #include "coordinators/transaction_calls.h"
 #include "node/core.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "port/spawn.h"
 #include "replicas/call_body.h"
 #include "replicas/cluster.h"

@@ -10,7 +10,7 @@
 #include "coordinators/transactions.h"
 #include "node/core.h"
 #include "node/errors.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "port/spawn.h"
 #include "port/sync.h"
 #include "port/time_slice.h"

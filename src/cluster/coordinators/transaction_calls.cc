@@ -5,7 +5,7 @@
 
 #include "coordinators/messages/transaction_calls.h"
 #include "node/core.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"

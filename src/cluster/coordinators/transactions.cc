@@ -13,7 +13,7 @@
 #include "metadata/nodes.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "port/spawn.h"
 
 namespace dlog::coordinators {

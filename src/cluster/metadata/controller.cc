@@ -12,7 +12,7 @@
 #include "metadata/features.h"
 #include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
-#include "metadata/new_settings.h"
+#include "metadata/gated_settings.h"
 #include "metadata/nodes.h"
 #include "metadata/placement.h"
 #include "metadata/relation_names.h"

@@ -11,7 +11,7 @@
 #include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "metadata/state.h"
-#include "sasl/disguise.h"
+#include "sasl/mock_credentials.h"
 
 namespace dlog::metadata {
 

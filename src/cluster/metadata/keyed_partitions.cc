@@ -1,6 +1,6 @@
 #include "metadata/keyed_partitions.h"
 
-#include "metadata/copies.h"
+#include "metadata/mirror_source.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "metadata/topic_config.h"

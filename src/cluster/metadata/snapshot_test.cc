@@ -17,7 +17,7 @@
 #include "metadata/alter_configs.h"
 #include "metadata/client_quotas.h"
 #include "metadata/features.h"
-#include "metadata/log_fold.h"
+#include "metadata/log_replayer.h"
 #include "metadata/placement.h"
 #include "metadata/reassignment.h"
 #include "metadata/scram_users.h"

@@ -12,7 +12,7 @@
 #include "access/rules.h"
 #include "base/ids.h"
 #include "base/shared_map.h"
-#include "consensus/raft/rescue.h"
+#include "consensus/raft/unclean_recovery.h"
 #include "metadata/client_quotas.h"
 #include "metadata/config_definition.h"
 #include "metadata/delegation_tokens.h"

@@ -7,7 +7,7 @@
 #include "base/nearest.h"
 #include "base/trim.h"
 #include "metadata/compaction_settings.h"
-#include "metadata/copies.h"
+#include "metadata/mirror_source.h"
 #include "metadata/copy_origin.h"
 #include "metadata/value_rules.h"
 #include "schema/columns.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "monitor/series.h"
-#include "monitor/testing_looks.h"
+#include "monitor/testing_snapshots.h"
 
 namespace dlog::monitor {
 namespace {

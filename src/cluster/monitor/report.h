@@ -10,8 +10,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "monitor/look.h"
-#include "monitor/sight.h"
+#include "monitor/snapshot.h"
+#include "monitor/visible_scope.h"
 
 namespace dlog::monitor {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "monitor/problems.h"
+#include "monitor/health_checks.h"
 #include "monitor/report.h"
 
 namespace dlog::monitor {

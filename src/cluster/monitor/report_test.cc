@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "monitor/problems.h"
+#include "monitor/health_checks.h"
 #include "monitor/report_json.h"
-#include "monitor/testing_looks.h"
+#include "monitor/testing_snapshots.h"
 
 namespace dlog::monitor {
 namespace {

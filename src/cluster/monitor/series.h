@@ -10,7 +10,7 @@
 
 #include "base/time.h"
 #include "monitor/history.h"
-#include "monitor/sight.h"
+#include "monitor/visible_scope.h"
 
 namespace dlog::monitor {
 

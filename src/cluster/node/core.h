@@ -9,11 +9,11 @@
 
 #include "base/ids.h"
 #include "metadata/controller.h"
-#include "node/data_folder.h"
+#include "node/data_directory.h"
 #include "node/metrics.h"
 #include "node/node_config.h"
 #include "node/parts.h"
-#include "node/view.h"
+#include "node/metadata_snapshot.h"
 #include "partition/byte_rate.h"
 #include "partition/shard.h"
 #include "port/ports.h"

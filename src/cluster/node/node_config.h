@@ -18,7 +18,7 @@
 #include "metadata/features.h"
 #include "node/listener.h"
 #include "node/proof_config.h"
-#include "node/sign_in_config.h"
+#include "node/auth_config.h"
 #include "port/net.h"
 
 namespace dlog::node {

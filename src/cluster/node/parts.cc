@@ -3,7 +3,7 @@
 #include <ranges>
 
 #include "node/core.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 
 namespace dlog::node {
 

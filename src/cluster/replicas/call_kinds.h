@@ -20,13 +20,13 @@ enum CallKind : std::uint16_t {
     kRecordsCall = 105,
     kAppendCall = 106,
     kInnerCall = 107,
-    kSurveyCall = 108,  ///< control/survey
+    kSurveyCall = 108,  ///< control/replica_survey
     // Answered by coordinators/transaction_calls.
     kJoinCall = 200,
     kMarkersCall = 201,
     // Answered by the room that the name says.
     kSqlCall = 300,
-    kTreeCall = 301,         ///< ledger/other_trees
+    kTreeCall = 301,         ///< ledger/replica_trees
     kCountersignCall = 302,  ///< ledger/countersign
     kKeyringCall = 308,
     kLookCall = 309,    ///< console/reporter

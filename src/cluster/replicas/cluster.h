@@ -22,10 +22,10 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "replicas/config.h"
-#include "replicas/formation.h"
+#include "replicas/bootstrap.h"
 #include "replicas/leaders.h"
 #include "replicas/owner.h"
-#include "replicas/user.h"
+#include "replicas/observer.h"
 
 namespace dlog::partition {
 class Shard;

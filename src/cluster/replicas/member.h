@@ -25,7 +25,7 @@
 #include "replicas/group_journal.h"
 #include "replicas/leaders.h"
 #include "replicas/replicas.h"
-#include "replicas/user.h"
+#include "replicas/observer.h"
 
 namespace dlog::replicas {
 

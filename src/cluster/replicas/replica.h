@@ -16,7 +16,7 @@
 #include "base/time.h"
 #include "consensus/raft/group.h"
 #include "consensus/raft/journal.h"
-#include "consensus/raft/rescue.h"
+#include "consensus/raft/unclean_recovery.h"
 #include "partition/byte_rate.h"
 #include "partition/consensus.h"
 #include "partition/partition.h"

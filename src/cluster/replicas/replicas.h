@@ -14,7 +14,7 @@
 #include "consensus/quorum/configuration.h"
 #include "consensus/raft/journal.h"
 #include "consensus/raft/message.h"
-#include "consensus/raft/rescue_rules.h"
+#include "consensus/raft/unclean_recovery_rules.h"
 #include "partition/partition.h"
 #include "port/task.h"
 #include "replicas/replica.h"
@@ -63,7 +63,7 @@ class Replicas {
     /// Deletes the folder and the votes of a group that is not here any more.
     [[nodiscard]] port::Task<partition::Result<void>> forget(partition::PartitionKey key);
 
-    // Rescues (replicas_rescue.cc).
+    // Rescues (replicas_recovery.cc).
 
     /// The state of the replica here. If it is closed, its log is opened for a moment, and nobody
     /// else may open it meanwhile. Returns nothing if there is none, or it cannot be read.

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "backup/cut.h"
-#include "backup/increment.h"
+#include "backup/point_in_time.h"
+#include "backup/incremental.h"
 #include "backup/manifest.h"
 #include "backup/selection.h"
 #include "backup/source.h"

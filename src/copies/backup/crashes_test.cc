@@ -15,11 +15,11 @@
 #include "backup/source.h"
 #include "backup/verify.h"
 #include "broker/testing_nodes.h"
-#include "client/admin.h"
-#include "client/delete_records.h"
-#include "client/producer.h"
-#include "client/transactions.h"
-#include "objects/folder.h"
+#include "client/admin/admin.h"
+#include "client/admin/delete_records.h"
+#include "client/producer/producer.h"
+#include "client/producer/transactions.h"
+#include "objects/directory.h"
 
 namespace dlog::broker::testing {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "backup/background.h"
-#include "backup/increment.h"
+#include "backup/incremental.h"
 #include "backup/source.h"
 #include "base/joined.h"
 #include "client/partition_text.h"
@@ -16,7 +16,7 @@
 #include "port/entropy.h"
 #include "port/stop_signal.h"
 #include "transfer/cluster_state.h"
-#include "transfer/described.h"
+#include "transfer/describe_configs.h"
 #include "transfer/keyrings.h"
 #include "transfer/relations.h"
 #include "transfer/requests.h"

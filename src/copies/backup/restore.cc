@@ -12,7 +12,7 @@
 #include "backup/verify.h"
 #include "base/joined.h"
 #include "base/time_text.h"
-#include "client/access.h"
+#include "client/admin/access.h"
 #include "port/clock.h"
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"

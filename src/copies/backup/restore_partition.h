@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "backup/cut.h"
+#include "backup/point_in_time.h"
 #include "backup/destination.h"
 #include "backup/error.h"
 #include "backup/manifest.h"

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "backup/background.h"
-#include "backup/increment.h"
+#include "backup/incremental.h"
 #include "backup/source.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/copies.h"
 #include "client/partition_text.h"
 #include "port/clock.h"

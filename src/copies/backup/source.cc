@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/ranges.h"
 #include "port/clock.h"
 #include "transfer/relations.h"

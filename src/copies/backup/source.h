@@ -12,7 +12,7 @@
 #include "backup/manifest.h"
 #include "base/ids.h"
 #include "client/cluster.h"
-#include "client/fetcher.h"
+#include "client/consumer/fetcher.h"
 #include "port/task.h"
 
 namespace dlog::backup {

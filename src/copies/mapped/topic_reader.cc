@@ -8,10 +8,10 @@
 
 #include "base/key_partition.h"
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/partition_text.h"
 #include "client/ranges.h"
-#include "client/strategy.h"
+#include "client/compaction_strategy.h"
 #include "port/clock.h"
 #include "record/batch.h"
 #include "record/error.h"

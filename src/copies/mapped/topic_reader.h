@@ -10,7 +10,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
-#include "client/fetcher.h"
+#include "client/consumer/fetcher.h"
 #include "mapped/error.h"
 #include "port/task.h"
 #include "record/reader.h"

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/copies.h"
-#include "client/transaction_admin.h"
+#include "client/admin/transaction_admin.h"
 #include "port/clock.h"
 #include "transfer/notes.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "client/overview.h"
+#include "client/admin/overview.h"
 #include "mirror/sites.h"
 #include "mirror/survey.h"
 #include "port/task.h"

@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "client/admin.h"
-#include "client/overview.h"
+#include "client/admin/admin.h"
+#include "client/admin/overview.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "transfer/cluster_state.h"

@@ -6,11 +6,11 @@
 #include <string>
 
 #include "base/joined.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/coordinator.h"
 #include "client/copies.h"
-#include "client/delete_records.h"
-#include "mirror/rejoin.h"
+#include "client/admin/delete_records.h"
+#include "mirror/failback.h"
 #include "mirror/testing_sites.h"
 #include "mirror/tombstones.h"
 #include "protocol/messages/join_group.h"

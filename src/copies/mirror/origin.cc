@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "client/descriptions.h"
+#include "client/admin/descriptions.h"
 #include "transfer/topics.h"
 
 namespace dlog::mirror {

@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "client/admin.h"
-#include "client/committed.h"
+#include "client/admin/admin.h"
+#include "client/consumer/read_committed.h"
 #include "client/partition_text.h"
 #include "port/clock.h"
 #include "port/spawn.h"

@@ -6,9 +6,9 @@
 
 #include "base/result.h"
 #include "broker/testing_nodes.h"
-#include "client/admin.h"
-#include "client/committed.h"
-#include "client/groups.h"
+#include "client/admin/admin.h"
+#include "client/consumer/read_committed.h"
+#include "client/admin/groups.h"
 #include "mirror/comparison.h"
 #include "mirror/testing_sites.h"
 #include "sim/run_task.h"

@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/copies.h"
 #include "protocol/messages/append_copy.h"
 #include "protocol/messages/describe_configs.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "client/cluster.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "mirror/mirror.h"
 #include "mirror/sites.h"
 #include "port/task.h"

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/committed.h"
+#include "client/consumer/read_committed.h"
 #include "client/partition_text.h"
-#include "client/strategy.h"
+#include "client/compaction_strategy.h"
 #include "mirror/comparison.h"
 #include "port/spawn.h"
 #include "record/rank.h"

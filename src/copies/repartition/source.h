@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/ids.h"
-#include "client/fetcher.h"
+#include "client/consumer/fetcher.h"
 #include "port/task.h"
 #include "record/reader.h"
 

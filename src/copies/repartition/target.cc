@@ -9,7 +9,7 @@
 #include "metadata/copy_origin.h"
 #include "schema/columns.h"
 #include "schema/constraints.h"
-#include "transfer/described.h"
+#include "transfer/describe_configs.h"
 
 namespace dlog::repartition {
 

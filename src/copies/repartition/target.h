@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "transfer/topics.h"
 
 namespace dlog::repartition {

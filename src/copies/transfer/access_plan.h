@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "access/rule.h"
-#include "client/access.h"
+#include "client/admin/access.h"
 #include "transfer/cluster_state.h"
 
 namespace dlog::transfer {

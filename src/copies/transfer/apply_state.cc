@@ -11,7 +11,7 @@
 #include "protocol/messages/import_secrets.h"
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
-#include "transfer/described.h"
+#include "transfer/describe_configs.h"
 
 namespace dlog::transfer {
 

@@ -12,7 +12,7 @@
 #include "protocol/messages/export_secrets.h"
 #include "protocol/messages/list_config_resources.h"
 #include "protocol/messages/prove_leaves.h"
-#include "transfer/described.h"
+#include "transfer/describe_configs.h"
 #include "transfer/requests.h"
 
 namespace dlog::transfer {

@@ -11,9 +11,9 @@
 
 #include "access/rule.h"
 #include "base/time.h"
-#include "client/access.h"
+#include "client/admin/access.h"
 #include "client/cluster.h"
-#include "client/quotas.h"
+#include "client/admin/quotas.h"
 #include "port/task.h"
 #include "sasl/scram_credential.h"
 #include "transfer/notes.h"

@@ -6,8 +6,8 @@
 
 #include "base/result.h"
 #include "base/text.h"
-#include "client/admin.h"
-#include "transfer/described.h"
+#include "client/admin/admin.h"
+#include "transfer/describe_configs.h"
 #include "transfer/requests.h"
 
 namespace dlog::transfer {

@@ -8,7 +8,7 @@
 
 #include "base/time.h"
 #include "client/cluster.h"
-#include "client/groups.h"
+#include "client/admin/groups.h"
 #include "port/task.h"
 #include "transfer/notes.h"
 

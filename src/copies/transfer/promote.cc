@@ -3,14 +3,14 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/copies.h"
 #include "client/partition_text.h"
-#include "client/transaction_admin.h"
+#include "client/admin/transaction_admin.h"
 #include "port/clock.h"
 #include "record/batch.h"
 #include "record/end_marker.h"
-#include "transfer/described.h"
+#include "transfer/describe_configs.h"
 #include "transfer/requests.h"
 #include "transfer/topics.h"
 #include "transfer/tree_calls.h"

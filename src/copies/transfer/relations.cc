@@ -6,7 +6,7 @@
 #include "schema/constraints.h"
 #include "schema/live.h"
 #include "schema/sequence.h"
-#include "transfer/described.h"
+#include "transfer/describe_configs.h"
 
 namespace dlog::transfer {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "protocol/messages/metadata.h"
 
 namespace dlog::transfer {

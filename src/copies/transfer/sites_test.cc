@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "broker/testing_node.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/copies.h"
-#include "client/forget_keys.h"
+#include "client/admin/forget_keys.h"
 #include "client/proofs.h"
-#include "client/transaction_admin.h"
+#include "client/admin/transaction_admin.h"
 #include "proof/growth.h"
 #include "proof/key_chain.h"
 #include "proof/receipt.h"
@@ -24,7 +24,7 @@
 #include "protocol/messages/rotate_log_key.h"
 #include "sim/run_task.h"
 #include "transfer/cluster_state.h"
-#include "transfer/described.h"
+#include "transfer/describe_configs.h"
 #include "transfer/group_offsets.h"
 #include "transfer/keyrings.h"
 #include "transfer/topics.h"

@@ -16,7 +16,7 @@
 #include "schema/columns.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
-#include "transfer/described.h"
+#include "transfer/describe_configs.h"
 #include "transfer/relations.h"
 #include "transfer/requests.h"
 

@@ -11,7 +11,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/cluster.h"
 #include "port/task.h"
 #include "protocol/copy_client.h"

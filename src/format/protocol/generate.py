@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Generates the C++ codec (structs, decode, encode for every version) from message schema files.
 
-  generate.py codec --room protocol --out DIR --groups N FILE.kafka...
+  generate.py codec --module protocol --out DIR --groups N FILE.kafka...
       writes DIR/<file>.h for each schema file and DIR/messages_<n>.cc with their codecs; where there are APIs, also
       DIR/api_key.h and DIR/api_table.h.
-  generate.py cases --room protocol --out DIR --groups N FILE.kafka...
+  generate.py cases --module protocol --out DIR --groups N FILE.kafka...
       writes DIR/cases_<n>.cc and DIR/cases.cc: every message with a filler of random values, for tests.
 
 A file is only written when its content changes. Python 3 standard library only; the format is in schema/README.md.
@@ -226,44 +226,44 @@ def emit_message_header(out, message, api):
         out.remove(None)
 
 
-def emit_header(schema, room):
+def emit_header(schema, module):
     out = Lines()
     api_of = {id(m): api for api in schema.apis for m in (api.request, api.response)}
     out(banner(schema), "#pragma once", "", "#include <cstdint>", "#include <optional>", "#include <string>",
         "#include <string_view>", "#include <vector>", "", '#include "base/ids.h"',
         '#include "protocol/error_code.h"')
     if schema.apis:
-        out(f'#include "{room}/messages/api_key.h"')
+        out(f'#include "{module}/messages/api_key.h"')
     out('#include "protocol/types.h"', "", "namespace dlog::protocol {", "class Reader;", "class Writer;", "}", "",
-        f"namespace dlog::{room} {{", "")
+        f"namespace dlog::{module} {{", "")
     for message in schema.messages():
         emit_message_header(out, message, api_of.get(id(message)))
-    out(f"}}  // namespace dlog::{room}")
+    out(f"}}  // namespace dlog::{module}")
     return out.text()
 
 
-def emit_api_key(files, room):
+def emit_api_key(files, module):
     apis = sorted((api for schema in files for api in schema.apis), key=lambda api: api.key)
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", "#pragma once", "", "#include <cstdint>", "",
-        f"namespace dlog::{room} {{", "", "enum class ApiKey : std::int16_t {")
+        f"namespace dlog::{module} {{", "", "enum class ApiKey : std::int16_t {")
     for api in apis:
         out(f"    k{api.name} = {api.key},")
-    out("};", "", f"}}  // namespace dlog::{room}")
+    out("};", "", f"}}  // namespace dlog::{module}")
     return out.text()
 
 
-def emit_api_table(files, room):
+def emit_api_table(files, module):
     apis = sorted((api for schema in files for api in schema.apis), key=lambda api: api.key)
     out = Lines()
-    out("/// Generated from the schema files; edit those instead.", "#pragma once", "", f'#include "{room}/api_info.h"',
-        "", f"namespace dlog::{room} {{", "", "/// Every API in the order of the keys.",
+    out("/// Generated from the schema files; edit those instead.", "#pragma once", "", f'#include "{module}/api_info.h"',
+        "", f"namespace dlog::{module} {{", "", "/// Every API in the order of the keys.",
         "inline constexpr ApiInfo kApis[] = {")
     for api in apis:
         first_flexible = NO_UPPER_BOUND if api.flexible.empty else api.flexible.low
         out(f'    {{ApiKey::k{api.name}, "{api.name}", {api.versions.low}, {api.versions.high}, {first_flexible}, '
             f'{"true" if api.unstable else "false"}}},')
-    out("};", "", f"}}  // namespace dlog::{room}")
+    out("};", "", f"}}  // namespace dlog::{module}")
     return out.text()
 
 
@@ -397,11 +397,11 @@ def emit_writer(out, message, struct):
     out("}", "")
 
 
-def emit_codec(files, room):
+def emit_codec(files, module):
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", '#include "protocol/generated.h"')
-    out(*(f'#include "{room}/messages/{schema.path.stem}.h"' for schema in files))
-    out("", f"namespace dlog::{room} {{", "", "using protocol::Reader;", "using protocol::TaggedFields;",
+    out(*(f'#include "{module}/messages/{schema.path.stem}.h"' for schema in files))
+    out("", f"namespace dlog::{module} {{", "", "using protocol::Reader;", "using protocol::TaggedFields;",
         "using protocol::Writer;", "", "namespace {", "")
     messages = [m for schema in files for m in schema.messages()]
     for message in messages:
@@ -414,7 +414,7 @@ def emit_codec(files, room):
             f"    return protocol::decode_message<{message.name}>(r, v, read);", "}",
             f"protocol::Result<void> {message.name}::encode(Writer& w, std::int16_t v) const {{",
             "    return protocol::encode_message(w, v, *this, write);", "}", "")
-    out(f"}}  // namespace dlog::{room}")
+    out(f"}}  // namespace dlog::{module}")
     return out.text()
 
 
@@ -434,11 +434,11 @@ def fill_statement(f):
     return f"fill_value(random, {name});"
 
 
-def emit_cases(files, room, number):
+def emit_cases(files, module, number):
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", '#include "protocol/message_case.h"')
-    out(*(f'#include "{room}/messages/{schema.path.stem}.h"' for schema in files))
-    out("", f"namespace dlog::{room} {{", "", "namespace {", "")
+    out(*(f'#include "{module}/messages/{schema.path.stem}.h"' for schema in files))
+    out("", f"namespace dlog::{module} {{", "", "namespace {", "")
     messages = [m for schema in files for m in schema.messages()]
     for message in messages:
         for struct in [*message.structs, message.root]:
@@ -452,19 +452,19 @@ def emit_cases(files, room, number):
     out("}  // namespace", "")
     out(f"void add_cases_{number}(std::vector<protocol::MessageCase>& cases) {{")
     out(*(f"    cases.push_back(protocol::case_of<{m.name}, fill>());" for m in messages))
-    out("}", "", f"}}  // namespace dlog::{room}")
+    out("}", "", f"}}  // namespace dlog::{module}")
     return out.text()
 
 
-def emit_case_list(count, room):
+def emit_case_list(count, module):
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", '#include "protocol/message_case.h"', "",
-        f"namespace dlog::{room} {{", "")
+        f"namespace dlog::{module} {{", "")
     out(*(f"void add_cases_{n}(std::vector<protocol::MessageCase>& cases);" for n in range(count)))
     out("", "std::vector<protocol::MessageCase> message_cases() {",
         "    std::vector<protocol::MessageCase> cases;")
     out(*(f"    add_cases_{n}(cases);" for n in range(count)))
-    out("    return cases;", "}", "", f"}}  // namespace dlog::{room}")
+    out("    return cases;", "}", "", f"}}  // namespace dlog::{module}")
     return out.text()
 
 
@@ -491,7 +491,7 @@ def write_if_changed(path, text):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", choices=["codec", "cases"])
-    parser.add_argument("--room", required=True)
+    parser.add_argument("--module", required=True)
     parser.add_argument("--out", required=True, type=Path)
     parser.add_argument("--groups", type=int, default=1)
     parser.add_argument("files", nargs="+", type=Path)
@@ -504,16 +504,16 @@ def main():
     groups = grouped(files, options.groups)
     if options.what == "cases":
         for number, group in enumerate(groups):
-            write_if_changed(options.out / f"cases_{number}.cc", emit_cases(group, options.room, number))
-        write_if_changed(options.out / "cases.cc", emit_case_list(len(groups), options.room))
+            write_if_changed(options.out / f"cases_{number}.cc", emit_cases(group, options.module, number))
+        write_if_changed(options.out / "cases.cc", emit_case_list(len(groups), options.module))
         return
     for schema in files:
-        write_if_changed(options.out / f"{schema.path.stem}.h", emit_header(schema, options.room))
+        write_if_changed(options.out / f"{schema.path.stem}.h", emit_header(schema, options.module))
     for number, group in enumerate(groups):
-        write_if_changed(options.out / f"messages_{number}.cc", emit_codec(group, options.room))
+        write_if_changed(options.out / f"messages_{number}.cc", emit_codec(group, options.module))
     if any(schema.apis for schema in files):
-        write_if_changed(options.out / "api_key.h", emit_api_key(files, options.room))
-        write_if_changed(options.out / "api_table.h", emit_api_table(files, options.room))
+        write_if_changed(options.out / "api_key.h", emit_api_key(files, options.module))
+        write_if_changed(options.out / "api_table.h", emit_api_table(files, options.module))
 
 
 if __name__ == "__main__":

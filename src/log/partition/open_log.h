@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "partition/partition.h"
-#include "partition/partition_folder.h"
+#include "partition/partition_directory.h"
 #include "partition/segment_marker.h"
 #include "port/task.h"
 #include "storage/log_config.h"

@@ -5,9 +5,9 @@
 
 #include "base/assert.h"
 #include "partition/log_cleaner.h"
-#include "partition/log_cutter.h"
+#include "partition/log_truncator.h"
 #include "partition/log_keys.h"
-#include "partition/log_mender.h"
+#include "partition/log_repairer.h"
 #include "partition/log_reader.h"
 #include "partition/log_retention.h"
 #include "partition/log_writer.h"

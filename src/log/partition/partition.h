@@ -15,7 +15,7 @@
 #include "base/time.h"
 #include "partition/consensus.h"
 #include "partition/decoding.h"
-#include "partition/partition_folder.h"
+#include "partition/partition_directory.h"
 #include "partition/partition_state.h"
 #include "partition/partition_types.h"
 #include "port/disk.h"

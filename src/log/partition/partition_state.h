@@ -7,7 +7,7 @@
 #include "base/ids.h"
 #include "partition/consensus.h"
 #include "partition/lost_appends.h"
-#include "partition/partition_folder.h"
+#include "partition/partition_directory.h"
 #include "partition/partition_types.h"
 #include "port/sync.h"
 #include "storage/fwd.h"

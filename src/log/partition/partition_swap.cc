@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "partition/partition_folder.h"
+#include "partition/partition_directory.h"
 #include "partition/services.h"
 
 namespace dlog::partition {

@@ -3,8 +3,8 @@
 #include <doctest/doctest.h>
 
 #include "storage/scanner.h"
-#include "storage/testing_folder.h"
-#include "storage/verified.h"
+#include "storage/testing_directory.h"
+#include "storage/verified_ranges.h"
 
 namespace dlog::storage {
 namespace {

@@ -15,7 +15,7 @@
 #include "storage/log.h"
 #include "storage/scanner.h"
 #include "storage/segment.h"
-#include "storage/verified.h"
+#include "storage/verified_ranges.h"
 
 namespace dlog::storage {
 

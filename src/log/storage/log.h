@@ -15,7 +15,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "storage/checkpoint.h"
-#include "storage/cut.h"
+#include "storage/truncation_scan.h"
 #include "storage/epochs.h"
 #include "storage/error.h"
 #include "storage/index.h"
@@ -26,7 +26,7 @@
 #include "storage/segment.h"
 #include "storage/tail.h"
 #include "storage/transactions.h"
-#include "storage/verified.h"
+#include "storage/verified_ranges.h"
 #include "storage/write_plan.h"
 
 namespace dlog::storage {

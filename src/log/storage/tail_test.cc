@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "storage/batches.h"
-#include "storage/testing_folder.h"
+#include "storage/testing_directory.h"
 
 namespace dlog::storage {
 namespace {

@@ -9,11 +9,11 @@
 
 #include "base/assert.h"
 #include "base/buffer.h"
-#include "storage/cut.h"
+#include "storage/truncation_scan.h"
 #include "storage/file_fetch.h"
 #include "storage/log.h"
 #include "storage/recovery.h"
-#include "storage/testing_folder.h"
+#include "storage/testing_directory.h"
 
 namespace dlog::storage::testing {
 

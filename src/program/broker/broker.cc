@@ -10,28 +10,28 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "broker/parts.h"
-#include "consensus/raft/rescue_rules.h"
+#include "consensus/raft/unclean_recovery_rules.h"
 #include "control/cluster_metrics.h"
-#include "control/cluster_rescue.h"
+#include "control/controller_recovery.h"
 #include "control/cluster_side.h"
 #include "control/controller.h"
 #include "control/controller_calls.h"
 #include "control/membership.h"
-#include "control/mender.h"
+#include "control/replica_repair.h"
 #include "control/replica_mover.h"
 #include "guard/core_guard.h"
 #include "guard/listen.h"
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
-#include "kafka/inner_net.h"
-#include "kafka/inner_produce.h"
-#include "metadata/leader_return.h"
+#include "kafka/internal_net.h"
+#include "kafka/internal_produce.h"
+#include "metadata/preferred_leader_delay.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "node/metrics.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "node/parts.h"
-#include "node/reserve.h"
+#include "node/disk_reserve.h"
 #include "partition/cleaner_budget.h"
 #include "port/clock.h"
 #include "port/disk.h"
@@ -325,7 +325,7 @@ port::Task<std::expected<void, std::string>> Broker::start() {
 }
 
 port::Task<std::optional<port::Endpoint>> Broker::serve_sql(
-    sql::Service* service, std::optional<node::Listener> listener) {
+    supervisor::Service* service, std::optional<node::Listener> listener) {
     Impl& self = *impl_;
     DLOG_ASSERT(self.is_ready && self.postgres == nullptr);
     node::Core& home = self.controller_core();

@@ -24,7 +24,7 @@ struct InnerAppend;
 struct InnerAppended;
 }  // namespace dlog::node
 
-namespace dlog::sql {
+namespace dlog::supervisor {
 class Service;
 }
 
@@ -53,7 +53,7 @@ class Broker {
     /// own if there is one. After `start`; `service` answers until `stop` has ended. Returns that
     /// listener's address, or nothing when it is taken: the log says so, and the node goes on.
     [[nodiscard]] port::Task<std::optional<port::Endpoint>> serve_sql(
-        sql::Service* service, std::optional<node::Listener> postgres);
+        supervisor::Service* service, std::optional<node::Listener> postgres);
 
     /// Ends a start that waits for other nodes: it fails soon.
     void give_up_start();

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "control/rescues.h"
+#include "control/unclean_recovery.h"
 #include "coordinators/groups.h"
 #include "coordinators/transactions.h"
 #include "guard/core_guard.h"
@@ -12,7 +12,7 @@
 #include "ledger/ledgers.h"
 #include "node/core.h"
 #include "postgres/server.h"
-#include "sql/service_part.h"
+#include "supervisor/service_part.h"
 
 namespace dlog::broker {
 
@@ -29,8 +29,8 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<coordinators::Groups>(core);
 }
 
-void add_sql_parts(node::Core& core, sql::Service& service, postgres::Server& server) {
-    core.parts.add<sql::ServicePart>(core, service);
+void add_sql_parts(node::Core& core, supervisor::Service& service, postgres::Server& server) {
+    core.parts.add<supervisor::ServicePart>(core, service);
     postgres::Gateway& gateway = server.join(core);
     core.part<kafka::Gateway>().set_sql_door([&gateway](guard::AcceptedClient accepted_client) {
         gateway.receive(std::move(accepted_client));

@@ -13,7 +13,7 @@ class Net;
 namespace dlog::postgres {
 class Server;
 }
-namespace dlog::sql {
+namespace dlog::supervisor {
 class Service;
 }
 
@@ -22,6 +22,6 @@ namespace dlog::broker {
 /// Adds what a core has from the beginning. `encrypting` is null where no listener encrypts.
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting);
 /// Adds what answers SQL, once the node serves clients.
-void add_sql_parts(node::Core& core, sql::Service& service, postgres::Server& server);
+void add_sql_parts(node::Core& core, supervisor::Service& service, postgres::Server& server);
 
 }  // namespace dlog::broker

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/testing_node.h"
-#include "sql/testing_service.h"
+#include "supervisor/testing_service.h"
 #include "wire/testing_client.h"
 
 namespace dlog::broker {
@@ -19,7 +19,7 @@ using wire::testing::lines_of;
 using wire::testing::Says;
 using Lines = std::vector<std::string>;
 
-Task<void> open(Broker* node, sql::Service* service, std::optional<port::Endpoint>* endpoint) {
+Task<void> open(Broker* node, supervisor::Service* service, std::optional<port::Endpoint>* endpoint) {
     *endpoint = co_await node->serve_sql(
         service,
         node::Listener{.name = "POSTGRES", .listen = {"node", 5432}, .advertised = {"node", 5432}});
@@ -88,7 +88,7 @@ struct Talk {
         say(output.take());
     }
 
-    sql::testing::TestService service;
+    supervisor::testing::TestService service;
     port::Notifier never;
     port::Connection* connection = nullptr;
     Heard heard;

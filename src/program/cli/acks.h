@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 namespace dlog::cli {
 

@@ -11,7 +11,7 @@
 #include "cli/acks.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "codec/compression.h"
 
 namespace dlog::cli {

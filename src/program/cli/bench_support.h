@@ -12,7 +12,7 @@
 #include "cli/histogram.h"
 #include "client/cluster.h"
 #include "client/error.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "port/task.h"
 
 namespace dlog::cli {

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "client/error.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 namespace dlog::cli {
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 namespace dlog::cli {
 

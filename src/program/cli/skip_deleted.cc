@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "protocol/error_code.h"
 
 namespace dlog::cli {

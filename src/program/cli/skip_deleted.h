@@ -4,7 +4,7 @@
 #include "base/ids.h"
 #include "cli/session.h"
 #include "client/error.h"
-#include "client/fetcher.h"
+#include "client/consumer/fetcher.h"
 #include "port/task.h"
 
 namespace dlog::cli {

@@ -8,7 +8,7 @@
 
 namespace dlog::runner {
 
-std::unique_ptr<engine::TableCopy> BuildJobs::run(engine::Log& log, std::string_view request,
+std::unique_ptr<contract::TableCopy> BuildJobs::run(contract::Log& log, std::string_view request,
                                                   const std::atomic<bool>& is_unwanted) {
     static constexpr std::chrono::milliseconds kCancelInterval(100);
     const std::lock_guard lock(mutex_);

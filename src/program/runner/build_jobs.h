@@ -8,7 +8,7 @@
 #include <mutex>
 #include <string_view>
 
-#include "engine/engine.h"
+#include "contract/engine.h"
 
 namespace dlog::runner {
 
@@ -16,17 +16,17 @@ namespace dlog::runner {
 class BuildJobs {
   public:
     /// `cpu_percent` is from 1 to 100.
-    BuildJobs(engine::Engine& engine, std::uint32_t cpu_percent)
+    BuildJobs(contract::Engine& engine, std::uint32_t cpu_percent)
         : engine_(engine), cpu_percent_(cpu_percent) {}
 
     /// As `Engine::build_column_file`.
-    [[nodiscard]] std::unique_ptr<engine::TableCopy> run(engine::Log& log, std::string_view request,
+    [[nodiscard]] std::unique_ptr<contract::TableCopy> run(contract::Log& log, std::string_view request,
                                                          const std::atomic<bool>& is_unwanted);
 
   private:
     using Clock = std::chrono::steady_clock;
 
-    engine::Engine& engine_;
+    contract::Engine& engine_;
     const std::uint32_t cpu_percent_;
     std::mutex mutex_;
     /// The end of the pause that pays for the CPU time used so far.

@@ -35,7 +35,7 @@ nanoseconds rest_after(nanoseconds worked, std::uint32_t percent) {
     return worked * (100 - percent) / percent;
 }
 
-ColumnThread::ColumnThread(engine::ColumnKeeper& keeper, std::uint32_t cpu_percent,
+ColumnThread::ColumnThread(contract::ColumnKeeper& keeper, std::uint32_t cpu_percent,
                            Callbacks callbacks)
     : keeper_(keeper),
       cpu_percent_(cpu_percent),
@@ -60,18 +60,18 @@ bool ColumnThread::rest(nanoseconds least) {
 
 void ColumnThread::work() {
     ::pthread_setname_np(::pthread_self(), "dlog-columns");
-    engine::ColumnUsage reported;
+    contract::ColumnUsage reported;
     std::string last_error;
     for (bool has_worked = false; rest(has_worked ? nanoseconds(0) : kIdlePause);) {
         const Source source = callbacks_.find_source();
-        const engine::Result<bool> kept = keeper_.keep({.log = source.log,
+        const contract::Result<bool> kept = keeper_.keep({.log = source.log,
                                                         .now_ms = now_ms(),
                                                         .topics_version = source.topics_version,
                                                         .pause = [this] { return rest({}); }});
         has_worked = kept.value_or(false);
         if (!kept && std::exchange(last_error, kept.error().message) != kept.error().message)
             callbacks_.complain(kept.error());
-        const engine::ColumnUsage usage = keeper_.usage();
+        const contract::ColumnUsage usage = keeper_.usage();
         if (std::exchange(reported, usage) != usage) callbacks_.report(usage);
     }
 }

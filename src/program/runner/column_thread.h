@@ -8,7 +8,7 @@
 #include <mutex>
 #include <thread>
 
-#include "engine/column_keeper.h"
+#include "contract/column_maintainer.h"
 
 namespace dlog::runner {
 
@@ -16,20 +16,20 @@ class ColumnThread {
   public:
     /// The log as the keeper reads it, with the version of its topics.
     struct Source {
-        engine::Log& log;
+        contract::Log& log;
         std::int64_t topics_version = -1;
     };
     /// The thread calls all of these.
     struct Callbacks {
         std::function<Source()> find_source;
         /// Hears of the usage whenever it has changed.
-        std::function<void(const engine::ColumnUsage& usage)> report;
+        std::function<void(const contract::ColumnUsage& usage)> report;
         /// Hears of an error unless it is the same as the last one.
-        std::function<void(const engine::Error& error)> complain;
+        std::function<void(const contract::Error& error)> complain;
     };
 
     /// `cpu_percent` is from 1 to 100.
-    ColumnThread(engine::ColumnKeeper& keeper, std::uint32_t cpu_percent, Callbacks callbacks);
+    ColumnThread(contract::ColumnKeeper& keeper, std::uint32_t cpu_percent, Callbacks callbacks);
     ColumnThread(const ColumnThread&) = delete;
     ColumnThread& operator=(const ColumnThread&) = delete;
     /// Waits for the thread, which gives its job up after the next row group.
@@ -41,7 +41,7 @@ class ColumnThread {
     /// `least`. Returns false if the thread is to stop.
     bool rest(std::chrono::nanoseconds least);
 
-    engine::ColumnKeeper& keeper_;
+    contract::ColumnKeeper& keeper_;
     const std::uint32_t cpu_percent_;
     const Callbacks callbacks_;
     std::chrono::nanoseconds paid_cpu_{0};

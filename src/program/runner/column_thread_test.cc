@@ -4,7 +4,7 @@
 
 #include <semaphore>
 
-#include "engine/testing_log.h"
+#include "contract/testing_log.h"
 
 namespace dlog::runner {
 namespace {
@@ -17,25 +17,25 @@ TEST_CASE("with a share of 5 percent, the thread rests 19 times as long as it ha
 }
 
 TEST_CASE("the thread gives up a job without end when it is to stop") {
-    struct Endless : engine::ColumnKeeper {
-        engine::Result<bool> keep(const Turn& turn) override {
+    struct Endless : contract::ColumnKeeper {
+        contract::Result<bool> keep(const Turn& turn) override {
             begun.release();
             while (turn.pause()) {
             }
-            return std::unexpected(engine::Error{.message = "given up"});
+            return std::unexpected(contract::Error{.message = "given up"});
         }
-        engine::ColumnUsage usage() override { return {.failed_jobs = 1}; }
+        contract::ColumnUsage usage() override { return {.failed_jobs = 1}; }
         std::binary_semaphore begun{0};
     } keeper;
-    engine::TestingLog log;
-    engine::ColumnUsage reported;
+    contract::TestingLog log;
+    contract::ColumnUsage reported;
     std::string complaint;
     {
         const ColumnThread thread(
             keeper, 5,
             {.find_source = [&] { return ColumnThread::Source{.log = log}; },
-             .report = [&](const engine::ColumnUsage& usage) { reported = usage; },
-             .complain = [&](const engine::Error& error) { complaint = error.message; }});
+             .report = [&](const contract::ColumnUsage& usage) { reported = usage; },
+             .complain = [&](const contract::Error& error) { complaint = error.message; }});
         keeper.begun.acquire();
     }
     CHECK(reported.failed_jobs == 1);

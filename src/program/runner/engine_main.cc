@@ -18,13 +18,13 @@
 #include <thread>
 #include <vector>
 
-#include "answers/apis.h"
+#include "backend/apis.h"
 #include "base/bytes.h"
 #include "base/heap.h"
-#include "channel/start_options.h"
+#include "ipc/start_options.h"
 #include "duck/freed_memory.h"
-#include "engine/engine.h"
-#include "page/layout.h"
+#include "contract/engine.h"
+#include "ipc/shm/layout.h"
 #include "remote/frame_stream.h"
 #include "remote/node_link.h"
 #include "remote/remote_log.h"
@@ -33,7 +33,7 @@
 #include "runner/query_threads.h"
 #include "runner/sessions.h"
 #include "runner/table_files.h"
-#include "runner/table_keeper.h"
+#include "runner/table_refresher.h"
 #include "runner/ticker.h"
 #include "sandbox/sandbox.h"
 
@@ -65,7 +65,7 @@ void make_folder(const std::string& folder) {
 }
 
 /// Gives up what statements do not need, and opens the engine. Ends the program if that fails.
-std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& options) {
+std::unique_ptr<contract::Engine> open_engine_in_sandbox(ipc::StartOptions& options) {
     // Tables are as private as their topics.
     ::umask(::umask(0) | S_IWGRP | S_IRWXO);
     make_folder(options.engine.spill_folder);
@@ -84,7 +84,7 @@ std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& op
         options.engine.tables_folder.clear();
         options.engine.columns_folder.clear();
     }
-    auto opened = engine::open_engine(options.engine);
+    auto opened = contract::open_engine(options.engine);
     if (!has_files) is_held = sandbox::limit_calls(sandbox::Files::kForbidden) && is_held;
     if (!is_held) {
         std::fputs(
@@ -104,19 +104,19 @@ std::unique_ptr<engine::Engine> open_engine_in_sandbox(channel::StartOptions& op
 runner::TableKeeper::FindLog keeper_logs(std::deque<remote::NodeLink>& logs,
                                          remote::NodePages pages) {
     const auto by_core = std::make_shared<std::deque<remote::RemoteLog>>();
-    for (remote::NodeLink& link : logs) by_core->emplace_back(link, channel::kKeeperSession, pages);
-    return [by_core, pages](std::size_t core) -> engine::Log& {
+    for (remote::NodeLink& link : logs) by_core->emplace_back(link, ipc::kKeeperSession, pages);
+    return [by_core, pages](std::size_t core) -> contract::Log& {
         by_core->at(core).trust_topics(pages.topics_version(core));
         return by_core->at(core);
     };
 }
 
 /// Starts the thread that keeps tables up to date.
-std::unique_ptr<runner::TableKeeper> keep_tables(engine::Engine& engine,
+std::unique_ptr<runner::TableKeeper> keep_tables(contract::Engine& engine,
                                                  const runner::TableKeeper::FindLog& find_log,
                                                  remote::FrameStream& first_core) {
-    const auto report = [&first_core](const engine::TableMemory& memory) {
-        channel::TableUsage usage;
+    const auto report = [&first_core](const contract::TableMemory& memory) {
+        ipc::TableUsage usage;
         usage.index_bytes = static_cast<std::int64_t>(memory.index_bytes);
         usage.tail_bytes = static_cast<std::int64_t>(memory.tail_bytes);
         (void)first_core.send({}, usage);
@@ -124,8 +124,8 @@ std::unique_ptr<runner::TableKeeper> keep_tables(engine::Engine& engine,
     return std::make_unique<runner::TableKeeper>(engine, find_log, report);
 }
 
-void report_columns(remote::FrameStream& first_core, const engine::ColumnUsage& usage) {
-    channel::ColumnUsage message;
+void report_columns(remote::FrameStream& first_core, const contract::ColumnUsage& usage) {
+    ipc::ColumnUsage message;
     message.file_count = usage.file_count;
     message.bytes = usage.bytes;
     message.made_rows = usage.made_rows;
@@ -139,7 +139,7 @@ void report_columns(remote::FrameStream& first_core, const engine::ColumnUsage& 
 /// Starts the thread that keeps column files, if there may be any. It asks on the same core as
 /// `tables`.
 std::unique_ptr<runner::ColumnThread> keep_columns(
-    engine::Engine& engine, std::uint32_t cpu_percent, const runner::TableKeeper::FindLog& find_log,
+    contract::Engine& engine, std::uint32_t cpu_percent, const runner::TableKeeper::FindLog& find_log,
     const runner::TableKeeper& tables, remote::NodePages pages, remote::FrameStream& first_core) {
     if (engine.column_keeper() == nullptr) return nullptr;
     const auto find_source = [find_log, &tables, pages] {
@@ -147,7 +147,7 @@ std::unique_ptr<runner::ColumnThread> keep_columns(
         const std::int64_t version = pages.topics_version(core);
         return runner::ColumnThread::Source{.log = find_log(core), .topics_version = version};
     };
-    const auto complain = [](const engine::Error& error) {
+    const auto complain = [](const contract::Error& error) {
         // Class 57: the node stops, or no session has begun.
         if (error.sqlstate.starts_with("57")) return;
         std::fprintf(stderr, "dlog-engine: column files: %s. %s\n", error.message.c_str(),
@@ -162,7 +162,7 @@ std::unique_ptr<runner::ColumnThread> keep_columns(
 }
 
 /// Returns an empty function unless this process is the column builder.
-runner::TableFiles::Build serve_builds(engine::Engine& engine, const channel::StartOptions& options,
+runner::TableFiles::Build serve_builds(contract::Engine& engine, const ipc::StartOptions& options,
                                        const runner::TableKeeper::FindLog& find_log) {
     if (!options.engine.is_builder) return {};
     const auto jobs = std::make_shared<runner::BuildJobs>(engine, options.columns_cpu_percent);
@@ -199,7 +199,7 @@ void serve(std::deque<runner::Sessions>& cores, runner::QueryThreads& queries,
 }  // namespace
 
 int main(int count, char** arguments) {
-    auto options = channel::parse_arguments({arguments + 1, arguments + count});
+    auto options = ipc::parse_arguments({arguments + 1, arguments + count});
     if (!options) {
         std::fprintf(stderr, "dlog-engine: %s\n  a node starts this program by itself\n",
                      options.error().c_str());
@@ -212,19 +212,19 @@ int main(int count, char** arguments) {
     const int notes_file = memory_file + 1;
     // Whatever else the node had open when it started this.
     ::closefrom(notes_file + 1);
-    const ByteView memory = map_memory(memory_file, core_count * page::kCoreBytes, PROT_READ);
+    const ByteView memory = map_memory(memory_file, core_count * shm::kCoreBytes, PROT_READ);
     const MutableBytes notes =
-        map_memory(notes_file, core_count * page::kCoreNotesBytes, PROT_READ | PROT_WRITE);
-    const std::unique_ptr<engine::Engine> engine = open_engine_in_sandbox(*options);
+        map_memory(notes_file, core_count * shm::kCoreNotesBytes, PROT_READ | PROT_WRITE);
+    const std::unique_ptr<contract::Engine> engine = open_engine_in_sandbox(*options);
 
     std::deque<remote::FrameStream> clients;
     std::deque<remote::NodeLink> logs;
     for (std::size_t core = 0; core < core_count; ++core) {
         const int stream = kFirstStream + 2 * static_cast<int>(core);
         clients.emplace_back(stream);
-        logs.emplace_back(stream + 1, page::slots_in(memory, core));
+        logs.emplace_back(stream + 1, shm::slots_in(memory, core));
     }
-    answers::Apis apis(options->engine.memory_bytes);
+    backend::Apis apis(options->engine.memory_bytes);
     runner::QueryThreads queries(options->statements_max);
     runner::Ticker ticker(runner::kShortMost);
     const auto find_log = keeper_logs(logs, remote::NodePages(memory));
@@ -242,10 +242,10 @@ int main(int count, char** arguments) {
                                        .threads = queries,
                                        .ticker = ticker,
                                        .apis = apis};
-        cores.emplace_back(home, first_lender + static_cast<int>(core), page::notes_in(notes, core),
+        cores.emplace_back(home, first_lender + static_cast<int>(core), shm::notes_in(notes, core),
                            files, *keeper);
     }
-    channel::Started started;
+    ipc::Started started;
     started.has_landlock = !options->engine.tables_folder.empty();
     (void)clients.front().send({}, started);
     serve(cores, queries, files);

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "channel/start_options.h"
+#include "ipc/start_options.h"
 
 namespace dlog::runner {
 
@@ -40,7 +40,7 @@ void QueryThreads::add(const std::string& user, Job job) {
 
 bool QueryThreads::begin_wait(const std::string& user) {
     std::unique_lock lock(mutex_);
-    if (blocked_ == channel::kWaitingStatementsMost) return false;
+    if (blocked_ == ipc::kWaitingStatementsMost) return false;
     ++users_[user].blocked;
     ++blocked_;
     lock.unlock();

@@ -38,7 +38,7 @@ class QueryThreads {
     void add(const std::string& user, Job job);
     /// A job of the user waits for another session until `end_wait`. It does not count as running
     /// meanwhile, or the session that it waits for might get no thread. Returns false if
-    /// `channel::kWaitingStatementsMost` jobs wait already.
+    /// `ipc::kWaitingStatementsMost` jobs wait already.
     [[nodiscard]] bool begin_wait(const std::string& user);
     void end_wait(const std::string& user);
     /// Waits until nothing is waiting or under way. Returns false if that takes longer than `most`.

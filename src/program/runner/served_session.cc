@@ -3,8 +3,8 @@
 #include <utility>
 #include <variant>
 
-#include "channel/log_messages.h"
-#include "channel/session_messages.h"
+#include "ipc/log_messages.h"
+#include "ipc/session_messages.h"
 #include "schema/live.h"
 #include "wire/messages.h"
 
@@ -36,7 +36,7 @@ ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::
               .end_wait = [this] { home_.threads.end_wait(queue_); },
               .give_connection_back = [this] { recall(); }})),
       log_(std::make_shared<remote::RemoteLog>(home.log, number, home.pages, node_)),
-      conversation_(answers::make_conversation(std::move(kind), &home.apis, log_.get())) {}
+      conversation_(backend::make_conversation(std::move(kind), &home.apis, log_.get())) {}
 
 void ServedSession::advance(std::int64_t topics_version, Buffer input) {
     const std::lock_guard lock(mutex_);
@@ -78,7 +78,7 @@ void ServedSession::interrupt(wire::Interrupt reason) {
     if (client_ != nullptr) give_back();
     conversation_->interrupted(reason);
     if (session_ != nullptr) session_->interrupt();
-    channel::Interrupted message;
+    ipc::Interrupted message;
     message.is_running = is_running_;
     (void)home_.clients.send({.session = number_}, message);
 }
@@ -106,7 +106,7 @@ void ServedSession::start(std::int64_t topics_version, Buffer input) {
 }
 
 void ServedSession::run(std::int64_t topics_version, Buffer input) {
-    std::unique_ptr<engine::Session> opened;
+    std::unique_ptr<contract::Session> opened;
     if (session_ == nullptr) opened = home_.engine.connect(log_, user_);
     log_->trust_topics(topics_version);
     std::unique_lock lock(mutex_);
@@ -123,11 +123,11 @@ void ServedSession::run(std::int64_t topics_version, Buffer input) {
     }
     is_answering_ = false;
     lock.unlock();
-    const channel::Address address{.session = number_};
+    const ipc::Address address{.session = number_};
     if (answer.error) {
-        (void)home_.clients.send(address, channel::to_message(*answer.error));
+        (void)home_.clients.send(address, ipc::to_message(*answer.error));
     } else {
-        (void)home_.clients.send(address, channel::to_message(answer), answer.bytes);
+        (void)home_.clients.send(address, ipc::to_message(answer), answer.bytes);
     }
 }
 
@@ -167,7 +167,7 @@ void ServedSession::give_back(Buffer unread) {
     const wire::Returned returned{.is_answering = is_answering_,
                                   .worked = Duration{is_answering_ ? worked.count() : 0},
                                   .statement_timeout = statement_timeout_};
-    (void)home_.clients.send({.session = number_}, channel::to_message(returned), unread);
+    (void)home_.clients.send({.session = number_}, ipc::to_message(returned), unread);
 }
 
 }  // namespace dlog::runner

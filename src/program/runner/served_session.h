@@ -8,15 +8,15 @@
 #include <mutex>
 #include <string>
 
-#include "answers/conversation.h"
+#include "backend/conversation.h"
 #include "base/buffer.h"
-#include "engine/engine.h"
+#include "contract/engine.h"
 #include "remote/frame_stream.h"
 #include "remote/node_link.h"
 #include "remote/node_pages.h"
 #include "remote/remote_log.h"
 #include "remote/remote_node.h"
-#include "runner/lent_connection.h"
+#include "runner/socket_handoff.h"
 #include "runner/query_threads.h"
 #include "runner/ticker.h"
 #include "wire/frames.h"
@@ -32,10 +32,10 @@ struct SessionHome {
     remote::FrameStream& clients;
     remote::NodeLink& log;
     remote::NodePages pages;
-    engine::Engine& engine;
+    contract::Engine& engine;
     QueryThreads& threads;
     Ticker& ticker;
-    answers::Apis& apis;
+    backend::Apis& apis;
 };
 
 /// The thread that serves its core calls it. Statements run on `threads`, one at a time. These
@@ -58,7 +58,7 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
     void recall();
     void interrupt(wire::Interrupt reason);
     void close();
-    [[nodiscard]] engine::Activity activity() { return node_->activity(); }
+    [[nodiscard]] contract::Activity activity() { return node_->activity(); }
 
   private:
     using Clock = std::chrono::steady_clock;
@@ -87,8 +87,8 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
     const std::shared_ptr<remote::RemoteLog> log_;
 
     std::mutex mutex_;
-    std::unique_ptr<engine::Session> session_;  ///< opened with the first statement
-    const std::unique_ptr<answers::Conversation> conversation_;
+    std::unique_ptr<contract::Session> session_;  ///< opened with the first statement
+    const std::unique_ptr<backend::Conversation> conversation_;
     std::shared_ptr<LentConnection> client_;  ///< `await_client` holds it for a moment too
     bool is_answering_ = false;               ///< A piece is owed.
     bool is_running_ = false;                 ///< That piece has a thread.

@@ -7,12 +7,12 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
-#include "channel/node_messages.h"
-#include "channel/session_messages.h"
+#include "ipc/node_messages.h"
+#include "ipc/session_messages.h"
 
 namespace dlog::runner {
 
-Sessions::Sessions(const SessionHome& home, int lender, std::span<page::Note> notes,
+Sessions::Sessions(const SessionHome& home, int lender, std::span<shm::Note> notes,
                    TableFiles& files, TableKeeper& keeper)
     : home_(home), lender_(lender), notes_(notes), files_(files), keeper_(keeper) {}
 
@@ -27,7 +27,7 @@ ServedSession* Sessions::find(std::int64_t number) const {
     return found == sessions_.end() ? nullptr : found->second.get();
 }
 
-void Sessions::advance(std::int64_t number, const channel::Advance& message, Buffer input) {
+void Sessions::advance(std::int64_t number, const ipc::Advance& message, Buffer input) {
     ServedSession* const session = find(number);
     DLOG_ASSERT(session != nullptr, number);
     if (message.note < 0) return session->advance(message.topics_version, std::move(input));
@@ -37,12 +37,12 @@ void Sessions::advance(std::int64_t number, const channel::Advance& message, Buf
                           message.topics_version, std::move(input));
 }
 
-void Sessions::tell_activity(std::int64_t call, const channel::AskActivity& question) {
-    channel::ActivityList list;
+void Sessions::tell_activity(std::int64_t call, const ipc::AskActivity& question) {
+    ipc::ActivityList list;
     for (const std::int64_t number : question.sessions) {
         ServedSession* const session = find(number);
         if (session != nullptr)
-            list.sessions.push_back(channel::to_message(number, session->activity()));
+            list.sessions.push_back(ipc::to_message(number, session->activity()));
     }
     (void)home_.clients.send({.session = call}, std::move(list));
 }
@@ -54,39 +54,39 @@ void Sessions::take(remote::FromNode frame) {
         sessions_.emplace(number, std::make_shared<ServedSession>(home_, number, std::move(user),
                                                                   std::move(kind)));
     };
-    if (const auto* const postgres = std::get_if<channel::OpenPostgres>(&frame.message)) {
-        return open(postgres->user, channel::client_in(*postgres));
+    if (const auto* const postgres = std::get_if<ipc::OpenPostgres>(&frame.message)) {
+        return open(postgres->user, ipc::client_in(*postgres));
     }
-    if (const auto* const http = std::get_if<channel::OpenStatement>(&frame.message)) {
-        auto statement = channel::statement_in(*http, std::string(as_text(frame.payload.view())));
+    if (const auto* const http = std::get_if<ipc::OpenStatement>(&frame.message)) {
+        auto statement = ipc::statement_in(*http, std::string(as_text(frame.payload.view())));
         if (statement) open(http->user, *std::move(statement));
         return;
     }
-    if (const auto* const asked = std::get_if<channel::OpenRequest>(&frame.message)) {
+    if (const auto* const asked = std::get_if<ipc::OpenRequest>(&frame.message)) {
         // The node keeps the time.
-        return open(asked->user, wire::ApiRequest{channel::request_in(*asked), Duration()});
+        return open(asked->user, wire::ApiRequest{ipc::request_in(*asked), Duration()});
     }
-    if (std::holds_alternative<channel::AskCopies>(frame.message)) {
+    if (std::holds_alternative<ipc::AskCopies>(frame.message)) {
         return files_.answer(std::move(frame.payload), [&clients = home_.clients,
                                                         number](std::optional<Buffer> answer) {
-            channel::Copies message;
+            ipc::Copies message;
             message.is_refused = !answer;
             (void)clients.send({.session = number}, message, answer.value_or(Buffer()));
         });
     }
-    if (const auto* const asked = std::get_if<channel::AskActivity>(&frame.message)) {
+    if (const auto* const asked = std::get_if<ipc::AskActivity>(&frame.message)) {
         return tell_activity(number, *asked);
     }
-    if (const auto* const wanted = std::get_if<channel::Advance>(&frame.message)) {
+    if (const auto* const wanted = std::get_if<ipc::Advance>(&frame.message)) {
         return advance(number, *wanted, std::move(frame.payload));
     }
     ServedSession* const session = find(number);
     if (session == nullptr) return;
-    if (const auto* const interrupt = std::get_if<channel::Interrupt>(&frame.message)) {
-        if (const auto reason = channel::reason_in(*interrupt)) session->interrupt(*reason);
-    } else if (std::holds_alternative<channel::Recall>(frame.message)) {
+    if (const auto* const interrupt = std::get_if<ipc::Interrupt>(&frame.message)) {
+        if (const auto reason = ipc::reason_in(*interrupt)) session->interrupt(*reason);
+    } else if (std::holds_alternative<ipc::Recall>(frame.message)) {
         session->recall();
-    } else if (std::holds_alternative<channel::CloseSession>(frame.message)) {
+    } else if (std::holds_alternative<ipc::CloseSession>(frame.message)) {
         session->close();
         sessions_.erase(number);
     }

@@ -6,11 +6,11 @@
 #include <memory>
 #include <span>
 
-#include "page/note.h"
+#include "ipc/shm/note.h"
 #include "remote/frame_stream.h"
 #include "runner/served_session.h"
 #include "runner/table_files.h"
-#include "runner/table_keeper.h"
+#include "runner/table_refresher.h"
 
 namespace dlog::runner {
 
@@ -18,7 +18,7 @@ namespace dlog::runner {
 class Sessions {
   public:
     /// The core's connections come over the socket `lender`. `notes` and `files` outlive this.
-    Sessions(const SessionHome& home, int lender, std::span<page::Note> notes, TableFiles& files,
+    Sessions(const SessionHome& home, int lender, std::span<shm::Note> notes, TableFiles& files,
              TableKeeper& keeper);
     Sessions(const Sessions&) = delete;
     Sessions& operator=(const Sessions&) = delete;
@@ -28,14 +28,14 @@ class Sessions {
 
   private:
     void take(remote::FromNode frame);
-    void advance(std::int64_t number, const channel::Advance& message, Buffer input);
-    void tell_activity(std::int64_t call, const channel::AskActivity& question);
+    void advance(std::int64_t number, const ipc::Advance& message, Buffer input);
+    void tell_activity(std::int64_t call, const ipc::AskActivity& question);
     /// Null if the session has ended.
     [[nodiscard]] ServedSession* find(std::int64_t number) const;
 
     const SessionHome home_;
     const int lender_;
-    const std::span<page::Note> notes_;
+    const std::span<shm::Note> notes_;
     TableFiles& files_;
     TableKeeper& keeper_;
     std::map<std::int64_t, std::shared_ptr<ServedSession>> sessions_;

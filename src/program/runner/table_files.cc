@@ -35,7 +35,7 @@ struct TableFiles::Copy {
     bool is_taken = false;
     Clock::time_point asked_at = Clock::now();
     /// Null if it could not be made.
-    std::unique_ptr<engine::TableCopy> file;
+    std::unique_ptr<contract::TableCopy> file;
     std::int64_t sent = 0;
 };
 
@@ -47,25 +47,25 @@ void TableFiles::answer(Buffer question, Reply reply) {
 
 std::optional<Buffer> TableFiles::answer_to(ByteView question) {
     const auto call =
-        protocol::read_record<std::variant<channel::TablePositionCall, channel::TableCopyCall>>(
+        protocol::read_record<std::variant<ipc::TablePositionCall, ipc::TableCopyCall>>(
             question);
     if (!call) return std::nullopt;
-    if (const auto* const wanted = std::get_if<channel::TableCopyCall>(&*call)) {
+    if (const auto* const wanted = std::get_if<ipc::TableCopyCall>(&*call)) {
         return next_piece(*wanted);
     }
-    const auto& asked = std::get<channel::TablePositionCall>(*call);
-    channel::TablePositionAnswer answer;
+    const auto& asked = std::get<ipc::TablePositionCall>(*call);
+    ipc::TablePositionAnswer answer;
     answer.position = engine_.table_position(asked.topic_id, asked.version);
     return encode(answer);
 }
 
-std::optional<Buffer> TableFiles::next_piece(const channel::TableCopyCall& call) {
+std::optional<Buffer> TableFiles::next_piece(const ipc::TableCopyCall& call) {
     std::unique_lock lock(mutex_);
     const CopyPtr copy = copy_for(call);
     if (copy == nullptr && call.at != 0) return std::nullopt;
     const auto is_made = [&] { return is_stopping_ || (copy != nullptr && copy->is_made); };
     if (!made_.wait_for(lock, kWaitMost, is_made)) {
-        channel::TableCopyAnswer answer;
+        ipc::TableCopyAnswer answer;
         answer.is_waiting = true;
         return encode(std::move(answer));
     }
@@ -76,7 +76,7 @@ std::optional<Buffer> TableFiles::next_piece(const channel::TableCopyCall& call)
     bool is_end = true;
     if (copy->file != nullptr && call.at == copy->sent) {
         if (const auto bytes = copy->file->next()) {
-            channel::TableCopyAnswer answer;
+            ipc::TableCopyAnswer answer;
             if (*bytes) answer.bytes = as_bytes(**bytes);
             copy->sent += static_cast<std::int64_t>(answer.bytes.size());
             is_end = answer.bytes.empty();
@@ -89,7 +89,7 @@ std::optional<Buffer> TableFiles::next_piece(const channel::TableCopyCall& call)
     return piece;
 }
 
-TableFiles::CopyPtr TableFiles::copy_for(const channel::TableCopyCall& call) {
+TableFiles::CopyPtr TableFiles::copy_for(const ipc::TableCopyCall& call) {
     if (const auto known = copies_.find(call.number); known != copies_.end()) {
         known->second->asked_at = Clock::now();
         return known->second;

@@ -15,8 +15,8 @@
 #include <utility>
 
 #include "base/buffer.h"
-#include "channel/messages/copies.h"
-#include "engine/engine.h"
+#include "ipc/messages/copies.h"
+#include "contract/engine.h"
 #include "runner/query_threads.h"
 
 namespace dlog::runner {
@@ -25,9 +25,9 @@ namespace dlog::runner {
 class TableFiles {
   public:
     /// In the column builder, this takes the place of `Engine::copy_table`.
-    using Build = std::function<std::unique_ptr<engine::TableCopy>(
+    using Build = std::function<std::unique_ptr<contract::TableCopy>(
         std::string_view request, const std::atomic<bool>& is_unwanted)>;
-    explicit TableFiles(engine::Engine& engine, Build build = {})
+    explicit TableFiles(contract::Engine& engine, Build build = {})
         : engine_(engine), build_(std::move(build)) {}
 
     /// Nothing to refuse.
@@ -46,15 +46,15 @@ class TableFiles {
 
     /// Returns nothing if there is no such file, or no such copy any more.
     [[nodiscard]] std::optional<Buffer> answer_to(ByteView question);
-    [[nodiscard]] std::optional<Buffer> next_piece(const channel::TableCopyCall& call);
+    [[nodiscard]] std::optional<Buffer> next_piece(const ipc::TableCopyCall& call);
     /// Begins the copy if the call is the first one for it. Null if there is none, or no room.
-    [[nodiscard]] CopyPtr copy_for(const channel::TableCopyCall& call);
+    [[nodiscard]] CopyPtr copy_for(const ipc::TableCopyCall& call);
     /// Needs the mutex.
     void drop_all();
 
     static constexpr std::size_t kCopiesMost = 2;
 
-    engine::Engine& engine_;
+    contract::Engine& engine_;
     const Build build_;
     std::mutex mutex_;
     std::condition_variable made_;

@@ -17,16 +17,16 @@ namespace dlog::runner {
 namespace {
 
 /// Has one table, whose file is three bytes. Copies are made when `is_free`.
-class SmallEngine final : public engine::Engine {
+class SmallEngine final : public contract::Engine {
   public:
-    std::unique_ptr<engine::Session> connect(std::shared_ptr<engine::Log> /*log*/,
+    std::unique_ptr<contract::Session> connect(std::shared_ptr<contract::Log> /*log*/,
                                              std::string_view /*user*/) override {
         return nullptr;
     }
     std::int64_t table_position(std::string_view topic_id, std::string_view version) override {
         return topic_id == "t" && version == "1" ? 7 : 0;
     }
-    std::unique_ptr<engine::TableCopy> copy_table(std::string_view topic_id,
+    std::unique_ptr<contract::TableCopy> copy_table(std::string_view topic_id,
                                                   std::string_view version,
                                                   const std::atomic<bool>& is_unwanted) override {
         while (!is_free && !is_unwanted) std::this_thread::yield();
@@ -36,8 +36,8 @@ class SmallEngine final : public engine::Engine {
     std::atomic<bool> is_free = false;
 
   private:
-    struct Letters final : engine::TableCopy {
-        engine::Result<std::optional<std::string_view>> next() override {
+    struct Letters final : contract::TableCopy {
+        contract::Result<std::optional<std::string_view>> next() override {
             if (left.empty()) return std::nullopt;
             const std::string_view letter = left.substr(0, 1);
             left.remove_prefix(1);
@@ -62,19 +62,19 @@ struct CopyCalls {
         return text_of(std::get<0>(*told));
     }
     std::string position(const std::string& topic_id) {
-        channel::TablePositionCall call;
+        ipc::TablePositionCall call;
         call.topic_id = topic_id;
         call.version = "1";
-        return text<channel::TablePositionAnswer>(
+        return text<ipc::TablePositionAnswer>(
             std::move(call), [](const auto& answer) { return std::to_string(answer.position); });
     }
     std::string piece(std::int64_t number, std::int64_t at, const std::string& topic_id = "t") {
-        channel::TableCopyCall call;
+        ipc::TableCopyCall call;
         call.topic_id = topic_id;
         call.version = "1";
         call.number = number;
         call.at = at;
-        return text<channel::TableCopyAnswer>(std::move(call), [](const auto& answer) {
+        return text<ipc::TableCopyAnswer>(std::move(call), [](const auto& answer) {
             return answer.is_waiting ? "waits" : std::string(as_text(answer.bytes));
         });
     }

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "sdk/core.h"
 
 namespace dlog {

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "client/partitioner.h"
+#include "client/producer/partitioner.h"
 #include "dlog/admin.h"
 #include "record/reader.h"
 #include "sdk/consumer_core.h"

@@ -14,8 +14,8 @@
 #include <variant>
 #include <vector>
 
-#include "client/admin.h"
-#include "client/fetcher.h"
+#include "client/admin/admin.h"
+#include "client/consumer/fetcher.h"
 #include "dlog/consumer.h"
 #include "port/sync.h"
 #include "port/task.h"

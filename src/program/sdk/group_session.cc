@@ -1,7 +1,7 @@
 #include "sdk/group_session.h"
 
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "port/clock.h"
 #include "sdk/convert.h"
 

@@ -11,8 +11,8 @@
 #include <string>
 #include <utility>
 
-#include "client/committed.h"
-#include "client/group_member.h"
+#include "client/consumer/read_committed.h"
+#include "client/consumer/group_member.h"
 #include "dlog/consumer.h"
 #include "port/sync.h"
 #include "port/task.h"

@@ -8,8 +8,8 @@
 
 #include "base/result.h"
 #include "base/text.h"
-#include "client/admin.h"
-#include "client/fetcher.h"
+#include "client/admin/admin.h"
+#include "client/consumer/fetcher.h"
 #include "client/proofs.h"
 #include "leaves/batch_leaves.h"
 #include "port/clock.h"

@@ -13,9 +13,9 @@
 #include <string>
 #include <vector>
 
-#include "client/accumulator.h"
-#include "client/producer.h"
-#include "client/transactions.h"
+#include "client/producer/accumulator.h"
+#include "client/producer/producer.h"
+#include "client/producer/transactions.h"
 #include "dlog/producer.h"
 #include "port/sync.h"
 #include "port/task.h"

@@ -12,7 +12,7 @@
 #include "base/time.h"
 #include "client/cluster.h"
 #include "client/error.h"
-#include "client/send_tracer.h"
+#include "client/producer/send_tracer.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"

@@ -7,7 +7,7 @@
 #include "base/result.h"
 #include "client/key_reader.h"
 #include "client/object_values.h"
-#include "client/strategy.h"
+#include "client/compaction_strategy.h"
 #include "record/expectation.h"
 #include "sdk/consumer_core.h"
 #include "sdk/convert.h"

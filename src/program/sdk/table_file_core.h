@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "dlog/result.h"
-#include "mapped/keeper.h"
+#include "mapped/refresher.h"
 #include "mapped/mapped_table.h"
 #include "sdk/core.h"
 #include "sdk/shared.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "http/answer.h"
+#include "http/response_parser.h"
 #include "server/lists.h"
 
 namespace dlog::server {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/testing_nodes.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/copies.h"
 #include "record/end_marker.h"
 

@@ -12,7 +12,7 @@
 #include "otlp/counts.h"
 #include "server/config_keys.h"
 #include "server/process_metrics.h"
-#include "sql/engine_service.h"
+#include "supervisor/engine_service.h"
 
 namespace {
 
@@ -77,7 +77,7 @@ TEST_CASE("docs/operations.md has the table of all configuration keys as they ar
 TEST_CASE("docs/operations.md has the table of all metrics as they are") {
     // This node is alone and has no metrics of SQL or of a cluster: those are added.
     dlog::broker::testing::Cluster node;
-    const dlog::sql::EngineService service(node.program().node->cores(), {}, {});
+    const dlog::supervisor::EngineService service(node.program().node->cores(), {}, {});
     dlog::node::MetricSums sql;
     service.measure(dlog::CoreId(0), sql);
     check_part("metrics", metrics_table(node.metrics() + sql.text() + dlog::otlp::Counts().text() +
@@ -95,5 +95,5 @@ TEST_CASE("docs/architecture.md shows a part of a node as it is in the source") 
     const std::size_t first = begin + mark.size();
     const std::string example = page.substr(first, page.find("```", first) - first);
     CHECK(example.contains("node::Part"));
-    CHECK(read_file(dlog::source_path("src/query/sql/service_part.h")).contains(example));
+    CHECK(read_file(dlog::source_path("src/query/supervisor/service_part.h")).contains(example));
 }

@@ -11,13 +11,13 @@
 #include <string_view>
 #include <system_error>
 
-#include "channel/start_options.h"
+#include "ipc/start_options.h"
 #include "columnar/build_request.h"
-#include "node/engine_folders.h"
-#include "page/layout.h"
-#include "server/own_program.h"
+#include "node/engine_directories.h"
+#include "ipc/shm/layout.h"
+#include "server/executable.h"
 #include "server/telemetry_settings.h"
-#include "sql/engine_host.h"
+#include "supervisor/engine_host.h"
 
 namespace dlog::server {
 
@@ -59,10 +59,10 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
     // A core has a thread that serves it, and one of DuckDB's. A few more copy tables and keep
     // files up to date.
     const std::size_t thread_count =
-        statements_max + channel::kWaitingStatementsMost + 2 * core_count + 5;
+        statements_max + ipc::kWaitingStatementsMost + 2 * core_count + 5;
     const std::string folder = node::engine_folder(config.text("data.dir"), rights);
     const bool is_builder = rights == columnar::kBuilderName;
-    channel::StartOptions options{
+    ipc::StartOptions options{
         .engine = {.memory_bytes = memory_bytes,
                    .spill_folder = folder + kSpill,
                    .tables_folder = folder + kTables,
@@ -79,12 +79,12 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
         .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count)};
     return {.program = find_program(),
-            .arguments = channel::to_arguments(options),
+            .arguments = ipc::to_arguments(options),
             .inherited = {"LD_LIBRARY_PATH="},
-            .stream_count = sql::kStreamsOfCore * core_count,
+            .stream_count = supervisor::kStreamsOfCore * core_count,
             .lender_count = core_count,
-            .memory_bytes = page::kCoreBytes * core_count,
-            .notes_bytes = page::kCoreNotesBytes * core_count};
+            .memory_bytes = shm::kCoreBytes * core_count,
+            .notes_bytes = shm::kCoreNotesBytes * core_count};
 }
 
 bool is_engine_compiling() {

@@ -10,7 +10,7 @@
 
 namespace dlog::server {
 
-/// The arguments are those of `sql::EngineRunner::start`. The program dlog-engine lies beside the
+/// The arguments are those of `supervisor::EngineRunner::start`. The program dlog-engine lies beside the
 /// running program, or in ../lib/dlog once installed.
 [[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,
                                               const std::string& rights, std::size_t sharer_count);
@@ -22,7 +22,7 @@ namespace dlog::server {
 /// The folder of column files of the engine for all rights, which publishes Iceberg's tables there.
 [[nodiscard]] std::string iceberg_folder(const std::string& data_dir);
 
-/// As `sql::EngineRunner::clean_up`: removes the rows that statements had on disk, and the tables
+/// As `supervisor::EngineRunner::clean_up`: removes the rows that statements had on disk, and the tables
 /// for rights that nobody has used for a week.
 void clean_engine_folders(const std::string& data_dir, const std::optional<std::string>& rights);
 

@@ -1,5 +1,5 @@
 // The client's members of consumer groups against a whole node, which this room alone may join.
-#include "client/group_member.h"
+#include "client/consumer/group_member.h"
 
 #include <doctest/doctest.h>
 

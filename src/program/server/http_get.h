@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/time.h"
-#include "http/answer.h"
+#include "http/response_parser.h"
 #include "port/net.h"
 #include "port/ports.h"
 #include "port/task.h"

@@ -8,7 +8,7 @@
 
 #include "broker/testing_node.h"
 #include "digest/base64.h"
-#include "node/token_trust.h"
+#include "node/token_issuers.h"
 #include "sasl/testing_tokens.h"
 #include "sim/run_task.h"
 #include "web/gateway.h"

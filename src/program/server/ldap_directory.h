@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "ldap/dialogue.h"
+#include "ldap/exchange.h"
 #include "node/user_directory.h"
 #include "port/net.h"
 #include "tls/credentials.h"

@@ -12,7 +12,7 @@
 #include "server/addresses.h"
 #include "server/listeners.h"
 #include "server/lists.h"
-#include "web/site.h"
+#include "web/origin_policy.h"
 
 namespace dlog::server {
 

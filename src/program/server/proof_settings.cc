@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "http/answer.h"
+#include "http/response_parser.h"
 #include "proof/keys.h"
 #include "server/http_get.h"
 #include "tls/client_identity.h"

@@ -26,8 +26,8 @@
 #include "base/result.h"
 #include "broker/broker.h"
 #include "console/console.h"
-#include "kafka/inner_audit.h"
-#include "kafka/inner_fetch.h"
+#include "kafka/internal_audit.h"
+#include "kafka/internal_fetch.h"
 #include "observe/topic_metrics.h"
 #include "otlp/service.h"
 #include "port/disk.h"
@@ -41,15 +41,15 @@
 #include "server/listeners.h"
 #include "server/log_sink.h"
 #include "server/node_config.h"
-#include "server/own_program.h"
-#include "server/own_telemetry.h"
+#include "server/executable.h"
+#include "server/self_telemetry.h"
 #include "server/peer_security.h"
 #include "server/process_metrics.h"
 #include "server/service_manager.h"
-#include "server/sign_in.h"
+#include "server/authentication.h"
 #include "server/start_summary.h"
 #include "server/telemetry_settings.h"
-#include "sql/engine_service.h"
+#include "supervisor/engine_service.h"
 #include "tls/credentials.h"
 #include "tls/secure_net.h"
 #include "web/gateway.h"
@@ -154,7 +154,7 @@ std::string addresses_text(const std::vector<node::Listener>& listeners,
     return text;
 }
 
-sql::InnerAccess inner_access(broker::Broker& node) {
+supervisor::InnerAccess inner_access(broker::Broker& node) {
     return {.connect =
                 [&node](CoreId core, access::Caller caller) {
                     return node.inner_net(core, std::move(caller));
@@ -168,11 +168,11 @@ sql::InnerAccess inner_access(broker::Broker& node) {
             .charge =
                 [&node](CoreId core, const access::Caller& caller, std::size_t bytes) {
                     return kafka::charge_inner_fetch(*node.cores().at(core.value), caller,
-                                                     sql::kClientId, bytes);
+                                                     supervisor::kClientId, bytes);
                 },
             .note_refusal =
                 [&node](CoreId core, const access::Caller& caller, std::string_view action) {
-                    kafka::note_inner_refusal(*node.cores().at(core.value), caller, sql::kClientId,
+                    kafka::note_inner_refusal(*node.cores().at(core.value), caller, supervisor::kClientId,
                                               action);
                 }};
 }
@@ -181,7 +181,7 @@ sql::InnerAccess inner_access(broker::Broker& node) {
 class Server {
   public:
     Server(std::vector<port::Ports> cores, node::NodeConfig config, Security security,
-           sql::EngineRunner sql, const Config& settings, std::shared_ptr<observe::LogTap> log_tap)
+           supervisor::EngineRunner sql, const Config& settings, std::shared_ptr<observe::LogTap> log_tap)
         : cores_(std::move(cores)),
           security_(std::move(security)),
           peer_nets_(make_secure_nets(cores_, security_.peers.credentials,
@@ -312,7 +312,7 @@ class Server {
     std::vector<std::unique_ptr<tls::SecureNet>> client_nets_;
     const std::shared_ptr<node::TokenTrust> tokens_;
     broker::Broker node_;
-    sql::EngineService sql_;
+    supervisor::EngineService sql_;
     otlp::Service telemetry_;
     alerts::Service alerts_;
     console::Console console_;
@@ -355,7 +355,7 @@ void handle_signals(Running& running) {
 }
 
 /// Both arguments outlive what it returns.
-sql::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config) {
+supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config) {
     const auto start = [&reactor, &config](const std::string& rights, std::size_t sharer_count) {
         return reactor.start_process(
             engine_command(config, reactor.core_count(), rights, sharer_count));
@@ -373,7 +373,7 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
     for (std::uint32_t core = 0; core < running->reactor.core_count(); ++core) {
         cores.push_back(running->reactor.ports(CoreId{core}));
     }
-    sql::EngineRunner sql = engine_runner(running->reactor, *config);
+    supervisor::EngineRunner sql = engine_runner(running->reactor, *config);
     const std::string data_dir = node_config.data_dir;
     const NodeId node_id = node_config.node_id;
     node_config.restart = [running] {

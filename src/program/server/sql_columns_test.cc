@@ -6,12 +6,12 @@
 #include <variant>
 #include <vector>
 
-#include "channel/messages/copies.h"
+#include "ipc/messages/copies.h"
 #include "client/ranges.h"
 #include "columnar/copy_request.h"
 #include "columnar/file_name.h"
 #include "metadata/topic_name.h"
-#include "node/engine_folders.h"
+#include "node/engine_directories.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_records.h"
@@ -19,7 +19,7 @@
 #include "protocol/messages/incremental_alter_configs.h"
 #include "server/testing_engine.h"
 
-namespace dlog::sql::testing {
+namespace dlog::supervisor::testing {
 namespace {
 
 using broker::testing::Wire;
@@ -100,12 +100,12 @@ struct ColumnNode : Node {
         return names;
     }
 
-    static Task<void> ask_log(Engine* engine, channel::ToNode question,
+    static Task<void> ask_log(Engine* engine, ipc::ToNode question,
                               std::optional<FromNode>* told) {
         *told = co_await engine->call(std::move(question));
     }
     /// The latest engine asks for a session, or for none.
-    FromNode ask_log(channel::ToNode question, std::int64_t session = channel::kKeeperSession) {
+    FromNode ask_log(ipc::ToNode question, std::int64_t session = ipc::kKeeperSession) {
         std::optional<FromNode> told;
         engine->session = session;
         run(ask_log(engine.get(), std::move(question), &told));
@@ -117,8 +117,8 @@ std::string file_of(const std::string& topic_id, columnar::Stretch offsets) {
     return columnar::FileName{.topic_id = topic_id, .offsets = offsets}.text();
 }
 
-channel::ReadOn read_of(const std::string& topic, const std::string& id, std::int64_t cursor) {
-    channel::ReadOn question;
+ipc::ReadOn read_of(const std::string& topic, const std::string& id, std::int64_t cursor) {
+    ipc::ReadOn question;
     question.cursor = cursor;
     question.topic = topic;
     question.topic_id = id;
@@ -181,7 +181,7 @@ TEST_CASE("an engine for column files makes room for a user with other rights, a
     node.wait(1);
     CHECK(node.ask() == "hello");
     CHECK_FALSE(node.rights.empty());
-    CHECK(is<channel::Failed>(node.ask_log(read_of("t", id, 1))));
+    CHECK(is<ipc::Failed>(node.ask_log(read_of("t", id, 1))));
     node.wait(400);
     CHECK(node.starts == 3);
     CHECK(node.rights.empty());
@@ -191,19 +191,19 @@ TEST_CASE("an engine for column files reads before any session, but not the audi
     ColumnNode node(stay_quiet, {}, false);
     const std::string id = node.create("t", {{"columns", "always"}});
     node.wait(1);
-    CHECK(is<channel::Batches>(node.ask_log(read_of("t", id, 1))));
+    CHECK(is<ipc::Batches>(node.ask_log(read_of("t", id, 1))));
     const FromNode told = node.ask_log(read_of(std::string(metadata::kAuditTopicName), id, 2));
-    CHECK(std::get<channel::Failed>(told.message).sqlstate == "42501");
+    CHECK(std::get<ipc::Failed>(told.message).sqlstate == "42501");
 }
 
 TEST_CASE("a cursor of the keeper does not begin anew when its user is replaced") {
     ColumnNode node(greet);
     const std::string id = node.create("t");
     CHECK(node.ask() == "hello");
-    CHECK(is<channel::Batches>(node.ask_log(read_of("t", id, 1))));
+    CHECK(is<ipc::Batches>(node.ask_log(read_of("t", id, 1))));
     node.set("columns", "always");
-    CHECK(is<channel::Failed>(node.ask_log(read_of("t", id, 1))));
-    CHECK(is<channel::Batches>(node.ask_log(read_of("t", id, 2))));
+    CHECK(is<ipc::Failed>(node.ask_log(read_of("t", id, 1))));
+    CHECK(is<ipc::Batches>(node.ask_log(read_of("t", id, 2))));
 }
 
 TEST_CASE("the files of an engine that does not run go with their records") {
@@ -252,8 +252,8 @@ TEST_CASE("an engine that runs keeps its files, and learns that it has missed a 
     CHECK(node.files() == names);
     node.set("cleanup.policy", "delete");
     node.wait(1);
-    const FromNode listed = node.ask_log(channel::ListTopics());
-    CHECK(std::get<channel::TopicList>(listed.message).topics.back().cleanup_generation == 1);
+    const FromNode listed = node.ask_log(ipc::ListTopics());
+    CHECK(std::get<ipc::TopicList>(listed.message).topics.back().cleanup_generation == 1);
     node.engine->die();
     node.wait(1);
     CHECK(node.files() == Names{names[0]});
@@ -279,7 +279,7 @@ TEST_CASE("a node tells a topic's column files without an engine") {
 
 TEST_CASE("the counters of column files go on when an engine ends") {
     ColumnNode node([](Engine* engine) -> Task<void> {
-        channel::ColumnUsage usage;
+        ipc::ColumnUsage usage;
         usage.file_count = 2;
         usage.made_rows = 7;
         co_await engine->send(usage);
@@ -299,8 +299,8 @@ TEST_CASE("bytes of column files wait for the user's quota, if there is one") {
     node.run(node.advance(session.get()));
     const std::int64_t number = node.engine->session;
     const auto is_metered = [&] {
-        const FromNode told = node.ask_log(channel::FindTopic(), number);
-        return std::get<channel::TopicList>(told.message).is_metered;
+        const FromNode told = node.ask_log(ipc::FindTopic(), number);
+        return std::get<ipc::TopicList>(told.message).is_metered;
     };
     CHECK_FALSE(is_metered());
     protocol::AlterClientQuotasRequest quota;
@@ -308,23 +308,23 @@ TEST_CASE("bytes of column files wait for the user's quota, if there is one") {
                              .ops = {{.key = "consumer_byte_rate", .value = 1000}}});
     node.call(1, quota);
     CHECK(is_metered());
-    channel::Charge charge;
+    ipc::Charge charge;
     charge.bytes = 11'000;
     const Instant before = node.ports().clock.now();
-    CHECK(is<channel::Done>(node.ask_log(charge, number)));
+    CHECK(is<ipc::Done>(node.ask_log(charge, number)));
     CHECK((node.ports().clock.now() - before).ms() / 1000 == 10);
     node.run(session->close());
 }
 
 /// Has any file that it is asked for.
 Task<void> offer_copies(Engine* engine) {
-    while (co_await engine->await<channel::AskCopies>()) {
-        channel::TablePositionAnswer answer;
+    while (co_await engine->await<ipc::AskCopies>()) {
+        ipc::TablePositionAnswer answer;
         answer.position = 4;
         protocol::Writer writer;
-        REQUIRE(protocol::write_record(writer, std::variant<channel::TablePositionAnswer>(answer)));
+        REQUIRE(protocol::write_record(writer, std::variant<ipc::TablePositionAnswer>(answer)));
         const Buffer body = writer.take();
-        co_await engine->send(channel::Copies(), std::string(as_text(body.view())));
+        co_await engine->send(ipc::Copies(), std::string(as_text(body.view())));
     }
 }
 
@@ -332,17 +332,17 @@ TEST_CASE("an engine for other rights gets column files from the one for all, if
     ColumnNode node(offer_copies, {.engines_most = 2}, false);
     const std::string id = node.create("t", {{"columns", "always"}});
     node.wait(1);
-    channel::FindCopy question;
+    ipc::FindCopy question;
     question.topic = "t";
     question.topic_id = id;
     question.version = columnar::CopyRequest().text();
     question.least = 1;
     // It does not ask itself.
-    CHECK_FALSE(std::get<channel::Truth>(node.ask_log(question).message).is_true);
+    CHECK_FALSE(std::get<ipc::Truth>(node.ask_log(question).message).is_true);
 
     node.script = greet;
     CHECK(node.ask() == "hello");
-    CHECK(is<channel::Failed>(node.ask_log(question)));
+    CHECK(is<ipc::Failed>(node.ask_log(question)));
 
     protocol::CreateAclsRequest rule;
     rule.creations.push_back({.resource_type = 2,  // a topic
@@ -354,31 +354,31 @@ TEST_CASE("an engine for other rights gets column files from the one for all, if
                               .permission_type = 3});
     node.call(2, rule);
     CHECK(node.ask() == "hello");
-    CHECK(std::get<channel::Truth>(node.ask_log(question).message).is_true);
+    CHECK(std::get<ipc::Truth>(node.ask_log(question).message).is_true);
 
     // It cannot use the column builder, which may read every topic.
     ++question.copy;
     question.version = columnar::BuildRequest{"t", {.topic_id = id, .offsets = {0, 4}}}.text();
     node.script = offer_copies;
-    CHECK_FALSE(std::get<channel::Truth>(node.ask_log(question).message).is_true);
+    CHECK_FALSE(std::get<ipc::Truth>(node.ask_log(question).message).is_true);
 }
 
 TEST_CASE("the column builder starts for a job of the engine for all rights, and ends when idle") {
     ColumnNode node(offer_copies, {.engines_most = 2}, false);
-    channel::FindCopy job;
+    ipc::FindCopy job;
     job.topic = "t";
     job.topic_id = node.create("t", {{"columns", "always"}});
     job.version = columnar::BuildRequest{"t", {.topic_id = job.topic_id, .offsets = {0, 4}}}.text();
     node.wait(60);
     CHECK(node.starts == 1);
     const auto requester = node.engine;
-    CHECK(std::get<channel::Truth>(node.ask_log(job).message).is_true);
+    CHECK(std::get<ipc::Truth>(node.ask_log(job).message).is_true);
     CHECK(node.rights == columnar::kBuilderName);
-    CHECK(is<channel::Batches>(node.ask_log(read_of("t", job.topic_id, 1))));
+    CHECK(is<ipc::Batches>(node.ask_log(read_of("t", job.topic_id, 1))));
     node.wait(400);
     CHECK(node.engine->is_dead);
     CHECK_FALSE(requester->is_dead);
 }
 
 }  // namespace
-}  // namespace dlog::sql::testing
+}  // namespace dlog::supervisor::testing

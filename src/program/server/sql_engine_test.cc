@@ -8,12 +8,12 @@
 
 #include "server/testing_engine.h"
 
-namespace dlog::sql::testing {
+namespace dlog::supervisor::testing {
 namespace {
 
 TEST_CASE("whoever an engine dies under is told so, and the next one finds another") {
     Node node([](Engine* engine) -> Task<void> {
-        if (co_await engine->await<channel::Advance>()) engine->die();
+        if (co_await engine->await<ipc::Advance>()) engine->die();
     });
     CHECK(has(node.ask(), "57P02"));
     node.script = greet;
@@ -35,14 +35,14 @@ TEST_CASE("an engine that does not live is started less and less often") {
 TEST_CASE("an engine that sends nonsense is ended") {
     SUBCASE("no frame") {
         Node node([](Engine* engine) -> Task<void> {
-            (void)co_await engine->await<channel::Advance>();
+            (void)co_await engine->await<ipc::Advance>();
             co_await engine->send_bytes(std::string(100, 'x'));
         });
         CHECK(has(node.ask(), "57P02"));
     }
     SUBCASE("an answer that nobody has asked for") {
         Node node([](Engine* engine) -> Task<void> {
-            (void)co_await engine->await<channel::Advance>();
+            (void)co_await engine->await<ipc::Advance>();
             co_await engine->answer("hello");
             co_await engine->answer("and more");
         });
@@ -54,32 +54,32 @@ TEST_CASE("an engine that sends nonsense is ended") {
     }
     SUBCASE("a session that there is not") {
         Node node([](Engine* engine) -> Task<void> {
-            (void)co_await engine->await<channel::Advance>();
+            (void)co_await engine->await<ipc::Advance>();
             engine->session += 5;
-            co_await engine->ask(channel::ListTopics());
+            co_await engine->ask(ipc::ListTopics());
         });
         CHECK(has(node.ask(), "57P02"));
     }
     SUBCASE("a change in the name of no session") {
         Node node([](Engine* engine) -> Task<void> {
-            (void)co_await engine->await<channel::Advance>();
-            engine->session = channel::kKeeperSession;
-            co_await engine->ask(channel::DropTopic());
+            (void)co_await engine->await<ipc::Advance>();
+            engine->session = ipc::kKeeperSession;
+            co_await engine->ask(ipc::DropTopic());
         });
         CHECK(has(node.ask(), "57P02"));
     }
     SUBCASE("a connection that was not lent") {
         Node node([](Engine* engine) -> Task<void> {
-            (void)co_await engine->await<channel::Advance>();
-            co_await engine->send(channel::Returned());
+            (void)co_await engine->await<ipc::Advance>();
+            co_await engine->send(ipc::Returned());
         });
         CHECK(has(node.ask(), "57P02"));
     }
     SUBCASE("questions whose answers it does not read") {
         Node node([](Engine* engine) -> Task<void> {
-            (void)co_await engine->await<channel::Advance>();
+            (void)co_await engine->await<ipc::Advance>();
             // The error repeats the name.
-            channel::FindOffsets question;
+            ipc::FindOffsets question;
             question.topic = std::string(30'000, 'x');
             for (int i = 0; i < 20'000 && !engine->is_dead; ++i) co_await engine->ask(question);
         });
@@ -87,8 +87,8 @@ TEST_CASE("an engine that sends nonsense is ended") {
     }
     SUBCASE("more questions than there can be threads") {
         Node node([](Engine* engine) -> Task<void> {
-            (void)co_await engine->await<channel::Advance>();
-            channel::CreateTopic slow;
+            (void)co_await engine->await<ipc::Advance>();
+            ipc::CreateTopic slow;
             slow.name = "t";
             for (int i = 0; i < 3000; ++i) co_await engine->ask(slow);
         });
@@ -98,8 +98,8 @@ TEST_CASE("an engine that sends nonsense is ended") {
 
 TEST_CASE("a statement that cannot be cancelled ends with its engine") {
     Node node([](Engine* engine) -> Task<void> {
-        while (co_await engine->await<channel::Interrupt>()) {
-            channel::Interrupted message;
+        while (co_await engine->await<ipc::Interrupt>()) {
+            ipc::Interrupted message;
             message.is_running = true;
             co_await engine->send(message);
         }
@@ -132,8 +132,8 @@ TEST_CASE("an engine without sessions ends after five minutes") {
 }
 
 /// A record for the topic "t".
-channel::WriteRecords write_to(const Engine* engine, bool is_commit) {
-    channel::WriteRecords message;
+ipc::WriteRecords write_to(const Engine* engine, bool is_commit) {
+    ipc::WriteRecords message;
     message.writer = 1;
     message.is_commit = is_commit;
     message.topics.push_back({.name = "t", .id = engine->topic_id});
@@ -141,15 +141,15 @@ channel::WriteRecords write_to(const Engine* engine, bool is_commit) {
     record.partition = 0;
     record.timestamp_ms = 1;
     record.value = protocol::Bytes(as_bytes("value"));
-    record.expected = channel::kNoExpectation;
+    record.expected = ipc::kNoExpectation;
     return message;
 }
 
 /// Answers with the number of records that a reader of "t" sees.
 Task<void> count_records(Engine* engine) {
-    (void)co_await engine->await<channel::Advance>();
+    (void)co_await engine->await<ipc::Advance>();
     const auto told = co_await engine->call(co_await engine->find_topic());
-    const auto* const ranges = told ? std::get_if<channel::RangeList>(&told->message) : nullptr;
+    const auto* const ranges = told ? std::get_if<ipc::RangeList>(&told->message) : nullptr;
     if (ranges == nullptr) co_return;
     const auto& range = ranges->topics.at(0).partitions.at(0);
     co_await engine->answer(std::to_string(range.record_count), wire::Next::kEnd);
@@ -157,8 +157,8 @@ Task<void> count_records(Engine* engine) {
 
 /// Waits for a statement, and makes the topic "t".
 Task<void> begin_with_topic(Engine* engine, std::string partitions = "1") {
-    (void)co_await engine->await<channel::Advance>();
-    channel::CreateTopic topic;
+    (void)co_await engine->await<ipc::Advance>();
+    ipc::CreateTopic topic;
     topic.name = "t";
     topic.settings.push_back({"partitions", std::move(partitions)});
     topic.settings.push_back({"retention.ms", "-1"});  // The records are of 1970.
@@ -206,10 +206,10 @@ TEST_CASE("a commit that a call leaves undecided is sent again, and written once
         do {
             const auto told = co_await engine->call(write_to(engine, true));
             std::string word = "failed";
-            if (std::holds_alternative<channel::Appended>(told.value().message)) word = "appended";
-            if (std::holds_alternative<channel::Done>(told.value().message)) word = "sent";
+            if (std::holds_alternative<ipc::Appended>(told.value().message)) word = "appended";
+            if (std::holds_alternative<ipc::Done>(told.value().message)) word = "sent";
             co_await engine->answer(word);
-        } while (co_await engine->await<channel::Advance>());
+        } while (co_await engine->await<ipc::Advance>());
     });
     const std::unique_ptr<Session> session = node.open();
     const auto commit = [&] {
@@ -229,15 +229,15 @@ TEST_CASE("a commit that a call leaves undecided is sent again, and written once
 /// Each statement commits a record to both partitions of "t", and answers "done" or the SQLSTATE.
 Task<void> commit_to_both(Engine* engine) {
     co_await begin_with_topic(engine, "2");
-    channel::WriteRecords message = write_to(engine, true);
+    ipc::WriteRecords message = write_to(engine, true);
     message.records.push_back(message.records.front());
     message.records.back().partition = 1;
     do {
         ++message.writer;
         const auto told = co_await engine->call(message);
-        const auto* const failed = std::get_if<channel::Failed>(&told.value().message);
+        const auto* const failed = std::get_if<ipc::Failed>(&told.value().message);
         co_await engine->answer(failed == nullptr ? "done" : failed->sqlstate);
-    } while (co_await engine->await<channel::Advance>());
+    } while (co_await engine->await<ipc::Advance>());
 }
 
 TEST_CASE("a commit over partitions that is called failed never takes effect") {
@@ -290,7 +290,7 @@ TEST_CASE("a client whose connection was lent hears what its engine's note allow
     }
     SUBCASE("nothing behind half a message") {
         Node node([](Engine* engine) -> Task<void> {
-            (void)co_await engine->await<channel::Advance>();
+            (void)co_await engine->await<ipc::Advance>();
             engine->note().begin_write();
             engine->die();
         });
@@ -300,8 +300,8 @@ TEST_CASE("a client whose connection was lent hears what its engine's note allow
 
 TEST_CASE("a connection comes back when it is recalled, with what the engine has read of it") {
     Node node([](Engine* engine) -> Task<void> {
-        if (co_await engine->await<channel::Recall>()) {
-            co_await engine->send(channel::Returned(), "half a mess");
+        if (co_await engine->await<ipc::Recall>()) {
+            co_await engine->send(ipc::Returned(), "half a mess");
         }
     });
     CHECK(node.ask_lending() == "half a mess");
@@ -326,4 +326,4 @@ TEST_CASE("the page has a partition's end before its writer is answered") {
 }
 
 }  // namespace
-}  // namespace dlog::sql::testing
+}  // namespace dlog::supervisor::testing

@@ -16,11 +16,11 @@
 #include "broker/broker.h"
 #include "reactor/reactor.h"
 #include "remote/remote_log.h"
-#include "sql/engine_link.h"
-#include "sql/log_calls.h"
-#include "sql/writer.h"
+#include "supervisor/engine_link.h"
+#include "supervisor/requests/log_calls.h"
+#include "supervisor/requests/writer.h"
 
-namespace dlog::sql {
+namespace dlog::supervisor {
 namespace {
 
 struct RunningNode {
@@ -87,8 +87,8 @@ class FarLog {
         run([&](port::Ports&) { return close(this); });
     }
 
-    engine::Log& operator*() { return *log_; }
-    engine::Log* operator->() { return &*log_; }
+    contract::Log& operator*() { return *log_; }
+    contract::Log* operator->() { return &*log_; }
     void set_interrupted(bool is_interrupted) {
         run([&](port::Ports&) -> port::Task<void> {
             calls_->set_interrupted(is_interrupted);
@@ -118,7 +118,7 @@ class FarLog {
     static port::Task<void> answer(FarLog* self) {
         const port::Gate::Hold hold = self->work_.enter();
         CHECK(co_await self->near_->run([self](FromEngine frame) {
-            const auto* const free = std::get_if<channel::FreeSlot>(&frame.message);
+            const auto* const free = std::get_if<ipc::FreeSlot>(&frame.message);
             return free != nullptr ? self->memory_.give_back(free->slot)
                                    : self->calls_->ask(std::move(frame));
         }));
@@ -139,14 +139,14 @@ class FarLog {
     std::optional<EngineLink> near_;
     std::optional<LogCalls> calls_;
     port::Gate work_;
-    std::vector<std::uint8_t> shared_ = std::vector<std::uint8_t>(page::kCoreBytes);
+    std::vector<std::uint8_t> shared_ = std::vector<std::uint8_t>(shm::kCoreBytes);
     RecordMemory memory_{shared_};
     // The engine's.
     std::optional<remote::NodeLink> far_;
     std::optional<remote::RemoteLog> log_;
 };
 
-std::vector<std::string> values_in(engine::Log& log, const engine::TopicPtr& topic) {
+std::vector<std::string> values_in(contract::Log& log, const contract::TopicPtr& topic) {
     std::vector<std::string> values;
     const auto ranges = log.ranges(std::vector{topic});
     REQUIRE(ranges.has_value());
@@ -157,7 +157,7 @@ std::vector<std::string> values_in(engine::Log& log, const engine::TopicPtr& top
             const auto records = cursor->next();
             REQUIRE_MESSAGE(records.has_value(), records.error().message);
             if (*records == nullptr) break;
-            for (const engine::Record& record : (*records)->all())
+            for (const contract::Record& record : (*records)->all())
                 values.emplace_back(record.value);
         }
     }
@@ -165,12 +165,12 @@ std::vector<std::string> values_in(engine::Log& log, const engine::TopicPtr& top
     return values;
 }
 
-std::vector<engine::Field> some_fields() {
+std::vector<contract::Field> some_fields() {
     return {{.name = "id", .type = "BIGINT", .is_required = true},
             {.name = "the name", .type = "VARCHAR", .default_value = "'ann'"}};
 }
 
-engine::TopicPtr make_topic(engine::Log& log, const std::string& name,
+contract::TopicPtr make_topic(contract::Log& log, const std::string& name,
                             const std::string& partitions) {
     const auto made = log.create(
         {.name = name, .fields = some_fields(), .settings = {{"partitions", partitions}}});
@@ -184,7 +184,7 @@ engine::TopicPtr make_topic(engine::Log& log, const std::string& name,
 TEST_CASE("what SQL writes is read back, from one batch and from a transaction") {
     RunningNode node;
     FarLog log(node);
-    const engine::TopicPtr topic = make_topic(*log, "events", "3");
+    const contract::TopicPtr topic = make_topic(*log, "events", "3");
     CHECK(topic->partition_count == 3);
     CHECK(topic->fields == some_fields());
     CHECK(values_in(*log, topic).empty());
@@ -212,7 +212,7 @@ TEST_CASE("what SQL writes is read back, from one batch and from a transaction")
 TEST_CASE("an interrupt ends what a statement waits for, and no later statement") {
     RunningNode node;
     FarLog log(node);
-    const engine::TopicPtr topic = make_topic(*log, "events", "1");
+    const contract::TopicPtr topic = make_topic(*log, "events", "1");
     log.set_interrupted(true);
     const auto ended = log->ranges(std::vector{topic});
     REQUIRE_FALSE(ended.has_value());
@@ -229,21 +229,21 @@ TEST_CASE("a commit to one partition tells where its records are, on any core") 
     for (const auto& [name, time] : settings) {
         REQUIRE(first->create(
             {.name = name, .settings = {{"partitions", "1"}, {"message.timestamp.type", time}}}));
-        const engine::TopicPtr topic = *first->find(name);
+        const contract::TopicPtr topic = *first->find(name);
         for (FarLog* const log : {&first, &second, &first}) {
             const auto writer = (*log)->write();
             REQUIRE(writer->add({{.topic = topic, .timestamp_ms = 1000, .value = "a"},
                                  {.topic = topic, .value = "b"}}));
             REQUIRE(writer->commit());
             REQUIRE(writer->appended().size() == 1);
-            const engine::Appended& told = writer->appended().front();
-            const engine::OffsetRange all = first->ranges(std::vector{topic})->at(0).at(0);
+            const contract::Appended& told = writer->appended().front();
+            const contract::OffsetRange all = first->ranges(std::vector{topic})->at(0).at(0);
             CHECK(told.topic_id == topic->id);
             CHECK(told.first == all.end - 2);
             CHECK(told.epoch == all.epoch);
             const auto cursor =
                 first->read({.topic = topic, .range = all.part(told.first, all.end)});
-            const engine::RecordsPtr records = cursor->next().value();
+            const contract::RecordsPtr records = cursor->next().value();
             std::vector<std::int64_t> times;
             for (const auto& record : records->all()) times.push_back(record.timestamp_ms);
             CHECK(told.timestamps_ms == times);
@@ -258,7 +258,7 @@ TEST_CASE("a refused commit writes nothing, and the session's next one gets thro
         {.name = "rows",
          .settings = {
              {"partitions", "1"}, {"cleanup.policy", "compact"}, {"max.message.bytes", "1000"}}}));
-    const engine::TopicPtr topic = *log->find("rows");
+    const contract::TopicPtr topic = *log->find("rows");
     const auto change = [&](std::string value, std::int64_t expected) -> std::string {
         const auto writer = log->write();
         REQUIRE(writer->add({{.topic = topic, .key = "k", .value = value, .expected = expected}}));
@@ -267,7 +267,7 @@ TEST_CASE("a refused commit writes nothing, and the session's next one gets thro
         return writer->appended().empty() ? "sent" : "appended";
     };
     // The partition has to read its keys first.
-    CHECK(change("a", engine::kNoRecord) == "sent");
+    CHECK(change("a", contract::kNoRecord) == "sent");
     CHECK(change("b", 0) == "appended");
     CHECK(change("stale", 0) == "40001");
     CHECK(change(std::string(2000, 'x'), 1) == "54000");
@@ -278,9 +278,9 @@ TEST_CASE("a refused commit writes nothing, and the session's next one gets thro
 TEST_CASE("a large write is seen as a whole or not at all") {
     RunningNode node;
     FarLog log(node);
-    const engine::TopicPtr topic = make_topic(*log, "large", "1");
+    const contract::TopicPtr topic = make_topic(*log, "large", "1");
     const std::string value(10'000, 'x');
-    const auto fill = [&](engine::Writer& writer) {
+    const auto fill = [&](contract::Writer& writer) {
         for (int i = 0; i < 300; ++i) REQUIRE(writer.add({{.topic = topic, .value = value}}));
     };
     {
@@ -298,7 +298,7 @@ TEST_CASE("a large write is seen as a whole or not at all") {
 TEST_CASE("times lead to offsets, and what is not there is told") {
     RunningNode node;
     FarLog log(node);
-    const engine::TopicPtr topic = make_topic(*log, "Timed", "1");
+    const contract::TopicPtr topic = make_topic(*log, "Timed", "1");
     const auto writer = log->write();
     for (const std::int64_t time : {1000, 3000, 2000, 5000}) {
         REQUIRE(writer->add({{.topic = topic, .timestamp_ms = time, .value = "v"}}));
@@ -318,14 +318,14 @@ TEST_CASE("times lead to offsets, and what is not there is told") {
 TEST_CASE("a topic that was deleted is not taken for a later one of its name") {
     RunningNode node;
     FarLog log(node);
-    const auto write = [&](const engine::TopicPtr& topic, int count) {
+    const auto write = [&](const contract::TopicPtr& topic, int count) {
         const auto writer = log->write();
         for (int i = 0; i < count; ++i) REQUIRE(writer->add({{.topic = topic, .value = "v"}}));
         REQUIRE(writer->commit());
     };
-    const engine::TopicPtr topic = make_topic(*log, "reborn", "1");
+    const contract::TopicPtr topic = make_topic(*log, "reborn", "1");
     write(topic, 3);
-    const engine::OffsetRange range = log->ranges(std::vector{topic})->at(0).at(0);
+    const contract::OffsetRange range = log->ranges(std::vector{topic})->at(0).at(0);
     REQUIRE(log->drop(topic));
     write(make_topic(*log, "reborn", "1"), 1);
     const auto records = log->read({.topic = topic, .partition = 0, .range = range})->next();
@@ -334,4 +334,4 @@ TEST_CASE("a topic that was deleted is not taken for a later one of its name") {
 }
 
 }  // namespace
-}  // namespace dlog::sql
+}  // namespace dlog::supervisor

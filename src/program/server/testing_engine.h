@@ -13,32 +13,32 @@
 #include <vector>
 
 #include "broker/testing_node.h"
-#include "channel/frame.h"
-#include "channel/log_messages.h"
-#include "kafka/inner_fetch.h"
-#include "page/layout.h"
+#include "ipc/frame.h"
+#include "ipc/log_messages.h"
+#include "kafka/internal_fetch.h"
+#include "ipc/shm/layout.h"
 #include "port/pipe.h"
 #include "port/process.h"
 #include "sim/run_task.h"
-#include "sql/engine_service.h"
+#include "supervisor/engine_service.h"
 
-namespace dlog::sql::testing {
+namespace dlog::supervisor::testing {
 
 using port::Task;
 
-using FromNode = channel::Frame<channel::ToEngine>;
+using FromNode = ipc::Frame<ipc::ToEngine>;
 
 /// Reads the next frame. Returns nothing at the end of the stream.
 inline Task<std::optional<FromNode>> read_frame(port::Connection* stream) {
-    std::uint8_t bytes[channel::kHeadBytes];
+    std::uint8_t bytes[ipc::kHeadBytes];
     const auto has_head = co_await port::read_exactly(*stream, bytes);
     if (!has_head || !*has_head) co_return std::nullopt;
-    const auto head = channel::parse_head(bytes);
+    const auto head = ipc::parse_head(bytes);
     Buffer message = Buffer::allocate(head->message_bytes);
     (void)co_await port::read_exactly(*stream, message.mutable_view());
     Buffer payload = Buffer::allocate(head->payload_bytes);
     if (!payload.empty()) (void)co_await port::read_exactly(*stream, payload.mutable_view());
-    co_return channel::parse_frame<channel::ToEngine>(*head, std::move(message),
+    co_return ipc::parse_frame<ipc::ToEngine>(*head, std::move(message),
                                                       std::move(payload));
 }
 
@@ -71,20 +71,20 @@ class Engine {
     Task<bool> await() {
         while (auto frame = co_await read_frame(sessions_.get())) {
             session = frame->address.session;
-            if (const auto* const advance = std::get_if<channel::Advance>(&frame->message)) {
+            if (const auto* const advance = std::get_if<ipc::Advance>(&frame->message)) {
                 loan = advance->note;
             }
             if (std::holds_alternative<Message>(frame->message)) co_return true;
         }
         co_return false;
     }
-    Task<void> send(channel::ToNode message, std::string payload = {}) {
-        const auto frame = channel::encode_frame({.session = session}, message, payload.size());
+    Task<void> send(ipc::ToNode message, std::string payload = {}) {
+        const auto frame = ipc::encode_frame({.session = session}, message, payload.size());
         co_await write_bytes(sessions_.get(), *frame);
         co_await write_bytes(sessions_.get(), Buffer::copy_of(as_bytes(payload)));
     }
     Task<void> answer(std::string text, wire::Next next = wire::Next::kInput) {
-        channel::Piece piece;
+        ipc::Piece piece;
         piece.next = static_cast<std::int8_t>(next);
         co_await send(piece, std::move(text));
     }
@@ -92,9 +92,9 @@ class Engine {
         co_await write_bytes(sessions_.get(), Buffer::copy_of(as_bytes(bytes)));
     }
     /// Does not wait for the answer.
-    Task<void> ask(channel::ToNode question) {
+    Task<void> ask(ipc::ToNode question) {
         const auto frame =
-            channel::encode_frame({.session = session, .call = ++last_call_}, question, 0);
+            ipc::encode_frame({.session = session, .call = ++last_call_}, question, 0);
         co_await write_bytes(questions_.get(), *frame);
     }
     Task<std::optional<FromNode>> told() { co_return co_await read_frame(questions_.get()); }
@@ -105,22 +105,22 @@ class Engine {
     }
 
     /// Asks, and waits for the answer.
-    Task<std::optional<FromNode>> call(channel::ToNode question) {
+    Task<std::optional<FromNode>> call(ipc::ToNode question) {
         co_await ask(std::move(question));
         co_return co_await told();
     }
-    [[nodiscard]] page::Note& note() const {
-        return page::notes_in(notes->bytes(), 0)[static_cast<std::size_t>(loan)];
+    [[nodiscard]] shm::Note& note() const {
+        return shm::notes_in(notes->bytes(), 0)[static_cast<std::size_t>(loan)];
     }
-    [[nodiscard]] const page::Page& page() const { return page::page_in(memory->bytes(), 0); }
+    [[nodiscard]] const shm::Page& page() const { return shm::page_in(memory->bytes(), 0); }
 
     /// Asks for the id of the topic "t", and returns the question for its ranges.
-    Task<channel::FindRanges> find_topic() {
-        channel::FindTopic question;
+    Task<ipc::FindRanges> find_topic() {
+        ipc::FindTopic question;
         question.name = "t";
         const auto found = co_await call(question);
-        topic_id = std::get<channel::TopicList>(found.value().message).topics.at(0).id;
-        channel::FindRanges ranges;
+        topic_id = std::get<ipc::TopicList>(found.value().message).topics.at(0).id;
+        ipc::FindRanges ranges;
         ranges.topics = {"t"};
         ranges.ids = {topic_id};
         co_return ranges;
@@ -130,8 +130,8 @@ class Engine {
     std::int32_t loan = -1;
     bool is_dead = false;
     std::string topic_id;  ///< of "t"
-    const std::shared_ptr<HeapMemory> memory = std::make_shared<HeapMemory>(page::kCoreBytes);
-    const std::shared_ptr<HeapMemory> notes = std::make_shared<HeapMemory>(page::kCoreNotesBytes);
+    const std::shared_ptr<HeapMemory> memory = std::make_shared<HeapMemory>(shm::kCoreBytes);
+    const std::shared_ptr<HeapMemory> notes = std::make_shared<HeapMemory>(shm::kCoreNotesBytes);
 
   private:
     const port::ConnectionPtr sessions_;
@@ -209,10 +209,10 @@ struct Node {
     }
     static Task<void> follow(Script script, std::shared_ptr<Engine> engine) {
         if (script == nullptr) co_return engine->die();
-        co_await engine->send(channel::Started());
+        co_await engine->send(ipc::Started());
         co_await script(engine.get());
         // A process that has nothing to do any more waits for its end.
-        while (co_await engine->await<channel::CloseSession>()) {
+        while (co_await engine->await<ipc::CloseSession>()) {
         }
         engine->die();
     }
@@ -277,7 +277,7 @@ inline bool has(const std::string& text, std::string_view part) {
 }
 
 inline Task<void> greet(Engine* engine) {
-    while (co_await engine->await<channel::Advance>()) co_await engine->answer("hello");
+    while (co_await engine->await<ipc::Advance>()) co_await engine->answer("hello");
 }
 
-}  // namespace dlog::sql::testing
+}  // namespace dlog::supervisor::testing

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "client/security.h"
-#include "http/answer.h"
+#include "http/response_parser.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "sasl/json.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "node/token_trust.h"
+#include "node/token_issuers.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"

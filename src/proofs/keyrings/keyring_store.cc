@@ -16,7 +16,7 @@
 #include "metadata/nodes.h"
 #include "metadata/state.h"
 #include "node/core.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"

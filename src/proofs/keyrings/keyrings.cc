@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "node/core.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "port/clock.h"
 
 namespace dlog::keyrings {

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "control/own_topic.h"
+#include "control/internal_topic.h"
 #include "leaves/batch_leaves.h"
 #include "metadata/features.h"
 #include "metadata/topic_name.h"

@@ -11,7 +11,7 @@
 #include "base/result.h"
 #include "ledger/countersign.h"
 #include "ledger/ledgers.h"
-#include "ledger/outside_witnesses.h"
+#include "ledger/external_witnesses.h"
 #include "ledger/signed_file.h"
 #include "metadata/copy_origin.h"
 #include "node/core.h"

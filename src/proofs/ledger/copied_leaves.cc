@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "ledger/ledger.h"
-#include "ledger/other_trees.h"
+#include "ledger/replica_trees.h"
 #include "node/core.h"
 #include "port/clock.h"
 

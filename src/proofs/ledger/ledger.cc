@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "ledger/other_trees.h"
+#include "ledger/replica_trees.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "partition/decoding.h"

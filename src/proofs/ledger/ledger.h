@@ -112,7 +112,7 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
 
   private:
     static port::Task<void> follow(std::shared_ptr<Ledger> self, port::Gate::Hold hold);
-    // watch.cc
+    // integrity_check.cc
     static port::Task<void> watch(std::shared_ptr<Ledger> self, port::Gate::Hold hold);
     [[nodiscard]] port::Task<void> compare();
     [[nodiscard]] port::Task<void> review();
@@ -181,7 +181,7 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     std::optional<Offset> changed_at_;
     /// Up to here the records were hashed again since the start, or since the last time.
     Offset reviewed_to_{0};
-    // For watch.cc: when to compare, review, sign and save.
+    // For integrity_check.cc: when to compare, review, sign and save.
     port::Notifier looked_;
     Instant compare_at_ = kNever;
     Duration compare_pause_;

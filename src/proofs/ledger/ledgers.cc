@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "control/controller.h"
 #include "ledger/countersign.h"
-#include "ledger/other_trees.h"
+#include "ledger/replica_trees.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "port/clock.h"

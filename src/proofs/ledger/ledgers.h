@@ -13,7 +13,7 @@
 #include "ledger/log_keys.h"
 #include "ledger/witness_key.h"
 #include "node/part.h"
-#include "node/view.h"
+#include "node/metadata_snapshot.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "replicas/owner.h"

@@ -7,7 +7,7 @@
 #include "ledger/key_file.h"
 #include "ledger/ledgers.h"
 #include "node/core.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 
 namespace dlog::ledger {
 

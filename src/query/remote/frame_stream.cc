@@ -17,12 +17,12 @@ FrameStream::~FrameStream() {
     ::close(socket_);
 }
 
-engine::Result<void> FrameStream::send(const channel::Address& address,
-                                       const channel::ToNode& message, const Buffer& payload) {
-    const auto frame = channel::encode_frame(address, message, payload.size());
+contract::Result<void> FrameStream::send(const ipc::Address& address,
+                                       const ipc::ToNode& message, const Buffer& payload) {
+    const auto frame = ipc::encode_frame(address, message, payload.size());
     if (!frame) {
         return std::unexpected(
-            engine::Error{.sqlstate = "54000", .message = "a name or a value is too long"});
+            contract::Error{.sqlstate = "54000", .message = "a name or a value is too long"});
     }
     write(*frame, payload);
     return {};
@@ -81,9 +81,9 @@ std::optional<FromNode> FrameStream::read() {
         pollfd readable{.fd = socket_, .events = POLLIN, .revents = 0};
         (void)::poll(&readable, 1, -1);
     }
-    std::uint8_t bytes[channel::kHeadBytes];
+    std::uint8_t bytes[ipc::kHeadBytes];
     if (!read_exactly(bytes)) return std::nullopt;
-    const auto head = channel::parse_head(bytes);
+    const auto head = ipc::parse_head(bytes);
     if (!head) return std::nullopt;
     Buffer message = Buffer::allocate(head->message_bytes);
     if (!read_exactly(message.mutable_view())) return std::nullopt;
@@ -92,7 +92,7 @@ std::optional<FromNode> FrameStream::read() {
         payload = Buffer::allocate(head->payload_bytes);
         if (!read_exactly(payload.mutable_view())) return std::nullopt;
     }
-    return channel::parse_frame<channel::ToEngine>(*head, std::move(message), std::move(payload));
+    return ipc::parse_frame<ipc::ToEngine>(*head, std::move(message), std::move(payload));
 }
 
 }  // namespace dlog::remote

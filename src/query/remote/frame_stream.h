@@ -6,12 +6,12 @@
 
 #include "base/buffer.h"
 #include "base/bytes.h"
-#include "channel/frame.h"
-#include "engine/error.h"
+#include "ipc/frame.h"
+#include "contract/error.h"
 
 namespace dlog::remote {
 
-using FromNode = channel::Frame<channel::ToEngine>;
+using FromNode = ipc::Frame<ipc::ToEngine>;
 
 /// Any thread may send; one at a time reads.
 class FrameStream {
@@ -27,7 +27,7 @@ class FrameStream {
 
     /// Waits while the node is slow to read. If the node has gone, the frame is dropped, and
     /// `read` says so. The error: a field of the message is too long.
-    engine::Result<void> send(const channel::Address& address, const channel::ToNode& message,
+    contract::Result<void> send(const ipc::Address& address, const ipc::ToNode& message,
                               const Buffer& payload = {});
 
   private:

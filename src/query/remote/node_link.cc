@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "channel/log_messages.h"
-#include "page/layout.h"
+#include "ipc/log_messages.h"
+#include "ipc/shm/layout.h"
 
 namespace dlog::remote {
 
@@ -16,8 +16,8 @@ NodeLink::~NodeLink() {
     DLOG_ASSERT(calls_.empty(), calls_.size());
 }
 
-engine::Result<NodeLink::Answer> NodeLink::ask(std::int64_t session,
-                                               const channel::ToNode& question) {
+contract::Result<NodeLink::Answer> NodeLink::ask(std::int64_t session,
+                                               const ipc::ToNode& question) {
     std::unique_lock lock(mutex_);
     const std::int64_t call = ++last_call_;
     calls_.try_emplace(call);
@@ -27,22 +27,22 @@ engine::Result<NodeLink::Answer> NodeLink::ask(std::int64_t session,
     return answer;
 }
 
-void NodeLink::tell(std::int64_t session, const channel::ToNode& message) {
+void NodeLink::tell(std::int64_t session, const ipc::ToNode& message) {
     (void)stream_.send({.session = session}, message);
 }
 
 Batches NodeLink::batches_in(const FromNode& answer) {
-    const auto* const told = std::get_if<channel::Batches>(&answer.message);
+    const auto* const told = std::get_if<ipc::Batches>(&answer.message);
     if (told == nullptr) return {};
     if (told->slot < 0) {
         return {.bytes = answer.payload.view(), .memory = std::make_shared<Buffer>(answer.payload)};
     }
     const auto free = [this, session = answer.address.session, slot = told->slot](const void*) {
-        channel::FreeSlot message;
+        ipc::FreeSlot message;
         message.slot = slot;
         tell(session, message);
     };
-    return {.bytes = records_.subspan(static_cast<std::size_t>(told->slot) * page::kSlotBytes,
+    return {.bytes = records_.subspan(static_cast<std::size_t>(told->slot) * shm::kSlotBytes,
                                       static_cast<std::size_t>(told->size)),
             .memory = std::shared_ptr<const void>(records_.data(), free)};
 }
@@ -83,7 +83,7 @@ NodeLink::Answer::~Answer() {
     if (call.mapped().answer) (void)link_->batches_in(*call.mapped().answer);
 }
 
-engine::Result<FromNode> NodeLink::Answer::take() {
+contract::Result<FromNode> NodeLink::Answer::take() {
     std::unique_lock lock(link_->mutex_);
     Call& call = link_->calls_.at(call_);
     call.is_awaited = true;
@@ -98,12 +98,12 @@ engine::Result<FromNode> NodeLink::Answer::take() {
     link_->pass_on();
     if (!call.answer) {
         return std::unexpected(
-            engine::Error{.sqlstate = "57P01", .message = "the node is stopping"});
+            contract::Error{.sqlstate = "57P01", .message = "the node is stopping"});
     }
     FromNode frame = *std::exchange(call.answer, std::nullopt);
     lock.unlock();
-    if (const auto* const failed = std::get_if<channel::Failed>(&frame.message)) {
-        return std::unexpected(channel::error_in(*failed));
+    if (const auto* const failed = std::get_if<ipc::Failed>(&frame.message)) {
+        return std::unexpected(ipc::error_in(*failed));
     }
     return frame;
 }

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "channel/frame.h"
-#include "engine/error.h"
+#include "ipc/frame.h"
+#include "contract/error.h"
 #include "remote/frame_stream.h"
 #include "remote/record_batches.h"
 
@@ -21,7 +21,7 @@ namespace dlog::remote {
 class NodeLink {
   public:
     /// Takes over the descriptor of a connected socket. `records` is the core's part of the shared
-    /// memory, which outlives this (page/layout.h); it may be empty.
+    /// memory, which outlives this (ipc/shm/layout.h); it may be empty.
     explicit NodeLink(int socket, ByteView records = {}) : stream_(socket), records_(records) {}
     NodeLink(const NodeLink&) = delete;
     NodeLink& operator=(const NodeLink&) = delete;
@@ -36,7 +36,7 @@ class NodeLink {
         /// Nobody wants the answer any more.
         ~Answer();
         /// Waits for it; once. The error: what the node says, or that it has gone.
-        [[nodiscard]] engine::Result<FromNode> take();
+        [[nodiscard]] contract::Result<FromNode> take();
 
       private:
         friend class NodeLink;
@@ -46,9 +46,9 @@ class NodeLink {
     };
 
     /// Asks in the name of the session's user.
-    [[nodiscard]] engine::Result<Answer> ask(std::int64_t session, const channel::ToNode& question);
+    [[nodiscard]] contract::Result<Answer> ask(std::int64_t session, const ipc::ToNode& question);
     /// Sends what has no answer.
-    void tell(std::int64_t session, const channel::ToNode& message);
+    void tell(std::int64_t session, const ipc::ToNode& message);
     /// Returns the batches of an answer. Their slot is free again when nobody holds them any more.
     [[nodiscard]] Batches batches_in(const FromNode& answer);
 

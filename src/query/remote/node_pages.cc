@@ -19,7 +19,7 @@ Instant monotonic_now() {
 }
 
 /// Reads what `node::id_text` writes; any other text is no topic's id.
-TopicId id_of(const engine::Topic& topic) {
+TopicId id_of(const contract::Topic& topic) {
     constexpr std::size_t kDigits = 16;
     TopicId id;
     if (topic.id.size() != 2 * kDigits) return id;
@@ -29,31 +29,31 @@ TopicId id_of(const engine::Topic& topic) {
     return id;
 }
 
-engine::OffsetRange offsets_of(const page::Range& range) {
-    engine::OffsetRange found{.first = range.first, .end = range.end, .epoch = range.epoch};
+contract::OffsetRange offsets_of(const shm::Range& range) {
+    contract::OffsetRange found{.first = range.first, .end = range.end, .epoch = range.epoch};
     if (range.record_count >= 0) found.record_count = range.record_count;
     return found;
 }
 
 }  // namespace
 
-std::optional<page::Range> NodePages::find(const engine::Topic& topic, std::int32_t partition,
+std::optional<shm::Range> NodePages::find(const contract::Topic& topic, std::int32_t partition,
                                            Instant now) const {
     const TopicId id = id_of(topic);
-    for (std::size_t core = 0; core < memory_.size() / page::kCoreBytes; ++core) {
-        if (auto range = page::page_in(memory_, core).read(id, partition, now)) return range;
+    for (std::size_t core = 0; core < memory_.size() / shm::kCoreBytes; ++core) {
+        if (auto range = shm::page_in(memory_, core).read(id, partition, now)) return range;
     }
     return std::nullopt;
 }
 
-std::optional<std::vector<std::vector<engine::OffsetRange>>> NodePages::ranges(
-    std::span<const engine::TopicPtr> topics) const {
+std::optional<std::vector<std::vector<contract::OffsetRange>>> NodePages::ranges(
+    std::span<const contract::TopicPtr> topics) const {
     // Writes that were acknowledged after this moment need not be seen.
     const Instant now = monotonic_now();
-    std::vector<std::vector<engine::OffsetRange>> ranges;
-    for (const engine::TopicPtr& topic : topics) {
+    std::vector<std::vector<contract::OffsetRange>> ranges;
+    for (const contract::TopicPtr& topic : topics) {
         if (topic->partition_count != 1) return std::nullopt;
-        const std::optional<page::Range> range = find(*topic, 0, now);
+        const std::optional<shm::Range> range = find(*topic, 0, now);
         // A transaction may have ended in one topic and not yet in the other.
         if (!range || (range->has_transactions && topics.size() > 1)) return std::nullopt;
         ranges.push_back({offsets_of(*range)});
@@ -61,7 +61,7 @@ std::optional<std::vector<std::vector<engine::OffsetRange>>> NodePages::ranges(
     return ranges;
 }
 
-std::optional<engine::OffsetRange> NodePages::range_of(const engine::Topic& topic,
+std::optional<contract::OffsetRange> NodePages::range_of(const contract::Topic& topic,
                                                        std::int32_t partition) const {
     return find(topic, partition, monotonic_now()).transform(offsets_of);
 }

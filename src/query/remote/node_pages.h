@@ -1,4 +1,4 @@
-/// Reads the pages of the node's cores (page/page.h) in the engine's process.
+/// Reads the pages of the node's cores (ipc/shm/page.h) in the engine's process.
 #pragma once
 
 #include <cstddef>
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "engine/log.h"
-#include "page/layout.h"
+#include "contract/log.h"
+#include "ipc/shm/layout.h"
 
 namespace dlog::remote {
 
@@ -20,19 +20,19 @@ class NodePages {
     explicit NodePages(ByteView memory = {}) : memory_(memory) {}
 
     [[nodiscard]] std::int64_t topics_version(std::size_t core) const {
-        return page::page_in(memory_, core).topics_version();
+        return shm::page_in(memory_, core).topics_version();
     }
-    /// Like `engine::Log::ranges`, but without a look at rights. Returns nothing if the node has to
+    /// Like `contract::Log::ranges`, but without a look at rights. Returns nothing if the node has to
     /// be asked.
-    [[nodiscard]] std::optional<std::vector<std::vector<engine::OffsetRange>>> ranges(
-        std::span<const engine::TopicPtr> topics) const;
+    [[nodiscard]] std::optional<std::vector<std::vector<contract::OffsetRange>>> ranges(
+        std::span<const contract::TopicPtr> topics) const;
 
     /// Like `ranges`, for one partition.
-    [[nodiscard]] std::optional<engine::OffsetRange> range_of(const engine::Topic& topic,
+    [[nodiscard]] std::optional<contract::OffsetRange> range_of(const contract::Topic& topic,
                                                               std::int32_t partition) const;
 
   private:
-    [[nodiscard]] std::optional<page::Range> find(const engine::Topic& topic,
+    [[nodiscard]] std::optional<shm::Range> find(const contract::Topic& topic,
                                                   std::int32_t partition, Instant now) const;
 
     ByteView memory_;

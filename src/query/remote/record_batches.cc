@@ -28,11 +28,11 @@ std::string_view text_of(const std::optional<ByteView>& bytes) {
 }
 
 /// Records with the memory that they view.
-class BatchRecords final : public engine::Records {
+class BatchRecords final : public contract::Records {
   public:
     explicit BatchRecords(std::shared_ptr<const void> memory) : memory_(std::move(memory)) {}
 
-    record::Result<void> read(ByteView& rest, const engine::Scan& scan,
+    record::Result<void> read(ByteView& rest, const contract::Scan& scan,
                               record::ReaderScratch& scratch) {
         while (!rest.empty() && decompressed_bytes_ < kDecompressedBytes) {
             DLOG_TRY_ASSIGN(const std::size_t size, record::read_batch_size(rest));
@@ -46,7 +46,7 @@ class BatchRecords final : public engine::Records {
     }
 
   private:
-    record::Result<void> add(ByteView batch, const engine::Scan& scan,
+    record::Result<void> add(ByteView batch, const contract::Scan& scan,
                              record::ReaderScratch& scratch) {
         // A fetch for a few records brings many more batches, which need not be decompressed.
         DLOG_TRY_ASSIGN(const record::BatchHeader header, record::read_batch_header(batch));
@@ -95,19 +95,19 @@ class BatchRecords final : public engine::Records {
     const std::shared_ptr<const void> memory_;
     std::size_t decompressed_bytes_ = 0;
     std::vector<std::vector<std::uint8_t>> decompressed_;
-    std::vector<engine::Record> list_;
-    std::vector<engine::Header> headers_;
+    std::vector<contract::Record> list_;
+    std::vector<contract::Header> headers_;
     std::vector<std::uint32_t> header_counts_;  ///< by record, if they were asked for
 };
 
 }  // namespace
 
-engine::Result<engine::RecordsPtr> read_records(Batches& batches, const engine::Scan& scan,
+contract::Result<contract::RecordsPtr> read_records(Batches& batches, const contract::Scan& scan,
                                                 record::ReaderScratch& scratch) {
     auto records = std::make_shared<BatchRecords>(batches.memory);
     const auto done = records->read(batches.bytes, scan, scratch);
     if (done) return records;
-    return std::unexpected(engine::Error{
+    return std::unexpected(contract::Error{
         .sqlstate = "XX001",
         .message = "the records of " + scan.topic->name + " partition " +
                    std::to_string(scan.partition) + " behind offset " +

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "base/bytes.h"
-#include "engine/log.h"
+#include "contract/log.h"
 #include "record/reader.h"
 
 namespace dlog::remote {
@@ -17,8 +17,8 @@ struct Batches {
 
 /// Takes batches off the front, and returns their records that are in the scan's range. It leaves
 /// the rest once it has decompressed some megabytes. The error: damage that no checksum has found.
-[[nodiscard]] engine::Result<engine::RecordsPtr> read_records(Batches& batches,
-                                                              const engine::Scan& scan,
+[[nodiscard]] contract::Result<contract::RecordsPtr> read_records(Batches& batches,
+                                                              const contract::Scan& scan,
                                                               record::ReaderScratch& scratch);
 
 }  // namespace dlog::remote

@@ -12,24 +12,24 @@ namespace dlog::remote {
 
 namespace {
 
-class RemoteCursor final : public engine::Cursor {
+class RemoteCursor final : public contract::Cursor {
   public:
-    RemoteCursor(NodeLink& link, std::int64_t session, std::int64_t number, engine::Scan scan)
+    RemoteCursor(NodeLink& link, std::int64_t session, std::int64_t number, contract::Scan scan)
         : link_(link), session_(session), number_(number), scan_(std::move(scan)) {
         ask_on();
     }
     RemoteCursor(const RemoteCursor&) = delete;
     RemoteCursor& operator=(const RemoteCursor&) = delete;
     ~RemoteCursor() override {
-        channel::EndRead end;
+        ipc::EndRead end;
         end.cursor = number_;
         link_.tell(session_, end);
     }
 
-    engine::Result<engine::RecordsPtr> next() override {
+    contract::Result<contract::RecordsPtr> next() override {
         while (next_ || !unread_.bytes.empty()) {
             if (unread_.bytes.empty()) DLOG_TRY(take_answer());
-            DLOG_TRY_ASSIGN(engine::RecordsPtr records, read_records(unread_, scan_, scratch_));
+            DLOG_TRY_ASSIGN(contract::RecordsPtr records, read_records(unread_, scan_, scratch_));
             // The node has few slots of memory to lend.
             if (unread_.bytes.empty()) unread_.memory.reset();
             if (!records->all().empty()) return records;
@@ -38,17 +38,17 @@ class RemoteCursor final : public engine::Cursor {
     }
 
   private:
-    engine::Result<void> take_answer() {
+    contract::Result<void> take_answer() {
         DLOG_TRY_ASSIGN(NodeLink::Answer asked, *std::exchange(next_, std::nullopt));
         DLOG_TRY_ASSIGN(const FromNode answer, asked.take());
         unread_ = link_.batches_in(answer);
-        const auto* const told = std::get_if<channel::Batches>(&answer.message);
+        const auto* const told = std::get_if<ipc::Batches>(&answer.message);
         if (told != nullptr && !told->is_end) ask_on();
         return {};
     }
 
     void ask_on() {
-        channel::ReadOn question;
+        ipc::ReadOn question;
         question.cursor = number_;
         question.topic = scan_.topic->name;
         question.topic_id = scan_.topic->id;
@@ -61,17 +61,17 @@ class RemoteCursor final : public engine::Cursor {
     NodeLink& link_;
     const std::int64_t session_;
     const std::int64_t number_;
-    const engine::Scan scan_;
+    const contract::Scan scan_;
     /// The answer that is on its way; nothing at the end of the range.
-    std::optional<engine::Result<NodeLink::Answer>> next_;
+    std::optional<contract::Result<NodeLink::Answer>> next_;
     Batches unread_;  ///< of the last answer
     record::ReaderScratch scratch_;
 };
 
 }  // namespace
 
-std::unique_ptr<engine::Cursor> open_cursor(NodeLink& link, std::int64_t session,
-                                            std::int64_t number, engine::Scan scan) {
+std::unique_ptr<contract::Cursor> open_cursor(NodeLink& link, std::int64_t session,
+                                            std::int64_t number, contract::Scan scan) {
     return std::make_unique<RemoteCursor>(link, session, number, std::move(scan));
 }
 

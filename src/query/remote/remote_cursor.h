@@ -4,13 +4,13 @@
 #include <cstdint>
 #include <memory>
 
-#include "engine/log.h"
+#include "contract/log.h"
 #include "remote/node_link.h"
 
 namespace dlog::remote {
 
 /// Asks for records one answer ahead of whoever reads. `number` is new within the session.
-[[nodiscard]] std::unique_ptr<engine::Cursor> open_cursor(NodeLink& link, std::int64_t session,
-                                                          std::int64_t number, engine::Scan scan);
+[[nodiscard]] std::unique_ptr<contract::Cursor> open_cursor(NodeLink& link, std::int64_t session,
+                                                          std::int64_t number, contract::Scan scan);
 
 }  // namespace dlog::remote

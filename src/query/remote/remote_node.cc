@@ -5,13 +5,13 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "channel/node_messages.h"
+#include "ipc/node_messages.h"
 #include "grants/statement.h"
 
 namespace dlog::remote {
 
-using engine::Result;
-using engine::SessionPhase;
+using contract::Result;
+using contract::SessionPhase;
 
 namespace {
 
@@ -26,35 +26,35 @@ std::int64_t now_us() {
 }  // namespace
 
 template <class Message>
-Result<Message> RemoteNode::ask_alone(const channel::ToNode& question) {
+Result<Message> RemoteNode::ask_alone(const ipc::ToNode& question) {
     const std::lock_guard lock(question_mutex_);
     DLOG_TRY_ASSIGN(auto told, ask<Message>(link_, session_, question));
     return std::move(told.message);
 }
 
-Result<bool> RemoteNode::lock(const engine::Lock& lock, bool is_for_transaction,
+Result<bool> RemoteNode::lock(const contract::Lock& lock, bool is_for_transaction,
                               std::int64_t wait_ms) {
     (is_for_transaction ? has_transaction_locks_ : has_session_locks_) = true;
-    auto question = channel::lock_as<channel::TakeLock>(lock);
+    auto question = ipc::lock_as<ipc::TakeLock>(lock);
     question.is_for_transaction = is_for_transaction;
-    DLOG_TRY_ASSIGN(const auto at_once, ask_alone<channel::Truth>(question));
+    DLOG_TRY_ASSIGN(const auto at_once, ask_alone<ipc::Truth>(question));
     if (at_once.is_true || wait_ms <= 0) return at_once.is_true;
     if (!hooks_.begin_wait()) {
         return std::unexpected(
-            engine::Error{.sqlstate = "53000",  // insufficient_resources
+            contract::Error{.sqlstate = "53000",  // insufficient_resources
                           .message = "too many statements wait for advisory locks",
                           .hint = "Try again later, or ask with pg_try_advisory_lock."});
     }
     question.wait_ms = static_cast<std::int32_t>(std::min(wait_ms, kNoTimeLimit));
-    const auto later = ask_alone<channel::Truth>(question);
+    const auto later = ask_alone<ipc::Truth>(question);
     hooks_.end_wait();
     if (!later) return std::unexpected(later.error());
     return later->is_true;
 }
 
-Result<bool> RemoteNode::unlock(const engine::Lock& lock) {
+Result<bool> RemoteNode::unlock(const contract::Lock& lock) {
     DLOG_TRY_ASSIGN(const auto told,
-                    ask_alone<channel::Truth>(channel::lock_as<channel::ReleaseLock>(lock)));
+                    ask_alone<ipc::Truth>(ipc::lock_as<ipc::ReleaseLock>(lock)));
     return told.is_true;
 }
 
@@ -62,22 +62,22 @@ Result<void> RemoteNode::unlock_all(bool is_for_transaction) {
     std::atomic<bool>& has_locks = is_for_transaction ? has_transaction_locks_ : has_session_locks_;
     if (!has_locks) return {};
     has_locks = false;
-    channel::ReleaseLocks question;
+    ipc::ReleaseLocks question;
     question.is_for_transaction = is_for_transaction;
-    DLOG_TRY(ask_alone<channel::Done>(question));
+    DLOG_TRY(ask_alone<ipc::Done>(question));
     return {};
 }
 
-Result<std::vector<engine::SessionLock>> RemoteNode::locks() {
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::LockList>(channel::ListLocks()));
-    return channel::locks_in(told);
+Result<std::vector<contract::SessionLock>> RemoteNode::locks() {
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::LockList>(ipc::ListLocks()));
+    return ipc::locks_in(told);
 }
 
 void RemoteNode::note_statement(std::string_view text) {
     const std::int64_t now = now_us();
     const std::lock_guard lock(mutex_);
     activity_.phase = SessionPhase::kActive;
-    activity_.statement = text.substr(0, engine::Activity::kTextBytesMost);
+    activity_.statement = text.substr(0, contract::Activity::kTextBytesMost);
     if (activity_.transaction_start_us == 0) activity_.transaction_start_us = now;
     activity_.statement_start_us = now;
     activity_.change_us = now;
@@ -87,51 +87,51 @@ void RemoteNode::note_rest(SessionPhase phase, std::string_view application) {
     const std::int64_t now = now_us();
     const std::lock_guard lock(mutex_);
     activity_.phase = phase;
-    activity_.application = application.substr(0, engine::Activity::kTextBytesMost);
+    activity_.application = application.substr(0, contract::Activity::kTextBytesMost);
     if (phase == SessionPhase::kIdle) activity_.transaction_start_us = 0;
     activity_.change_us = now;
 }
 
-engine::Activity RemoteNode::activity() {
+contract::Activity RemoteNode::activity() {
     std::unique_lock lock(mutex_);
-    engine::Activity activity = activity_;
+    contract::Activity activity = activity_;
     lock.unlock();
     activity.statement = grants::without_password(activity.statement);
     return activity;
 }
 
-Result<std::vector<engine::SessionInfo>> RemoteNode::sessions() {
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::SessionList>(channel::ListSessions()));
-    return channel::sessions_in(told);
+Result<std::vector<contract::SessionInfo>> RemoteNode::sessions() {
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::SessionList>(ipc::ListSessions()));
+    return ipc::sessions_in(told);
 }
 
-Result<engine::SessionInfo> RemoteNode::own_session() {
-    channel::ListSessions question;
+Result<contract::SessionInfo> RemoteNode::own_session() {
+    ipc::ListSessions question;
     question.is_only_own = true;
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::SessionList>(question));
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::SessionList>(question));
     if (told.sessions.size() != 1) return std::unexpected(other_answer());
-    return channel::sessions_in(told).front();
+    return ipc::sessions_in(told).front();
 }
 
 Result<bool> RemoteNode::signal(std::int32_t process, bool is_termination) {
-    channel::SignalSession question;
+    ipc::SignalSession question;
     question.process = process;
     question.is_termination = is_termination;
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::Truth>(question));
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::Truth>(question));
     return told.is_true;
 }
 
 Result<void> RemoteNode::prepare_to_notify() {
-    DLOG_TRY(ask_alone<channel::Done>(channel::PrepareToNotify()));
+    DLOG_TRY(ask_alone<ipc::Done>(ipc::PrepareToNotify()));
     return {};
 }
 
 Result<void> RemoteNode::set_listening(const std::string& channel, bool is_on) {
     if (is_on) hooks_.give_connection_back();
-    channel::SetListening question;
+    ipc::SetListening question;
     question.name = channel;
     question.is_on = is_on;
-    DLOG_TRY(ask_alone<channel::Done>(question));
+    DLOG_TRY(ask_alone<ipc::Done>(question));
     const std::lock_guard lock(mutex_);
     if (is_on) {
         channels_.insert(channel);
@@ -151,31 +151,31 @@ std::vector<std::string> RemoteNode::channels() {
     return {channels_.begin(), channels_.end()};
 }
 
-Result<std::vector<engine::Role>> RemoteNode::roles() {
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::RoleList>(channel::ListRoles()));
+Result<std::vector<contract::Role>> RemoteNode::roles() {
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::RoleList>(ipc::ListRoles()));
     if (told.roles.empty()) return std::unexpected(other_answer());
-    return channel::roles_in(told);
+    return ipc::roles_in(told);
 }
 
-Result<std::vector<engine::TableRights>> RemoteNode::grants() {
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::RightList>(channel::ListGrants()));
-    return channel::rights_in(told).tables;
+Result<std::vector<contract::TableRights>> RemoteNode::grants() {
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::RightList>(ipc::ListGrants()));
+    return ipc::rights_in(told).tables;
 }
 
-Result<engine::UserRights> RemoteNode::rights_of(const std::string& role) {
-    channel::ListRights question;
+Result<contract::UserRights> RemoteNode::rights_of(const std::string& role) {
+    ipc::ListRights question;
     question.role = role.substr(0, kRoleBytesMost);
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::RightList>(question));
-    return channel::rights_in(told);
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::RightList>(question));
+    return ipc::rights_in(told);
 }
 
-Result<std::vector<engine::Error>> RemoteNode::stage_access(const engine::AccessChange& change) {
-    channel::StageAccess question;
+Result<std::vector<contract::Error>> RemoteNode::stage_access(const contract::AccessChange& change) {
+    ipc::StageAccess question;
     question.text = as_bytes(change.text);
     question.earlier_count = change.earlier_count;
     question.seen_tables = change.seen_tables;
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<channel::WarningList>(question));
-    std::vector<engine::Error> warnings;
+    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::WarningList>(question));
+    std::vector<contract::Error> warnings;
     for (const auto& one : told.warnings) {
         warnings.push_back({.sqlstate = one.sqlstate, .message = one.message, .hint = one.hint});
     }
@@ -183,9 +183,9 @@ Result<std::vector<engine::Error>> RemoteNode::stage_access(const engine::Access
 }
 
 Result<void> RemoteNode::commit_access(std::int32_t count) {
-    channel::CommitAccess question;
+    ipc::CommitAccess question;
     question.count = count;
-    DLOG_TRY(ask_alone<channel::Done>(question));
+    DLOG_TRY(ask_alone<ipc::Done>(question));
     return {};
 }
 

@@ -11,14 +11,14 @@
 #include <utility>
 #include <vector>
 
-#include "engine/node.h"
-#include "remote/ask.h"
+#include "contract/node.h"
+#include "remote/request.h"
 #include "remote/node_link.h"
 
 namespace dlog::remote {
 
 /// Any thread may call it. `link` outlives it.
-class RemoteNode final : public engine::Node {
+class RemoteNode final : public contract::Node {
   public:
     /// The session's host hears by these of what concerns its threads and its connection.
     struct Hooks {
@@ -33,33 +33,33 @@ class RemoteNode final : public engine::Node {
         : link_(link), session_(session), hooks_(std::move(hooks)) {}
 
     /// Never waits for the node. The statement has no password in it.
-    [[nodiscard]] engine::Activity activity();
+    [[nodiscard]] contract::Activity activity();
 
-    engine::Result<bool> lock(const engine::Lock& lock, bool is_for_transaction,
+    contract::Result<bool> lock(const contract::Lock& lock, bool is_for_transaction,
                               std::int64_t wait_ms) override;
-    engine::Result<bool> unlock(const engine::Lock& lock) override;
-    engine::Result<void> unlock_all(bool is_for_transaction) override;
-    engine::Result<std::vector<engine::SessionLock>> locks() override;
+    contract::Result<bool> unlock(const contract::Lock& lock) override;
+    contract::Result<void> unlock_all(bool is_for_transaction) override;
+    contract::Result<std::vector<contract::SessionLock>> locks() override;
     void note_statement(std::string_view text) override;
-    void note_rest(engine::SessionPhase phase, std::string_view application) override;
-    engine::Result<std::vector<engine::SessionInfo>> sessions() override;
-    engine::Result<engine::SessionInfo> own_session() override;
-    engine::Result<bool> signal(std::int32_t process, bool is_termination) override;
-    engine::Result<void> prepare_to_notify() override;
-    engine::Result<void> set_listening(const std::string& channel, bool is_on) override;
+    void note_rest(contract::SessionPhase phase, std::string_view application) override;
+    contract::Result<std::vector<contract::SessionInfo>> sessions() override;
+    contract::Result<contract::SessionInfo> own_session() override;
+    contract::Result<bool> signal(std::int32_t process, bool is_termination) override;
+    contract::Result<void> prepare_to_notify() override;
+    contract::Result<void> set_listening(const std::string& channel, bool is_on) override;
     bool is_listening(const std::string& channel) override;
     std::vector<std::string> channels() override;
-    engine::Result<std::vector<engine::Role>> roles() override;
-    engine::Result<std::vector<engine::TableRights>> grants() override;
-    engine::Result<engine::UserRights> rights_of(const std::string& role) override;
-    engine::Result<std::vector<engine::Error>> stage_access(
-        const engine::AccessChange& change) override;
-    engine::Result<void> commit_access(std::int32_t count) override;
+    contract::Result<std::vector<contract::Role>> roles() override;
+    contract::Result<std::vector<contract::TableRights>> grants() override;
+    contract::Result<contract::UserRights> rights_of(const std::string& role) override;
+    contract::Result<std::vector<contract::Error>> stage_access(
+        const contract::AccessChange& change) override;
+    contract::Result<void> commit_access(std::int32_t count) override;
 
   private:
     /// The node takes one question of a session at a time. `Message` views no bytes.
     template <class Message>
-    [[nodiscard]] engine::Result<Message> ask_alone(const channel::ToNode& question);
+    [[nodiscard]] contract::Result<Message> ask_alone(const ipc::ToNode& question);
 
     NodeLink& link_;
     const std::int64_t session_;
@@ -70,7 +70,7 @@ class RemoteNode final : public engine::Node {
     std::atomic<bool> has_transaction_locks_ = false;
 
     std::mutex mutex_;
-    engine::Activity activity_;
+    contract::Activity activity_;
     std::set<std::string> channels_;
 };
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/result.h"
-#include "channel/log_messages.h"
-#include "remote/ask.h"
+#include "ipc/log_messages.h"
+#include "remote/request.h"
 
 namespace dlog::remote {
 
@@ -19,7 +19,7 @@ namespace {
 /// The bytes that fit into one batch under Kafka's default for max.message.bytes.
 constexpr std::size_t kBatchMost = 512 << 10;
 
-std::size_t bytes_in(const engine::NewRecord& record) {
+std::size_t bytes_in(const contract::NewRecord& record) {
     constexpr std::size_t kFrame = 64;
     std::size_t bytes = kFrame;
     if (record.key) bytes += record.key->size();
@@ -30,7 +30,7 @@ std::size_t bytes_in(const engine::NewRecord& record) {
     return bytes;
 }
 
-class RemoteWriter final : public engine::Writer {
+class RemoteWriter final : public contract::Writer {
   public:
     RemoteWriter(NodeLink& link, std::int64_t session, std::int64_t number, WriterHooks hooks)
         : link_(link), session_(session), number_(number), hooks_(std::move(hooks)) {}
@@ -38,14 +38,14 @@ class RemoteWriter final : public engine::Writer {
     RemoteWriter& operator=(const RemoteWriter&) = delete;
     ~RemoteWriter() override {
         if (!is_open_) return;
-        channel::EndWrite end;
+        ipc::EndWrite end;
         end.writer = number_;
         // Until the transaction has ended, readers see nothing that is written behind it.
-        (void)ask<channel::Done>(link_, session_, end);
+        (void)ask<ipc::Done>(link_, session_, end);
     }
 
-    engine::Result<void> add(std::vector<engine::NewRecord> records) override {
-        for (engine::NewRecord& record : records) {
+    contract::Result<void> add(std::vector<contract::NewRecord> records) override {
+        for (contract::NewRecord& record : records) {
             DLOG_TRY(check(*record.topic));
             held_bytes_ += bytes_in(record);
             held_.push_back(std::move(record));
@@ -54,34 +54,34 @@ class RemoteWriter final : public engine::Writer {
         return {};
     }
 
-    engine::Result<void> commit() override {
+    contract::Result<void> commit() override {
         if (!is_open_ && held_.empty()) return {};
         return send_held(true);
     }
 
-    engine::Result<void> commit_if_unchanged(std::span<const engine::TopicEnds> read) override {
+    contract::Result<void> commit_if_unchanged(std::span<const contract::TopicEnds> read) override {
         return send_held(true, read);
     }
 
-    std::span<const engine::Appended> appended() const override { return appended_; }
+    std::span<const contract::Appended> appended() const override { return appended_; }
 
   private:
     /// A statement that may not write fails before the transaction is committed.
-    engine::Result<void> check(const engine::Topic& topic) {
+    contract::Result<void> check(const contract::Topic& topic) {
         if (checked_.contains(topic.name)) return {};
         if (hooks_.may_write(topic)) {
             checked_.insert(topic.name);
             return {};
         }
-        channel::CheckWrite question;
+        ipc::CheckWrite question;
         question.topic = topic.name;
-        DLOG_TRY(ask<channel::Done>(link_, session_, question));
+        DLOG_TRY(ask<ipc::Done>(link_, session_, question));
         checked_.insert(topic.name);
         return {};
     }
 
-    engine::Result<void> send_held(bool is_commit, std::span<const engine::TopicEnds> read = {}) {
-        channel::WriteRecords message = channel::to_message(held_);
+    contract::Result<void> send_held(bool is_commit, std::span<const contract::TopicEnds> read = {}) {
+        ipc::WriteRecords message = ipc::to_message(held_);
         message.writer = number_;
         message.is_commit = is_commit;
         for (const auto& [topic, ends] : read) {
@@ -97,11 +97,11 @@ class RemoteWriter final : public engine::Writer {
         return done;
     }
 
-    engine::Result<void> send(channel::WriteRecords message) {
+    contract::Result<void> send(ipc::WriteRecords message) {
         DLOG_TRY_ASSIGN(NodeLink::Answer answer, link_.ask(session_, std::move(message)));
         DLOG_TRY_ASSIGN(FromNode frame, answer.take());
-        if (std::holds_alternative<channel::Done>(frame.message)) return {};
-        auto* const told = std::get_if<channel::Appended>(&frame.message);
+        if (std::holds_alternative<ipc::Done>(frame.message)) return {};
+        auto* const told = std::get_if<ipc::Appended>(&frame.message);
         if (told == nullptr || held_.empty() || told->timestamps_ms.size() != held_.size()) {
             return std::unexpected(other_answer());
         }
@@ -118,15 +118,15 @@ class RemoteWriter final : public engine::Writer {
     const std::int64_t number_;
     const WriterHooks hooks_;
     std::set<std::string> checked_;
-    std::vector<engine::NewRecord> held_;
+    std::vector<contract::NewRecord> held_;
     std::size_t held_bytes_ = 0;
-    std::vector<engine::Appended> appended_;
+    std::vector<contract::Appended> appended_;
     bool is_open_ = false;  ///< The node has a writer of this number.
 };
 
 }  // namespace
 
-std::unique_ptr<engine::Writer> open_writer(NodeLink& link, std::int64_t session,
+std::unique_ptr<contract::Writer> open_writer(NodeLink& link, std::int64_t session,
                                             std::int64_t number, WriterHooks hooks) {
     return std::make_unique<RemoteWriter>(link, session, number, std::move(hooks));
 }

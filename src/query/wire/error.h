@@ -1,11 +1,11 @@
 /// The errors of statements, for the doors: they speak with clients, and never with the engine.
 #pragma once
 
-#include "engine/error.h"
+#include "contract/error.h"
 
 namespace dlog::wire {
 
-using engine::Error;
-using engine::Result;
+using contract::Error;
+using contract::Result;
 
 }  // namespace dlog::wire

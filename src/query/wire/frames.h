@@ -12,7 +12,7 @@
 #include "api/request.h"
 #include "base/buffer.h"
 #include "base/time.h"
-#include "engine/pause.h"
+#include "contract/pause.h"
 #include "sparql/results.h"
 #include "wire/error.h"
 #include "wire/messages.h"
@@ -81,7 +81,7 @@ struct Answer {
     Buffer bytes = {};
     Next next = Next::kEnd;
     /// A transaction is open after these bytes. A COMMIT that is under way has no mark here: the
-    /// node knows of it, since it carries it out for `engine::Writer`.
+    /// node knows of it, since it carries it out for `contract::Writer`.
     bool is_in_transaction = false;
     /// The most time that the next answer may take. Zero means no limit.
     Duration statement_timeout = {};
@@ -93,7 +93,7 @@ struct Answer {
     std::optional<std::uint64_t> changed_rows = {};
     /// The next piece is due after this wait. `bytes` may be empty then. No door sees it: the
     /// session waits.
-    std::optional<engine::Pause> pause = {};
+    std::optional<contract::Pause> pause = {};
     /// The status of the response to an ApiRequest.
     int http_status = 200;
 };

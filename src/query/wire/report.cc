@@ -30,7 +30,7 @@ std::string_view name_after(std::string_view message, std::string_view word) {
 
 }  // namespace
 
-void write_report(Output& output, Severity severity, const Error& error, forms::Encoding encoding) {
+void write_report(Output& output, Severity severity, const Error& error, pgtypes::Encoding encoding) {
     const auto write_field = [&](char type, std::string_view text) {
         if (text.empty()) return;
         output.byte(static_cast<std::uint8_t>(type));

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "forms/encoding.h"
+#include "pgtypes/encoding.h"
 #include "wire/error.h"
 #include "wire/output.h"
 
@@ -14,7 +14,7 @@ enum class Severity : std::uint8_t { kNotice, kWarning, kError, kFatal };
 
 /// After a fatal one the connection ends.
 void write_report(Output& output, Severity severity, const Error& error,
-                  forms::Encoding encoding = forms::Encoding::kUtf8);
+                  pgtypes::Encoding encoding = pgtypes::Encoding::kUtf8);
 
 /// The error of a client that breaks the protocol.
 [[nodiscard]] Error protocol_violation(std::string_view message_name, std::string_view fault);

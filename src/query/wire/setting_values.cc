@@ -14,13 +14,13 @@
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/trim.h"
-#include "forms/encoding.h"
-#include "forms/fields.h"
+#include "pgtypes/encoding.h"
+#include "pgtypes/fields.h"
 #include "wire/settings.h"
 
 namespace dlog::wire {
 
-using forms::SettingFacts;
+using pgtypes::SettingFacts;
 
 namespace {
 
@@ -55,7 +55,7 @@ double own_unit_size(const SettingFacts& setting) {
     return setting.unit == "8kB" ? 0x1p13 : size_of(setting, setting.unit);
 }
 
-engine::Error invalid(const SettingFacts& setting, std::string_view value, std::string hint = {}) {
+contract::Error invalid(const SettingFacts& setting, std::string_view value, std::string hint = {}) {
     return {.sqlstate = "22023",
             .message = "invalid value for parameter \"" + std::string(setting.name) + "\": \"" +
                        std::string(value) + '"',
@@ -81,7 +81,7 @@ std::optional<std::string_view> boolean_in(std::string_view value) {
 }
 
 /// "1500", "90 s" or "4MB"
-engine::Result<std::string> checked_number(const SettingFacts& setting, std::string_view value) {
+contract::Result<std::string> checked_number(const SettingFacts& setting, std::string_view value) {
     const std::string_view text = trim(value, " +");
     double number = 0;
     const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -99,9 +99,9 @@ engine::Result<std::string> checked_number(const SettingFacts& setting, std::str
     }
     const bool is_integer = setting.type == "integer";
     if (is_integer) number = std::round(number);
-    if (number < forms::number_in<double>(setting.least) ||
-        number > forms::number_in<double>(setting.most)) {
-        return unexpected(engine::Error{
+    if (number < pgtypes::number_in<double>(setting.least) ||
+        number > pgtypes::number_in<double>(setting.most)) {
+        return unexpected(contract::Error{
             .sqlstate = "22023",
             .message = std::string(value) + " is outside the valid range for parameter \"" +
                        std::string(setting.name) + "\" (" + std::string(setting.least) + " .. " +
@@ -110,7 +110,7 @@ engine::Result<std::string> checked_number(const SettingFacts& setting, std::str
     return is_integer ? std::to_string(static_cast<std::int64_t>(number)) : number_text(number);
 }
 
-engine::Result<std::string> checked_choice(const SettingFacts& setting, std::string_view value) {
+contract::Result<std::string> checked_choice(const SettingFacts& setting, std::string_view value) {
     const std::string word = lower_ascii(value);
     const std::vector<std::string> choices = setting.row().choices;
     const auto has = [&](std::string_view choice) {
@@ -131,7 +131,7 @@ engine::Result<std::string> checked_choice(const SettingFacts& setting, std::str
 /// The parts between commas, in lower case unless they are in quotes.
 std::vector<std::string> names_in(std::string_view list) {
     std::vector<std::string> names;
-    forms::Scanner scanner(list);
+    pgtypes::Scanner scanner(list);
     do {
         const std::string_view part =
             trim(scanner.take_while([](char c) { return c != ','; }), " ");
@@ -142,7 +142,7 @@ std::vector<std::string> names_in(std::string_view list) {
     return names;
 }
 
-engine::Result<std::string> checked_date_style(const SettingFacts& setting, std::string_view value,
+contract::Result<std::string> checked_date_style(const SettingFacts& setting, std::string_view value,
                                                std::string_view present) {
     std::string_view style = present.substr(0, present.find(','));
     std::string_view order;
@@ -170,7 +170,7 @@ engine::Result<std::string> checked_date_style(const SettingFacts& setting, std:
 /// All topics are in one schema. As in PostgreSQL, a path may name others that do not exist. But a
 /// client that leaves out `public` for one of them would find and change tables that it does not
 /// mean.
-engine::Result<std::string> checked_path(std::string_view value) {
+contract::Result<std::string> checked_path(std::string_view value) {
     constexpr std::array kSchemas = {"",           "public",  "$user",
                                      "pg_catalog", "pg_temp", "information_schema"};
     const std::vector<std::string> names = names_in(value);
@@ -178,7 +178,7 @@ engine::Result<std::string> checked_path(std::string_view value) {
     std::string path;
     for (const std::string& name : names) {
         if (!has_public && std::ranges::find(kSchemas, name) == kSchemas.end()) {
-            return unexpected(engine::Error{.sqlstate = "3F000",
+            return unexpected(contract::Error{.sqlstate = "3F000",
                                             .message = "schema \"" + name + "\" does not exist",
                                             .hint = "All topics are in the schema \"public\"."});
         }
@@ -191,11 +191,11 @@ engine::Result<std::string> checked_path(std::string_view value) {
     return path;
 }
 
-engine::Result<std::string> checked_by_type(const SettingFacts& setting, std::string_view value,
+contract::Result<std::string> checked_by_type(const SettingFacts& setting, std::string_view value,
                                             std::string_view present) {
     if (setting.type == "bool") {
         if (const auto boolean = boolean_in(value)) return std::string(*boolean);
-        return unexpected(engine::Error{
+        return unexpected(contract::Error{
             .sqlstate = "22023",
             .message = "parameter \"" + std::string(setting.name) + "\" requires a Boolean value"});
     }
@@ -204,26 +204,26 @@ engine::Result<std::string> checked_by_type(const SettingFacts& setting, std::st
     if (setting.name == "DateStyle") return checked_date_style(setting, value, present);
     if (setting.name == "search_path") return checked_path(value);
     if (setting.name != "client_encoding") return std::string(value);
-    if (const auto encoding = forms::encoding_named(value)) return std::string(name_of(*encoding));
+    if (const auto encoding = pgtypes::encoding_named(value)) return std::string(name_of(*encoding));
     return unexpected(
         invalid(setting, value, "There are UTF8, LATIN1, LATIN9, WIN1252 and SQL_ASCII."));
 }
 
 }  // namespace
 
-engine::Result<std::string> checked_value(const SettingFacts& setting, std::string_view value,
+contract::Result<std::string> checked_value(const SettingFacts& setting, std::string_view value,
                                           std::string_view present) {
     DLOG_TRY_ASSIGN(std::string checked, checked_by_type(setting, value, present));
     const bool is_fixed = std::ranges::find(kFixed, setting.name) != kFixed.end();
     if (!is_fixed || equal_ignoring_case(checked, setting.value)) return checked;
-    return unexpected(engine::Error{
+    return unexpected(contract::Error{
         .sqlstate = "55P02",
         .message = "parameter \"" + std::string(setting.name) + "\" cannot be changed",
         .hint = "It is always " + std::string(setting.value) + " here."});
 }
 
 std::string shown_value(const SettingFacts& setting, std::string_view value) {
-    const double number = setting.unit.empty() ? 0 : forms::number_in<double>(value).value_or(0);
+    const double number = setting.unit.empty() ? 0 : pgtypes::number_in<double>(value).value_or(0);
     if (number <= 0) return std::string(value);
     const double amount = number * own_unit_size(setting);
     for (const Unit& unit : units_of(setting)) {

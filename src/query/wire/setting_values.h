@@ -5,18 +5,18 @@
 #include <string>
 #include <string_view>
 
-#include "engine/error.h"
-#include "forms/setting_facts.h"
+#include "contract/error.h"
+#include "pgtypes/setting_facts.h"
 
 namespace dlog::wire {
 
 /// Returns the value as `pg_settings` has it. Refuses one that would promise another behaviour than
 /// the server has. `present` is the value so far, of which a DateStyle may change a part.
-[[nodiscard]] engine::Result<std::string> checked_value(const forms::SettingFacts& setting,
+[[nodiscard]] contract::Result<std::string> checked_value(const pgtypes::SettingFacts& setting,
                                                         std::string_view value,
                                                         std::string_view present);
 
 /// Returns what SHOW gives for such a value: a number has the largest unit that fits.
-[[nodiscard]] std::string shown_value(const forms::SettingFacts& setting, std::string_view value);
+[[nodiscard]] std::string shown_value(const pgtypes::SettingFacts& setting, std::string_view value);
 
 }  // namespace dlog::wire

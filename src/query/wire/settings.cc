@@ -5,15 +5,15 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
-#include "forms/fields.h"
-#include "forms/setting_facts.h"
+#include "pgtypes/fields.h"
+#include "pgtypes/setting_facts.h"
 #include "wire/output.h"
 #include "wire/setting_values.h"
 #include "wire/startup_options.h"
 
 namespace dlog::wire {
 
-using forms::SettingFacts;
+using pgtypes::SettingFacts;
 
 namespace {
 
@@ -41,16 +41,16 @@ bool is_own_name(std::string_view name) {
            name.size() <= kNameBytesMax;
 }
 
-engine::Result<void> check_context(const SettingFacts& setting) {
+contract::Result<void> check_context(const SettingFacts& setting) {
     if (setting.context == "user" || setting.context == "superuser") return {};
-    return unexpected(engine::Error{
+    return unexpected(contract::Error{
         .sqlstate = "55P02",
         .message = "parameter \"" + std::string(setting.name) + "\" cannot be changed"});
 }
 
 }  // namespace
 
-engine::Error no_such_setting(std::string_view name) {
+contract::Error no_such_setting(std::string_view name) {
     return {.sqlstate = "42704",
             .message = "unrecognized configuration parameter \"" + std::string(name) + '"'};
 }
@@ -65,7 +65,7 @@ const std::string* Settings::given(std::string_view key) const {
 
 std::optional<std::string> Settings::find(std::string_view name) const {
     const std::string* const value = given(lower_ascii(name));
-    if (const SettingFacts* const setting = forms::find_setting(name)) {
+    if (const SettingFacts* const setting = pgtypes::find_setting(name)) {
         return shown_value(*setting, value != nullptr ? *value : setting->value);
     }
     return value == nullptr ? std::nullopt : std::optional(*value);
@@ -76,13 +76,13 @@ void Settings::will_change() {
     ++version_;
 }
 
-engine::Result<void> Settings::set(std::string_view name, std::optional<std::string_view> value,
+contract::Result<void> Settings::set(std::string_view name, std::optional<std::string_view> value,
                                    bool is_local) {
     const std::string key = lower_ascii(name);
-    const SettingFacts* const setting = forms::find_setting(name);
+    const SettingFacts* const setting = pgtypes::find_setting(name);
     if (setting == nullptr && !is_own_name(name)) return unexpected(no_such_setting(name));
     if (value && value->size() > kValueBytesMax) {
-        return unexpected(engine::Error{.sqlstate = "22023",
+        return unexpected(contract::Error{.sqlstate = "22023",
                                         .message = "the value is too long",
                                         .hint = "Use at most 8192 bytes."});
     }
@@ -92,7 +92,7 @@ engine::Result<void> Settings::set(std::string_view name, std::optional<std::str
         DLOG_TRY_ASSIGN(checked, checked_value(*setting, checked, *find(key)));
     } else if (!at_start_.contains(key)) {
         if (at_start_.size() >= kOwnSettingsMax) {
-            return unexpected(engine::Error{.sqlstate = "54000",
+            return unexpected(contract::Error{.sqlstate = "54000",
                                             .message = "this session has too many settings"});
         }
         // As in PostgreSQL, it is empty and no longer unknown once the change is undone.
@@ -126,11 +126,11 @@ void Settings::end_transaction(bool is_committed) {
     ++version_;
 }
 
-std::vector<engine::Setting> Settings::rows() const {
-    std::vector<engine::Setting> rows;
-    for (const SettingFacts& setting : forms::all_settings()) {
+std::vector<contract::Setting> Settings::rows() const {
+    std::vector<contract::Setting> rows;
+    for (const SettingFacts& setting : pgtypes::all_settings()) {
         if (setting.category.empty()) continue;
-        engine::Setting& row = rows.emplace_back(setting.row());
+        contract::Setting& row = rows.emplace_back(setting.row());
         const std::string key = lower_ascii(setting.name);
         const std::string* const value = given(key);
         if (value == nullptr) continue;
@@ -144,10 +144,10 @@ std::vector<engine::Setting> Settings::rows() const {
 
 Duration Settings::statement_timeout() const {
     const std::string* const ms = given("statement_timeout");
-    return milliseconds(ms == nullptr ? 0 : forms::number_in<std::int64_t>(*ms).value_or(0));
+    return milliseconds(ms == nullptr ? 0 : pgtypes::number_in<std::int64_t>(*ms).value_or(0));
 }
 
-engine::Result<void> Settings::start(const StartupParameters& parameters) {
+contract::Result<void> Settings::start(const StartupParameters& parameters) {
     for (const auto& [name, text] : parameters) {
         if (name != "options") continue;
         DLOG_TRY_ASSIGN(const auto options, parse_options(text));

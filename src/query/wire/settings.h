@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "engine/client.h"
-#include "engine/error.h"
+#include "contract/client.h"
+#include "contract/error.h"
 
 namespace dlog::wire {
 
@@ -22,7 +22,7 @@ class Output;
 using StartupParameters = std::vector<std::pair<std::string_view, std::string_view>>;
 
 /// The error for a name that no setting has.
-[[nodiscard]] engine::Error no_such_setting(std::string_view name);
+[[nodiscard]] contract::Error no_such_setting(std::string_view name);
 
 /// Names are in any case. One with a point in it is the client's own, and takes any text.
 class Settings {
@@ -37,12 +37,12 @@ class Settings {
     /// The value as SHOW gives it. Returns nothing if there is no such setting.
     [[nodiscard]] std::optional<std::string> find(std::string_view name) const;
     /// Without a value it is reset. With `is_local` it lasts until the transaction ends.
-    [[nodiscard]] engine::Result<void> set(std::string_view name,
+    [[nodiscard]] contract::Result<void> set(std::string_view name,
                                            std::optional<std::string_view> value,
                                            bool is_local = false);
     void reset_all();
     /// The rows of `pg_settings`.
-    [[nodiscard]] std::vector<engine::Setting> rows() const;
+    [[nodiscard]] std::vector<contract::Setting> rows() const;
     /// Zero: there is none.
     [[nodiscard]] Duration statement_timeout() const;
     /// Grows whenever a value may have changed.
@@ -55,7 +55,7 @@ class Settings {
     void restore(Changes changes);
 
     /// Sets what a client's first message asks for, also in its `options`.
-    [[nodiscard]] engine::Result<void> start(const StartupParameters& parameters);
+    [[nodiscard]] contract::Result<void> start(const StartupParameters& parameters);
     /// The present values become those that RESET goes back to.
     void remember();
 

@@ -28,7 +28,7 @@ std::vector<std::string> split_words(std::string_view text) {
     return words;
 }
 
-engine::Error wrong_option(const std::string& word) {
+contract::Error wrong_option(const std::string& word) {
     return {.sqlstate = "42601",
             .message = "invalid command-line argument for server process: " + word,
             .hint = "Write options as -c name=value."};
@@ -36,7 +36,7 @@ engine::Error wrong_option(const std::string& word) {
 
 }  // namespace
 
-engine::Result<Options> parse_options(std::string_view text) {
+contract::Result<Options> parse_options(std::string_view text) {
     Options options;
     const std::vector<std::string> words = split_words(text);
     for (std::size_t at = 0; at < words.size(); ++at) {

@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/error.h"
+#include "contract/error.h"
 
 namespace dlog::wire {
 
 /// Reads `-c name=value`, `-cname=value` and `--name=value` between blanks. A backslash takes the
 /// next character as it is, also a blank.
-[[nodiscard]] engine::Result<std::vector<std::pair<std::string, std::string>>> parse_options(
+[[nodiscard]] contract::Result<std::vector<std::pair<std::string, std::string>>> parse_options(
     std::string_view text);
 
 }  // namespace dlog::wire

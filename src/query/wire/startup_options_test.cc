@@ -93,7 +93,7 @@ TEST_CASE("each setting of PostgreSQL takes the values of its type") {
     CHECK(set("standard_conforming_strings", "off") == "55P02");
     CHECK(set("app.user", "ann") == "ann");
     CHECK(set("app.user", std::string(10'000, 'x')) == "22023");
-    for (const engine::Setting& row : Settings().rows()) {
+    for (const contract::Setting& row : Settings().rows()) {
         CAPTURE(row.name);
         if (row.context == "user") CHECK(set(row.name, row.value) == Settings().find(row.name));
     }

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "ldap/ber.h"
-#include "ldap/dialogue.h"
+#include "ldap/exchange.h"
 #include "ldap/message.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,6 +1,6 @@
 #include "sasl/exchange.h"
 
-#include "sasl/disguise.h"
+#include "sasl/mock_credentials.h"
 
 namespace dlog::sasl {
 

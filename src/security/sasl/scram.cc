@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "digest/base64.h"
-#include "sasl/disguise.h"
+#include "sasl/mock_credentials.h"
 #include "sasl/saslprep.h"
 #include "sasl/scram_message.h"
 

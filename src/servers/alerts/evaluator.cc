@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "alerting/messages.h"
-#include "alerting/query_answer.h"
+#include "alerting/query_response.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
@@ -58,7 +58,7 @@ struct Evaluator::Output {
     std::vector<alerting::Message> for_webhooks;
 };
 
-Evaluator::Evaluator(const port::Ports& ports, sql::Service& sql, otlp::Store& store,
+Evaluator::Evaluator(const port::Ports& ports, supervisor::Service& sql, otlp::Store& store,
                      const Settings& settings)
     : ports_(ports), sql_(sql), store_(store), settings_(settings) {
     for (const Receiver& receiver : settings.receivers) senders_.emplace_back(ports, receiver);

@@ -20,14 +20,14 @@
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "sql/service.h"
+#include "supervisor/service.h"
 
 namespace dlog::alerts {
 
 /// Belongs to core 0. All that it is given outlives it.
 class Evaluator {
   public:
-    Evaluator(const port::Ports& ports, sql::Service& sql, otlp::Store& store,
+    Evaluator(const port::Ports& ports, supervisor::Service& sql, otlp::Store& store,
               const Settings& settings);
 
     /// Restores the alerts from their series if it does not know them, and evaluates until `halt`.
@@ -69,7 +69,7 @@ class Evaluator {
     [[nodiscard]] port::Task<void> emit(Output output);
 
     const port::Ports& ports_;
-    sql::Service& sql_;
+    supervisor::Service& sql_;
     otlp::Store& store_;
     const Settings& settings_;
     std::list<Sender> senders_;

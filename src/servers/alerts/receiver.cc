@@ -17,7 +17,7 @@
 #include "port/spawn.h"
 #include "tls/client_identity.h"
 #include "tls/secure_net.h"
-#include "web/site.h"
+#include "web/origin_policy.h"
 #include "web/user_client.h"
 
 namespace dlog::alerts {

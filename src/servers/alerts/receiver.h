@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "http/answer.h"
+#include "http/response_parser.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/task.h"

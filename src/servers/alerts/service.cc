@@ -15,13 +15,13 @@
 #include "control/cluster_side.h"
 #include "http/request_head.h"
 #include "node/first_leader.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "node/part.h"
 #include "port/clock.h"
 #include "port/disk.h"
 #include "replicas/call_kinds.h"
 #include "telemetry/tables.h"
-#include "web/json_answer.h"
+#include "web/json_response.h"
 #include "web/user_client.h"
 
 namespace dlog::alerts {
@@ -92,7 +92,7 @@ class Service::Part final : public node::Part {
     Service& service_;
 };
 
-Service::Service(node::Core& home, sql::Service& sql, otlp::Store& store, Settings settings)
+Service::Service(node::Core& home, supervisor::Service& sql, otlp::Store& store, Settings settings)
     : home_(home),
       store_(store),
       settings_(std::move(settings)),

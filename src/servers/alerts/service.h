@@ -17,7 +17,7 @@
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "sql/service.h"
+#include "supervisor/service.h"
 #include "web/route.h"
 
 namespace dlog::alerts {
@@ -26,7 +26,7 @@ namespace dlog::alerts {
 /// A node without rules has it too, to tell the alerts of the node that evaluates.
 class Service {
   public:
-    Service(node::Core& home, sql::Service& sql, otlp::Store& store, Settings settings);
+    Service(node::Core& home, supervisor::Service& sql, otlp::Store& store, Settings settings);
     Service(const Service&) = delete;
     Service& operator=(const Service&) = delete;
 

@@ -14,12 +14,12 @@
 #include "base/assert.h"
 #include "base/json.h"
 #include "base/result.h"
-#include "console/access_past.h"
+#include "console/access_history.h"
 #include "console/record_search.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "metadata/topic_name.h"
 #include "port/clock.h"
-#include "web/json_answer.h"
+#include "web/json_response.h"
 #include "web/user_client.h"
 
 namespace dlog::console {

@@ -11,8 +11,8 @@
 
 #include "base/ids.h"
 #include "console/messages/look_calls.h"
-#include "monitor/look.h"
-#include "node/view.h"
+#include "monitor/snapshot.h"
+#include "node/metadata_snapshot.h"
 
 namespace dlog::console {
 

@@ -10,7 +10,7 @@
 #include "http/accept.h"
 #include "monitor/series.h"
 #include "port/spawn.h"
-#include "web/json_answer.h"
+#include "web/json_response.h"
 
 namespace dlog::console {
 

@@ -12,7 +12,7 @@
 #include "console/reporter.h"
 #include "console/topic_routes.h"
 #include "port/clock.h"
-#include "web/json_answer.h"
+#include "web/json_response.h"
 #include "web/user_client.h"
 
 namespace dlog::console {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "monitor/look.h"
+#include "monitor/snapshot.h"
 #include "node/core.h"
 #include "port/task.h"
 #include "web/route.h"

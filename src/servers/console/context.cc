@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "web/json_answer.h"
+#include "web/json_response.h"
 
 namespace dlog::console {
 

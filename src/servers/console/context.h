@@ -13,7 +13,7 @@
 #include "console/event_stream.h"
 #include "console/record_search.h"
 #include "console/viewers.h"
-#include "console/watcher.h"
+#include "console/snapshot_poller.h"
 #include "http/response.h"
 #include "http/server.h"
 #include "monitor/report.h"

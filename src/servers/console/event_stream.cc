@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "port/clock.h"
-#include "web/json_answer.h"
+#include "web/json_response.h"
 
 namespace dlog::console {
 

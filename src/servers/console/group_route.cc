@@ -3,10 +3,10 @@
 #include <utility>
 #include <vector>
 
-#include "client/descriptions.h"
-#include "client/groups.h"
+#include "client/admin/descriptions.h"
+#include "client/admin/groups.h"
 #include "protocol/error_code.h"
-#include "web/json_answer.h"
+#include "web/json_response.h"
 #include "web/user_client.h"
 
 namespace dlog::console {

@@ -10,11 +10,11 @@
 
 #include "base/json.h"
 #include "base/result.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "console/record_list.h"
 #include "console/record_search.h"
 #include "port/clock.h"
-#include "web/json_answer.h"
+#include "web/json_response.h"
 #include "web/user_client.h"
 
 namespace dlog::console {

@@ -5,8 +5,8 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "client/admin.h"
-#include "client/overview.h"
+#include "client/admin/admin.h"
+#include "client/admin/overview.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/error_code.h"

@@ -15,7 +15,7 @@
 #include "base/time.h"
 #include "client/cluster.h"
 #include "client/error.h"
-#include "client/fetcher.h"
+#include "client/consumer/fetcher.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "record/reader.h"

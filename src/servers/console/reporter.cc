@@ -6,7 +6,7 @@
 #include "coordinators/groups.h"
 #include "kafka/api_table.h"
 #include "node/metrics.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "partition/partition.h"
 #include "port/disk.h"
 #include "replicas/call_body.h"

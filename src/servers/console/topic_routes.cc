@@ -13,16 +13,16 @@
 
 #include "base/json.h"
 #include "base/result.h"
-#include "client/admin.h"
-#include "client/descriptions.h"
-#include "client/overview.h"
-#include "client/topic_check.h"
+#include "client/admin/admin.h"
+#include "client/admin/descriptions.h"
+#include "client/admin/overview.h"
+#include "client/admin/topic_check.h"
 #include "console/live_route.h"
 #include "kafka/internal_topics.h"
 #include "metadata/topic_name.h"
 #include "port/clock.h"
 #include "sasl/json.h"
-#include "web/json_answer.h"
+#include "web/json_response.h"
 #include "web/user_client.h"
 
 namespace dlog::console {

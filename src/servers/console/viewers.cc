@@ -6,8 +6,8 @@
 #include "base/decimal.h"
 #include "base/json.h"
 #include "console/files.h"
-#include "kafka/permission.h"
-#include "monitor/problems.h"
+#include "kafka/authorization.h"
+#include "monitor/health_checks.h"
 #include "monitor/report_json.h"
 
 namespace dlog::console {

@@ -13,7 +13,7 @@
 #include "base/buffer.h"
 #include "base/time.h"
 #include "monitor/report.h"
-#include "monitor/sight.h"
+#include "monitor/visible_scope.h"
 #include "node/core.h"
 
 namespace dlog::console {

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "control/own_topic.h"
+#include "control/internal_topic.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "port/clock.h"

@@ -3,10 +3,10 @@
 
 #include <vector>
 
-#include "guard/door.h"
+#include "guard/acceptor.h"
 #include "node/core.h"
 #include "node/listener.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "port/net.h"
 #include "port/task.h"
 

@@ -1,6 +1,6 @@
 #include "kafka/addresses.h"
 
-#include "kafka/inner_net.h"
+#include "kafka/internal_net.h"
 #include "kafka/request.h"
 #include "metadata/nodes.h"
 #include "node/core.h"

@@ -6,7 +6,7 @@
 
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
-#include "kafka/inner_fetch.h"
+#include "kafka/internal_fetch.h"
 #include "kafka/request.h"
 #include "node/core.h"
 #include "node/peer_address.h"

@@ -19,7 +19,7 @@
 #include "kafka/fetch_session.h"
 #include "kafka/frame_reader.h"
 #include "kafka/request.h"
-#include "kafka/sign_in.h"
+#include "kafka/authentication.h"
 #include "node/listener.h"
 #include "node/metrics.h"
 #include "port/clock.h"

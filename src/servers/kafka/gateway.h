@@ -10,7 +10,7 @@
 #include "base/ids.h"
 #include "control/messages/node_calls.h"
 #include "guard/core_guard.h"
-#include "guard/door.h"
+#include "guard/acceptor.h"
 #include "guard/open_connections.h"
 #include "kafka/connection.h"
 #include "kafka/fetch_session.h"

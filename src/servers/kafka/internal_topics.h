@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "node/view.h"
+#include "node/metadata_snapshot.h"
 #include "record/reader.h"
 
 namespace dlog::kafka {

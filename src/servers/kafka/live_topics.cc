@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "access/caller_text.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "kafka/request.h"
 #include "metadata/config_definition.h"
 #include "record/expectation.h"

@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "metadata/controller.h"
-#include "node/view.h"
+#include "node/metadata_snapshot.h"
 #include "record/reader.h"
 
 namespace dlog::kafka {

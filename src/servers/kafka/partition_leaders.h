@@ -15,7 +15,7 @@
 #include "base/ids.h"
 #include "consensus/raft/journal.h"
 #include "kafka/addresses.h"
-#include "node/view.h"
+#include "node/metadata_snapshot.h"
 #include "partition/partition.h"
 #include "port/task.h"
 #include "protocol/error_code.h"

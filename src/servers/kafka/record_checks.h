@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kafka/record_errors.h"
-#include "node/view.h"
+#include "node/metadata_snapshot.h"
 #include "record/reader.h"
 #include "record/validate.h"
 #include "storage/latest_records.h"

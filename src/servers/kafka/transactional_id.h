@@ -1,4 +1,4 @@
-/// A client's rights on transactional ids: the part of permission.h that few requests need.
+/// A client's rights on transactional ids: the part of authorization.h that few requests need.
 #pragma once
 
 #include <string_view>

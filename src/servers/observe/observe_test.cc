@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "monitor/testing_looks.h"
+#include "monitor/testing_snapshots.h"
 #include "observe/log_tap.h"
 #include "observe/scraper.h"
 #include "observe/testing_rows.h"

@@ -8,7 +8,7 @@
 #include "kafka/gateway.h"
 #include "kafka/tracer.h"
 #include "node/core.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "observe/origin.h"
 #include "observe/request_spans.h"
 #include "port/entropy.h"

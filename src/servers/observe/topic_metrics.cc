@@ -12,7 +12,7 @@
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "node/metrics.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "partition/partition.h"
 
 namespace dlog::observe {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "access/principal.h"
-#include "monitor/look.h"
-#include "monitor/sight.h"
+#include "monitor/snapshot.h"
+#include "monitor/visible_scope.h"
 #include "port/disk.h"
 #include "port/task.h"
 

@@ -7,8 +7,8 @@
 
 #include "base/log.h"
 #include "base/result.h"
-#include "client/admin.h"
-#include "client/delete_records.h"
+#include "client/admin/admin.h"
+#include "client/admin/delete_records.h"
 #include "metadata/topic_name.h"
 #include "node/first_leader.h"
 #include "port/clock.h"

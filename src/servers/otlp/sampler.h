@@ -11,7 +11,7 @@
 #include "base/ids.h"
 #include "client/cluster.h"
 #include "client/error.h"
-#include "client/fetcher.h"
+#include "client/consumer/fetcher.h"
 #include "node/core.h"
 #include "otlp/counts.h"
 #include "otlp/store.h"

@@ -1,7 +1,7 @@
 #include "postgres/cancel_keys.h"
 
 #include "base/assert.h"
-#include "sql/process_numbers.h"
+#include "supervisor/backend_pids.h"
 
 namespace dlog::postgres {
 
@@ -10,13 +10,13 @@ wire::CancelRequest CancelKeys::add(NodeId node, std::uint64_t random) {
     const auto secret = static_cast<std::int32_t>(random);
     std::int32_t process = 0;
     do {
-        last_serial_ = last_serial_ % sql::kClientSerialsMost + 1;
-        process = sql::process_number(node, last_serial_);
+        last_serial_ = last_serial_ % supervisor::kClientSerialsMost + 1;
+        process = supervisor::process_number(node, last_serial_);
     } while (!entries_.emplace(process, Entry{.secret = secret}).second);
     return {.process = process, .secret = secret};
 }
 
-void CancelKeys::set_session(const wire::CancelRequest& key, sql::Session& session) {
+void CancelKeys::set_session(const wire::CancelRequest& key, supervisor::Session& session) {
     const std::lock_guard lock(mutex_);
     const auto found = entries_.find(key.process);
     DLOG_ASSERT(found != entries_.end() && found->second.session == nullptr, key.process);
@@ -38,7 +38,7 @@ void CancelKeys::cancel(const wire::CancelRequest& key) {
     const std::lock_guard lock(mutex_);
     const auto found = entries_.find(key.process);
     if (found == entries_.end() || found->second.secret != key.secret) return;
-    sql::Session* const session = found->second.session;
+    supervisor::Session* const session = found->second.session;
     if (session != nullptr) session->interrupt(wire::Interrupt::kRequested);
 }
 

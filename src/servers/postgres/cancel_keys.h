@@ -6,7 +6,7 @@
 #include <mutex>
 
 #include "base/ids.h"
-#include "sql/service.h"
+#include "supervisor/service.h"
 #include "wire/messages.h"
 
 namespace dlog::postgres {
@@ -18,7 +18,7 @@ class CancelKeys {
     /// Makes the key of a session that is about to open, whose client is told it.
     [[nodiscard]] wire::CancelRequest add(NodeId node, std::uint64_t random);
     /// The key interrupts `session` from now on, until `clear_session`.
-    void set_session(const wire::CancelRequest& key, sql::Session& session);
+    void set_session(const wire::CancelRequest& key, supervisor::Session& session);
     void clear_session(const wire::CancelRequest& key);
     /// Another session may get the process number from now on.
     void remove(const wire::CancelRequest& key);
@@ -28,7 +28,7 @@ class CancelKeys {
   private:
     struct Entry {
         std::int32_t secret = 0;
-        sql::Session* session = nullptr;  ///< null before it has opened
+        supervisor::Session* session = nullptr;  ///< null before it has opened
     };
     std::mutex mutex_;
     std::int32_t last_serial_ = 0;

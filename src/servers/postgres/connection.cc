@@ -33,7 +33,7 @@ void ClientConnection::Interrupter::fired() {
     clock_.arm(*this, clock_.now() + milliseconds(100));
 }
 
-ClientConnection::ClientConnection(guard::CoreGuard& guard, Client client, sql::Session& session)
+ClientConnection::ClientConnection(guard::CoreGuard& guard, Client client, supervisor::Session& session)
     : guard_(guard),
       core_(guard.core),
       connection_(std::move(client.connection)),

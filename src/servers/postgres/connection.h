@@ -10,7 +10,7 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "postgres/startup_phase.h"
-#include "sql/service.h"
+#include "supervisor/service.h"
 #include "wire/error.h"
 #include "wire/frames.h"
 #include "wire/output.h"
@@ -26,7 +26,7 @@ class ClientConnection {
     static constexpr Duration kIdleMost = seconds(3600);
 
     /// `session` has not been used yet, and outlives the connection.
-    ClientConnection(guard::CoreGuard& guard, Client client, sql::Session& session);
+    ClientConnection(guard::CoreGuard& guard, Client client, supervisor::Session& session);
     ClientConnection(const ClientConnection&) = delete;
     ClientConnection& operator=(const ClientConnection&) = delete;
     ~ClientConnection();
@@ -40,12 +40,12 @@ class ClientConnection {
     /// Interrupts what runs, again and again until it has ended: one statement may follow another.
     class Interrupter final : public port::Timer {
       public:
-        Interrupter(port::Clock& clock, sql::Session& session) : clock_(clock), session_(session) {}
+        Interrupter(port::Clock& clock, supervisor::Session& session) : clock_(clock), session_(session) {}
         void fired() override;
 
       private:
         port::Clock& clock_;
-        sql::Session& session_;
+        supervisor::Session& session_;
     };
 
     static port::Task<void> read_ahead(ClientConnection* self);
@@ -67,7 +67,7 @@ class ClientConnection {
     const port::ConnectionPtr connection_;
     const std::string user_;
     const Instant ends_;
-    sql::Session& session_;
+    supervisor::Session& session_;
     Interrupter interrupter_;
     Duration statement_timeout_;
 

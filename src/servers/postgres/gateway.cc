@@ -14,7 +14,7 @@
 
 namespace dlog::postgres {
 
-Gateway::Gateway(node::Core& core, sql::Service& service, CancelKeys& keys, StartupRules rules)
+Gateway::Gateway(node::Core& core, supervisor::Service& service, CancelKeys& keys, StartupRules rules)
     : guard_(core.part<guard::CoreGuard>()),
       service_(service),
       keys_(keys),

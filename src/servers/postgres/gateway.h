@@ -4,14 +4,14 @@
 #include <optional>
 
 #include "guard/core_guard.h"
-#include "guard/door.h"
+#include "guard/acceptor.h"
 #include "guard/open_connections.h"
 #include "node/part.h"
 #include "port/task.h"
 #include "postgres/cancel_keys.h"
 #include "postgres/connection.h"
 #include "postgres/startup_phase.h"
-#include "sql/service.h"
+#include "supervisor/service.h"
 
 namespace dlog::postgres {
 
@@ -20,7 +20,7 @@ class Gateway final : public node::Part {
   public:
     /// `service` and `keys` outlive it; the keys are those of all cores. `rules` are for clients
     /// that come in by the door.
-    Gateway(node::Core& core, sql::Service& service, CancelKeys& keys, StartupRules rules);
+    Gateway(node::Core& core, supervisor::Service& service, CancelKeys& keys, StartupRules rules);
 
     void close() override;
     void release() override { door_.reset(); }
@@ -35,7 +35,7 @@ class Gateway final : public node::Part {
                                   StartupRules rules);
 
     guard::CoreGuard& guard_;
-    sql::Service& service_;
+    supervisor::Service& service_;
     CancelKeys& keys_;
     std::optional<guard::Door> door_;
     guard::OpenConnections<ClientConnection> connections_;

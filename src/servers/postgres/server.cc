@@ -9,7 +9,7 @@
 
 namespace dlog::postgres {
 
-Server::Server(sql::Service& service, std::optional<node::Listener> listener) : service_(service) {
+Server::Server(supervisor::Service& service, std::optional<node::Listener> listener) : service_(service) {
     if (!listener) return;
     rules_ = {.asks_to_sign_in = asks_to_sign_in(listener->protocol),
               .needs_encryption = is_encrypted(listener->protocol)};

@@ -10,7 +10,7 @@
 #include "postgres/cancel_keys.h"
 #include "postgres/gateway.h"
 #include "postgres/startup_phase.h"
-#include "sql/service.h"
+#include "supervisor/service.h"
 
 namespace dlog::postgres {
 
@@ -21,7 +21,7 @@ class Server {
     /// `service` has the sessions, and outlives the gateways, as this does. The protocol of
     /// `listener` says whether its clients sign in, and have to encrypt; without one, connections
     /// come from Kafka's port alone.
-    Server(sql::Service& service, std::optional<node::Listener> listener);
+    Server(supervisor::Service& service, std::optional<node::Listener> listener);
     Server(const Server&) = delete;
     Server& operator=(const Server&) = delete;
 
@@ -34,7 +34,7 @@ class Server {
     [[nodiscard]] port::Task<port::NetResult<port::Endpoint>> open(node::Core* home);
 
   private:
-    sql::Service& service_;
+    supervisor::Service& service_;
     StartupRules rules_;
     std::vector<node::Listener> listeners_;  ///< one or none
     CancelKeys keys_;

@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "guard/sign_in.h"
+#include "guard/authentication.h"
 #include "node/core.h"
 #include "port/close_after.h"
 #include "port/secured.h"

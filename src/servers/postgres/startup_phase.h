@@ -10,7 +10,7 @@
 #include "access/principal.h"
 #include "base/time.h"
 #include "guard/core_guard.h"
-#include "guard/door.h"
+#include "guard/acceptor.h"
 #include "port/net.h"
 #include "port/task.h"
 #include "postgres/cancel_keys.h"

@@ -12,8 +12,8 @@
 #include "base/bytes.h"
 #include "http/request_head.h"
 #include "port/clock.h"
-#include "web/answer_stream.h"
-#include "web/json_answer.h"
+#include "web/response_stream.h"
+#include "web/json_response.h"
 #include "wire/frames.h"
 
 namespace dlog::web {
@@ -26,7 +26,7 @@ constexpr Duration kTimeLimit = seconds(120);
 
 /// Runs the request until its response is made. The error is the response if the engine made none.
 port::Task<std::expected<std::unique_ptr<AnswerStream>, api::Response>> run_request(
-    sql::Service* service, port::Spawn* home, access::Caller caller, api::Request request,
+    supervisor::Service* service, port::Spawn* home, access::Caller caller, api::Request request,
     std::shared_ptr<port::StopSignal> gone) {
     const std::string path = request.path;
     const auto asked = api::parse_duration_or_seconds(request.parameter("timeout"));
@@ -47,7 +47,7 @@ http::Response response_of(std::string_view path, api::Response made) {
     return json_answer(std::move(made.body), made.status);
 }
 
-port::Task<http::Response> handle_api(sql::Service* service, const port::Ports* home,
+port::Task<http::Response> handle_api(supervisor::Service* service, const port::Ports* home,
                                       http::Request request, access::Caller caller) {
     const std::string& path = request.head.path;
     api::Request asked{.path = path, .now = home->clock.wall_now()};
@@ -72,7 +72,7 @@ port::Task<http::Response> handle_api(sql::Service* service, const port::Ports* 
 
 }  // namespace
 
-Route api_route(sql::Service& service, const port::Ports& home, std::string method,
+Route api_route(supervisor::Service& service, const port::Ports& home, std::string method,
                 std::string path) {
     const std::size_t body_bytes_max = method == "POST" ? kFormBytesMax : 0;
     return {.method = std::move(method),
@@ -83,7 +83,7 @@ Route api_route(sql::Service& service, const port::Ports& home, std::string meth
             }};
 }
 
-port::Task<api::Response> ask_api(sql::Service* service, port::Spawn* home, access::Caller caller,
+port::Task<api::Response> ask_api(supervisor::Service* service, port::Spawn* home, access::Caller caller,
                                   api::Request request, std::shared_ptr<port::StopSignal> gone) {
     const std::string path = request.path;
     if (gone == nullptr) gone = std::make_shared<port::StopSignal>();

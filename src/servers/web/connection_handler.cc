@@ -9,7 +9,7 @@
 #include "web/authorization.h"
 #include "web/cookie.h"
 #include "web/gateway.h"
-#include "web/sign_in.h"
+#include "web/authentication.h"
 
 namespace dlog::web {
 

@@ -11,7 +11,7 @@
 #include "access/principal.h"
 #include "base/time.h"
 #include "digest/hash.h"
-#include "guard/door.h"
+#include "guard/acceptor.h"
 #include "guard/memory_budget.h"
 #include "http/server.h"
 #include "port/task.h"

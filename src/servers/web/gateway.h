@@ -6,14 +6,14 @@
 #include <vector>
 
 #include "guard/core_guard.h"
-#include "guard/door.h"
+#include "guard/acceptor.h"
 #include "http/server.h"
 #include "node/listener.h"
 #include "port/net.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "web/route.h"
-#include "web/site.h"
+#include "web/origin_policy.h"
 
 namespace dlog::web {
 

@@ -7,12 +7,12 @@
 #include "base/trim.h"
 #include "iceberg/catalog.h"
 #include "iceberg/file_names.h"
-#include "kafka/permission.h"
-#include "node/view.h"
+#include "kafka/authorization.h"
+#include "node/metadata_snapshot.h"
 #include "port/clock.h"
 #include "port/disk.h"
-#include "sql/column_policy.h"
-#include "sql/topic_identity.h"
+#include "supervisor/column_policy.h"
+#include "supervisor/requests/topic_identity.h"
 
 namespace dlog::web {
 namespace {
@@ -58,7 +58,7 @@ Response list_tables(const node::Core& core, const access::Caller& caller) {
     std::vector<std::string> names;
     for (const auto& [name, topic] : core.view->state().topics()) {
         const node::TopicView* const view = core.view->find(topic->id);
-        if (view != nullptr && sql::is_iceberg_table(*view) &&
+        if (view != nullptr && supervisor::is_iceberg_table(*view) &&
             may_access_topic(core, caller, Operation::kDescribe, topic->name))
             names.push_back(topic->name);
     }
@@ -76,7 +76,7 @@ std::expected<std::string, Response> find_table(const node::Core& core,
     if (!may_access_topic(core, caller, Operation::kRead, name))
         return std::unexpected(
             refuse(403, "ForbiddenException", "You may not read the topic " + name + "."));
-    if (sql::is_iceberg_table(*topic)) return sql::id_text(topic->topic->id);
+    if (supervisor::is_iceberg_table(*topic)) return supervisor::id_text(topic->topic->id);
     return std::unexpected(refuse(
         404, "NoSuchTableException",
         "The topic " + name + " is not an Iceberg table. To make it one, run: dlog topic alter " +

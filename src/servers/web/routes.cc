@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "http/response.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "web/api_route.h"
 #include "web/iceberg_route.h"
 #include "web/proof_route.h"
-#include "web/sign_in.h"
+#include "web/authentication.h"
 #include "web/sparql_route.h"
 #include "web/sql_route.h"
 
@@ -52,7 +52,7 @@ port::Task<http::Response> text_response(int status, std::string text) {
 
 }  // namespace
 
-std::vector<Route> routes(node::Core& home, sql::Service& sql, const std::string& iceberg_folder,
+std::vector<Route> routes(node::Core& home, supervisor::Service& sql, const std::string& iceberg_folder,
                           Status status) {
     return {metrics_route(status),
             {.method = "GET",

@@ -7,7 +7,7 @@
 
 #include "node/core.h"
 #include "port/task.h"
-#include "sql/service.h"
+#include "supervisor/service.h"
 #include "web/route.h"
 
 namespace dlog::web {
@@ -25,7 +25,7 @@ struct Status {
 
 /// `home` is the core that serves HTTP; it outlives the routes, and so does `sql`.
 /// `iceberg_folder` is where the engine publishes Iceberg's tables.
-[[nodiscard]] std::vector<Route> routes(node::Core& home, sql::Service& sql,
+[[nodiscard]] std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
                                         const std::string& iceberg_folder, Status status);
 
 }  // namespace dlog::web

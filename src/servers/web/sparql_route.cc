@@ -14,7 +14,7 @@
 #include "kafka/compute_pool.h"
 #include "sparql/parser.h"
 #include "sparql/results.h"
-#include "web/answer_stream.h"
+#include "web/response_stream.h"
 #include "web/large_text.h"
 #include "wire/frames.h"
 
@@ -172,7 +172,7 @@ std::expected<Form, Response> form_of(const Question& question, const http::Requ
     return form;
 }
 
-port::Task<Response> answer_query(sql::Service* service, node::Core* home, http::Request request,
+port::Task<Response> answer_query(supervisor::Service* service, node::Core* home, http::Request request,
                                   access::Caller caller, Question question, std::string statement) {
     // A long text takes longer to parse than the core's loop may stand still.
     std::expected<Form, Response> form;
@@ -188,7 +188,7 @@ port::Task<Response> answer_query(sql::Service* service, node::Core* home, http:
     co_return response;
 }
 
-port::Task<Response> answer_update(sql::Service* service, port::Spawn* home, http::Request request,
+port::Task<Response> answer_update(supervisor::Service* service, port::Spawn* home, http::Request request,
                                    access::Caller caller, std::string statement) {
     auto done = co_await run_statement(
         service, home, std::move(caller),
@@ -201,7 +201,7 @@ port::Task<Response> answer_update(sql::Service* service, port::Spawn* home, htt
                        .body = "{\"changed\":" + std::to_string(*changed) + "}\n"};
 }
 
-port::Task<Response> handle_sparql(sql::Service* service, node::Core* home, http::Request request,
+port::Task<Response> handle_sparql(supervisor::Service* service, node::Core* home, http::Request request,
                                    access::Caller caller) {
     std::expected<Question, Response> question;
     std::string statement;
@@ -220,7 +220,7 @@ port::Task<Response> handle_sparql(sql::Service* service, node::Core* home, http
 
 }  // namespace
 
-Route sparql_route(sql::Service& service, node::Core& home, std::string method) {
+Route sparql_route(supervisor::Service& service, node::Core& home, std::string method) {
     const bool has_body = method == "POST";
     return {.method = std::move(method),
             .path = std::string(kSparqlPath),

@@ -4,12 +4,12 @@
 #include <string>
 
 #include "node/core.h"
-#include "sql/service.h"
+#include "supervisor/service.h"
 #include "web/route.h"
 
 namespace dlog::web {
 
 /// For `method` GET, which takes queries only, or POST. `service` outlives it.
-[[nodiscard]] Route sparql_route(sql::Service& service, node::Core& home, std::string method);
+[[nodiscard]] Route sparql_route(supervisor::Service& service, node::Core& home, std::string method);
 
 }  // namespace dlog::web

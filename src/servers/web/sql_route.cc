@@ -8,8 +8,8 @@
 #include "http/accept.h"
 #include "http/response.h"
 #include "port/clock.h"
-#include "web/answer_stream.h"
-#include "web/json_answer.h"
+#include "web/response_stream.h"
+#include "web/json_response.h"
 #include "web/large_text.h"
 #include "wire/frames.h"
 
@@ -34,7 +34,7 @@ constexpr RowEncoding kShapes[] = {
     {"application/vnd.apache.arrow.stream", wire::RowFormat::kArrow},
 };
 
-port::Task<http::Response> handle_sql(sql::Service* service, const port::Ports* home,
+port::Task<http::Response> handle_sql(supervisor::Service* service, const port::Ports* home,
                                       http::Request request, access::Caller caller) {
     const std::string* const accept = request.head.header("accept");
     const RowEncoding* const shape = http::most_wanted(kShapes, accept == nullptr ? "" : *accept);
@@ -59,7 +59,7 @@ port::Task<http::Response> handle_sql(sql::Service* service, const port::Ports* 
 }
 
 /// The query is the body; `graph` and `params` stand in the address.
-port::Task<http::Response> answer_cypher(sql::Service* service, node::Core* home,
+port::Task<http::Response> answer_cypher(supervisor::Service* service, node::Core* home,
                                          http::Request request, access::Caller caller) {
     const std::string* const graph = request.head.parameter("graph");
     const std::string* const parameters = request.head.parameter("params");
@@ -74,7 +74,7 @@ port::Task<http::Response> answer_cypher(sql::Service* service, node::Core* home
     co_return co_await handle_sql(service, &home->ports, std::move(request), std::move(caller));
 }
 
-port::Task<http::Response> subscribe(sql::Service* service, const port::Ports* home,
+port::Task<http::Response> subscribe(supervisor::Service* service, const port::Ports* home,
                                      http::Request request, access::Caller caller) {
     const std::string* const query = request.head.parameter("query");
     const std::string* const snapshot = request.head.parameter("snapshot");
@@ -97,7 +97,7 @@ port::Task<http::Response> subscribe(sql::Service* service, const port::Ports* h
 
 }  // namespace
 
-Route subscribe_route(sql::Service& service, const port::Ports& home) {
+Route subscribe_route(supervisor::Service& service, const port::Ports& home) {
     return {.method = "GET",
             .path = "/v1/subscribe",
             .answer = [&service, &home](http::Request request, access::Caller caller) {
@@ -105,7 +105,7 @@ Route subscribe_route(sql::Service& service, const port::Ports& home) {
             }};
 }
 
-Route cypher_route(sql::Service& service, node::Core& home) {
+Route cypher_route(supervisor::Service& service, node::Core& home) {
     return {.method = "POST",
             .path = "/v1/cypher",
             .body_bytes_max = kStatementBytesMax,
@@ -114,7 +114,7 @@ Route cypher_route(sql::Service& service, node::Core& home) {
             }};
 }
 
-Route sql_route(sql::Service& service, const port::Ports& home) {
+Route sql_route(supervisor::Service& service, const port::Ports& home) {
     return {.method = "POST",
             .path = "/v1/sql",
             .body_bytes_max = kStatementBytesMax,

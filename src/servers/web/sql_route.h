@@ -3,7 +3,7 @@
 
 #include "node/core.h"
 #include "port/ports.h"
-#include "sql/service.h"
+#include "supervisor/service.h"
 #include "web/route.h"
 
 namespace dlog::web {
@@ -11,10 +11,10 @@ namespace dlog::web {
 /// `POST /v1/sql` runs the statement in the body. The answer has the format that `Accept` asks for:
 /// JSON, newline-delimited JSON, rows with an end, CSV, Parquet or Arrow. With `at=TIME` it reads
 /// the past. `service` and `home` outlive the route.
-[[nodiscard]] Route sql_route(sql::Service& service, const port::Ports& home);
+[[nodiscard]] Route sql_route(supervisor::Service& service, const port::Ports& home);
 /// `POST /v1/cypher?graph=NAME` asks a graph in openCypher, as `sql_route` asks tables.
-[[nodiscard]] Route cypher_route(sql::Service& service, node::Core& home);
+[[nodiscard]] Route cypher_route(supervisor::Service& service, node::Core& home);
 /// `GET /v1/subscribe?query=SELECT...`: the changes of the query's rows, as server-sent events.
-[[nodiscard]] Route subscribe_route(sql::Service& service, const port::Ports& home);
+[[nodiscard]] Route subscribe_route(supervisor::Service& service, const port::Ports& home);
 
 }  // namespace dlog::web

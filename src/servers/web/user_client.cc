@@ -3,10 +3,10 @@
 #include <string>
 
 #include "kafka/gateway.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "port/spawn.h"
 #include "protocol/error_code.h"
-#include "web/json_answer.h"
+#include "web/json_response.h"
 
 namespace dlog::web {
 

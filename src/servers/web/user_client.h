@@ -12,7 +12,7 @@
 #include "client/cluster.h"
 #include "client/error.h"
 #include "http/response.h"
-#include "kafka/inner_net.h"
+#include "kafka/internal_net.h"
 #include "node/core.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"

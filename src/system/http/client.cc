@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "http/answer.h"
+#include "http/response_parser.h"
 #include "http/request_head.h"
 #include "port/clock.h"
 #include "port/close_after.h"

@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "base/text.h"
-#include "objects/folder.h"
+#include "objects/directory.h"
 #include "objects/s3.h"
 #include "objects/s3_settings.h"
 #include "port/disk.h"

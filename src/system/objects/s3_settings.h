@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "http/answer.h"
+#include "http/response_parser.h"
 #include "objects/open.h"
 #include "objects/signature.h"
 #include "objects/store.h"

@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 #include "base/result.h"
-#include "objects/folder.h"
+#include "objects/directory.h"
 #include "objects/open.h"
 #include "objects/s3.h"
 #include "objects/testing_bucket.h"

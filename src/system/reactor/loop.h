@@ -16,7 +16,7 @@
 #include "base/ids.h"
 #include "port/sync.h"
 #include "reactor/clock.h"
-#include "reactor/fair_line.h"
+#include "reactor/fair_queue.h"
 #include "reactor/mailbox.h"
 #include "reactor/pool.h"
 

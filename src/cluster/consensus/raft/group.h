@@ -24,7 +24,7 @@
 #include "consensus/raft/message.h"
 #include "consensus/raft/progress.h"
 #include "consensus/raft/refill.h"
-#include "consensus/raft/rescue.h"
+#include "consensus/raft/unclean_recovery.h"
 #include "consensus/raft/spread.h"
 
 namespace dlog::consensus::raft {

@@ -19,7 +19,7 @@
 #include "consensus/error.h"
 #include "consensus/raft/effects.h"
 #include "consensus/raft/history.h"
-#include "consensus/raft/rescue.h"
+#include "consensus/raft/unclean_recovery.h"
 
 namespace dlog::consensus::raft {
 

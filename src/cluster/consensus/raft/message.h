@@ -7,7 +7,7 @@
 
 #include "base/ids.h"
 #include "consensus/raft/history.h"
-#include "consensus/raft/rescue.h"
+#include "consensus/raft/unclean_recovery.h"
 
 namespace dlog::consensus::raft {
 
@@ -107,7 +107,7 @@ struct Resigned {
 using Message =
     std::variant<VoteRequest, VoteReply, Append, AppendReply, Install, TimeoutNow, Resigned>;
 
-/// The rescue after which the sender's group began (rescue.h).
+/// The rescue after which the sender's group began (unclean_recovery.h).
 [[nodiscard]] inline RescueId rescue_of(const Message& message) {
     return std::visit([](const auto& one) { return one.rescue; }, message);
 }

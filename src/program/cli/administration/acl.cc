@@ -15,11 +15,11 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "cli/administration/acl_words.h"
+#include "cli/administration/acl_arguments.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "client/access.h"
+#include "client/admin/access.h"
 #include "protocol/error_code.h"
 
 namespace dlog::cli {

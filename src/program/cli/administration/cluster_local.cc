@@ -24,7 +24,7 @@
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "server/own_program.h"
+#include "server/executable.h"
 #include "server/serve.h"
 #include "tls/cluster_secret.h"
 

@@ -12,8 +12,8 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/settings.h"
-#include "client/admin.h"
-#include "client/descriptions.h"
+#include "client/admin/admin.h"
+#include "client/admin/descriptions.h"
 
 namespace dlog::cli {
 

@@ -16,9 +16,9 @@
 #include "cli/settings.h"
 #include "cli/start_point.h"
 #include "cli/table.h"
-#include "client/admin.h"
-#include "client/descriptions.h"
-#include "client/groups.h"
+#include "client/admin/admin.h"
+#include "client/admin/descriptions.h"
+#include "client/admin/groups.h"
 #include "port/clock.h"
 
 namespace dlog::cli {

@@ -15,7 +15,7 @@
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "client/quotas.h"
+#include "client/admin/quotas.h"
 #include "server/config.h"
 
 namespace dlog::cli {

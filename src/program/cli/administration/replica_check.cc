@@ -8,9 +8,9 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/session.h"
-#include "client/admin.h"
-#include "client/overview.h"
-#include "client/replica_ends.h"
+#include "client/admin/admin.h"
+#include "client/admin/overview.h"
+#include "client/admin/replica_ends.h"
 #include "port/clock.h"
 
 namespace dlog::cli {

@@ -12,7 +12,7 @@
 #include "cli/administration/replica_check.h"
 #include "cli/session.h"
 #include "cli/text.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/outcome.h"
 #include "metadata/topic_name.h"
 #include "port/clock.h"

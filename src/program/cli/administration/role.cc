@@ -8,12 +8,12 @@
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/administration/acl_words.h"
+#include "cli/administration/acl_arguments.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/access.h"
+#include "client/admin/access.h"
 
 namespace dlog::cli {
 

@@ -10,12 +10,12 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "cli/administration/acl_words.h"
+#include "cli/administration/acl_arguments.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/tokens.h"
+#include "client/admin/tokens.h"
 
 namespace dlog::cli {
 

@@ -14,9 +14,9 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/settings.h"
-#include "client/admin.h"
-#include "client/descriptions.h"
-#include "client/topic_check.h"
+#include "client/admin/admin.h"
+#include "client/admin/descriptions.h"
+#include "client/admin/topic_check.h"
 
 namespace dlog::cli {
 

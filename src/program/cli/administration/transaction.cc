@@ -15,7 +15,7 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "client/partition_text.h"
-#include "client/transaction_admin.h"
+#include "client/admin/transaction_admin.h"
 #include "port/clock.h"
 
 namespace dlog::cli {

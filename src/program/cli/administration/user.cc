@@ -17,7 +17,7 @@
 #include "cli/prompt.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/access.h"
+#include "client/admin/access.h"
 
 namespace dlog::cli {
 

@@ -18,9 +18,9 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/admin.h"
-#include "client/groups.h"
-#include "client/overview.h"
+#include "client/admin/admin.h"
+#include "client/admin/groups.h"
+#include "client/admin/overview.h"
 #include "metadata/config_definition.h"
 #include "schema/live.h"
 

@@ -11,7 +11,7 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/access.h"
+#include "client/admin/access.h"
 
 namespace dlog::cli {
 

@@ -15,7 +15,7 @@
 #include "cli/files/log_dump.h"
 #include "cli/files/segment_scan.h"
 #include "consensus/raft/journal.h"
-#include "node/data_folder.h"
+#include "node/data_directory.h"
 #include "record/builder.h"
 #include "sealing/keyring.h"
 #include "storage/checkpoint.h"

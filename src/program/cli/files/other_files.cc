@@ -10,7 +10,7 @@
 #include "consensus/raft/journal.h"
 #include "ledger/signed_file.h"
 #include "ledger/tree_files.h"
-#include "node/data_folder.h"
+#include "node/data_directory.h"
 #include "proof/keys.h"
 #include "sealing/keyring.h"
 

@@ -15,10 +15,10 @@
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
-#include "cli/sql/answers.h"
+#include "cli/sql/results.h"
 #include "cli/terminal.h"
 #include "client/sql_session.h"
-#include "cypher/statements.h"
+#include "cypher/parser/statements.h"
 #include "rows/printer.h"
 
 namespace dlog::cli {

@@ -11,7 +11,7 @@
 #include "base/ascii.h"
 #include "base/json.h"
 #include "base/result.h"
-#include "cypher/interpreter.h"
+#include "cypher/interpreter/interpreter.h"
 #include "cypher/json.h"
 
 namespace dlog::cli {

@@ -22,11 +22,11 @@
 #include "cli/progress.h"
 #include "cli/records/line_source.h"
 #include "cli/session.h"
-#include "cli/sql/answers.h"
+#include "cli/sql/results.h"
 #include "cli/text.h"
 #include "cli/text_files.h"
 #include "client/key_reader.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "client/sql_session.h"
 #include "port/clock.h"
 

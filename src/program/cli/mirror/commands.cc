@@ -15,15 +15,15 @@
 #include "base/time_text.h"
 #include "cli/exit_code.h"
 #include "cli/mirror/follow.h"
-#include "cli/mirror/two_sites.h"
+#include "cli/mirror/cluster_pair.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
 #include "client/partition_text.h"
-#include "mirror/rejoin.h"
+#include "mirror/failback.h"
 #include "mirror/status.h"
 #include "mirror/survey.h"
-#include "mirror/takeover.h"
+#include "mirror/failover.h"
 
 namespace dlog::cli {
 

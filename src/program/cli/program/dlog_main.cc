@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "cli/program/run.h"
-#include "server/own_program.h"
+#include "server/executable.h"
 
 /// From cmake/commit.cmake.
 extern const char kDlogCommit[];

@@ -12,7 +12,7 @@
 #include "cli/administration/acl.h"
 #include "cli/administration/alerts.h"
 #include "cli/administration/cluster.h"
-#include "cli/administration/cluster_rescue.h"
+#include "cli/administration/cluster_recovery.h"
 #include "cli/administration/config.h"
 #include "cli/administration/group.h"
 #include "cli/administration/quota.h"

@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
-#include "cli/proofs/audit_folder.h"
+#include "cli/proofs/audit_directory.h"
 #include "cli/proofs/auditor.h"
 #include "cli/proofs/log_keys.h"
 #include "cli/proofs/state_files.h"

@@ -21,9 +21,9 @@
 #include "cli/proofs/trust.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/proofs.h"
-#include "client/single_record.h"
+#include "client/producer/single_record.h"
 #include "proof/receipt.h"
 #include "sealing/sealed_value.h"
 

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "cli/exit_code.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/partition_text.h"
 #include "pattern/topic_pattern.h"
 

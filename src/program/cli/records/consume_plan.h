@@ -14,7 +14,7 @@
 #include "cli/record_format.h"
 #include "cli/session.h"
 #include "cli/start_point.h"
-#include "client/committed.h"
+#include "client/consumer/read_committed.h"
 #include "client/error.h"
 #include "port/task.h"
 

@@ -10,10 +10,10 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/settings.h"
-#include "client/delete_records.h"
-#include "client/fetcher.h"
+#include "client/admin/delete_records.h"
+#include "client/consumer/fetcher.h"
 #include "client/partition_text.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "record/reader.h"
 
 namespace dlog::cli {

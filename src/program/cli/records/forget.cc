@@ -21,7 +21,7 @@
 #include "cli/records/value_hashes.h"
 #include "cli/session.h"
 #include "cli/text_files.h"
-#include "client/forget_keys.h"
+#include "client/admin/forget_keys.h"
 
 namespace dlog::cli {
 

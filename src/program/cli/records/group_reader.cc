@@ -7,7 +7,7 @@
 #include "base/result.h"
 #include "cli/exit_code.h"
 #include "cli/records/partition_reader.h"
-#include "client/group_member.h"
+#include "client/consumer/group_member.h"
 #include "port/clock.h"
 
 namespace dlog::cli {

@@ -9,9 +9,9 @@
 #include "cli/exit_code.h"
 #include "cli/records/consume_plan.h"
 #include "cli/records/record_printer.h"
-#include "client/assignors.h"
-#include "client/fetcher.h"
-#include "client/groups.h"
+#include "client/consumer/assignors.h"
+#include "client/consumer/fetcher.h"
+#include "client/admin/groups.h"
 #include "port/sync.h"
 #include "port/task.h"
 

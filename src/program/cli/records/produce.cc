@@ -16,8 +16,8 @@
 #include "cli/progress.h"
 #include "cli/records/line_source.h"
 #include "cli/session.h"
-#include "client/producer.h"
-#include "client/transactions.h"
+#include "client/producer/producer.h"
+#include "client/producer/transactions.h"
 #include "codec/compression.h"
 #include "port/clock.h"
 

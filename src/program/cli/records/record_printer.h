@@ -6,7 +6,7 @@
 
 #include "base/ids.h"
 #include "cli/records/consume_plan.h"
-#include "client/fetcher.h"
+#include "client/consumer/fetcher.h"
 #include "port/spawn.h"
 #include "port/task.h"
 #include "record/reader.h"

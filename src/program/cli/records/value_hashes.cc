@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/admin.h"
-#include "client/fetcher.h"
+#include "client/admin/admin.h"
+#include "client/consumer/fetcher.h"
 #include "client/partition_text.h"
 #include "client/ranges.h"
 #include "record/reader.h"
@@ -20,7 +20,7 @@ namespace {
 /// The constraints to look for. Empty stands for all, including dropped ones.
 using ConstraintNames = std::set<std::string, std::less<>>;
 
-/// A key is a constraint's name, a space, and either a hash or "all" (duck/companion.cc).
+/// A key is a constraint's name, a space, and either a hash or "all" (session/conflict_table.cc).
 record::Result<bool> has_hashed_key(ByteView batch, const ConstraintNames& names) {
     record::ReaderScratch scratch;
     DLOG_TRY_ASSIGN(auto reader, record::BatchReader::open(batch, scratch));

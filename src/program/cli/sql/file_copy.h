@@ -4,7 +4,7 @@
 #include <string>
 
 #include "cli/session.h"
-#include "cli/sql/answers.h"
+#include "cli/sql/results.h"
 
 namespace dlog::cli {
 

@@ -19,7 +19,7 @@
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
-#include "cli/sql/answers.h"
+#include "cli/sql/results.h"
 #include "cli/sql/file_copy.h"
 #include "client/sql_session.h"
 #include "port/clock.h"

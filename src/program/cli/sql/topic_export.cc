@@ -21,7 +21,7 @@
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/session.h"
-#include "cli/sql/answers.h"
+#include "cli/sql/results.h"
 #include "cli/sql/transfer.h"
 #include "port/clock.h"
 

@@ -12,8 +12,8 @@
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "cli/sql/answers.h"
-#include "client/admin.h"
+#include "cli/sql/results.h"
+#include "client/admin/admin.h"
 #include "client/sql_session.h"
 #include "schema/columns.h"
 

@@ -24,7 +24,7 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "cli/text.h"
-#include "mapped/keeper.h"
+#include "mapped/refresher.h"
 #include "mapped/mapped_table.h"
 #include "port/clock.h"
 

@@ -9,9 +9,9 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/top/metrics_text.h"
-#include "client/admin.h"
-#include "client/groups.h"
-#include "client/overview.h"
+#include "client/admin/admin.h"
+#include "client/admin/groups.h"
+#include "client/admin/overview.h"
 #include "port/clock.h"
 #include "server/http_get.h"
 

@@ -12,7 +12,7 @@
 #include "kafka/compute_pool.h"
 #include "kafka/handlers/access.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_acls.h"

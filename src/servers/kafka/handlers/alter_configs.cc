@@ -5,7 +5,7 @@
 #include "kafka/audited.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"

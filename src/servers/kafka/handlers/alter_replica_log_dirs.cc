@@ -2,7 +2,7 @@
 #include "protocol/messages/alter_replica_log_dirs.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 
 namespace dlog::kafka {

@@ -14,7 +14,7 @@
 #include "kafka/live_topics.h"
 #include "kafka/loop_budget.h"
 #include "kafka/topic_traffic.h"
-#include "metadata/copies.h"
+#include "metadata/mirror_source.h"
 #include "node/errors.h"
 #include "port/clock.h"
 #include "protocol/messages/append_copy.h"

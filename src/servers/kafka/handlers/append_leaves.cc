@@ -10,11 +10,11 @@
 #include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "ledger/ledgers.h"
-#include "metadata/copies.h"
+#include "metadata/mirror_source.h"
 #include "node/core.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "port/clock.h"
 
 namespace dlog::kafka {

@@ -6,7 +6,7 @@
 #include "kafka/audited.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "metadata/client_quotas.h"
 #include "node/core.h"
 #include "node/peer_address.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "columnar/file_name.h"
-#include "node/engine_folders.h"
+#include "node/engine_directories.h"
 
 namespace dlog::kafka {
 

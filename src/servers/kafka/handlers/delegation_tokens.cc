@@ -14,7 +14,7 @@
 #include "control/controller.h"
 #include "kafka/handlers/access.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/entropy.h"

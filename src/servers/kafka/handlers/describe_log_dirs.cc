@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "control/replica_keeper.h"
+#include "control/replica_reconciler.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/owners.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "port/disk.h"
 #include "protocol/messages/describe_log_dirs.h"
 
@@ -62,7 +62,7 @@ port::Task<std::int64_t> bytes_in(port::Disk* disk, std::string folder) {
     co_return size;
 }
 
-/// Replicas that began anew have left their old files (control/replica_keeper.h). They are shown as
+/// Replicas that began anew have left their old files (control/replica_reconciler.h). They are shown as
 /// a folder that is offline, since nobody is served from them.
 port::Task<std::optional<DescribeLogDirsResponse::DescribeLogDirsResult>> find_set_aside(
     node::Core* core) {

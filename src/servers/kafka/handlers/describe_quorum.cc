@@ -7,10 +7,10 @@
 
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
-#include "node/on.h"
+#include "node/cross_core.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
 

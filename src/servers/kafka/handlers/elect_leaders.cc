@@ -5,12 +5,12 @@
 #include <utility>
 #include <vector>
 
-#include "control/hand_over.h"
-#include "control/rescues.h"
+#include "control/leadership_transfer.h"
+#include "control/unclean_recovery.h"
 #include "kafka/api_table.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 #include "protocol/messages/elect_leaders.h"
 

@@ -7,7 +7,7 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 

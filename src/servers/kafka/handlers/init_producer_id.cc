@@ -9,7 +9,7 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/handlers/transaction_errors.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 

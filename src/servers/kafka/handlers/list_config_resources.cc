@@ -7,7 +7,7 @@
 
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "metadata/alter_configs.h"
 #include "node/core.h"
 

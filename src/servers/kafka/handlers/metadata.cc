@@ -10,7 +10,7 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "protocol/messages/metadata.h"

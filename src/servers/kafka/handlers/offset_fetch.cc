@@ -7,7 +7,7 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/owners.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 #include "protocol/messages/offset_fetch.h"
 

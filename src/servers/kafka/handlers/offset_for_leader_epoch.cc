@@ -6,7 +6,7 @@
 #include "kafka/handlers/known_epoch.h"
 #include "kafka/handlers/owners.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 #include "node/errors.h"
 #include "protocol/messages/offset_for_leader_epoch.h"

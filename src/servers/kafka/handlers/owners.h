@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 #include "port/task.h"
 #include "port/time_slice.h"

@@ -14,8 +14,8 @@
 #include "kafka/handlers/produce_trace.h"
 #include "kafka/partition_leaders.h"
 #include "kafka/record_rules.h"
-#include "kafka/sealed_values.h"
-#include "node/view.h"
+#include "kafka/encrypted_values.h"
+#include "node/metadata_snapshot.h"
 #include "storage/latest_records.h"
 
 namespace dlog::kafka {

@@ -7,7 +7,7 @@
 #include "control/controller.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "metadata/reassignment.h"
 #include "node/core.h"
 #include "protocol/messages/alter_partition_reassignments.h"

@@ -4,10 +4,10 @@
 
 #include <utility>
 
-#include "control/rescues.h"
+#include "control/unclean_recovery.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 
 namespace dlog::kafka {

@@ -4,7 +4,7 @@
 #include "control/controller.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "ledger/key_transfer.h"
 #include "ledger/log_keys.h"
 #include "metadata/log_keys.h"

@@ -3,7 +3,7 @@
 /// not come to the entrance.
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/sign_in.h"
+#include "kafka/authentication.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"
 

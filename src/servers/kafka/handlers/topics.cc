@@ -11,7 +11,7 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
 #include "kafka/live_topics.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "metadata/copy_origin.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"

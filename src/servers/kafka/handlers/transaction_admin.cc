@@ -12,7 +12,7 @@
 #include "kafka/handlers/distinct.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/handlers/transaction_handlers.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 #include "port/spawn.h"

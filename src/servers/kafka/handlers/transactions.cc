@@ -11,7 +11,7 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/handlers/transaction_errors.h"
 #include "kafka/handlers/transaction_handlers.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 #include "protocol/messages/add_offsets_to_txn.h"

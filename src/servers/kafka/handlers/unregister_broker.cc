@@ -3,7 +3,7 @@
 #include "control/controller.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "node/core.h"
 
 namespace dlog::kafka {

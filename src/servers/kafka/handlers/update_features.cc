@@ -4,7 +4,7 @@
 #include "control/controller.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/permission.h"
+#include "kafka/authorization.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "node/core.h"

@@ -1,0 +1,103 @@
+/// Functions that administer topics and settings. Each sends one request, and retries after
+/// transport failures if that is safe.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "client/cluster.h"
+#include "client/consumer/read_committed.h"
+#include "client/error.h"
+#include "port/task.h"
+
+namespace dlog::client {
+
+struct NewTopic {
+    std::string name;
+    std::int32_t partition_count = -1;  ///< -1: the broker's num.partitions
+    std::int16_t replication_factor = -1;
+    std::vector<std::pair<std::string, std::string>> configs;
+};
+
+/// The outcome for one of several topics.
+struct TopicOutcome {
+    std::string name;
+    Result<void> result;
+};
+
+[[nodiscard]] port::Task<Result<std::vector<TopicOutcome>>> create_topics(
+    Cluster& cluster, std::vector<NewTopic> topics, Instant deadline);
+[[nodiscard]] port::Task<Result<std::vector<TopicOutcome>>> delete_topics(
+    Cluster& cluster, std::vector<std::string> names, Instant deadline);
+
+/// Increases the topic's number of partitions to `count`.
+[[nodiscard]] port::Task<Result<void>> create_partitions(Cluster& cluster, std::string topic,
+                                                         std::int32_t count, Instant deadline);
+
+/// The values of DescribeConfigs' config_source field that may occur.
+enum class ConfigOrigin : std::int8_t {
+    kTopic = 1,
+    kDynamicBroker = 2,
+    kDynamicDefaultBroker = 3,
+    kStaticBroker = 4,
+    kDefault = 5,
+};
+
+struct Setting {
+    std::string name;
+    std::optional<std::string> value;
+    ConfigOrigin origin = ConfigOrigin::kDefault;
+    bool is_read_only = false;
+};
+
+/// The topic or broker that settings belong to.
+struct ConfigTarget {
+    /// The numbers are Kafka's resource types.
+    enum class Kind : std::int8_t { kTopic = 2, kBroker = 4 };
+    Kind kind = Kind::kTopic;
+    /// A topic's name, a broker's number, or empty for all brokers.
+    std::string name;
+
+    [[nodiscard]] std::string text() const;
+};
+
+[[nodiscard]] port::Task<Result<std::vector<Setting>>> describe_settings(Cluster& cluster,
+                                                                         ConfigTarget target,
+                                                                         Instant deadline);
+
+/// The new value of a setting. Without a value, the setting returns to its default.
+struct SettingChange {
+    std::string name;
+    std::optional<std::string> value;
+};
+
+/// Changes all settings or none. With `validate_only` nothing is changed, but the errors are those
+/// that the change would have.
+[[nodiscard]] port::Task<Result<void>> alter_settings(Cluster& cluster, ConfigTarget target,
+                                                      std::vector<SettingChange> changes,
+                                                      bool validate_only, Instant deadline);
+
+/// The special timestamps of ListOffsets.
+inline constexpr Timestamp kLatestOffset{-1};
+inline constexpr Timestamp kEarliestOffset{-2};
+
+struct ListedOffset {
+    std::int32_t partition = 0;
+    /// kNoOffset if no record has the requested time or a later one.
+    Offset offset = kNoOffset;
+    Timestamp timestamp = kNoTimestamp;
+};
+
+/// Returns, for each of `partitions`, the offset of the first record at or after `time`, or the
+/// first or last offset. Asks the leaders, and retries while they move. Under kReadCommitted a
+/// partition ends at its last stable offset.
+[[nodiscard]] port::Task<Result<std::vector<ListedOffset>>> list_offsets(
+    Cluster& cluster, std::string topic, std::vector<std::int32_t> partitions, Timestamp time,
+    Instant deadline, Isolation isolation = Isolation::kReadUncommitted);
+
+}  // namespace dlog::client

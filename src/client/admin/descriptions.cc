@@ -1,0 +1,190 @@
+#include "client/admin/descriptions.h"
+
+#include <utility>
+
+#include "base/joined.h"
+#include "base/json.h"
+#include "base/result.h"
+#include "client/ranges.h"
+
+namespace dlog::client {
+
+namespace {
+
+std::string column_files_json(const ColumnFiles& files) {
+    return json_object({{"count", std::to_string(files.count)},
+                        {"bytes", std::to_string(files.bytes)},
+                        {"offsets", std::to_string(files.covered_offsets)}});
+}
+
+std::string member_json(const MemberDescription& member) {
+    return json_object(
+        {{"id", json_string(member.id)},
+         {"instance_id", member.instance_id ? json_string(*member.instance_id) : "null"},
+         {"client_id", json_string(member.client_id)},
+         {"host", json_string(member.host)}});
+}
+
+std::string progress_json(const Progress& one) {
+    const bool is_known = one.committed >= 0;
+    return json_object({{"topic", json_string(one.place.first)},
+                        {"partition", std::to_string(one.place.second)},
+                        {"committed", is_known ? std::to_string(one.committed) : "null"},
+                        {"end", std::to_string(one.end)},
+                        {"lag", is_known ? std::to_string(one.lag()) : "null"},
+                        {"member", one.member == nullptr ? "null" : json_string(one.member->id)}});
+}
+
+}  // namespace
+
+std::string topic_id_text(TopicId id) {
+    static constexpr char kDigits[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    std::string out;
+    for (int bit = 0; bit < 128; bit += 6) {
+        unsigned digit = 0;
+        for (int i = bit; i < bit + 6; ++i) {
+            const std::uint64_t half = i < 64 ? id.high : id.low;
+            const unsigned value = i < 128 ? (half >> (63 - i % 64)) & 1 : 0;
+            digit = digit * 2 + value;
+        }
+        out += kDigits[digit];
+    }
+    return out;
+}
+
+std::string_view origin_name(ConfigOrigin origin) {
+    switch (origin) {
+        case ConfigOrigin::kTopic:
+            return "topic";
+        case ConfigOrigin::kDynamicBroker:
+            return "node";
+        case ConfigOrigin::kDynamicDefaultBroker:
+            return "every node";
+        case ConfigOrigin::kStaticBroker:
+            return "start";
+        case ConfigOrigin::kDefault:
+            return "default";
+    }
+    return "unknown";
+}
+
+std::string setting_json(const Setting& setting) {
+    return json_object({{"name", json_string(setting.name)},
+                        {"value", setting.value ? json_string(*setting.value) : "null"},
+                        {"source", json_string(origin_name(setting.origin))},
+                        {"read_only", json_bool(setting.is_read_only)}});
+}
+
+port::Task<Result<TopicDescription>> describe_topic(Cluster& cluster, std::string name,
+                                                    Instant deadline) {
+    TopicDescription described;
+    DLOG_CO_TRY_ASSIGN(described.topic, co_await cluster.topic(name, false, deadline));
+    std::vector<std::int32_t> partitions;
+    for (std::size_t i = 0; i < described.topic->partitions.size(); ++i) {
+        partitions.push_back(static_cast<std::int32_t>(i));
+    }
+    DLOG_CO_TRY_ASSIGN(described.first,
+                       co_await list_offsets(cluster, name, partitions, kEarliestOffset, deadline));
+    DLOG_CO_TRY_ASSIGN(described.last,
+                       co_await list_offsets(cluster, name, partitions, kLatestOffset, deadline));
+    if (described.first.size() != partitions.size() || described.last.size() != partitions.size()) {
+        co_return unexpected(Error{.kind = ErrorKind::kBadResponse, .detail = "ListOffsets"});
+    }
+    auto settings =
+        co_await describe_settings(cluster, {ConfigTarget::Kind::kTopic, name}, deadline);
+    if (settings) {
+        described.settings = *std::move(settings);
+    } else if (settings.error().code != protocol::ErrorCode::kTopicAuthorizationFailed) {
+        co_return unexpected(std::move(settings).error());
+    }
+    const auto files = co_await list_column_files(
+        cluster, name, static_cast<std::int32_t>(partitions.size()), deadline);
+    if (!files) co_return described;
+    ColumnFiles& columns = described.columns.emplace();
+    for (const RangeAnswer& partition : *files) {
+        columns.count += partition.column_files;
+        columns.bytes += partition.column_bytes;
+        columns.covered_offsets += partition.column_offsets;
+        columns.all_offsets += partition.end - partition.first;
+    }
+    co_return described;
+}
+
+std::string topic_json(const TopicDescription& described) {
+    const TopicInfo& topic = *described.topic;
+    std::vector<std::string> partitions;
+    for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
+        partitions.push_back(
+            json_object({{"partition", std::to_string(i)},
+                         {"leader", std::to_string(topic.partitions[i].leader.value)},
+                         {"replicas", "[" + joined(topic.partitions[i].replicas, ",") + "]"},
+                         {"in_sync", "[" + joined(topic.partitions[i].in_sync, ",") + "]"},
+                         {"first_offset", std::to_string(described.first[i].offset.value)},
+                         {"next_offset", std::to_string(described.last[i].offset.value)}}));
+    }
+    return json_object(
+        {{"name", json_string(topic.name)},
+         {"id", json_string(topic_id_text(topic.id))},
+         {"partitions", json_array(partitions)},
+         {"settings", described.settings ? json_array(*described.settings, setting_json) : "null"},
+         {"column_files", described.columns ? column_files_json(*described.columns) : "null"}});
+}
+
+port::Task<Result<std::map<PartitionName, std::int64_t>>> offsets_at(Cluster& cluster,
+                                                                     std::set<PartitionName> places,
+                                                                     Timestamp time,
+                                                                     Instant deadline) {
+    std::map<std::string, std::vector<std::int32_t>> partitions;
+    for (const auto& [topic, partition] : places) partitions[topic].push_back(partition);
+    std::map<PartitionName, std::int64_t> offsets;
+    for (auto& [topic, numbers] : partitions) {
+        DLOG_CO_TRY_ASSIGN(
+            const auto listed,
+            co_await list_offsets(cluster, topic, std::move(numbers), time, deadline));
+        for (const ListedOffset& one : listed) offsets[{topic, one.partition}] = one.offset.value;
+    }
+    co_return offsets;
+}
+
+port::Task<Result<std::vector<Progress>>> progress_of(Cluster& cluster,
+                                                      const GroupDescription* group,
+                                                      Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(const auto committed,
+                       co_await committed_offsets(cluster, group->id, deadline));
+    std::map<PartitionName, Progress> known;
+    std::set<PartitionName> places;
+    for (const CommittedOffset& one : committed) {
+        known[{one.topic, one.partition}].committed = one.offset.value;
+        places.insert({one.topic, one.partition});
+    }
+    for (const MemberDescription& member : group->members) {
+        for (const auto& [topic, partitions] : member.assigned) {
+            for (const std::int32_t partition : partitions) {
+                known[{topic, partition}].member = &member;
+                places.insert({topic, partition});
+            }
+        }
+    }
+    DLOG_CO_TRY_ASSIGN(const auto ends,
+                       co_await offsets_at(cluster, std::move(places), kLatestOffset, deadline));
+    std::vector<Progress> all;
+    for (auto& [place, progress] : known) {
+        const auto end = ends.find(place);
+        progress.place = place;
+        progress.end = end == ends.end() ? 0 : end->second;
+        all.push_back(progress);
+    }
+    co_return all;
+}
+
+std::string group_json(const GroupDescription& group, const std::vector<Progress>& all) {
+    return json_object({{"id", json_string(group.id)},
+                        {"state", json_string(group.state)},
+                        {"type", json_string(group.type)},
+                        {"assignor", json_string(group.assignor)},
+                        {"members", json_array(group.members, member_json)},
+                        {"partitions", json_array(all, progress_json)}});
+}
+
+}  // namespace dlog::client

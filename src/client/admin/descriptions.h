@@ -1,0 +1,76 @@
+/// All that is to be known of one topic or one group, and its JSON: `dlog topic describe`,
+/// `dlog group describe` and the console show the same.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "client/admin/admin.h"
+#include "client/cluster.h"
+#include "client/error.h"
+#include "client/admin/groups.h"
+#include "client/admin/overview.h"
+#include "port/task.h"
+
+namespace dlog::client {
+
+/// The column files of a topic on the leaders of its partitions.
+struct ColumnFiles {
+    std::int64_t count = 0;
+    std::int64_t bytes = 0;
+    std::int64_t covered_offsets = 0;
+    std::int64_t all_offsets = 0;
+};
+
+struct TopicDescription {
+    TopicInfoPtr topic;
+    /// Both have one offset for each partition.
+    std::vector<ListedOffset> first;
+    std::vector<ListedOffset> last;
+    /// Not known to a user who may not describe the topic's settings.
+    std::optional<std::vector<Setting>> settings;
+    /// Not known to a user who may not read the topic, nor from another kind of broker.
+    std::optional<ColumnFiles> columns;
+};
+
+[[nodiscard]] port::Task<Result<TopicDescription>> describe_topic(Cluster& cluster,
+                                                                  std::string name,
+                                                                  Instant deadline);
+[[nodiscard]] std::string topic_json(const TopicDescription& described);
+
+/// A topic id as Kafka's tools print it: base64 with '-' and '_', without padding (RFC 4648 §5).
+[[nodiscard]] std::string topic_id_text(TopicId id);
+/// Where a setting's value comes from: "topic", "node", "every node", "start", "default".
+[[nodiscard]] std::string_view origin_name(ConfigOrigin origin);
+[[nodiscard]] std::string setting_json(const Setting& setting);
+
+/// How far a group has read a partition, and who reads it.
+struct Progress {
+    PartitionName place;
+    std::int64_t committed = -1;  ///< -1: nothing was committed
+    std::int64_t end = 0;
+    const MemberDescription* member = nullptr;
+
+    [[nodiscard]] std::int64_t lag() const { return std::max<std::int64_t>(end - committed, 0); }
+};
+
+/// Like `list_offsets`, for partitions of several topics.
+[[nodiscard]] port::Task<Result<std::map<PartitionName, std::int64_t>>> offsets_at(
+    Cluster& cluster, std::set<PartitionName> places, Timestamp time, Instant deadline);
+
+/// The partitions that the group has committed or assigned, in order. They point into `group`.
+[[nodiscard]] port::Task<Result<std::vector<Progress>>> progress_of(Cluster& cluster,
+                                                                    const GroupDescription* group,
+                                                                    Instant deadline);
+[[nodiscard]] std::string group_json(const GroupDescription& group,
+                                     const std::vector<Progress>& all);
+
+}  // namespace dlog::client

@@ -1,0 +1,44 @@
+/// Reads where every log of the cluster begins and ends, and how large it is. Leaves out parts that
+/// cannot be asked at the moment.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "client/cluster.h"
+#include "client/consumer/read_committed.h"
+#include "client/error.h"
+#include "port/task.h"
+
+namespace dlog::client {
+
+/// A topic's name and a partition's number.
+using PartitionName = std::pair<std::string, std::int32_t>;
+
+/// Returns the first offset at or after `time`, or at one of ListOffsets' special timestamps, for
+/// every partition of `topics` whose leader answers. Sends one request to each leader, once.
+[[nodiscard]] port::Task<std::map<PartitionName, Offset>> offsets_everywhere(
+    Cluster& cluster, std::span<const TopicInfoPtr> topics, Timestamp time, Instant deadline,
+    Isolation isolation = Isolation::kReadUncommitted);
+
+/// The logs on the disks of one broker.
+struct StoredLogs {
+    std::map<PartitionName, std::int64_t> sizes;  ///< bytes of each replica
+    /// Size and free space of the disks; -1 if the broker is too old to report them (KIP-827).
+    std::int64_t total_bytes = -1;
+    std::int64_t free_bytes = -1;
+    /// Replicas whose files DLog has set aside because somebody had changed records in them.
+    std::vector<PartitionName> set_aside = {};
+    std::string set_aside_in = {};  ///< the folder
+};
+
+[[nodiscard]] port::Task<Result<StoredLogs>> stored_logs(Cluster& cluster, NodeId node,
+                                                         Instant deadline);
+
+}  // namespace dlog::client

@@ -1,0 +1,833 @@
+#include "client/producer/producer.h"
+
+#include <algorithm>
+#include <map>
+#include <unordered_map>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "client/producer/accumulator.h"
+#include "client/producer/batch_queue.h"
+#include "client/producer/partitioner.h"
+#include "client/producer/send_tracer.h"
+#include "client/producer/traced_produce.h"
+#include "client/producer/transactions.h"
+#include "port/clock.h"
+#include "port/spawn.h"
+#include "protocol/messages/init_producer_id.h"
+#include "protocol/messages/produce.h"
+
+namespace dlog::client {
+
+using protocol::ErrorCode;
+
+namespace {
+
+/// The size of a record without its key and value: varints, the two attributes, and a share of the
+/// batch header.
+constexpr std::size_t kRecordOverhead = 32;
+
+/// Whether a batch may have been written although its request failed like this.
+bool leaves_unknown(const Error& error) {
+    switch (error.kind) {
+        case ErrorKind::kDisconnected:
+        case ErrorKind::kTimedOut:
+        case ErrorKind::kBadResponse:
+        case ErrorKind::kClosed:
+            return true;
+        case ErrorKind::kBroker:
+            // A leader that has appended a batch and then loses its place, or its disk, says the
+            // same as one that has not.
+            return error.code == ErrorCode::kRequestTimedOut ||
+                   error.code == ErrorCode::kNotLeaderOrFollower ||
+                   error.code == ErrorCode::kKafkaStorageError ||
+                   error.code == ErrorCode::kNotEnoughReplicasAfterAppend ||
+                   error.code == ErrorCode::kUnknownServerError;
+        default:
+            return false;
+    }
+}
+
+/// Batches that go to one broker in one request.
+struct RequestBatches {
+    struct Item {
+        BatchQueue* queue = nullptr;
+        PendingBatchPtr batch;
+    };
+    std::vector<Item> items;
+    std::size_t size_bytes = 0;
+};
+
+protocol::ProduceRequest request_of(const RequestBatches& request_batches,
+                                    std::vector<Buffer>& externals) {
+    protocol::ProduceRequest request;
+    std::map<std::string_view, std::size_t> places;
+    for (const RequestBatches::Item& item : request_batches.items) {
+        const auto [place, is_new] =
+            places.try_emplace(item.queue->topic, request.topic_data.size());
+        if (is_new) {
+            request.topic_data.emplace_back().name = item.queue->topic;
+            request.topic_data.back().topic_id = item.queue->topic_id;
+        }
+        const auto token = static_cast<std::uint32_t>(externals.size());
+        request.topic_data[place->second].partition_data.push_back(
+            {.index = item.queue->partition,
+             .records = protocol::Records::external(item.batch->bytes.size(), token)});
+        externals.push_back(item.batch->bytes);
+    }
+    return request;
+}
+
+/// For each batch of a request, in order: the offset of its first record, or its error.
+using Outcomes = std::vector<Result<Offset>>;
+
+Outcomes outcomes_of(const RequestBatches& request_batches,
+                     const protocol::ProduceResponse& response) {
+    std::map<std::pair<std::string_view, std::int32_t>, std::size_t> places;
+    std::map<TopicId, std::string_view> names;
+    for (std::size_t i = 0; i < request_batches.items.size(); ++i) {
+        const BatchQueue& queue = *request_batches.items[i].queue;
+        places[{queue.topic, queue.partition}] = i;
+        if (queue.topic_id != TopicId()) names[queue.topic_id] = queue.topic;
+    }
+    Outcomes outcomes(request_batches.items.size(),
+                      unexpected(Error{.kind = ErrorKind::kBadResponse,
+                                       .detail = "Produce: a partition is missing"}));
+    for (const auto& topic : response.responses) {
+        const std::string_view name = topic.name.empty() ? names[topic.topic_id] : topic.name;
+        for (const auto& partition : topic.partition_responses) {
+            const auto place = places.find({name, partition.index});
+            if (place == places.end()) continue;
+            if (partition.error_code == ErrorCode::kNone) {
+                outcomes[place->second] = Offset{partition.base_offset};
+            } else {
+                outcomes[place->second] = unexpected(
+                    broker_error(partition.error_code, partition.error_message.value_or("")));
+            }
+        }
+    }
+    return outcomes;
+}
+
+/// Adds the request's batches and their outcomes.
+SentRequest with_batches(SentRequest sent, const RequestBatches& request_batches,
+                         const Result<Outcomes>& outcomes) {
+    sent.batch_count = request_batches.items.size();
+    sent.size_bytes = request_batches.size_bytes;
+    sent.gathered = sent.sent;
+    if (!outcomes) sent.error = &outcomes.error();
+    for (std::size_t i = 0; i < request_batches.items.size(); ++i) {
+        const RequestBatches::Item& item = request_batches.items[i];
+        sent.record_count += item.batch->record_count();
+        sent.gathered = std::min(sent.gathered, item.batch->created_at);
+        const bool fails_first = sent.error == nullptr && !(*outcomes)[i];
+        if (i > 0 && !fails_first) continue;
+        if (fails_first) sent.error = &(*outcomes)[i].error();
+        sent.topic = item.queue->topic;
+        sent.partition = item.queue->partition;
+        sent.tries = item.batch->tries;
+    }
+    return sent;
+}
+
+template <class Request>
+port::Task<Result<Outcomes>> send_request(ConnectionPtr connection, Request request,
+                                          CallOptions options,
+                                          const RequestBatches* request_batches) {
+    if (request.acks == static_cast<std::int16_t>(Acks::kNone)) {
+        DLOG_CO_TRY(co_await connection->send(std::move(request), std::move(options)));
+        co_return Outcomes(request_batches->items.size(), Result<Offset>(kNoOffset));
+    }
+    DLOG_CO_TRY_ASSIGN(const auto answer,
+                       co_await connection->call(std::move(request), std::move(options)));
+    co_return outcomes_of(*request_batches, answer.message);
+}
+
+}  // namespace
+
+std::size_t ProducerRecord::estimated_bytes() const {
+    std::size_t bytes = kRecordOverhead;
+    if (key) bytes += key->size();
+    if (value) bytes += value->size();
+    for (const record::RecordHeader& header : headers) {
+        bytes += header.key.size() + (header.value ? header.value->size() : 0) + 10;
+    }
+    return bytes;
+}
+
+bool is_disk_full(const Error& error) {
+    return error.code == ErrorCode::kKafkaStorageError && error.detail.contains("disk is full");
+}
+
+Error too_large(std::size_t record_bytes) {
+    return {.kind = ErrorKind::kBadRequest,
+            .detail = "a record of " + std::to_string(record_bytes) + " bytes"};
+}
+
+Error no_such_partition(const ProducerRecord& record, std::int32_t partition_count) {
+    return {.kind = ErrorKind::kBadRequest,
+            .detail = "topic " + std::string(record.topic) + " has " +
+                      std::to_string(partition_count) + " partitions, so none is number " +
+                      std::to_string(record.partition)};
+}
+
+class Producer::Impl final : public TransactionalSender {
+  public:
+    Impl(Cluster& cluster, const ProducerConfig& config, DeliveryListener& listener)
+        : cluster_(cluster), ports_(cluster.ports()), config_(config), listener_(listener) {
+        if (!config.transactional_id.empty()) {
+            DLOG_ASSERT(config.is_idempotent);
+            transactions_ = std::make_unique<Transactions>(cluster, config.transactional_id,
+                                                           config.transaction_timeout, *this);
+        }
+        DLOG_ASSERT(!config.is_idempotent || config.acks == Acks::kAll);
+        if (config.resumed) {
+            DLOG_ASSERT(config.is_idempotent && transactions_ == nullptr);
+            identity_ = *config.resumed;
+        }
+        DLOG_ASSERT(config.in_flight_max >= 1 && config.in_flight_max <= 5);
+    }
+
+    void start() { ports_.spawn.spawn(run(gate_.enter())); }
+    Result<bool> try_send(const ProducerRecord& record);
+    void submit(std::vector<PendingBatchPtr> batches);
+    port::Task<Result<void>> ready(std::string topic);
+    port::Task<void> flush() override;
+    port::Task<void> close();
+    [[nodiscard]] std::uint64_t undelivered_records() const { return undelivered_records_; }
+    [[nodiscard]] Transactions* transactions() { return transactions_.get(); }
+    void pin_topic(std::string_view topic, TopicId id) { topic_state(topic).pinned_id = id; }
+
+  private:
+    struct TopicState {
+        std::unique_ptr<Partitioner> partitioner;
+        std::map<std::int32_t, std::unique_ptr<BatchQueue>> queues;
+        bool is_learning = false;
+        TopicId pinned_id = {};
+    };
+    struct NodeState {
+        std::uint32_t in_flight = 0;
+        bool is_connecting = false;
+        Instant retry_at;
+    };
+
+    // Taking records.
+    [[nodiscard]] TopicState& topic_state(std::string_view name);
+    [[nodiscard]] static BatchQueue& queue_of(TopicState& topic, std::string_view name,
+                                              std::int32_t partition);
+    [[nodiscard]] std::int32_t choose_partition(TopicState& topic, const ProducerRecord& record,
+                                                std::size_t record_bytes, std::int32_t count);
+    void add(BatchQueue& queue, const ProducerRecord& record, std::size_t record_bytes);
+
+    // The loop that sends.
+    port::Task<void> run(port::Gate::Hold hold);
+    [[nodiscard]] Instant send_what_is_due();
+    [[nodiscard]] bool is_due(const BatchQueue& queue, Instant now, Instant& wake_at) const;
+    void expire(BatchQueue& queue, Instant now);
+    [[nodiscard]] bool load(RequestBatches& request_batches, BatchQueue& queue);
+    void learn(const std::string& topic);
+    void connect(NodeId node);
+    port::Task<void> learn_loop(port::Gate::Hold hold, std::string topic);
+    port::Task<void> connect_once(port::Gate::Hold hold, NodeId node);
+    port::Task<void> get_identity();
+
+    /// Lets the loop look again, also when it is looking right now.
+    void wake() override {
+        has_news_ = true;
+        work_.notify_all();
+    }
+
+    // TransactionalSender.
+    void adopt(const ProducerIdentity& identity) override;
+    void refuse(const Error& why) override;
+    void accept() override { refusal_.reset(); }
+    void fail_waiting(const Error& why);
+
+    // A request and its outcome.
+    port::Task<void> ship(port::Gate::Hold hold, NodeId node, ConnectionPtr connection,
+                          RequestBatches request_batches);
+    port::Task<Result<Outcomes>> exchange(ConnectionPtr connection,
+                                          const RequestBatches* request_batches);
+    void settle(RequestBatches::Item item, Result<Offset> outcome);
+    void try_again(RequestBatches::Item item, Error error);
+    void succeed(RequestBatches::Item& item, Offset base_offset);
+    void fail(const BatchQueue& queue, const PendingBatch& batch, const Error& error);
+    void report(const BatchQueue& queue, const PendingBatch& batch, Offset base_offset,
+                const Error* error);
+    void renumber_all();
+    void renumber(BatchQueue& queue);
+
+    Cluster& cluster_;
+    const port::Ports& ports_;
+    const ProducerConfig config_;
+    DeliveryListener& listener_;
+    port::Gate gate_;
+    std::map<std::string, TopicState, std::less<>> topics_;
+    std::map<NodeId, NodeState> nodes_;
+    ProducerIdentity identity_;
+    bool needs_identity_ = false;
+    std::unique_ptr<Transactions> transactions_;  // none without a transactional id
+    std::optional<Error> refusal_;                // why records fail instead of being sent
+    bool is_closing_ = false;
+    bool has_news_ = false;
+    std::uint64_t requests_in_flight_ = 0;
+    std::uint64_t flushers_ = 0;
+    std::uint64_t undelivered_records_ = 0;
+    std::size_t memory_bytes_ = 0;
+    port::Notifier work_;   // the loop has something to look at
+    port::Notifier space_;  // memory came free, or a topic became known
+};
+
+// Taking records.
+
+Result<bool> Producer::Impl::try_send(const ProducerRecord& record) {
+    if (is_closing_) return unexpected(Error{.kind = ErrorKind::kClosed});
+    if (transactions_ != nullptr) DLOG_TRY(transactions_->state().need_open("send"));
+    const std::size_t bytes = record.estimated_bytes();
+    if (bytes > kRecordBytesMax) return unexpected(too_large(bytes));
+    if (memory_bytes_ > 0 && memory_bytes_ + bytes > config_.memory_bytes_max) return false;
+    const TopicInfoPtr info = cluster_.known_topic(record.topic);
+    if (info == nullptr) return false;
+    const auto count = static_cast<std::int32_t>(info->partitions.size());
+    if (record.partition >= count) return unexpected(no_such_partition(record, count));
+    TopicState& topic = topic_state(record.topic);
+    const std::int32_t partition = choose_partition(topic, record, bytes, count);
+    add(queue_of(topic, record.topic, partition), record, bytes);
+    return true;
+}
+
+Producer::Impl::TopicState& Producer::Impl::topic_state(std::string_view name) {
+    auto found = topics_.find(name);
+    if (found == topics_.end()) found = topics_.try_emplace(std::string(name)).first;
+    return found->second;
+}
+
+BatchQueue& Producer::Impl::queue_of(TopicState& topic, std::string_view name,
+                                     std::int32_t partition) {
+    std::unique_ptr<BatchQueue>& queue = topic.queues[partition];
+    if (queue == nullptr) {
+        queue = std::make_unique<BatchQueue>();
+        queue->topic = name;
+        queue->topic_id = topic.pinned_id;
+        queue->partition = partition;
+    }
+    return *queue;
+}
+
+void Producer::Impl::submit(std::vector<PendingBatchPtr> batches) {
+    for (PendingBatchPtr& batch : batches) {
+        DLOG_ASSERT(batch->is_sealed && batch->origin != nullptr);
+        const AccumulatorPlace& place = *batch->origin;
+        BatchQueue& queue = queue_of(topic_state(place.topic), place.topic, place.partition);
+        undelivered_records_ += batch->tags.size();
+        memory_bytes_ += batch->memory_bytes;
+        if (is_closing_) {
+            fail(queue, *batch, {.kind = ErrorKind::kClosed});
+            continue;
+        }
+        batch->number = queue.next_number++;
+        queue.waiting.push_back(std::move(batch));
+    }
+    wake();
+}
+
+std::int32_t Producer::Impl::choose_partition(TopicState& topic, const ProducerRecord& record,
+                                              std::size_t record_bytes, std::int32_t count) {
+    if (record.partition >= 0) return record.partition;
+    if (topic.partitioner == nullptr) {
+        topic.partitioner = std::make_unique<Partitioner>(
+            Partitioning::kMurmur2, cluster_.random().next(), config_.batch_bytes_max);
+    }
+    return topic.partitioner->next(record.key, record_bytes, count);
+}
+
+void Producer::Impl::add(BatchQueue& queue, const ProducerRecord& record,
+                         std::size_t record_bytes) {
+    const bool has_open = !queue.waiting.empty() && queue.waiting.back()->bytes.empty() &&
+                          !queue.waiting.back()->is_sealed;
+    const bool fits = has_open && queue.waiting.back()->builder.size_bytes() + record_bytes <=
+                                      config_.batch_bytes_max;
+    if (!fits) {
+        auto batch = std::make_unique<PendingBatch>(record::BatchSpec{
+            .compression = config_.compression, .is_transactional = transactions_ != nullptr});
+        batch->created_at = ports_.clock.now();
+        batch->number = queue.next_number++;
+        batch->is_unknown = config_.resumed && batch->number == 0;
+        queue.waiting.push_back(std::move(batch));
+    }
+    PendingBatch& batch = *queue.waiting.back();
+    const Timestamp timestamp =
+        record.timestamp == kNoTimestamp ? ports_.clock.wall_now() : record.timestamp;
+    batch.builder.append(timestamp, record.key, record.value, record.headers);
+    batch.tags.push_back(record.tag);
+    batch.memory_bytes += record_bytes;
+    memory_bytes_ += record_bytes;
+    ++undelivered_records_;
+    // A batch before it is full, or this is the first of a quiet partition: the loop looks again.
+    if (!fits) wake();
+}
+
+port::Task<Result<void>> Producer::Impl::ready(std::string topic) {
+    const Instant deadline = ports_.clock.now() + config_.delivery_timeout;
+    if (cluster_.known_topic(topic) == nullptr) {
+        const auto info = co_await cluster_.topic(topic, config_.may_create_topics, deadline);
+        if (!info) co_return unexpected(info.error());
+        co_return Result<void>();
+    }
+    if (is_closing_) co_return unexpected(Error{.kind = ErrorKind::kClosed});
+    if (!co_await space_.wait_until(ports_.clock, deadline)) {
+        co_return unexpected(Error{.kind = ErrorKind::kTimedOut,
+                                   .detail = "waiting for earlier records to be delivered"});
+    }
+    co_return Result<void>();
+}
+
+port::Task<void> Producer::Impl::flush() {
+    ++flushers_;
+    wake();
+    while (undelivered_records_ > 0 && !is_closing_) static_cast<void>(co_await space_.wait());
+    --flushers_;
+}
+
+port::Task<void> Producer::Impl::close() {
+    is_closing_ = true;
+    fail_waiting({.kind = ErrorKind::kClosed});
+    wake();
+    space_.notify_all();
+    if (transactions_ != nullptr) co_await transactions_->close();
+    while (gate_.held() > 0) static_cast<void>(co_await gate_.left().wait());
+}
+
+// The loop that sends.
+
+port::Task<void> Producer::Impl::run([[maybe_unused]] port::Gate::Hold hold) {
+    while (!is_closing_) {
+        if (refusal_) fail_waiting(Error(*refusal_));
+        const bool wants_identity = config_.is_idempotent && transactions_ == nullptr &&
+                                    (needs_identity_ || identity_.id == kNoProducer);
+        if (wants_identity && requests_in_flight_ == 0 && undelivered_records_ > 0) {
+            co_await get_identity();
+            continue;
+        }
+        has_news_ = false;
+        const Instant wake_at = wants_identity ? kNever : send_what_is_due();
+        if (is_closing_) break;
+        if (has_news_) continue;
+        static_cast<void>(co_await work_.wait_until(ports_.clock, wake_at));
+    }
+}
+
+/// Sends every batch that is due and may go, and returns when the next one will be due by itself.
+Instant Producer::Impl::send_what_is_due() {
+    const Instant now = ports_.clock.now();
+    Instant wake_at = kNever;
+    std::map<NodeId, RequestBatches> requests;
+    for (auto& [name, topic] : topics_) {
+        const TopicInfoPtr info = cluster_.known_topic(name);
+        for (auto& [partition, queue] : topic.queues) {
+            expire(*queue, now);
+            if (!is_due(*queue, now, wake_at)) continue;
+            if (info == nullptr) {
+                learn(name);
+                break;
+            }
+            const auto index = static_cast<std::size_t>(partition);
+            if (index >= info->partitions.size()) continue;
+            const NodeId leader = info->partitions[index].leader;
+            if (leader.value < 0) {
+                // It is asked about again by then.
+                wake_at = std::min(wake_at, now + cluster_.config().backoff_max);
+                continue;
+            }
+            NodeState& node = nodes_[leader];
+            if (node.in_flight >= config_.in_flight_max || node.is_connecting) continue;
+            if (node.retry_at > now) {
+                wake_at = std::min(wake_at, node.retry_at);
+                continue;
+            }
+            const ConnectionPtr connection = cluster_.open_connection(leader);
+            if (connection == nullptr) {
+                connect(leader);
+                continue;
+            }
+            // Batches sent to a former leader or connection may have to be sent again first.
+            if (queue->in_flight > 0 && queue->connection != connection.get()) continue;
+            if (transactions_ != nullptr && !transactions_->admit(name, partition)) continue;
+            queue->connection = connection.get();
+            if (!load(requests[leader], *queue)) wake_at = now;  // there is more than fits
+        }
+    }
+    for (auto& [leader, request_batches] : requests) {
+        if (request_batches.items.empty()) continue;
+        ++requests_in_flight_;
+        ++nodes_[leader].in_flight;
+        ports_.spawn.spawn(ship(gate_.enter(), leader, cluster_.open_connection(leader),
+                                std::move(request_batches)));
+    }
+    return wake_at;
+}
+
+bool Producer::Impl::is_due(const BatchQueue& queue, Instant now, Instant& wake_at) const {
+    if (queue.waiting.empty()) return false;
+    const PendingBatch& first = *queue.waiting.front();
+    // After a failure one batch goes alone, so that order is certain again. So does the first of a
+    // producer: to a broker that does not know it any number is the first, even behind a hole.
+    const bool is_retry = first.tries > 0;
+    const bool goes_alone = is_retry || (config_.is_idempotent && !queue.is_begun);
+    if (queue.in_flight >= (goes_alone ? 1U : config_.in_flight_max)) return false;
+    if (is_retry && queue.retry_at > now) {
+        wake_at = std::min(wake_at, queue.retry_at);
+        return false;
+    }
+    const Instant due_at = first.created_at + config_.linger;
+    const bool is_full = queue.waiting.size() > 1 || first.is_sealed || !first.bytes.empty() ||
+                         first.builder.size_bytes() + kRecordOverhead > config_.batch_bytes_max;
+    const bool is_wanted = is_full || flushers_ > 0 || due_at <= now ||
+                           memory_bytes_ + config_.batch_bytes_max > config_.memory_bytes_max;
+    if (!is_wanted) wake_at = std::min(wake_at, due_at);
+    return is_wanted;
+}
+
+void Producer::Impl::expire(BatchQueue& queue, Instant now) {
+    while (!queue.waiting.empty()) {
+        const PendingBatch& first = *queue.waiting.front();
+        if (first.created_at + config_.delivery_timeout > now) return;
+        Error error{.kind = ErrorKind::kTimedOut, .detail = "not delivered in time"};
+        if (first.last_error) error.detail += "; last: " + first.last_error->text();
+        const PendingBatchPtr batch = std::move(queue.waiting.front());
+        queue.waiting.pop_front();
+        fail(queue, *batch, error);
+    }
+}
+
+/// Takes the queue's first batch along. False when the request is full.
+bool Producer::Impl::load(RequestBatches& request_batches, BatchQueue& queue) {
+    PendingBatch& first = *queue.waiting.front();
+    const std::size_t size = first.bytes.empty() ? first.builder.size_bytes() : first.bytes.size();
+    if (!request_batches.items.empty() &&
+        request_batches.size_bytes + size > config_.request_bytes_max) {
+        return false;
+    }
+    const bool needs_numbers = config_.is_idempotent && !first.is_numbered();
+    if (needs_numbers) {
+        first.base_sequence = queue.next_sequence;
+        queue.next_sequence = record::advance_sequence(queue.next_sequence, first.record_count());
+    }
+    if (first.bytes.empty()) {
+        if (needs_numbers) {
+            first.builder.set_producer(identity_.id, identity_.epoch, first.base_sequence);
+        }
+        auto built = first.builder.build();
+        DLOG_ASSERT(built.has_value());  // a batch of at least one record, of our own making
+        first.bytes = *std::move(built);
+    } else if (needs_numbers) {
+        number_batch(first.bytes.mutable_view(), identity_, first.base_sequence);
+    }
+    ++first.tries;
+    ++queue.in_flight;
+    request_batches.size_bytes += first.bytes.size();
+    request_batches.items.push_back({&queue, std::move(queue.waiting.front())});
+    queue.waiting.pop_front();
+    return true;
+}
+
+void Producer::Impl::learn(const std::string& topic) {
+    TopicState& state = topics_.find(topic)->second;
+    if (state.is_learning) return;
+    state.is_learning = true;
+    ports_.spawn.spawn(learn_loop(gate_.enter(), topic));
+}
+
+port::Task<void> Producer::Impl::learn_loop([[maybe_unused]] port::Gate::Hold hold,
+                                            std::string topic) {
+    const auto info =
+        co_await cluster_.topic(topic, config_.may_create_topics, cluster_.default_deadline());
+    if (!info && !is_closing_) {
+        static_cast<void>(co_await cluster_.wait(cluster_.config().backoff_max, kNever));
+    }
+    topics_.find(topic)->second.is_learning = false;
+    wake();
+    space_.notify_all();
+}
+
+void Producer::Impl::connect(NodeId node) {
+    nodes_[node].is_connecting = true;
+    ports_.spawn.spawn(connect_once(gate_.enter(), node));
+}
+
+port::Task<void> Producer::Impl::connect_once([[maybe_unused]] port::Gate::Hold hold, NodeId node) {
+    const auto connection = co_await cluster_.connection_to(node);
+    NodeState& state = nodes_[node];
+    state.is_connecting = false;
+    if (!connection) {
+        state.retry_at = ports_.clock.now() + cluster_.config().backoff_max;
+        // The leader may be another by now.
+        for (const auto& [name, topic] : topics_) cluster_.forget_topic(name);
+    }
+    wake();
+}
+
+/// A new producer id. Nothing is under way, so that what is numbered can be numbered anew.
+port::Task<void> Producer::Impl::get_identity() {
+    protocol::InitProducerIdRequest request;
+    request.transactional_id.reset();
+    request.transaction_timeout_ms = 60'000;
+    const auto answer = co_await cluster_.call_any(std::move(request), cluster_.default_deadline());
+    if (answer && answer->message.error_code == ErrorCode::kNone) {
+        identity_ = {ProducerId{answer->message.producer_id},
+                     ProducerEpoch{answer->message.producer_epoch}};
+        needs_identity_ = false;
+        renumber_all();
+        co_return;
+    }
+    const Error error =
+        answer ? broker_error(answer->message.error_code, "InitProducerId") : answer.error();
+    for (auto& [name, topic] : topics_) {
+        for (auto& [partition, queue] : topic.queues) {
+            for (const PendingBatchPtr& batch : queue->waiting) batch->last_error = error;
+            expire(*queue, ports_.clock.now());
+            if (error.is_retriable()) continue;
+            const auto waiting = std::exchange(queue->waiting, {});
+            for (const PendingBatchPtr& batch : waiting) fail(*queue, *batch, error);
+        }
+    }
+    static_cast<void>(co_await cluster_.wait(cluster_.config().backoff_max, kNever));
+}
+
+/// Under a new identity every partition counts from 0.
+void Producer::Impl::renumber_all() {
+    for (auto& [name, topic] : topics_) {
+        for (auto& [partition, queue] : topic.queues) renumber(*queue);
+    }
+    needs_identity_ = false;
+}
+
+/// A batch that may have been written under the old identity cannot be sent again without the risk
+/// of writing it twice: it fails.
+void Producer::Impl::renumber(BatchQueue& queue) {
+    queue.next_sequence = 0;
+    queue.is_begun = false;
+    auto waiting = std::exchange(queue.waiting, {});
+    for (PendingBatchPtr& batch : waiting) {
+        if (batch->is_numbered() && batch->is_unknown) {
+            fail(queue, *batch, batch->last_error.value_or(Error{}));
+            continue;
+        }
+        batch->base_sequence = -1;
+        // The bytes of an earlier try may still be on their way out.
+        if (batch->tries > 0) batch->bytes = Buffer::copy_of(batch->bytes.view());
+        queue.waiting.push_back(std::move(batch));
+    }
+}
+
+// TransactionalSender.
+
+void Producer::Impl::adopt(const ProducerIdentity& identity) {
+    DLOG_ASSERT(requests_in_flight_ == 0, requests_in_flight_);
+    identity_ = identity;
+    renumber_all();
+}
+
+void Producer::Impl::refuse(const Error& why) {
+    refusal_ = why;
+    wake();
+}
+
+void Producer::Impl::fail_waiting(const Error& why) {
+    for (auto& [name, topic] : topics_) {
+        for (auto& [partition, queue] : topic.queues) {
+            const auto waiting = std::exchange(queue->waiting, {});
+            for (const PendingBatchPtr& batch : waiting) fail(*queue, *batch, why);
+        }
+    }
+}
+
+// A request and its outcome.
+
+port::Task<void> Producer::Impl::ship([[maybe_unused]] port::Gate::Hold hold, NodeId node,
+                                      ConnectionPtr connection, RequestBatches request_batches) {
+    auto outcomes = co_await exchange(std::move(connection), &request_batches);
+    --nodes_[node].in_flight;
+    --requests_in_flight_;
+    for (std::size_t i = 0; i < request_batches.items.size(); ++i) {
+        RequestBatches::Item& item = request_batches.items[i];
+        --item.queue->in_flight;
+        if (outcomes) {
+            settle(std::move(item), std::move((*outcomes)[i]));
+        } else {
+            settle(std::move(item), unexpected(outcomes.error()));
+        }
+    }
+    wake();
+    space_.notify_all();
+}
+
+/// Returns one outcome for each item, in order. `request_batches` must outlive the call.
+port::Task<Result<Outcomes>> Producer::Impl::exchange(ConnectionPtr connection,
+                                                      const RequestBatches* request_batches) {
+    constexpr std::int16_t kLastWithNames = 12;
+    CallOptions options{.deadline = cluster_.default_deadline(), .version_max = kLastWithNames};
+    protocol::ProduceRequest request = request_of(*request_batches, options.externals);
+    if (transactions_ != nullptr) {
+        request.transactional_id = transactions_->id();
+        options.version_max = transactions_->produce_version_max();
+    }
+    const auto has_id = [](const auto& topic) { return topic.topic_id != TopicId(); };
+    if (options.version_max == kLastWithNames && std::ranges::all_of(request.topic_data, has_id)) {
+        options.version_max = kLastWithNames + 1;
+    }
+    request.acks = static_cast<std::int16_t>(config_.acks);
+    request.timeout_ms = wire_ms(cluster_.config().request_timeout);
+    const auto context = config_.tracer == nullptr ? std::nullopt : config_.tracer->begin();
+    if (!context) {
+        co_return co_await send_request(std::move(connection), std::move(request),
+                                        std::move(options), request_batches);
+    }
+    SentRequest sent{
+        .context = *context, .broker = connection->peer(), .sent = ports_.clock.exact_now()};
+    Result<Outcomes> outcomes =
+        co_await send_request(connection, TracedProduceRequest{std::move(request), *context},
+                              std::move(options), request_batches);
+    sent.ended = ports_.clock.exact_now();
+    config_.tracer->end(with_batches(sent, *request_batches, outcomes));
+    co_return outcomes;
+}
+
+void Producer::Impl::settle(RequestBatches::Item item, Result<Offset> outcome) {
+    if (outcome) return succeed(item, *outcome);
+    Error error = std::move(outcome).error();
+    PendingBatch& batch = *item.batch;
+    if (config_.fails_on_full_disk && is_disk_full(error)) return fail(*item.queue, batch, error);
+    if (leaves_unknown(error)) batch.is_unknown = true;
+    if (error.code == ErrorCode::kDuplicateSequenceNumber) return succeed(item, kNoOffset);
+    const BatchQueue& queue = *item.queue;
+    const bool is_first = queue.in_flight == 0 &&
+                          (queue.waiting.empty() || queue.waiting.front()->number > batch.number);
+    switch (error.code) {
+        case ErrorCode::kUnknownTopicId:
+            // A retry helps only if the leader has not yet learned of the topic.
+            if (const TopicInfoPtr known = cluster_.known_topic(queue.topic);
+                known != nullptr && known->id != queue.topic_id) {
+                error.detail = "topic " + queue.topic + " was deleted and created again";
+                return fail(queue, batch, error);
+            }
+            break;
+        case ErrorCode::kOutOfOrderSequenceNumber:
+            // A batch before it failed and will go first; or else the broker has forgotten this
+            // producer.
+            if (!is_first) return try_again(std::move(item), std::move(error));
+            [[fallthrough]];
+        case ErrorCode::kUnknownProducerId:
+        case ErrorCode::kInvalidProducerEpoch:
+            // A transaction cannot go on under other numbers.
+            if (transactions_ != nullptr) return fail(queue, batch, error);
+            needs_identity_ = true;
+            return try_again(std::move(item), std::move(error));
+        default:
+            break;
+    }
+    if (error.is_retriable() && !is_closing_) return try_again(std::move(item), std::move(error));
+    fail(*item.queue, batch, error);
+}
+
+void Producer::Impl::try_again(RequestBatches::Item item, Error error) {
+    BatchQueue& queue = *item.queue;
+    if (is_closing_) return fail(queue, *item.batch, error);
+    const ClusterConfig& waits = cluster_.config();
+    // The transaction before is just being finished, which takes the brokers a moment.
+    const bool is_soon = error.code == ErrorCode::kConcurrentTransactions;
+    const std::int64_t wait_min_ns = is_soon ? milliseconds(1).ns : waits.backoff_min.ns;
+    queue.backoff_ns =
+        queue.backoff_ns == 0 ? wait_min_ns : std::min(queue.backoff_ns * 2, waits.backoff_max.ns);
+    queue.retry_at = ports_.clock.now() + Duration{queue.backoff_ns};
+    if (!is_soon) cluster_.forget_topic(queue.topic);
+    ports_.log.debug("a batch is sent again", {{"topic", queue.topic},
+                                               {"partition", queue.partition},
+                                               {"try", item.batch->tries},
+                                               {"error", error.text()}});
+    item.batch->last_error = std::move(error);
+    queue.put_back(std::move(item.batch));
+}
+
+void Producer::Impl::succeed(RequestBatches::Item& item, Offset base_offset) {
+    item.queue->backoff_ns = 0;
+    item.queue->is_begun = true;
+    report(*item.queue, *item.batch, base_offset, nullptr);
+}
+
+void Producer::Impl::fail(const BatchQueue& queue, const PendingBatch& batch, const Error& error) {
+    if (transactions_ != nullptr) {
+        if (batch.is_numbered()) transactions_->lost_sequence();
+        // If records are refused, the transaction knows the reason already.
+        if (!refusal_) transactions_->write_failed(error);
+        return report(queue, batch, kNoOffset, &error);
+    }
+    // The sequence has a hole now.
+    if (batch.is_numbered()) needs_identity_ = true;
+    report(queue, batch, kNoOffset, &error);
+}
+
+void Producer::Impl::report(const BatchQueue& queue, const PendingBatch& batch, Offset base_offset,
+                            const Error* error) {
+    DLOG_ASSERT(undelivered_records_ >= batch.tags.size());
+    DLOG_ASSERT(memory_bytes_ >= batch.memory_bytes);
+    undelivered_records_ -= batch.tags.size();
+    memory_bytes_ -= batch.memory_bytes;
+    listener_.delivered({.topic = queue.topic,
+                         .partition = queue.partition,
+                         .tags = batch.tags,
+                         .base_offset = base_offset,
+                         .error = error,
+                         .is_unknown = error != nullptr && batch.is_unknown,
+                         .origin = batch.origin,
+                         .memory_bytes = batch.memory_bytes});
+    space_.notify_all();
+}
+
+// The public face.
+
+Producer::Producer(Cluster& cluster, ProducerConfig config, DeliveryListener& listener)
+    : impl_(std::make_unique<Impl>(cluster, config, listener)) {}
+
+Producer::~Producer() = default;
+
+void Producer::start() {
+    impl_->start();
+}
+void Producer::pin_topic(std::string_view topic, TopicId id) {
+    impl_->pin_topic(topic, id);
+}
+Result<bool> Producer::try_send(const ProducerRecord& record) {
+    return impl_->try_send(record);
+}
+port::Task<Result<void>> Producer::ready(std::string topic) {
+    return impl_->ready(std::move(topic));
+}
+port::Task<void> Producer::flush() {
+    return impl_->flush();
+}
+port::Task<void> Producer::close() {
+    return impl_->close();
+}
+void Producer::submit(std::vector<PendingBatchPtr> batches) {
+    impl_->submit(std::move(batches));
+}
+std::uint64_t Producer::undelivered_records() const {
+    return impl_->undelivered_records();
+}
+Transactions& Producer::transactions() {
+    DLOG_ASSERT(impl_->transactions() != nullptr);
+    return *impl_->transactions();
+}
+
+port::Task<Result<void>> Producer::send(ProducerRecord record) {
+    for (;;) {
+        DLOG_CO_TRY_ASSIGN(const bool is_taken, impl_->try_send(record));
+        if (is_taken) co_return Result<void>();
+        DLOG_CO_TRY(co_await impl_->ready(std::string(record.topic)));
+    }
+}
+
+}  // namespace dlog::client

@@ -1,0 +1,156 @@
+/// Writes records to partitions: gathers them into batches, sends the batches to the partitions'
+/// leaders, and retries failed ones, in order. An idempotent producer never writes a record
+/// twice.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/ids.h"
+#include "base/time.h"
+#include "client/producer/batch_queue.h"
+#include "client/cluster.h"
+#include "client/error.h"
+#include "codec/compression.h"
+#include "port/sync.h"
+#include "port/task.h"
+#include "record/reader.h"
+
+namespace dlog::client {
+
+enum class Acks : std::int16_t { kNone = 0, kLeader = 1, kAll = -1 };
+
+class SendTracer;
+
+struct ProducerConfig {
+    Acks acks = Acks::kAll;
+    /// Number the batches so that the broker recognises one that comes twice (KIP-98). Needs kAll.
+    bool is_idempotent = true;
+    codec::Compression compression = codec::Compression::kNone;
+    /// How long a batch waits for more records before it is sent.
+    Duration linger = milliseconds(5);
+    std::size_t batch_bytes_max = 256 << 10;
+    std::size_t request_bytes_max = 1 << 20;
+    /// Memory for undelivered records; `send` waits while it is full.
+    std::size_t memory_bytes_max = 32 << 20;
+    /// Unanswered requests to one broker. At most 5, since brokers remember five batches of a
+    /// producer.
+    std::uint32_t in_flight_max = 5;
+    /// The longest time from `send` to success or failure.
+    Duration delivery_timeout = seconds(120);
+    bool may_create_topics = true;
+    /// If not empty, records are written in transactions under this name. Needs is_idempotent.
+    std::string transactional_id = {};
+    /// The coordinator aborts a transaction that is open for longer.
+    Duration transaction_timeout = seconds(60);
+    /// If set, the first batch may have been written already, under this identity and with the
+    /// sequence 0. The producer goes on under it, so that the batch is not written twice.
+    std::optional<ProducerIdentity> resumed = {};
+    /// A batch that meets a full disk fails without a retry. Only for partitions with one replica:
+    /// otherwise a follower may have the batch.
+    bool fails_on_full_disk = false;
+    /// May be null. It outlives the producer's requests.
+    SendTracer* tracer = nullptr;
+};
+
+class Transactions;
+
+struct ProducerRecord {
+    std::string_view topic;
+    /// -1: chosen by the key like Kafka's Java client, or sticky without a key.
+    std::int32_t partition = -1;
+    Timestamp timestamp = kNoTimestamp;  ///< kNoTimestamp: now
+    std::optional<ByteView> key;
+    std::optional<ByteView> value;
+    std::span<const record::RecordHeader> headers;
+    /// Passed back to the listener.
+    std::uint64_t tag = 0;
+
+    /// An estimate of its size in a batch, a little too large.
+    [[nodiscard]] std::size_t estimated_bytes() const;
+};
+
+/// The largest record that can be sent. Brokers refuse much smaller ones.
+inline constexpr std::size_t kRecordBytesMax = std::size_t{1} << 30;
+
+/// Kafka has one code for all storage errors; a DLog node names a full disk in the message.
+[[nodiscard]] bool is_disk_full(const Error& error);
+[[nodiscard]] Error too_large(std::size_t record_bytes);
+[[nodiscard]] Error no_such_partition(const ProducerRecord& record, std::int32_t partition_count);
+
+/// The outcome of one batch.
+struct Delivery {
+    std::string_view topic;
+    std::int32_t partition = 0;
+    /// The records' tags in the order of their offsets.
+    std::span<const std::uint64_t> tags;
+    /// The first record's offset; kNoOffset when the broker did not say (acks=0, or a repeated
+    /// batch).
+    Offset base_offset = kNoOffset;
+    /// nullptr if the records are written.
+    const Error* error = nullptr;
+    /// With an error: the records may or may not have been written.
+    bool is_unknown = false;
+    /// The accumulator's place that the batch came from, and its share of the memory.
+    AccumulatorPlace* origin = nullptr;
+    std::size_t memory_bytes = 0;
+};
+
+class DeliveryListener {
+  public:
+    virtual ~DeliveryListener() = default;
+    /// Called on the producer's core. It must not call the producer, but may wake its callers.
+    virtual void delivered(const Delivery& delivery) = 0;
+};
+
+/// Belongs to one core. Start it with `start`; end it with `co_await close()` before it is
+/// destroyed. Invariants: batches of one partition are sent in order, and one that failed is sent
+/// again before later ones; a batch keeps its sequence numbers as long as its fate is unknown. When
+/// a numbered batch fails for good the numbering begins anew under another producer id, once
+/// nothing is under way. With a transactional id the transaction fails instead, and `transactions`
+/// decides on the identity.
+class Producer {
+  public:
+    Producer(Cluster& cluster, ProducerConfig config, DeliveryListener& listener);
+    Producer(const Producer&) = delete;
+    Producer& operator=(const Producer&) = delete;
+    ~Producer();
+
+    void start();
+    /// Addresses the topic by its id (KIP-516), so that no record goes to a later topic of the same
+    /// name: it fails with UNKNOWN_TOPIC_ID instead. Call it before the first record. It has
+    /// no effect if other topics are not pinned, if the broker lacks Produce 13, or in transactions
+    /// without KIP-890.
+    void pin_topic(std::string_view topic, TopicId id);
+    /// Takes the record if there is room and its topic is known; copies the memory that it views.
+    /// If this returns false, call `ready`. The error: the record can never be sent.
+    [[nodiscard]] Result<bool> try_send(const ProducerRecord& record);
+    /// Takes batches that an accumulator has gathered, in order for each partition. The accumulator
+    /// limits their memory.
+    void submit(std::vector<PendingBatchPtr> batches);
+    /// Waits until `try_send` may succeed for `topic`.
+    [[nodiscard]] port::Task<Result<void>> ready(std::string topic);
+    /// Calls `ready` and `try_send`. The memory that the record views must live until this returns.
+    [[nodiscard]] port::Task<Result<void>> send(ProducerRecord record);
+    /// Sends everything now and waits until all of it is delivered or has failed.
+    [[nodiscard]] port::Task<void> flush();
+    /// Fails the undelivered records, and waits until no request is under way.
+    [[nodiscard]] port::Task<void> close();
+
+    [[nodiscard]] std::uint64_t undelivered_records() const;
+    /// Only with a transactional id. Records are taken while a transaction is open.
+    [[nodiscard]] Transactions& transactions();
+
+  private:
+    class Impl;
+    std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace dlog::client

@@ -1,0 +1,36 @@
+#include "client/producer/single_record.h"
+
+#include <optional>
+#include <utility>
+
+#include "base/result.h"
+
+namespace dlog::client {
+
+namespace {
+
+struct Outcome final : DeliveryListener {
+    void delivered(const Delivery& delivery) override {
+        place = {.partition = delivery.partition, .offset = delivery.base_offset};
+        if (delivery.error != nullptr) error = *delivery.error;
+    }
+    RecordPlace place;
+    std::optional<Error> error;
+};
+
+}  // namespace
+
+port::Task<Result<RecordPlace>> write_single(Cluster& cluster, ProducerConfig config,
+                                             ProducerRecord record) {
+    Outcome outcome;
+    Producer producer(cluster, std::move(config), outcome);
+    producer.start();
+    const auto sent = co_await producer.send(record);
+    co_await producer.flush();
+    co_await producer.close();
+    if (!sent) co_return unexpected(sent.error());
+    if (outcome.error) co_return unexpected(*std::move(outcome.error));
+    co_return outcome.place;
+}
+
+}  // namespace dlog::client

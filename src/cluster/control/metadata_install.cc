@@ -1,0 +1,188 @@
+#include "control/metadata_install.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "control/cluster_side.h"
+#include "control/orphan_files.h"
+#include "node/core.h"
+#include "node/cross_core.h"
+#include "partition/partition.h"
+
+namespace dlog::control {
+
+namespace {
+
+/// How many partitions of one core are opened at a time.
+constexpr std::size_t kOpensAtOnce = 64;
+
+struct Place {
+    const node::TopicView* topic = nullptr;
+    std::int32_t partition = 0;
+};
+
+/// The changes for one core.
+struct Changes {
+    std::vector<Place> opened;
+    std::vector<Place> removed;
+    std::vector<Place> left;  ///< Others hold them now.
+    std::vector<Place> reconfigured;
+};
+
+/// The partitions that one core is opening; lives on that core while its workers run.
+struct Opening {
+    node::Core& core;
+    std::span<const Place> places;
+    std::size_t next = 0;
+    port::Gate workers;
+};
+
+port::Task<void> open_some(Opening* opening) {
+    const port::Gate::Hold hold = opening->workers.enter();
+    node::Core& core = opening->core;
+    while (opening->next < opening->places.size()) {
+        const Place place = opening->places[opening->next++];
+        const metadata::TopicState& topic = *place.topic->topic;
+        if (core.cluster_side != nullptr) {
+            co_await core.cluster_side->keeper().open(topic.id, place.partition, place.topic);
+            continue;
+        }
+        partition::PartitionKey key{
+            .topic = topic.name, .topic_id = topic.id, .partition = PartitionId(place.partition)};
+        const auto opened = co_await core.shard.open(std::move(key), place.topic->log_config,
+                                                     core.shared.folder.meta.epoch);
+        if (opened) continue;
+        core.ports.log.error("a partition cannot be opened and is not served until it can",
+                             {{"topic", topic.name},
+                              {"partition", place.partition},
+                              {"error", partition::error_name(opened.error())}});
+    }
+}
+
+port::Task<void> open_partitions(node::Core& core, std::span<const Place> places) {
+    if (places.empty()) co_return;
+    Opening opening{.core = core, .places = places};
+    const std::size_t workers = std::min(places.size(), kOpensAtOnce);
+    for (std::size_t i = 0; i < workers; ++i) core.ports.spawn.spawn(open_some(&opening));
+    while (opening.workers.held() > 0) co_await opening.workers.left().wait();
+}
+
+port::Task<void> remove_partitions(node::Core& core, std::span<const Place> places) {
+    for (const Place& place : places) {
+        const metadata::TopicState& topic = *place.topic->topic;
+        const PartitionId partition(place.partition);
+        const auto removed =
+            core.cluster_side == nullptr
+                ? co_await core.shard.remove(topic.id, partition)
+                : co_await core.cluster_side->keeper().remove(topic.id, place.partition);
+        if (removed) continue;
+        core.ports.log.error("the files of a deleted partition could not all be removed",
+                             {{"topic", topic.name},
+                              {"partition", place.partition},
+                              {"error", partition::error_name(removed.error())}});
+    }
+}
+
+void add_place(std::vector<Changes>& cores, std::vector<Place> Changes::* list,
+               const node::TopicView& topic, std::int32_t partition) {
+    (cores[topic.owner(partition).value].*list).push_back({&topic, partition});
+}
+
+/// `before` is the topic in the view before, null for a new one.
+void compare(const node::TopicView* before, const node::TopicView& topic,
+             std::vector<Changes>& cores) {
+    const std::int32_t known = before == nullptr ? 0 : before->partition_count();
+    const bool has_other_config = before != nullptr && before->log_config != topic.log_config;
+    for (std::int32_t partition = 0; partition < topic.partition_count(); ++partition) {
+        const bool was_here = partition < known && before->is_held(partition);
+        if (!topic.is_held(partition)) {
+            if (was_here) add_place(cores, &Changes::left, topic, partition);
+        } else if (!was_here ||
+                   before->partition(partition).rescue.id != topic.partition(partition).rescue.id) {
+            add_place(cores, &Changes::opened, topic, partition);
+        } else if (has_other_config) {
+            add_place(cores, &Changes::reconfigured, topic, partition);
+        }
+    }
+}
+
+/// The difference between one view and the next.
+struct Difference {
+    std::vector<Changes> cores;
+    std::vector<coordination::DeletedTopic> deleted_topics;
+};
+
+Difference compare(const node::View* old, const node::View& next, std::size_t core_count) {
+    Difference difference{.cores = std::vector<Changes>(core_count), .deleted_topics = {}};
+    std::vector<Changes>& cores = difference.cores;
+    next.visit_changes(old, [&](const node::TopicView* before, const node::TopicView* after) {
+        if (after != nullptr) return compare(before, *after, cores);
+        difference.deleted_topics.push_back({.name = before->topic->name, .id = before->topic->id});
+        for (std::int32_t partition = 0; partition < before->partition_count(); ++partition) {
+            if (before->is_held(partition)) add_place(cores, &Changes::removed, *before, partition);
+        }
+    });
+    return difference;
+}
+
+/// Opens one core's new partitions. Several cores do so at a time.
+port::Task<void> open_on(node::Core* home, node::Core* owner, const Changes* changes,
+                         port::Gate* gate) {
+    const port::Gate::Hold hold = gate->enter();
+    co_await node::on(home, owner, [changes](node::Core& there) {
+        return open_partitions(there, changes->opened);
+    });
+}
+
+/// From here on this core goes by the next view.
+void switch_to(node::Core& core, const Changes& changes, node::ViewPtr next,
+               const std::vector<coordination::DeletedTopic>& deleted_topics) {
+    core.view = std::move(next);
+    for (const Place& place : changes.reconfigured) {
+        core.shard.set_config(place.topic->topic->id, PartitionId(place.partition),
+                              place.topic->log_config);
+    }
+    for (const auto& part : core.parts.all()) part->view_changed(deleted_topics);
+    if (core.cluster_side != nullptr) core.cluster_side->keeper().view_changed();
+}
+
+/// Gives up what the view no longer has here.
+port::Task<void> clear_away(node::Core& core, const Changes* changes) {
+    co_await remove_partitions(core, changes->removed);
+    for (const Place& place : changes->left) {
+        co_await core.cluster_side->keeper().leave(place.topic->topic->id, place.partition);
+    }
+}
+
+}  // namespace
+
+port::Task<void> install_view(node::Core& controller_core, node::ViewPtr old, node::ViewPtr next) {
+    const std::vector<node::Core*>& cores = controller_core.shared.cores;
+    const auto [changes, deleted] = compare(old.get(), *next, cores.size());
+    port::Gate opening;
+    for (std::size_t i = 0; i < cores.size(); ++i) {
+        if (changes[i].opened.empty()) continue;
+        controller_core.ports.spawn.spawn(
+            open_on(&controller_core, cores[i], &changes[i], &opening));
+    }
+    while (opening.held() > 0) co_await opening.left().wait();
+    for (std::size_t i = 0; i < cores.size(); ++i) {
+        co_await node::on(&controller_core, cores[i],
+                          [&](node::Core& core) { switch_to(core, changes[i], next, deleted); });
+    }
+    // Only now: this waits for the disk, and meanwhile the other cores would serve deleted topics.
+    for (std::size_t i = 0; i < cores.size(); ++i) {
+        if (changes[i].removed.empty() && changes[i].left.empty()) continue;
+        co_await node::on(&controller_core, cores[i],
+                          [&](node::Core& core) { return clear_away(core, &changes[i]); });
+    }
+    for (const coordination::DeletedTopic& topic : deleted) {
+        co_await remove_topic_folder(controller_core.ports, controller_core.config.data_dir,
+                                     topic.name);
+    }
+}
+
+}  // namespace dlog::control

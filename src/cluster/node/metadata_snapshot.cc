@@ -1,0 +1,142 @@
+#include "node/metadata_snapshot.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "metadata/config_definition.h"
+#include "metadata/topic_name.h"
+
+namespace dlog::node {
+
+namespace {
+
+std::vector<NodeId> neighbours_of(const metadata::TopicState& topic, NodeId self) {
+    std::set<NodeId> nodes;
+    for (const metadata::PartitionState& partition : topic.partitions) {
+        if (!partition.is_held_by(self)) continue;
+        const std::vector<NodeId> holders = partition.holders();
+        nodes.insert(holders.begin(), holders.end());
+    }
+    return {nodes.begin(), nodes.end()};
+}
+
+/// Readers of batches have room for the default, so a setting can only lower it.
+std::size_t decompressed_bytes_max(const metadata::ConfigMap& topic,
+                                   const metadata::ConfigMap& broker) {
+    const std::string name = "max.decompressed.message.bytes";
+    const std::size_t most = record::ProduceLimits().decompressed_bytes_max;
+    const metadata::ConfigMap& settings = topic.contains(name) ? topic : broker;
+    const auto found = settings.find(name);
+    const auto wanted =
+        found == settings.end() ? std::nullopt : metadata::parse_integer(found->second);
+    return wanted ? std::min(most, static_cast<std::size_t>(*wanted)) : most;
+}
+
+TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::ConfigMap& settings,
+                             const Viewer& viewer) {
+    auto view = std::make_shared<TopicView>();
+    view->topic = topic;
+    view->config = metadata::effective_topic_config(topic->configs, settings);
+    view->log_config = log_config_of(view->config);
+    view->limits.batch_bytes_max = static_cast<std::size_t>(view->config.max_message_bytes);
+    view->limits.decompressed_bytes_max = decompressed_bytes_max(topic->configs, settings);
+    // The settings were checked when they were set.
+    view->value_rules = metadata::value_rules_of(topic->configs).value_or(std::nullopt);
+    view->is_internal = metadata::is_internal_topic(topic->name);
+    view->core_count = viewer.core_count;
+    view->self = viewer.self;
+    if (viewer.self) view->neighbours = neighbours_of(*topic, *viewer.self);
+    return view;
+}
+
+}  // namespace
+
+View::View(metadata::Image image, metadata::BrokerConfigs broker, Viewer viewer,
+           const View* previous)
+    : image_(std::move(image)),
+      version_(previous == nullptr ? 1 : previous->version_ + 1),
+      broker_(std::move(broker)),
+      broker_effective_(broker_.effective()) {
+    DLOG_ASSERT(viewer.core_count > 0);
+    if (!has_settings_of(previous)) {
+        for (const auto& [name, topic] : image_->topics()) {
+            add(make_topic_view(topic, broker_effective_, viewer));
+        }
+        return;
+    }
+    by_id_ = previous->by_id_;
+    by_name_ = previous->by_name_;
+    neighbours_ = previous->neighbours_;
+    metadata::TopicMap::compare(
+        previous->image_->topics(), image_->topics(), true,
+        [&](const auto* before, const auto* after) {
+            if (before != nullptr) remove(before->second->id);
+            if (after != nullptr) add(make_topic_view(after->second, broker_effective_, viewer));
+        });
+    DLOG_ASSERT(by_id_.size() == image_->topics().size(), by_id_.size(), image_->topics().size());
+}
+
+void View::add(TopicViewPtr topic) {
+    for (const NodeId node : topic->neighbours) ++neighbours_[node];
+    by_name_.set(topic->topic->name, topic.get());
+    by_id_.set(topic->topic->id, std::move(topic));
+}
+
+void View::remove(TopicId id) {
+    const auto found = by_id_.find(id);
+    DLOG_ASSERT(found != by_id_.end());
+    for (const NodeId node : found->second->neighbours) {
+        const auto count = neighbours_.find(node);
+        if (--count->second == 0) neighbours_.erase(count);
+    }
+    by_name_.erase(std::string_view(found->second->topic->name));
+    by_id_.erase(id);
+}
+
+std::set<NodeId> View::neighbours() const {
+    std::set<NodeId> nodes;
+    for (const auto& [node, topics] : neighbours_) nodes.insert(node);
+    return nodes;
+}
+
+const TopicView* View::find(std::string_view name) const {
+    const auto found = by_name_.find(name);
+    return found == by_name_.end() ? nullptr : found->second;
+}
+
+const TopicView* View::find(TopicId id) const {
+    const auto found = by_id_.find(id);
+    return found == by_id_.end() ? nullptr : found->second.get();
+}
+
+storage::LogConfig log_config_of(const metadata::TopicConfig& config) {
+    storage::LogConfig log;
+    log.segment_bytes = config.segment_bytes;
+    log.segment_ms = config.segment_ms;
+    log.segment_jitter_ms = config.segment_jitter_ms;
+    log.index_interval_bytes = config.index_interval_bytes;
+    log.segment_index_bytes = config.segment_index_bytes;
+    log.retention_ms = config.retention_ms;
+    log.retention_bytes = config.retention_bytes;
+    log.deletes_old = config.cleanup_delete;
+    log.compacts = config.cleanup_compact;
+    log.strategy = config.compaction_strategy;
+    log.delete_retention_ms = config.delete_retention_ms;
+    log.min_compaction_lag_ms = config.min_compaction_lag_ms;
+    log.max_compaction_lag_ms = config.max_compaction_lag_ms;
+    log.min_cleanable_dirty_ratio = config.min_cleanable_dirty_ratio;
+    log.flush_messages = config.flush_messages;
+    log.flush_bytes = config.flush_bytes;
+    log.flush_ms = config.flush_ms;
+    log.write_caching = config.write_caching;
+    log.spreads_records = config.spreads_records;
+    log.is_copy = config.is_copy;
+    log.max_message_bytes = config.max_message_bytes;
+    log.timestamp_type = config.message_timestamp_type == metadata::TimestampType::kLogAppendTime
+                             ? storage::TimestampType::kLogAppendTime
+                             : storage::TimestampType::kCreateTime;
+    return log;
+}
+
+}  // namespace dlog::node

@@ -1,0 +1,108 @@
+#include "backup/point_in_time.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "record/builder.h"
+
+namespace dlog::backup {
+
+Ending whole_ending(const SavedPartition& saved) {
+    Ending ending{.whole_end = saved.end, .end = saved.end};
+    if (!saved.segments.empty()) ending.last = saved.segments.back().contents.last;
+    return ending;
+}
+
+CutFinder::CutFinder(const SavedPartition& saved, Timestamp time)
+    : start_(saved.start), time_(time), ending_{.whole_end = saved.end, .end = saved.end} {}
+
+bool CutFinder::skip(const Contents& segment) {
+    if (is_cut_) {
+        const auto has_ended = [](const auto& one) { return one.second.has_ended; };
+        return !segment.has_transactions || std::ranges::all_of(open_, has_ended);
+    }
+    if (segment.has_transactions || segment.time_max > time_) return false;
+    ending_.last = segment.last;
+    return true;
+}
+
+record::Result<void> CutFinder::take(ByteView batches) {
+    for (record::BatchSplitter splitter(batches);;) {
+        DLOG_TRY_ASSIGN(const auto batch, splitter.next());
+        if (!batch) return {};
+        if (batch->header.next_offset() <= start_) continue;
+        if (!is_cut_) DLOG_TRY(take_early(batch->bytes, batch->header));
+        if (is_cut_) take_late(batch->bytes, batch->header);
+    }
+}
+
+record::Result<void> CutFinder::take_early(ByteView batch, record::BatchHeader header) {
+    std::vector<record::Record> kept;
+    if (header.max_timestamp > time_) {
+        DLOG_TRY_ASSIGN(auto reader, record::BatchReader::open(batch, scratch_));
+        for (record::Record record; !is_cut_;) {
+            DLOG_TRY_ASSIGN(const bool has_record, reader.next(record));
+            if (!has_record) break;
+            is_cut_ = record.timestamp > time_ && record.offset >= start_;
+            if (is_cut_) ending_.end = record.offset;
+            if (!is_cut_) kept.push_back(record);
+        }
+    }
+    if (!is_cut_) {
+        keep(header);
+        return {};
+    }
+    ending_.whole_end = header.base_offset;
+    if (kept.empty()) return {};
+    header.last_offset_delta = static_cast<std::int32_t>(ending_.end.since(header.base_offset) - 1);
+    DLOG_TRY_ASSIGN(Buffer shorter, record::rebuild(header, kept, std::nullopt));
+    keep(*record::read_batch_header(shorter.view()));
+    ending_.tail.push_back(std::move(shorter));
+    return {};
+}
+
+void CutFinder::keep(const record::BatchHeader& header) {
+    ending_.last = BatchMark::of(header);
+    if (header.is_control()) {
+        open_.erase(header.producer_id);
+    } else if (header.is_transactional()) {
+        // It is aborted unless the backup has its marker.
+        open_[header.producer_id] = {
+            .marker = {.producer_id = header.producer_id, .producer_epoch = header.producer_epoch},
+            .epoch = header.producer_epoch};
+    }
+}
+
+void CutFinder::take_late(ByteView batch, const record::BatchHeader& header) {
+    if (header.is_transactional() && !header.is_control()) {
+        later_.emplace(header.producer_id, header.producer_epoch);
+    }
+    const auto found = open_.find(header.producer_id);
+    if (found == open_.end() || found->second.has_ended) return;
+    Transaction& transaction = found->second;
+    if (!header.is_control()) {
+        transaction.has_later_records = true;
+        return;
+    }
+    transaction.has_ended = true;
+    // Compaction empties a marker once no record of its transaction is left.
+    if (const auto marker = record::read_end_marker(batch)) transaction.marker = *marker;
+}
+
+Ending CutFinder::finish(const TransactionSet& undone) {
+    DLOG_ASSERT(ending_.end >= start_, ending_.end, start_);
+    for (auto& [producer, transaction] : open_) {
+        if (undone.contains({producer, transaction.epoch})) transaction.marker.is_commit = false;
+        Buffer marker = record::build_end_marker(transaction.marker, time_);
+        record::set_base_offset(marker.mutable_view(), ending_.end);
+        ending_.last = BatchMark::of(*record::read_batch_header(marker.view()));
+        ending_.tail.push_back(std::move(marker));
+        ++ending_.end;
+        ending_.divided_transactions +=
+            transaction.marker.is_commit && transaction.has_later_records;
+    }
+    return std::move(ending_);
+}
+
+}  // namespace dlog::backup

@@ -1,0 +1,372 @@
+#include "mirror/failover.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "base/joined.h"
+#include "base/result.h"
+#include "client/admin/admin.h"
+#include "client/copies.h"
+#include "client/admin/groups.h"
+#include "client/partition_text.h"
+#include "client/admin/transaction_admin.h"
+#include "mirror/comparison.h"
+#include "mirror/fence.h"
+#include "port/clock.h"
+#include "transfer/notes.h"
+#include "transfer/requests.h"
+
+namespace dlog::mirror {
+
+using transfer::refused;
+
+namespace {
+
+constexpr std::size_t kProblemsShown = 10;
+
+/// The ends of all partitions, by topic.
+using Ends = std::map<std::string, std::vector<Offset>>;
+
+port::Task<Result<void>> read_ends(client::Cluster* cluster, std::string topic,
+                                   std::vector<Offset>* ends) {
+    cluster->forget_topic(topic);
+    DLOG_CO_TRY_ASSIGN(const auto info,
+                       co_await cluster->shape_of(topic, cluster->default_deadline()));
+    DLOG_CO_TRY_ASSIGN(
+        *ends, co_await transfer::read_high_watermarks(*cluster, topic, info->partitions.size(),
+                                                       cluster->default_deadline()));
+    co_return Result<void>();
+}
+
+port::Task<Result<void>> promote(Sites* sites, std::string topic) {
+    client::Cluster& target = sites->target;
+    DLOG_CO_TRY_ASSIGN(
+        const transfer::Promoted promoted,
+        at_target(co_await transfer::promote(target, std::move(topic), target.default_deadline())));
+    for (const std::string& note : promoted.notes) sites->say(note);
+    co_return Result<void>();
+}
+
+/// Asks the view's leader, which checks the rights before all else.
+port::Task<Result<void>> check_right_to_view(client::Cluster* target, std::string view) {
+    std::vector<client::CopyAppend> questions;
+    questions.push_back({.topic = view, .partition = 0});
+    const auto answers =
+        co_await client::append_copies(*target, std::move(questions), target->default_deadline());
+    const auto& answer = answers.front();
+    if (answer || answer.error().code != protocol::ErrorCode::kTopicAuthorizationFailed) {
+        co_return Result<void>();
+    }
+    co_return refused("nothing was taken over: " + view +
+                      " is a live view, and only a super user may take it over\n"
+                      "  sign in as one, or give --to unix:DATA_FOLDER/dlog.sock on a node of the "
+                      "target; --exclude leaves it for later");
+}
+
+std::vector<std::string> names_of(const std::vector<TopicPair>& pairs) {
+    std::vector<std::string> names;
+    for (const TopicPair& pair : pairs) names.push_back(pair.name);
+    return names;
+}
+
+std::vector<std::string> topics_that_differ(const Ends& one, const Ends& other) {
+    std::vector<std::string> names;
+    for (const auto& [name, ends] : one) {
+        const auto found = other.find(name);
+        if (found == other.end() || found->second != ends) names.push_back(name);
+    }
+    return names;
+}
+
+std::unexpected<Error> refuse_for(std::string reason, std::vector<std::string> problems) {
+    const std::size_t more = problems.size() - std::min(problems.size(), kProblemsShown);
+    problems.resize(problems.size() - more);
+    if (more > 0) problems.push_back("and " + std::to_string(more) + " more");
+    return refused(std::move(reason) + ":\n  " + joined(problems, "\n  "));
+}
+
+class Takeover {
+  public:
+    Takeover(Sites& sites, MirrorConfig config)
+        : sites_(sites), config_(std::move(config)), source_(sites.source), target_(sites.target) {
+        config_.is_once = true;
+    }
+
+    port::Task<Result<TakenOver>> run(Duration quiet);
+    port::Task<void> close() {
+        co_await source_.close();
+        co_await target_.close();
+    }
+
+  private:
+    port::Task<Result<void>> choose_topics();
+    port::Task<Result<bool>> has_all_records(const TopicPair* pair);
+    port::Task<Result<Ends>> catch_up();
+    port::Task<Result<Ends>> source_ends();
+    port::Task<Result<void>> hand_over(Duration quiet);
+    port::Task<void> tell_of_members();
+    [[nodiscard]] std::vector<Fence> fences(Origin::Stage stage) const;
+    [[nodiscard]] bool is_fenced(const TopicPair& pair) const;
+
+    Sites& sites_;
+    MirrorConfig config_;
+    Reader source_;
+    Reader target_;
+    bool can_fence_ = false;
+    bool has_fenced_ = false;
+    ClusterIds clusters_;
+    std::vector<TopicPair> pairs_;
+    /// An earlier run has drained these, or has left them out.
+    std::set<std::string> not_copied_;
+};
+
+bool Takeover::is_fenced(const TopicPair& pair) const {
+    const auto origin = pair.source.origin();
+    return origin && origin->cluster == clusters_.target;
+}
+
+std::vector<Fence> Takeover::fences(Origin::Stage stage) const {
+    std::vector<Fence> all;
+    for (const TopicPair& pair : pairs_) {
+        all.push_back({pair.name, Origin::of(clusters_.target, pair.target.info->id, stage)});
+    }
+    return all;
+}
+
+port::Task<Result<bool>> Takeover::has_all_records(const TopicPair* pair) {
+    if (pair->source.partition_count() > pair->target.partition_count()) co_return false;
+    const Evidence evidence = is_fenced(*pair) ? Evidence::kNoDifference : Evidence::kProof;
+    for (std::int32_t i = 0; i < pair->source.partition_count(); ++i) {
+        DLOG_CO_TRY_ASSIGN(LogView from,
+                           at_source(co_await view_of(source_, pair->source.place(i))));
+        DLOG_CO_TRY_ASSIGN(LogView to, at_target(co_await view_of(target_, pair->target.place(i))));
+        DLOG_CO_TRY_ASSIGN(const Comparison comparison, co_await compare(from, to, evidence));
+        if (!comparison.is_prefix) co_return false;
+    }
+    co_return true;
+}
+
+/// Fills `pairs_`, or refuses a topic that cannot be taken over without a loss.
+port::Task<Result<void>> Takeover::choose_topics() {
+    DLOG_CO_TRY_ASSIGN(Survey found, co_await survey(sites_, config_.topics));
+    clusters_ = found.clusters;
+    pairs_.clear();
+    std::vector<std::string> problems = std::move(found.problems);
+    for (TopicPair& pair : found.topics) {
+        const Relation relation = pair.relation;
+        if (relation == Relation::kDeleted || relation == Relation::kReversed) {
+            if (not_copied_.insert(pair.name).second && relation == Relation::kDeleted) {
+                sites_.say(pair.name + " stays a copy: the source no longer has it");
+            }
+            continue;
+        }
+        // A source in Kafka has no fence that shows whether an earlier run has promoted its copy.
+        const bool may_be_promoted =
+            can_fence_ ? relation == Relation::kTakingOver && is_fenced(pair)
+                       : relation == Relation::kTakingOver || relation == Relation::kBothLead;
+        if (may_be_promoted) {
+            DLOG_CO_TRY_ASSIGN(const bool has_all, co_await has_all_records(&pair));
+            if (!has_all) problems.push_back(pair.name + ": both sites have records of their own");
+            not_copied_.insert(pair.name);
+        } else if (relation != Relation::kCopied && relation != Relation::kNew) {
+            problems.push_back(pair.name + ": " + std::string(problem_of(relation)));
+        } else if (!pair.source.mirror_source.empty() && !is_fenced(pair)) {
+            problems.push_back(pair.name + ": the source's topic is itself a copy, of " +
+                               pair.source.mirror_source);
+        }
+        has_fenced_ = has_fenced_ || is_fenced(pair);
+        pairs_.push_back(std::move(pair));
+    }
+    if (!problems.empty()) co_return refuse_for("some topics cannot be taken over", problems);
+    co_return Result<void>();
+}
+
+/// Runs a mirror to the end, and returns where the copies end.
+port::Task<Result<Ends>> Takeover::catch_up() {
+    Mirror mirror(sites_, config_);
+    co_await mirror.run();
+    Status status = mirror.status();
+    std::erase_if(status.topics,
+                  [&](const TopicStatus& topic) { return not_copied_.contains(topic.name); });
+    if (auto problems = status.all_problems(); !problems.empty()) {
+        co_return refuse_for("the copies cannot catch up", std::move(problems));
+    }
+    Ends ends;
+    for (const TopicStatus& topic : status.topics) {
+        for (const PartitionStatus& one : topic.partitions)
+            ends[topic.name].push_back(one.copy_end);
+    }
+    co_return ends;
+}
+
+port::Task<Result<Ends>> Takeover::source_ends() {
+    Ends ends;
+    std::vector<port::Task<Result<void>>> tasks;
+    for (const TopicPair& pair : pairs_) {
+        if (not_copied_.contains(pair.name)) continue;
+        tasks.push_back(read_ends(&sites_.source, pair.name, &ends[pair.name]));
+    }
+    DLOG_CO_TRY(at_source(co_await try_together(sites_.ports().spawn, std::move(tasks))));
+    co_return ends;
+}
+
+/// Members that stay at the source can commit offsets that are no longer copied.
+port::Task<void> Takeover::tell_of_members() {
+    client::Cluster& source = sites_.source;
+    const auto groups = co_await client::list_groups(source, {}, source.default_deadline());
+    if (!groups) co_return;
+    for (const client::GroupSummary& group : *groups) {
+        if (group.state == "Empty" || !config_.groups.has(group.id)) continue;
+        const auto described =
+            co_await client::describe_group(source, group.id, source.default_deadline());
+        const auto reads_one = [&](const client::MemberDescription& member) {
+            return std::ranges::any_of(
+                pairs_, [&](const TopicPair& pair) { return member.assigned.contains(pair.name); });
+        };
+        if (!described || std::ranges::none_of(described->members, reads_one)) continue;
+        sites_.say("the group " + group.id +
+                   " still has members at the source; at the target it will read again what they "
+                   "commit from now on");
+    }
+}
+
+port::Task<Result<void>> Takeover::hand_over(Duration quiet) {
+    if (can_fence_) {
+        has_fenced_ = true;
+        DLOG_CO_TRY(
+            at_source(co_await fence_topics(sites_.source, fences(Origin::Stage::kTakeover))));
+    }
+    DLOG_CO_TRY_ASSIGN(const Ends ends, co_await source_ends());
+    if (!can_fence_) co_await port::sleep_for(sites_.ports().clock, quiet);
+    DLOG_CO_TRY_ASSIGN(const Ends copied, co_await catch_up());
+    DLOG_CO_TRY_ASSIGN(const Ends later, co_await source_ends());
+    if (auto grown = topics_that_differ(ends, later); !grown.empty()) {
+        co_return refuse_for(
+            "stop the producers at the source, and run this again; these still grow",
+            std::move(grown));
+    }
+    if (auto short_ones = topics_that_differ(ends, copied); !short_ones.empty()) {
+        co_return refuse_for(
+            "transactions are open at the source; wait for them or see `dlog txn find-hanging`, "
+            "and run this again; they are in",
+            std::move(short_ones));
+    }
+    DLOG_CO_TRY(co_await promote_all(sites_, names_of(pairs_)));
+    DLOG_CO_TRY_ASSIGN(const Ends last, co_await source_ends());
+    if (auto grown = topics_that_differ(ends, last); !grown.empty()) {
+        co_return refuse_for(
+            "the target leads now, but the source has taken records at the last moment, which the "
+            "target lacks; they are in",
+            std::move(grown));
+    }
+    if (!can_fence_) co_return Result<void>();
+    co_return at_source(co_await set_origins(sites_.source, fences(Origin::Stage::kFollows)));
+}
+
+port::Task<Result<TakenOver>> Takeover::run(Duration quiet) {
+    DLOG_CO_TRY_ASSIGN(can_fence_, at_source(co_await takes_copies(sites_.source)));
+    // Producers go on while most of the work is done, and while anything would make it fail.
+    Result<void> done = co_await choose_topics();
+    if (done) {
+        if (const auto ends = co_await catch_up(); !ends) done = unexpected(ends.error());
+    }
+    if (done) done = co_await choose_topics();
+    if (done) {
+        // These were made at the source a moment ago.
+        std::erase_if(pairs_, [&](const TopicPair& pair) {
+            if (pair.relation == Relation::kNew)
+                sites_.say(pair.name + " is new, and stays behind");
+            return pair.relation == Relation::kNew;
+        });
+        if (!pairs_.empty()) done = co_await hand_over(quiet);
+    }
+    if (!done && has_fenced_) {
+        sites_.say("the source's topics may be fenced; run this again, or see docs/mirror.md");
+    }
+    DLOG_CO_TRY(std::move(done));
+    co_await tell_of_members();
+    co_return TakenOver{.topics = names_of(pairs_), .is_source_fenced = can_fence_};
+}
+
+port::Task<Result<CopyAtRisk>> inspect_copy(Reader* reader, const Side* side) {
+    client::Cluster& cluster = reader->cluster();
+    CopyAtRisk copy{.topic = side->info->name};
+    DLOG_CO_TRY(co_await read_ends(&cluster, copy.topic, &copy.ends));
+    DLOG_CO_TRY_ASSIGN(const auto open, co_await client::open_transactions(
+                                            cluster, copy.topic, cluster.default_deadline()));
+    copy.open_transactions = std::ssize(open);
+    std::vector<Reader::ReadPtr> reads;
+    std::int32_t partition = 0;
+    for (const Offset end : copy.ends) {
+        const Place place = side->place(partition++);
+        if (end > Offset{0}) reads.push_back(reader->begin(place, end - 1, ReadKind::kProbe));
+    }
+    for (const Reader::ReadPtr& read : reads) {
+        // Retention may have deleted the last record.
+        const auto page = co_await read->page.get();
+        if (!page || page->batches.empty()) continue;
+        copy.newest = std::max(copy.newest, page->batches.back().header.max_timestamp);
+    }
+    co_return copy;
+}
+
+}  // namespace
+
+port::Task<Result<TakenOver>> take_over(Sites& sites, MirrorConfig config, Duration quiet) {
+    Takeover takeover(sites, std::move(config));
+    auto taken = co_await takeover.run(quiet);
+    co_await takeover.close();
+    co_return taken;
+}
+
+port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& target,
+                                                           Selection selection) {
+    DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_site(target, selection));
+    std::erase_if(site.topics, [](const auto& named) { return !named.second.origin(); });
+    std::map<std::string, std::string> examples;
+    for (const auto& [name, side] : site.topics) {
+        examples.try_emplace(side.origin()->cluster, name + " of " + side.origin()->cluster);
+    }
+    if (examples.size() > 1) {
+        co_return refused("the copies come from several clusters; --topics chooses those of one: " +
+                          joined(examples, ", ", [](const auto& one) { return one.second; }));
+    }
+    Reader reader(target);
+    Result<std::vector<CopyAtRisk>> copies;
+    for (const auto& [name, side] : site.topics) {
+        auto copy = co_await inspect_copy(&reader, &side);
+        if (!copy) {
+            copies = unexpected(std::move(copy).error());
+            break;
+        }
+        copies->push_back(*std::move(copy));
+    }
+    co_await reader.close();
+    co_return copies;
+}
+
+port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topics) {
+    client::Cluster& target = sites.target;
+    DLOG_CO_TRY_ASSIGN(auto definitions, at_target(co_await transfer::read_definitions(
+                                             target, topics, target.default_deadline())));
+    if (definitions.size() != topics.size()) co_return refused("a copy was deleted meanwhile");
+    transfer::sort_by_dependence(definitions);
+    for (const transfer::TopicDefinition& definition : definitions) {
+        if (definition.is_live())
+            DLOG_CO_TRY(co_await check_right_to_view(&target, definition.name));
+    }
+    std::vector<port::Task<Result<void>>> tasks;
+    for (const transfer::TopicDefinition& definition : definitions) {
+        if (!definition.is_live()) tasks.push_back(promote(&sites, definition.name));
+    }
+    DLOG_CO_TRY(co_await try_together(sites.ports().spawn, std::move(tasks)));
+    for (const transfer::TopicDefinition& definition : definitions) {
+        if (definition.is_live()) DLOG_CO_TRY(co_await promote(&sites, definition.name));
+    }
+    co_return Result<void>();
+}
+
+}  // namespace dlog::mirror

@@ -1,0 +1,45 @@
+/// Reads the settings of many topics or groups in few requests.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "client/admin/admin.h"
+#include "client/cluster.h"
+#include "port/task.h"
+#include "transfer/topics.h"
+
+namespace dlog::transfer {
+
+/// Kafka's ConfigResource type of groups, for `ConfigTarget::Kind`.
+inline constexpr auto kGroupResource = static_cast<client::ConfigTarget::Kind>(32);
+
+struct Described {
+    /// The values that were set on the topic or group itself, or for all nodes.
+    Settings own;
+    /// The values in effect. Brokers hide sensitive ones.
+    Settings all;
+};
+
+/// Returns the settings by name, without topics that do not exist.
+[[nodiscard]] port::Task<Result<std::map<std::string, Described>>> describe_all(
+    client::Cluster& cluster, client::ConfigTarget::Kind kind, std::vector<std::string> names,
+    Instant deadline);
+
+/// Like `describe_all`, for one topic. It waits a moment for a new one, and then fails with
+/// UNKNOWN_TOPIC_OR_PARTITION.
+[[nodiscard]] port::Task<Result<Described>> describe_topic(client::Cluster& cluster,
+                                                           std::string topic, Instant deadline);
+
+/// Empty if the setting is not there.
+[[nodiscard]] std::string_view value_in(const Settings& settings, std::string_view name);
+[[nodiscard]] bool is_verified(const Settings& settings);
+[[nodiscard]] bool is_encrypted(const Settings& settings);
+
+/// Returns true if the cluster has answered, and will answer the same again.
+[[nodiscard]] bool is_refusal(const client::Error& error);
+
+}  // namespace dlog::transfer

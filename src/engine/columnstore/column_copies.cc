@@ -1,0 +1,163 @@
+#include "columnstore/column_copies.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <fstream>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "columnar/jobs.h"
+#include "columnstore/column_layout.h"
+#include "duck/errors.h"
+
+namespace dlog::duck {
+namespace {
+
+using columnar::FileName;
+using columnar::Stretch;
+using Target = ColumnCopies::Target;
+
+constexpr std::size_t kColumnCopyPieceBytes = 1 << 20;
+/// After a gap had no copy, nobody is asked for it for so long.
+constexpr std::int64_t kMissPauseMs = 2'000;
+
+/// Holds its file, so that the file stays on disk.
+class ColumnFileCopy final : public contract::TableCopy {
+  public:
+    ColumnFileCopy(std::string head, ColumnFilePtr file)
+        : file_(std::move(file)), piece_(std::move(head)) {
+        if (file_) stream_.open(file_->path(), std::ios::binary);
+    }
+
+    contract::Result<std::optional<std::string_view>> next() override {
+        if (!std::exchange(has_named_, true)) return piece_;
+        piece_.resize(kColumnCopyPieceBytes);
+        stream_.read(piece_.data(), kColumnCopyPieceBytes);
+        piece_.resize(static_cast<std::size_t>(stream_.gcount()));
+        // After an error it ends early, which the receiver finds by the checksum.
+        if (piece_.empty()) return std::nullopt;
+        return piece_;
+    }
+
+  private:
+    const ColumnFilePtr file_;
+    std::ifstream stream_;
+    std::string piece_;
+    bool has_named_ = false;
+};
+
+/// Whether the log has all records of the file, and the same ones.
+bool fits_log(const Target& target, const FileName& name) {
+    if (name.generation != target.topic->cleanup_generation) return false;
+    Stretch log = target.offsets;
+    // The file may be newer than what the keeper knows of the log.
+    if (name.offsets.end > log.end) {
+        const auto ranges = value_or_raise(target.log.ranges({&target.topic, 1}));
+        log.end = ranges.at(0).at(static_cast<std::size_t>(target.partition)).end;
+    }
+    return name.offsets.within(log) == name.offsets &&
+           value_or_raise(target.log.still_has(target.topic, target.partition,
+                                               {.end = name.offsets.end, .epoch = name.epoch}));
+}
+
+/// Returns the bytes of the files that this one would replace. Returns nothing if offsets would
+/// lose their file by that: the copies of two engines could then replace each other for ever.
+std::optional<std::int64_t> replaced_bytes(const Target& target, const FileName& name) {
+    std::int64_t bytes = 0;
+    for (const ColumnFilePtr& file : target.store.files(name.topic_id, name.partition)) {
+        const Stretch offsets = file->name().offsets;
+        if (!offsets.overlaps(name.offsets)) continue;
+        if (file->name().columns == name.columns && offsets.within(name.offsets) != offsets)
+            return std::nullopt;
+        bytes += file->bytes();
+    }
+    return bytes;
+}
+
+/// Adds the file to the store if it is of use, and if its bytes are those that its name says.
+bool receive(contract::TableCopy& copy, const Target& target, const FileName& name) {
+    const std::optional<std::int64_t> replaced = replaced_bytes(target, name);
+    if (!replaced || !fits_log(target, name)) return false;
+    return receive_file(copy, target.store, name, *replaced, target.pause) != nullptr;
+}
+
+std::vector<Stretch> find_gaps(const Target& target, bool wants_all) {
+    const auto known = known_files(target.store.files(target.topic->id, target.partition),
+                                   hash_of_columns(*target.topic));
+    const std::vector<Stretch> wanted =
+        wants_all ? std::vector{target.offsets}
+                  : target.store.read_at_least(target.topic->id, target.partition, 1);
+    return columnar::find_gaps({.log = target.offsets, .files = known, .wanted = wanted});
+}
+
+}  // namespace
+
+ColumnFilePtr find_requested(ColumnStore& store, const std::string& topic_id,
+                             const columnar::CopyRequest& request) {
+    for (const ColumnFilePtr& file : store.files(topic_id, request.partition))
+        if (request.fits(file->name())) return file;
+    return nullptr;
+}
+
+std::unique_ptr<contract::TableCopy> copy_requested(ColumnStore& store, const std::string& topic_id,
+                                                  const columnar::CopyRequest& request) {
+    ColumnFilePtr file = find_requested(store, topic_id, request);
+    if (!file || !store.check_bytes(file)) return nullptr;
+    return stream_file(file->name().text(), file);
+}
+
+std::unique_ptr<contract::TableCopy> stream_file(std::string head, ColumnFilePtr file) {
+    return std::make_unique<ColumnFileCopy>(std::move(head), std::move(file));
+}
+
+std::optional<std::string_view> next_piece(contract::TableCopy& copy,
+                                           const std::function<bool()>& pause) {
+    while (pause()) {
+        const std::optional<std::string_view> piece = copy.next().value_or(std::nullopt);
+        if (!piece || !piece->empty()) return piece;
+    }
+    return std::nullopt;
+}
+
+ColumnFilePtr receive_file(contract::TableCopy& copy, ColumnStore& store, const FileName& name,
+                           std::int64_t replaced_bytes, const std::function<bool()>& pause) {
+    NewColumnFile file(store, name, replaced_bytes);
+    while (const auto piece = next_piece(copy, pause)) value_or_raise(file.append(*piece));
+    if (file.bytes() == 0 || file.name() != name) return nullptr;
+    return value_or_raise(file.finish());
+}
+
+bool ColumnCopies::fetch(const Target& target, std::int64_t offset) {
+    const columnar::CopyRequest request{
+        .partition = target.partition, .offset = offset, .columns = hash_of_columns(*target.topic)};
+    // A copy that was refused is not fetched again, but a longer one is.
+    const std::int64_t least = std::max(offset, offset == refused_.first ? refused_.end : 0) + 1;
+    const auto copy = target.log.find_copy(target.topic, request.text(), least);
+    if (!copy) return false;
+    const auto name = columnar::parse_file_name(next_piece(*copy, target.pause).value_or(""));
+    if (!name || name->topic_id != target.topic->id || !request.fits(*name)) return false;
+    if (receive(*copy, target, *name)) return true;
+    refused_ = {offset, name->offsets.end};
+    return false;
+}
+
+bool ColumnCopies::fetch_first_gap(const Target& target, bool wants_all, std::int64_t now_ms) {
+    const std::int64_t read_count = target.store.read_count(target.topic->id);
+    if (miss_ && now_ms - miss_->at_ms < kMissPauseMs) return false;
+    if (miss_ && !wants_all && read_count == miss_->read_count) return false;
+    const std::vector<Stretch> gaps = find_gaps(target, wants_all);
+    if (gaps.empty()) return false;
+    if (fetch(target, gaps.front().first)) {
+        miss_.reset();
+        return true;
+    }
+    miss_ = Miss{.at_ms = now_ms, .read_count = read_count};
+    return false;
+}
+
+Stretch ColumnCopies::aligned(Stretch made) const {
+    return made.first == refused_.first && !refused_.is_empty() ? made.within(refused_) : made;
+}
+
+}  // namespace dlog::duck

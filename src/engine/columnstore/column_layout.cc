@@ -1,0 +1,209 @@
+#include "columnstore/column_layout.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/bytes.h"
+#include "base/trim.h"
+#include "codec/crc32c.h"
+#include "types/json_fields.h"
+#include "types/jsonb_type.h"
+#include "tables/table_indexes.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::LogicalType;
+using duckdb::LogicalTypeId;
+using duckdb::Value;
+
+/// Changes when a record would give another row: older files then serve no declared column.
+constexpr std::string_view kColumnFormat = "1";
+/// Lower ids are those of the columns that every topic has. Iceberg keeps the highest for itself.
+constexpr std::uint32_t kHashedLeast = 1 << 10;
+constexpr std::uint32_t kHashedCount = 1 << 30;
+
+/// The time that DuckDB takes to read a nested column doubles with each level.
+constexpr int kColumnDepthMax = 8;
+/// DuckDB's writer takes memory for each column, however empty it is.
+constexpr std::int64_t kWidthMost = 1000;
+
+std::int32_t hashed_id(const std::string& text) {
+    return static_cast<std::int32_t>(kHashedLeast + codec::crc32c(as_bytes(text)) % kHashedCount);
+}
+
+std::string describe_field(const contract::Field& field) {
+    return std::string(kColumnFormat) + '\t' + field.name + '\t' + field.type +
+           decoding_revision(field.type);
+}
+
+/// Returns false if the column or a part of it has an id that is taken.
+bool take_ids(const LogicalType& type, std::int32_t id, std::set<std::int32_t>& taken) {
+    return taken.insert(id).second &&
+           std::ranges::all_of(children_of(type), [&](const auto& child) {
+               return take_ids(child.second, child_field_id(id, child.first), taken);
+           });
+}
+
+/// DuckDB's option FIELD_IDS keeps such names for itself.
+bool is_reserved(const std::string& name) {
+    return lower_ascii(name).starts_with("__duckdb");
+}
+
+bool is_deeper(const LogicalType& type, int depth) {
+    return depth < 0 || std::ranges::any_of(
+                            children_of(type),
+                            [&](const auto& child) { return is_deeper(child.second, depth - 1); });
+}
+
+Value ids_of(const LogicalType& type, std::int32_t id) {
+    if (!type.IsNested()) return Value::INTEGER(id);
+    duckdb::child_list_t<Value> ids{{"__duckdb_field_id", Value::INTEGER(id)}};
+    for (const auto& [name, child] : children_of(type))
+        ids.emplace_back(name, ids_of(child, child_field_id(id, name)));
+    return Value::STRUCT(std::move(ids));
+}
+
+}  // namespace
+
+std::int32_t field_id(const contract::Topic& topic, Source source) {
+    if (source >= Source::kField)
+        return hashed_id(describe_field(topic.fields.at(field_index(source))));
+    return source == Source::kRow ? 0 : static_cast<std::int32_t>(source) + 1;
+}
+
+std::int32_t child_field_id(std::int32_t parent, std::string_view name) {
+    return hashed_id(std::to_string(parent) + '.' + std::string(name));
+}
+
+duckdb::child_list_t<LogicalType> children_of(const LogicalType& type) {
+    switch (type.id()) {
+        case LogicalTypeId::LIST:
+            return {{"element", duckdb::ListType::GetChildType(type)}};
+        case LogicalTypeId::MAP:
+            return {{"key", duckdb::MapType::KeyType(type)},
+                    {"value", duckdb::MapType::ValueType(type)}};
+        case LogicalTypeId::STRUCT:
+            return duckdb::StructType::GetChildTypes(type);
+        default:
+            return {};
+    }
+}
+
+std::uint32_t hash_of_columns(const contract::Topic& topic) {
+    std::string all(kColumnFormat);
+    for (const contract::Field& field : topic.fields) all += '\n' + describe_field(field);
+    return codec::crc32c(as_bytes(all));
+}
+
+std::int64_t width_of(const contract::Topic& topic) {
+    std::int64_t width = 0;
+    for (const contract::Field& field : topic.fields) {
+        const bool is_decimal = lower_ascii(field.type).starts_with("decimal");
+        width += 1 + (is_decimal ? 0 : std::ranges::count(field.type, ','));
+    }
+    return width;
+}
+
+bool is_too_wide(const contract::Topic& topic) {
+    return width_of(topic) > kWidthMost;
+}
+
+bool may_have_files(const contract::Topic& topic) {
+    if (topic.is_keyed() || !topic.secrecy.empty() || is_too_wide(topic)) return false;
+    return topic.columns == contract::ColumnPolicy::kAlways ||
+           (topic.columns == contract::ColumnPolicy::kAuto && !topic.fields.empty());
+}
+
+std::int64_t count_leaves(const LogicalType& type) {
+    std::int64_t count = 0;
+    for (const auto& [name, child] : children_of(type)) count += count_leaves(child);
+    return std::max<std::int64_t>(count, 1);
+}
+
+bool fits_file(const LogicalType& type) {
+    switch (type.id()) {
+        case LogicalTypeId::BOOLEAN:
+        case LogicalTypeId::TINYINT:
+        case LogicalTypeId::SMALLINT:
+        case LogicalTypeId::INTEGER:
+        case LogicalTypeId::BIGINT:
+        case LogicalTypeId::UTINYINT:
+        case LogicalTypeId::USMALLINT:
+        case LogicalTypeId::UINTEGER:
+        case LogicalTypeId::UBIGINT:
+        case LogicalTypeId::FLOAT:
+        case LogicalTypeId::DOUBLE:
+        case LogicalTypeId::DECIMAL:
+        case LogicalTypeId::VARCHAR:
+        case LogicalTypeId::BLOB:
+        case LogicalTypeId::UUID:
+        case LogicalTypeId::DATE:
+        case LogicalTypeId::TIME:
+        case LogicalTypeId::TIMESTAMP:
+        case LogicalTypeId::TIMESTAMP_TZ:
+            return true;
+        case LogicalTypeId::LIST:
+        case LogicalTypeId::MAP:
+        case LogicalTypeId::STRUCT:
+            return !is_deeper(type, kColumnDepthMax) &&
+                   std::ranges::all_of(children_of(type), [](const auto& child) {
+                       return !is_reserved(child.first) && fits_file(child.second);
+                   });
+        default:
+            return false;
+    }
+}
+
+std::vector<FileColumn> file_columns(duckdb::ClientContext& context, const contract::Topic& topic) {
+    std::vector<FileColumn> columns;
+    std::set<std::string> names;
+    std::set<std::int32_t> ids;
+    const auto add = [&](const std::string& name, const LogicalType& type, Source source) {
+        const std::int32_t id = field_id(topic, source);
+        if (fits_file(type) && !is_reserved(name) && names.insert(lower_ascii(name)).second &&
+            take_ids(type, id, ids))
+            columns.push_back(
+                {.name = name, .type = with_plain_json(type), .id = id, .source = source});
+    };
+    add("_partition", LogicalType::INTEGER, Source::kPartition);
+    add("_offset", LogicalType::BIGINT, Source::kOffset);
+    add("_timestamp", LogicalType::TIMESTAMP_TZ, Source::kTimestamp);
+    add("_key", LogicalType::VARCHAR, Source::kKey);
+    add("_headers", LogicalType::MAP(LogicalType::VARCHAR, LogicalType::VARCHAR), Source::kHeaders);
+    if (topic.fields.empty()) {
+        add("_value", LogicalType::VARCHAR, Source::kValue);
+        return columns;
+    }
+    add("_error", LogicalType::VARCHAR, Source::kError);
+    add("_rest", LogicalType::VARCHAR, Source::kRest);
+    for (std::size_t i = 0; i < topic.fields.size(); ++i)
+        add(topic.fields[i].name, type_of(context, topic.fields[i]), source_of_field(i));
+    return columns;
+}
+
+std::vector<Source> sorted_columns(const contract::Topic& topic) {
+    std::set<Source> sources;
+    const auto add = [&](std::string_view name) {
+        const contract::Field* const field = topic.find_field(name);
+        if (field != nullptr && sources.size() < kSortedMost)
+            sources.insert(source_of_field(static_cast<std::size_t>(field - topic.fields.data())));
+    };
+    for (const std::string& name : duckdb::StringUtil::Split(topic.clustering, ','))
+        add(trim(name));
+    for (const schema::Index& index : declared_indexes(topic))
+        if (!index.columns.empty()) add(index.columns.front().name);
+    return {sources.begin(), sources.end()};
+}
+
+Value field_ids_option(const std::vector<FileColumn>& columns) {
+    duckdb::child_list_t<Value> ids;
+    for (const FileColumn& column : columns)
+        ids.emplace_back(column.name, ids_of(column.type, column.id));
+    return Value::STRUCT(std::move(ids));
+}
+
+}  // namespace dlog::duck

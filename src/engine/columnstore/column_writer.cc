@@ -1,0 +1,178 @@
+#include "columnstore/column_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "duck/errors.h"
+#include "duck/parquet_file.h"
+#include "tables/record_columns.h"
+#include "columnstore/sorted_copy.h"
+
+namespace dlog::duck {
+namespace {
+
+using columnar::Stretch;
+using duckdb::Value;
+
+/// A row group ends early if its rows take so much memory.
+constexpr std::size_t kGroupBytesMost = 24 << 20;
+/// A file that is made of records ends soon after its rows have taken so much memory, so that other
+/// topics get their turn.
+constexpr std::size_t kMadeBytesMost = 512 << 20;
+/// A sorted copy is written and synced in such pieces.
+constexpr std::size_t kSyncPieceBytes = 2 << 20;
+
+/// A row group's columns share these limits, because DuckDB reserves each dictionary beforehand.
+constexpr std::int64_t kDictionaryEntries = 24'576 * kUsualWidth;
+constexpr std::int64_t kDictionaryBytes = 32 << 20;
+
+std::unique_ptr<FileWriter> make_writer(duckdb::ClientContext& context,
+                                        const std::vector<FileColumn>& columns) {
+    duckdb::vector<std::string> names;
+    duckdb::vector<duckdb::LogicalType> types;
+    std::int64_t width = 0;
+    for (const FileColumn& column : columns) {
+        width += count_leaves(column.type);
+        names.push_back(column.name);
+        types.push_back(column.type);
+    }
+    const auto share_of = [&](std::int64_t all) {
+        return Value::BIGINT(all / std::max(width, kUsualWidth));
+    };
+    return make_parquet_writer(context, names, std::move(types),
+                               {{"parquet_version", Value("V2")},
+                                {"compression", Value("zstd")},
+                                {"write_bloom_filter", Value::BOOLEAN(false)},
+                                {"dictionary_size_limit", share_of(kDictionaryEntries)},
+                                {"string_dictionary_page_size_limit", share_of(kDictionaryBytes)},
+                                {"field_ids", field_ids_option(columns)}});
+}
+
+GroupWriter::Append append_to(NewColumnFile& file) {
+    return [&file](std::string_view bytes) { value_or_raise(file.append(bytes)); };
+}
+
+/// Hands these columns of the file's rows at `offsets` to `take`, in order.
+void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, Stretch offsets,
+               const std::vector<FileColumn>& columns,
+               const std::function<void(duckdb::DataChunk&)>& take) {
+    ParquetFile file(context, stored.path());
+    for (const FileColumn& column : columns) {
+        const auto place = file.find(column.id);
+        if (!place || file.types()[*place] != column.type)
+            throw duckdb::IOException("a column file lacks the column %s", column.name);
+        file.select(*place);
+        if (column.source == Source::kOffset && offsets != stored.name().offsets)
+            file.filter(*place, between_filter(Value::BIGINT(offsets.first),
+                                               Value::BIGINT(offsets.end - 1)));
+    }
+    file.start(context);
+    for (ParquetFile::Reader reader(context, file); !reader.has_ended();) take(reader.read());
+}
+
+}  // namespace
+
+GroupWriter::GroupWriter(duckdb::ClientContext& context, const std::vector<FileColumn>& columns,
+                         std::int64_t group_rows, Append append, Pause pause)
+    : context_(context),
+      writer_(make_writer(context, columns)),
+      group_rows_(static_cast<duckdb::idx_t>(group_rows)),
+      append_(std::move(append)),
+      pause_(std::move(pause)) {}
+
+const duckdb::vector<duckdb::LogicalType>& GroupWriter::types() const {
+    return writer_->types();
+}
+
+void GroupWriter::add(duckdb::DataChunk& rows) {
+    if (rows.size() == 0) return;
+    if (!group_) group_ = duckdb::make_uniq<duckdb::ColumnDataCollection>(context_, types());
+    group_->Append(rows);
+    row_count_ += static_cast<std::int64_t>(rows.size());
+    if (group_->Count() < group_rows_ && group_->SizeInBytes() < kGroupBytesMost) return;
+    row_bytes_ += group_->SizeInBytes();
+    writer_->write(std::move(group_));
+    append_(writer_->take());
+    if (!pause_()) throw duckdb::InterruptException();
+}
+
+void GroupWriter::finish() {
+    if (group_) writer_->write(std::move(group_));
+    writer_->finish();
+    append_(writer_->take());
+}
+
+BuiltFile ColumnMaker::make(contract::Log& log) const {
+    const Stretch offsets = target.offsets;
+    const std::vector<FileColumn> columns = file_columns(context, *topic);
+    std::vector<Source> sources;
+    for (const FileColumn& column : columns) sources.push_back(column.source);
+    std::vector<DeclaredColumn> declared;
+    for (std::size_t i = 0; i < topic->fields.size(); ++i)
+        declared.push_back({source_of_field(i), type_of(context, topic->fields[i])});
+    const auto offset_place =
+        static_cast<std::size_t>(std::ranges::find(sources, Source::kOffset) - sources.begin());
+
+    NewColumnFile file(store, target, replaced_bytes);
+    GroupWriter writer(context, columns, group_rows, append_to(file), pause);
+    RecordColumns records(context, topic, std::move(sources), std::move(declared));
+    records.open(target.partition,
+                 log.read({.topic = topic,
+                           .partition = target.partition,
+                           .range = {.first = offsets.first, .end = offsets.end},
+                           .needs_headers = true}),
+                 {});
+    duckdb::DataChunk rows;
+    rows.Initialize(context, writer.types());
+    while (records.read(rows)) {
+        writer.add(rows);
+        if (writer.row_bytes() < kMadeBytesMost) continue;
+        file.end_at(rows.GetValue(offset_place, rows.size() - 1).GetValue<std::int64_t>() + 1);
+        break;
+    }
+    writer.finish();
+    return {.file = value_or_raise(file.finish()), .row_count = writer.row_count()};
+}
+
+BuiltFile ColumnMaker::merge(const std::vector<ColumnFilePtr>& files) const {
+    const Stretch offsets = target.offsets;
+    const std::vector<FileColumn> columns = file_columns(context, *topic);
+    NewColumnFile file(store, target, replaced_bytes);
+    GroupWriter writer(context, columns, group_rows, append_to(file), pause);
+    std::int64_t next = offsets.first;
+    for (const ColumnFilePtr& each : files) {
+        const Stretch part = each->name().offsets.within(offsets);
+        DLOG_ASSERT(part.first == next && each->name().columns == file.name().columns,
+                    each->path());
+        read_rows(context, *each, part, columns,
+                  [&](duckdb::DataChunk& rows) { writer.add(rows); });
+        // The new checksum must not vouch for bytes that changed while they were read.
+        if (!each->is_intact()) throw duckdb::IOException("a column file is damaged");
+        next = part.end;
+    }
+    DLOG_ASSERT(next == offsets.end, next, offsets.end);
+    writer.finish();
+    return {.file = value_or_raise(file.finish()), .row_count = writer.row_count()};
+}
+
+BuiltFile ColumnMaker::sort(const ColumnFile& file) const {
+    const std::vector<FileColumn> all = file_columns(context, *topic);
+    const auto column = std::ranges::find(all, target.sorted_by, &FileColumn::id);
+    DLOG_ASSERT(column != all.end(), target.sorted_by);
+    const std::vector<FileColumn> columns{*column,
+                                          {.name = "_offset",
+                                           .type = duckdb::LogicalType::BIGINT,
+                                           .id = field_id(*topic, Source::kOffset),
+                                           .source = Source::kOffset}};
+    NewColumnFile copy(store, target);
+    SortedCopyBuilder builder(context, file.name().offsets);
+    read_rows(context, file, file.name().offsets, columns,
+              [&](duckdb::DataChunk& rows) { builder.add(rows); });
+    const std::string_view bytes = builder.finish();
+    for (std::size_t at = 0; at < bytes.size(); at += kSyncPieceBytes)
+        value_or_raise(copy.append(bytes.substr(at, kSyncPieceBytes)));
+    return {.file = value_or_raise(copy.finish()), .row_count = builder.row_count()};
+}
+
+}  // namespace dlog::duck

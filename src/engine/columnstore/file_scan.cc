@@ -1,0 +1,223 @@
+#include "columnstore/file_scan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <duckdb/planner/filter/in_filter.hpp>
+#include <duckdb/planner/filter/optional_filter.hpp>
+
+#include "base/assert.h"
+#include "columnstore/column_layout.h"
+#include "types/jsonb_type.h"
+#include "columnstore/sorted_copy.h"
+
+namespace dlog::duck {
+namespace {
+
+using columnar::Stretch;
+using duckdb::idx_t;
+using duckdb::TableFilter;
+using duckdb::Value;
+using Offsets = std::vector<std::int64_t>;
+
+/// If a sorted copy finds more rows, nearly every row group has some.
+constexpr std::size_t kFoundMost = 256;
+/// The record of a row costs less than its row group does, unless several rows share that.
+constexpr std::size_t kFetchedMost = 8;
+/// Rows within so many offsets mostly share a batch, and cost as much as one does.
+constexpr std::int64_t kBatchOffsets = 512;
+
+/// The cost of a row group grows with the columns that are read, and that of a batch does not. So
+/// the spans of a trace come from their records.
+bool are_records_cheaper(const Offsets& found, std::size_t column_count) {
+    if (found.size() <= kFetchedMost) return true;
+    std::size_t batch_count = 0;
+    std::int64_t batch_end = 0;
+    for (const std::int64_t offset : found) {
+        if (offset < batch_end) continue;
+        ++batch_count;
+        batch_end = offset + kBatchOffsets;
+    }
+    return column_count >= kFetchedMost && batch_count <= column_count;
+}
+
+void append_offsets(duckdb::DataChunk& rows, Offsets& offsets) {
+    duckdb::Vector& vector = rows.data[0];
+    vector.Flatten(rows.size());
+    const auto* const first = duckdb::FlatVector::GetData<std::int64_t>(vector);
+    offsets.insert(offsets.end(), first, first + rows.size());
+}
+
+idx_t expect_column(const ParquetFile& file, const contract::Topic& topic, Source source) {
+    const auto column = file.find(field_id(topic, source));
+    if (!column) throw duckdb::IOException("a column file lacks a column that each has");
+    return *column;
+}
+
+/// Asks the sorted copies among `files`, until one has few enough rows for its column's filter.
+std::optional<Offsets> find_sorted(ColumnStore& store, const ScanRequest& request,
+                                   const std::vector<ColumnFilePtr>& files) {
+    for (std::size_t place = 0; place < request.sources.size(); ++place) {
+        if (request.sources[place] < Source::kField || request.filter_at(place) == nullptr)
+            continue;
+        const std::int32_t id = field_id(*request.data.table.topic(), request.sources[place]);
+        for (const ColumnFilePtr& file : files) {
+            if (file->name().sorted_by != id || !store.check_bytes(file)) continue;
+            file->touch();
+            auto found = find_in_sorted_copy(*file, request.types[place], *request.filter_at(place),
+                                             kFoundMost);
+            if (found) return found;
+        }
+    }
+    return std::nullopt;
+}
+
+/// Lets the scan pass over the row groups that have none of these offsets.
+duckdb::unique_ptr<TableFilter> groups_with(const Offsets& offsets) {
+    duckdb::vector<Value> values;
+    for (const std::int64_t offset : offsets) values.push_back(Value::BIGINT(offset));
+    return duckdb::make_uniq<duckdb::OptionalFilter>(
+        duckdb::make_uniq<duckdb::InFilter>(std::move(values)));
+}
+
+/// Where the file has the column as the table knows it now.
+std::optional<idx_t> find_file_column(const ParquetFile& file, const columnar::FileName& name,
+                                      const ScanRequest& request, std::size_t place) {
+    const contract::Topic& topic = *request.data.table.topic();
+    const Source source = request.sources[place];
+    // Each declared column can be the reason of an error, also one that has been dropped.
+    if (source == Source::kError && name.columns != hash_of_columns(topic)) return std::nullopt;
+    const auto column = file.find(field_id(topic, source));
+    // A file has JSONB as the records have it, so no filter can be asked there.
+    const bool is_json = is_jsonb(request.types[place]) && request.filter_at(place) == nullptr;
+    const duckdb::LogicalType type = is_json ? duckdb::LogicalType::JSON() : request.types[place];
+    return column && file.types()[*column] == type ? column : std::nullopt;
+}
+
+/// Whether a column that the file lacks is NULL in all its rows. ADD COLUMN shows members that old
+/// records have had all along, and those would be in `_rest`.
+bool is_null_throughout(duckdb::ClientContext& context, const ParquetFile& file,
+                        const ScanRequest& request, std::size_t place) {
+    const contract::Topic& topic = *request.data.table.topic();
+    const Source source = request.sources[place];
+    if (source < Source::kField || request.filter_at(place) != nullptr) return false;
+    if (file.has_name(topic.fields[field_index(source)].name)) return false;
+    const auto rest = file.find(field_id(topic, Source::kRest));
+    return rest && file.is_all_null(context, *rest);
+}
+
+/// Adds the conditions that are no filters of DuckDB's, since the scan of records keeps to them by
+/// itself.
+void add_bounds(ParquetFile& file, const ScanData& data, Stretch in_file, Stretch wanted) {
+    const contract::Topic& topic = *data.table.topic();
+    if (wanted != in_file)
+        file.filter(expect_column(file, topic, Source::kOffset),
+                    between_filter(Value::BIGINT(wanted.first), Value::BIGINT(wanted.end - 1)));
+    if (data.timestamps.has_all()) return;
+    const auto moment = [](std::int64_t time) {
+        const std::int64_t earliest = duckdb::timestamp_t::ninfinity().value;
+        return Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(std::max(time, earliest)));
+    };
+    file.filter(expect_column(file, topic, Source::kTimestamp),
+                between_filter(moment(data.timestamps.from), moment(data.timestamps.to)));
+}
+
+}  // namespace
+
+bool ScanRequest::has(Source source) const {
+    return std::ranges::find(sources, source) != sources.end();
+}
+
+const TableFilter* ScanRequest::filter_at(std::size_t place) const {
+    if (!filters) return nullptr;
+    const auto found = filters->filters.find(place);
+    return found == filters->filters.end() ? nullptr : found->second.get();
+}
+
+bool ScanRequest::is_unread(std::size_t place) const {
+    return sources[place] == Source::kRow && types[place] != duckdb::LogicalType::ROW_TYPE;
+}
+
+bool ScanRequest::gains_by_files() const {
+    const bool has_fields = !data.table.topic()->fields.empty();
+    bool has_all = true;
+    for (std::size_t place = 0; place < sources.size(); ++place) {
+        const Source left_out = has_fields ? Source::kValue : Source::kError;
+        const bool is_stored =
+            sources[place] != left_out && sources[place] != Source::kRow && fits_file(types[place]);
+        if (is_stored && filter_at(place) != nullptr) return true;
+        has_all = has_all && (is_stored || is_unread(place));
+    }
+    return has_all;
+}
+
+std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnStore& store,
+                                         const ScanRequest& request,
+                                         const std::vector<ColumnFilePtr>& files, Stretch offsets) {
+    const ColumnFile& stored = *files.front();
+    DLOG_ASSERT(offsets == offsets.within(stored.name().offsets), offsets.first, offsets.end);
+    auto scan = std::make_unique<FileScan>();
+    const std::optional<Offsets> found = find_sorted(store, request, files);
+    scan->is_narrowed_ = found.has_value();
+    if (found && are_records_cheaper(*found, request.sources.size())) {
+        for (const std::int64_t offset : *found)
+            if (offsets.overlaps({offset, offset + 1})) scan->found_.push_back(offset);
+        return scan;
+    }
+
+    scan->file_ = std::make_unique<ParquetFile>(context, stored.path());
+    ParquetFile& file = *scan->file_;
+    std::vector<std::optional<idx_t>> columns;
+    bool has_all = true;
+    bool has_filter = false;
+    for (std::size_t place = 0; place < request.sources.size(); ++place) {
+        const auto& column =
+            columns.emplace_back(find_file_column(file, stored.name(), request, place));
+        has_filter = has_filter || (column && request.filter_at(place) != nullptr);
+        has_all = has_all && (column || request.is_unread(place) ||
+                              is_null_throughout(context, file, request, place));
+    }
+    if (!has_all && !has_filter) return nullptr;
+
+    const idx_t offset_column = expect_column(file, *request.data.table.topic(), Source::kOffset);
+    if (!has_all || std::ranges::none_of(columns, &std::optional<idx_t>::has_value))
+        file.select(offset_column);
+    for (std::size_t place = 0; place < columns.size(); ++place) {
+        const auto& column = columns[place];
+        if (has_all) scan->places_.push_back(column ? file.select(*column) : column);
+        if (column && request.filter_at(place) != nullptr)
+            file.filter(*column, request.filter_at(place)->Copy());
+    }
+    add_bounds(file, request.data, stored.name().offsets, offsets);
+    if (found) file.filter(offset_column, groups_with(*found));
+    file.start(context);
+
+    std::int64_t rows = offsets.size();
+    if (found) rows = std::min(rows, std::ssize(*found) * columnar::Sizes().group);
+    scan->bytes_ = stored.bytes() / std::max<std::int64_t>(stored.name().offsets.size() / rows, 1) *
+                   std::ssize(columns) / std::ssize(file.types());
+    return scan;
+}
+
+void FileScan::show(duckdb::DataChunk& read, duckdb::DataChunk& out) const {
+    DLOG_ASSERT(places_.size() == out.ColumnCount(), places_.size(), out.ColumnCount());
+    for (std::size_t i = 0; i < places_.size(); ++i) {
+        const auto& place = places_[i];
+        if (place && is_jsonb(out.data[i].GetType()))
+            read_as_jsonb(read.data[*place], out.data[i], read.size());
+        else if (place)
+            out.data[i].Reference(read.data[*place]);
+        else
+            out.data[i].Reference(Value(out.data[i].GetType()));
+    }
+    out.SetCardinality(read.size());
+}
+
+Offsets FileScan::read_offsets(ParquetFile::Reader& reader) {
+    Offsets offsets;
+    for (const idx_t group = reader.group(); !reader.has_ended() && reader.group() == group;)
+        append_offsets(reader.read(), offsets);
+    return offsets;
+}
+
+}  // namespace dlog::duck

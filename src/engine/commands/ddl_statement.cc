@@ -1,0 +1,278 @@
+#include "commands/ddl_statement.h"
+
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "ddl/statement.h"
+#include "ddl/syntax.h"
+#include "tables/authors.h"
+#include "tables/column_origins.h"
+#include "session/constraint_checks.h"
+#include "session/constraint_keys.h"
+#include "translate/dependencies.h"
+#include "duck/errors.h"
+#include "commands/index_statement.h"
+#include "operators/keyed_scan.h"
+#include "operators/keyed_write.h"
+#include "duck/missing_entries.h"
+#include "operators/plan_privileges.h"
+#include "session/retries.h"
+#include "session/sequences.h"
+#include "session/session.h"
+#include "session/statement.h"
+#include "tables/table_expressions.h"
+#include "duck/transaction_hooks.h"
+#include "operators/written_rows.h"
+#include "contract/client.h"
+
+namespace dlog::duck {
+namespace {
+
+using ddl::Done;
+using duckdb::CatalogType;
+using contract::Result;
+using contract::TopicPtr;
+
+/// ON COMMIT DROP
+class DroppedAtCommit : public TransactionPart {
+  public:
+    explicit DroppedAtCommit(const std::string& table)
+        : statement_("DROP TABLE IF EXISTS temp." + ddl::quoted(table)) {}
+    void before_commit(DuckSession& session) override {
+        value_or_raise(DuckStatement::prepare(session, statement_)->run({}));
+    }
+
+  private:
+    std::string statement_;
+};
+
+class SessionDatabase : public ddl::Database {
+  public:
+    explicit SessionDatabase(DuckSession& session)
+        : session_(session), context_(session.context()) {}
+
+    Result<std::vector<TopicPtr>> topics() override {
+        return in_transaction([&] { return value_or_raise(transaction().log().topics()); });
+    }
+    Result<TopicPtr> find(const std::string& name) override {
+        return in_transaction([&] { return transaction().find(name); });
+    }
+    contract::Error missing(const std::string& name) override {
+        const duckdb::EntryLookupInfo lookup(CatalogType::TABLE_ENTRY, name);
+        return in_transaction([&] { explain_missing(transaction().log(), lookup); }).error();
+    }
+    bool may_alter(const std::string& name) override {
+        // If the node does not respond, the change itself fails.
+        return session_.state().log->is_granted("", contract::Privilege::kAlter, name).value_or(true);
+    }
+    Done create(contract::NewTopic topic) override {
+        return in_transaction([&] {
+            if (is_of_server(context_, CatalogType::TABLE_ENTRY, topic.name))
+                raise({.sqlstate = "42P07",
+                       .message = "the server has " + ddl::quoted(topic.name) + " already",
+                       .hint = "Choose another name."});
+            value_or_raise(transaction().log().create(std::move(topic)));
+        });
+    }
+    Done alter(const TopicPtr& topic, contract::TopicChange change) override {
+        return in_transaction(
+            [&] { value_or_raise(transaction().log().alter(topic, std::move(change))); });
+    }
+    Done drop(const TopicPtr& topic) override {
+        return in_transaction([&] { value_or_raise(transaction().log().drop(topic)); });
+    }
+
+    Result<std::optional<std::string>> ask(const std::string& sql) override {
+        return caught([&]() -> std::optional<std::string> {
+            if (context_.IsInterrupted()) throw duckdb::InterruptException();
+            const auto statement = DuckStatement::prepare(session_, sql);
+            const auto rows = value_or_raise(statement->run({}));
+            std::optional<std::string> first;
+            while (const contract::Chunk* const chunk = value_or_raise(rows->next())) {
+                const bool is_text = statement->columns()[0].type == contract::Type::kText;
+                if (!first && is_text && chunk->row_count > 0 && !chunk->columns[0].is_null_at(0))
+                    first = chunk->columns[0].at<std::string_view>(0);
+            }
+            return first;
+        });
+    }
+    Done rewrite(const std::string& sql) override {
+        const CheckingScope scope(context_, Checking::kWaived);
+        const auto done = ask(sql);
+        return done ? Done() : std::unexpected(done.error());
+    }
+    Done copy_rows(const std::string& table, const std::string& query) override {
+        const CheckingScope scope(context_, Checking::kWaived);
+        DLOG_TRY_ASSIGN(const auto rows, caught([&] { return run_inner_query(context_, query); }));
+        return in_transaction([&] {
+            KeyedTable* const target = find_keyed_table(context_, "public", table);
+            if (target == nullptr) refuse(ddl::quoted(table) + " is not a table");
+            insert_copies(context_, *target, rows->Collection());
+        });
+    }
+    Done empty(const std::string& table) override {
+        const CheckingScope scope(context_, Checking::kClaimed);
+        DLOG_TRY(ask("DELETE FROM public." + ddl::quoted(table)));
+        return {};
+    }
+    Result<std::string> type_name(std::string_view type) override {
+        auto name = in_transaction([&] {
+            return duckdb::TransformStringToLogicalType(std::string(type), context_).ToString();
+        });
+        if (name || name.error().sqlstate == "0A000") return name;
+        return ddl::fail("42704", "type " + ddl::quoted(type.substr(0, 200)) + " does not exist");
+    }
+    Done check_expression(const TopicPtr& table, const std::string& sql) override {
+        return in_transaction([&] { check_row_expression(context_, table, sql); });
+    }
+    Done check_default(const TopicPtr& table, const contract::Field& column) override {
+        return in_transaction([&] { duck::check_default(context_, table, column); });
+    }
+    Result<std::set<std::size_t>> column_tokens(std::string_view sql, const std::string& table,
+                                                const std::string& column) override {
+        return caught([&] { return duck::column_tokens(sql, table, column); });
+    }
+    bool view_refers_to(const contract::Topic& view, const std::string& table,
+                        const std::string& column) override {
+        // A view that cannot be parsed reads nothing, and must not block other users' statements.
+        return caught([&] { return duck::view_refers_to(view, table, column); }).value_or(false) &&
+               caught([&] { return may_view_read(context_, view, table); }).value_or(true);
+    }
+    Done check_index(const contract::Topic& topic, schema::Index& index) override {
+        return in_transaction([&] { duck::check_index(context_, topic, index); });
+    }
+    void notice(std::string message) override {
+        if (contract::Client* const client = session_.state().client)
+            client->notice({.sqlstate = "00000", .message = std::move(message)});
+    }
+
+    Result<ddl::SequenceValue> value_of(const TopicPtr& sequence) override {
+        return in_transaction([&] { return sequence_value(context_, sequence); });
+    }
+    Done set_value(const TopicPtr& sequence, ddl::SequenceValue value) override {
+        return in_transaction([&] { set_sequence_value(context_, sequence, value); });
+    }
+
+    Done defer(std::vector<std::string> names, bool is_deferred) override {
+        return caught([&] { defer_constraints(session_, names, is_deferred); });
+    }
+    Done check_deferred() override {
+        return caught([&] { duck::check_deferred(session_); });
+    }
+
+    bool is_temporary(const std::string& name) override {
+        const auto has = [&](CatalogType type) {
+            return static_cast<bool>(duckdb::Catalog::GetCatalog(context_, TEMP_CATALOG)
+                                         .GetEntry(context_, DEFAULT_SCHEMA, {type, name},
+                                                   duckdb::OnEntryNotFound::RETURN_NULL));
+        };
+        // If the transaction has failed, the next call says so.
+        return in_transaction(
+                   [&] { return has(CatalogType::TABLE_ENTRY) || has(CatalogType::INDEX_ENTRY); })
+            .value_or(false);
+    }
+    std::string temporary_type(const std::string& table, const std::string& column) override {
+        return in_transaction([&] { return declared_type_of(temporary_table(table), column); })
+            .value_or("");
+    }
+    /// DuckDB copies a table's tags to each new version of its entry, so a rollback restores them.
+    Done set_temporary_type(const std::string& table, const std::string& column,
+                            const std::string& type) override {
+        return in_transaction([&] { temporary_table(table).tags[column] = type; });
+    }
+    void drop_at_commit(const std::string& temporary_table) override {
+        join_transaction(session_, std::make_shared<DroppedAtCommit>(temporary_table));
+    }
+    const schema::Sequence* temporary_sequence(const std::string& name) override {
+        return duck::temporary_sequence(context_, name);
+    }
+    Done set_temporary_sequence(const std::string& name,
+                                std::optional<schema::Sequence> sequence) override {
+        return caught([&] { duck::set_temporary_sequence(context_, name, std::move(sequence)); });
+    }
+
+  private:
+    LogTransaction& transaction() { return LogTransaction::of(context_); }
+
+    /// The room `ddl` knows no exceptions. Its SQL is not the client's, so errors get no position.
+    template <class Body, class T = std::invoke_result_t<Body>>
+    static Result<T> caught(const Body& body) {
+        try {
+            if constexpr (std::is_void_v<T>) {
+                body();
+                return {};
+            } else {
+                return body();
+            }
+        } catch (const std::exception& thrown) {
+            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+    }
+    /// Catches within DuckDB's call, which would give up the transaction for an exception.
+    template <class Body, class T = std::invoke_result_t<Body>>
+    Result<T> in_transaction(const Body& body) {
+        std::optional<Result<T>> result;
+        const Done ran = caught(
+            [&] { context_.RunFunctionInTransaction([&] { result.emplace(caught(body)); }); });
+        return ran ? *std::move(result) : std::unexpected(ran.error());
+    }
+
+    duckdb::TableCatalogEntry& temporary_table(const std::string& name) {
+        return duckdb::Catalog::GetEntry<duckdb::TableCatalogEntry>(context_, TEMP_CATALOG,
+                                                                    DEFAULT_SCHEMA, name);
+    }
+
+    DuckSession& session_;
+    duckdb::ClientContext& context_;
+};
+
+class DdlStatement : public contract::Statement {
+  public:
+    DdlStatement(DuckSession& session, ddl::Kind kind, std::string text)
+        : session_(session), kind_(kind), text_(std::move(text)) {}
+
+    std::string_view tag() const override { return kind_.tag; }
+    std::span<const contract::Column> parameters() const override { return {}; }
+    std::span<const contract::Column> columns() const override { return {}; }
+
+    Result<std::unique_ptr<contract::Rows>> run(
+        std::span<const std::optional<std::string>> /*values*/) override {
+        DLOG_TRY(run_ddl(session_, kind_,
+                         [&](ddl::Database& database) { return ddl::run(database, text_); }));
+        return std::make_unique<NoRows>(0);
+    }
+
+  private:
+    DuckSession& session_;
+    const ddl::Kind kind_;
+    const std::string text_;
+};
+
+}  // namespace
+
+std::unique_ptr<contract::Statement> prepare_ddl(DuckSession& session, const std::string& text) {
+    const auto kind = ddl::kind_of(text);
+    if (!kind) return nullptr;
+    session.expect_no_failure();
+    return std::make_unique<DdlStatement>(session, *kind, text);
+}
+
+Done run_ddl(DuckSession& session, const ddl::Kind& kind,
+             const std::function<Done(ddl::Database&)>& run) {
+    try {
+        session.expect_no_failure();
+        if (kind.is_writing) session.expect_writable(std::string(kind.tag));
+        session.context().ClearInterrupt();
+        run_in_transaction(session, [&] {
+            SessionDatabase database(session);
+            value_or_raise(run(database));
+        });
+        return {};
+    } catch (const std::exception& thrown) {
+        session.note_failure();
+        return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+    }
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,114 @@
+#include "commands/import_columns.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string_view>
+
+#include "base/ascii.h"
+#include "base/quotes.h"
+#include "base/text.h"
+#include "duck/errors.h"
+
+namespace dlog::duck {
+namespace {
+
+using ColumnNames = std::span<const std::string>;
+
+/// These say where a record was and how it was read. The new topic decides that anew.
+constexpr std::array<std::string_view, 3> kPlaces = {"_partition", "_offset", "_error"};
+/// The parts of a record beside its value.
+constexpr std::array<std::string_view, 3> kRecordParts = {"_timestamp", "_key", "_headers"};
+
+template <class Range>
+std::optional<std::size_t> position_of_name(const Range& names, std::string_view name) {
+    const auto found = std::ranges::find_if(
+        names, [&](std::string_view each) { return equal_ignoring_case(each, name); });
+    if (found == names.end()) return std::nullopt;
+    return static_cast<std::size_t>(found - names.begin());
+}
+
+std::string format_names(ColumnNames names) {
+    constexpr std::size_t kNamesShown = 50;
+    std::string text;
+    for (const std::string& name : names.first(std::min(names.size(), kNamesShown)))
+        text += (text.empty() ? "" : ", ") + printable(name);
+    return names.size() > kNamesShown ? text + ", ..." : text;
+}
+
+[[noreturn]] void raise_mismatch(std::string message, ColumnNames in_file, std::string hint) {
+    raise({.sqlstate = "42703",
+           .message = std::move(message),
+           .detail = "The file has the columns " + format_names(in_file) + ".",
+           .hint = std::move(hint)});
+}
+
+std::vector<ImportedColumn> by_position(ColumnNames in_table) {
+    std::vector<ImportedColumn> columns;
+    for (const std::string& name : in_table) columns.push_back({columns.size(), name});
+    return columns;
+}
+
+std::vector<ImportedColumn> match_listed(ColumnNames listed, ColumnNames in_file) {
+    std::vector<ImportedColumn> columns;
+    for (const std::string& name : listed) {
+        if (position_of_name(listed, name) != columns.size())
+            raise({.sqlstate = "42701",
+                   .message = "column " + in_quotes(name, '"') + " specified more than once"});
+        if (const auto at = position_of_name(in_file, name)) {
+            columns.push_back({*at, name});
+            continue;
+        }
+        if (listed.size() == in_file.size()) return by_position(listed);
+        raise_mismatch("the file has no column " + in_quotes(name, '"'), in_file,
+                       "List names that the file has, or one column for each of the file's.");
+    }
+    return columns;
+}
+
+[[noreturn]] void raise_unknown(const ImportTarget& target, const std::string& name,
+                                ColumnNames in_file) {
+    raise_mismatch(
+        "table " + in_quotes(target.table, '"') + " has no column " +
+            in_quotes(printable(name), '"'),
+        in_file,
+        target.kind == ImportTarget::Kind::kTopicOfRawValues
+            ? "The topic declares no columns. Add them with ALTER TABLE ... ADD COLUMN."
+            : "Add it with ALTER TABLE, or list the columns to take: COPY t (a, b) FROM ...");
+}
+
+std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in_file) {
+    std::vector<ImportedColumn> columns;
+    std::vector<std::string> unknown;
+    for (std::size_t at = 0; at < in_file.size(); ++at) {
+        std::string name = in_file[at];
+        if (position_of_name(target.declared, name)) {
+            columns.push_back({at, name});
+            continue;
+        }
+        // SELECT * shows the columns of such a topic without their underscores.
+        if (target.kind == ImportTarget::Kind::kTopicOfRawValues && !name.starts_with('_'))
+            name.insert(0, "_");
+        const bool is_part = position_of_name(kRecordParts, name).has_value();
+        if (target.kind != ImportTarget::Kind::kRows &&
+            (is_part || equal_ignoring_case(name, "_value")))
+            columns.push_back({at, name});
+        else if (!is_part && !position_of_name(kPlaces, name))
+            unknown.push_back(in_file[at]);
+    }
+    if (unknown.size() == in_file.size() && in_file.size() == target.declared.size())
+        return by_position(target.declared);
+    if (!unknown.empty()) raise_unknown(target, unknown.front(), in_file);
+    if (columns.empty()) raise_unknown(target, in_file.front(), in_file);
+    return columns;
+}
+
+}  // namespace
+
+std::vector<ImportedColumn> match_columns(const ImportTarget& target, ColumnNames in_file) {
+    if (in_file.empty()) raise({.sqlstate = "42703", .message = "the file has no columns"});
+    return target.listed.empty() ? match_all(target, in_file)
+                                 : match_listed(target.listed, in_file);
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,163 @@
+#include "commands/index_statement.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <duckdb/parser/expression/function_expression.hpp>
+
+#include "base/ascii.h"
+#include "base/quotes.h"
+#include "base/result.h"
+#include "ddl/indexes.h"
+#include "ddl/syntax.h"
+#include "columnstore/column_layout.h"
+#include "commands/ddl_statement.h"
+#include "duck/errors.h"
+#include "commands/index_command.h"
+#include "session/session.h"
+#include "session/statement.h"
+#include "tables/table_indexes.h"
+
+namespace dlog::duck {
+namespace {
+
+/// Throws if the table cannot have an index of this column. Spells its name as the table does.
+void check_column(duckdb::ClientContext& context, const contract::Topic& topic,
+                  schema::IndexColumn& column) {
+    const contract::Field* const field = topic.find_field(column.name);
+    if (field == nullptr && column.name.starts_with('_'))
+        refuse("only declared columns can have an index, and \"" + column.name + "\" is none",
+               "Filters on _partition, _offset and _timestamp need no index.");
+    if (field == nullptr)
+        raise({.sqlstate = "42703", .message = "column \"" + column.name + "\" does not exist"});
+    column.name = field->name;
+    const duckdb::LogicalType type = type_of(context, *field);
+    if (is_sortable(type) && !topic.is_keyed() && !fits_file(type))
+        refuse(
+            "an index of column \"" + column.name + "\" is not possible: column files have no " +
+                field->type,
+            "Declare it as BIGINT, DECIMAL(38,0) or TIMESTAMP, or give the table a PRIMARY KEY.");
+    if (!is_sortable(type))
+        refuse("an index of column \"" + column.name + "\" is not possible: its type is " +
+                   field->type,
+               "Numbers, texts, dates, timestamps, UUID, BOOLEAN and BLOB can have an index.");
+}
+
+std::string cypher_name(const std::string& name) {
+    return in_quotes(name, '`');
+}
+
+/// The first search for a property makes its index, so this one spares a later one the wait. It may
+/// fail, as for a user who may not read the graph, and that must not end a transaction.
+void read_properties(DuckSession& session, const IndexCommand& command) {
+    if (session.transaction() != contract::TransactionState::kNone) return;
+    for (const schema::IndexColumn& property : command.index.columns) {
+        const std::string query = "MATCH (n:" + cypher_name(command.index.label) + " {" +
+                                  cypher_name(property.name) + ": ''}) RETURN count(n)";
+        const auto search = session.prepare("CALL cypher(" + in_quotes(command.table, '\'') + ", " +
+                                            in_quotes(query, '\'') + ')');
+        if (!search || !(*search)->run({})) return;
+    }
+}
+
+ddl::Done run_command(ddl::Database& database, const IndexCommand& command) {
+    DLOG_TRY_ASSIGN(ddl::Table graph, ddl::load_table(database, command.table));
+    const schema::Index& index = command.index;
+    const auto is_named = [&](const schema::Index& other) {
+        return equal_ignoring_case(other.name, index.name);
+    };
+    if (command.is_drop) {
+        if (std::erase_if(graph.indexes, is_named) > 0) return ddl::save_table(database, graph);
+        if (command.is_optional) return {};
+        return ddl::fail("42704", "index " + ddl::quoted(index.name) + " does not exist");
+    }
+    // Neo4j has no two indexes of the same properties.
+    const auto twin = std::ranges::find_if(graph.indexes, [&](const schema::Index& other) {
+        return other.label == index.label && other.columns == index.columns;
+    });
+    const bool exists = twin != graph.indexes.end() || std::ranges::any_of(graph.indexes, is_named);
+    if (exists && command.is_optional) return {};
+    if (twin != graph.indexes.end())
+        return ddl::fail("42P07",
+                         "index " + ddl::quoted(twin->name) +
+                             " already covers these properties of :" + index.label,
+                         "Add IF NOT EXISTS, or drop that index first.");
+    DLOG_TRY(ddl::add_index(database, graph, index));
+    return ddl::save_table(database, graph);
+}
+
+class IndexStatement : public contract::Statement {
+  public:
+    /// Clients send the parameters of Cypher with each query. No command uses them.
+    IndexStatement(DuckSession& session, IndexCommand command, std::size_t parameter_count)
+        : session_(session), command_(std::move(command)), parameters_(parameter_count) {}
+
+    std::string_view tag() const override {
+        return command_.is_drop ? "DROP INDEX" : "CREATE INDEX";
+    }
+    std::span<const contract::Column> parameters() const override { return parameters_; }
+    std::span<const contract::Column> columns() const override { return {}; }
+
+    contract::Result<std::unique_ptr<contract::Rows>> run(
+        std::span<const std::optional<std::string>> /*values*/) override {
+        DLOG_TRY(run_ddl(session_, {.tag = tag()},
+                         [&](ddl::Database& database) { return run_command(database, command_); }));
+        read_properties(session_, command_);
+        return std::make_unique<NoRows>(0);
+    }
+
+  private:
+    DuckSession& session_;
+    const IndexCommand command_;
+    const std::vector<contract::Column> parameters_;
+};
+
+}  // namespace
+
+void check_index(duckdb::ClientContext& context, const contract::Topic& topic, schema::Index& index) {
+    if (!topic.view.empty())
+        refuse("a view can have no index", "Make the index of the table that the view reads.");
+    if (!topic.is_keyed() && topic.fields.empty())
+        refuse("a topic without declared columns can have no index",
+               "Declare them with: dlog topic infer TOPIC --apply. Filters on _partition, _offset "
+               "and _timestamp need no index.");
+    if (!topic.is_keyed() && !may_have_files(topic))
+        refuse("this topic can have no index, since it has no column files",
+               "It needs a PRIMARY KEY if it is compacted or encrypted, has columns=never, or more "
+               "than 1,000 columns.");
+    if (!topic.is_keyed() && sorted_columns(topic).size() >= kSortedMost)
+        raise({.sqlstate = "54000",
+               .message = "a topic without a PRIMARY KEY can have indexes of at most " +
+                          std::to_string(kSortedMost) + " columns",
+               .hint = "Drop one that is not needed."});
+    if (index.columns.size() > schema::kIndexColumnsMost)
+        raise({.sqlstate = "54011",
+               .message = "cannot use more than " + std::to_string(schema::kIndexColumnsMost) +
+                          " columns in an index"});
+    if (index.kind != schema::kPropertyIndex) {
+        for (schema::IndexColumn& column : index.columns) check_column(context, topic, column);
+    } else if (topic.model != "graph") {
+        raise({.sqlstate = "42809",
+               .message = '"' + topic.name + "\" is no graph that CREATE GRAPH has made"});
+    }
+}
+
+std::unique_ptr<contract::Statement> prepare_index_statement(DuckSession& session,
+                                                           const duckdb::CallStatement& statement) {
+    const auto& call = statement.function->Cast<duckdb::FunctionExpression>();
+    if (!equal_ignoring_case(call.function_name, "cypher") || call.children.size() < 2)
+        return nullptr;
+    const auto text_at = [&](std::size_t place) {
+        const duckdb::ParsedExpression& argument = *call.children[place];
+        return argument.GetExpressionClass() == duckdb::ExpressionClass::CONSTANT
+                   ? argument.Cast<duckdb::ConstantExpression>().value.ToString()
+                   : "";
+    };
+    auto command = read_cypher_index_command(text_at(0), text_at(1));
+    if (!command || command->table.empty()) return nullptr;
+    if (command->refusal) raise(*command->refusal);
+    return std::make_unique<IndexStatement>(session, *std::move(command),
+                                            statement.named_param_map.size());
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,335 @@
+#include "functions/builtin.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include <duckdb/catalog/catalog_entry/scalar_function_catalog_entry.hpp>
+#include <duckdb/function/function_binder.hpp>
+#include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
+#include <duckdb/planner/expression/bound_function_expression.hpp>
+
+#include "builtins/regexp.h"
+#include "builtins/texts.h"
+#include "functions/builtin_operators.h"
+#include "functions/builtin_signature.h"
+#include "functions/corrected_functions.h"
+#include "functions/float_errors.h"
+#include "types/jsonb_type.h"
+#include "duck/memory_limit.h"
+#include "types/postgres_text.h"
+#include "translate/set_functions.h"
+#include "duck/vectors.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ClientContext;
+using duckdb::LogicalType;
+using duckdb::LogicalTypeId;
+using duckdb::ScalarFunction;
+using duckdb::Value;
+using duckdb::Vector;
+
+constexpr std::string_view kPrefix = "pg:";
+
+using Lines = std::map<std::string_view, std::vector<const Builtin*>>;
+
+template <class Use>
+void for_each_line(const Use& use) {
+    for (const auto table : {json_builtins(), text_builtins(), time_builtins(), calendar_builtins(),
+                             modifier_builtins(), array_builtins(), number_builtins()})
+        for (const Builtin& builtin : table) use(builtin);
+}
+
+const Lines& lines_by_name() {
+    static const Lines* const lines = [] {
+        auto* const all = new Lines();
+        for_each_line([&](const Builtin& builtin) {
+            if ((builtin.traits & Builtin::kOverload) == 0)
+                (*all)[builtin.name].push_back(&builtin);
+        });
+        return all;
+    }();
+    return *lines;
+}
+
+/// The overload that a call is bound to: one of ours, or else one of DuckDB's.
+struct ChosenOverload : duckdb::FunctionData, duckdb::ScalarFunctionInfo {
+    explicit ChosenOverload(const Builtin* line, std::string other = {})
+        : builtin(line), delegate(std::move(other)) {}
+    [[nodiscard]] duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
+        return duckdb::make_uniq<ChosenOverload>(builtin, delegate);
+    }
+    [[nodiscard]] bool Equals(const duckdb::FunctionData& other) const override {
+        return builtin == static_cast<const ChosenOverload&>(other).builtin;
+    }
+
+    const Builtin* builtin;
+    std::string delegate;
+};
+
+struct LastRegexp : duckdb::FunctionLocalState {
+    std::string pattern;
+    std::string flags;
+    std::optional<builtins::Regexp> regexp;
+};
+
+void run_builtin(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& result) {
+    const auto& bound = state.expr.Cast<duckdb::BoundFunctionExpression>();
+    const Builtin& builtin = *static_cast<const ChosenOverload&>(*bound.bind_info).builtin;
+    const LogicalType& type = result.GetType();
+    Call call(input, state, type);
+    const auto write = [&](std::size_t row) {
+        if (state.HasContext() && call.context().IsInterrupted())
+            throw duckdb::InterruptException();
+        call.move_to(row);
+        for (std::size_t i = 0; i < call.size(); ++i)
+            if ((builtin.traits & Builtin::kTakesNull) == 0 && call.is_null(i)) return false;
+        const Value value = builtin.run(call);
+        if (value.IsNull()) return false;
+        if (type.InternalType() == duckdb::PhysicalType::VARCHAR)
+            set_text(result, row, duckdb::StringValue::Get(value));
+        else
+            result.SetValue(row, value);
+        return true;
+    };
+    result.SetVectorType(duckdb::VectorType::FLAT_VECTOR);
+    fill(input, result, write, (builtin.traits & Builtin::kVolatile) != 0);
+}
+
+duckdb::optional_ptr<duckdb::ScalarFunctionCatalogEntry> find_scalar_function(
+    ClientContext& context, const std::string& name) {
+    auto entry = duckdb::Catalog::GetSystemCatalog(context).GetEntry(
+        context, DEFAULT_SCHEMA,
+        duckdb::EntryLookupInfo(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, name),
+        duckdb::OnEntryNotFound::RETURN_NULL);
+    if (!entry || entry->type != duckdb::CatalogType::SCALAR_FUNCTION_ENTRY) return nullptr;
+    return &entry->Cast<duckdb::ScalarFunctionCatalogEntry>();
+}
+
+[[noreturn]] void raise_no_match(const std::string& name, const BoundArguments& arguments) {
+    std::string types;
+    for (const auto& argument : arguments) {
+        types += types.empty() ? "" : ", ";
+        types += is_untyped(*argument) ? "unknown" : postgres_name(argument->return_type);
+    }
+    const bool is_operator = !duckdb::StringUtil::CharacterIsAlpha(name[0]);
+    raise({.sqlstate = "42883",
+           .message =
+               (is_operator ? "operator " : "function ") + name + '(' + types + ") does not exist",
+           .hint = "It takes " + std::string(find_builtin(name)->signature) +
+                   ". You might need to add explicit type casts."});
+}
+
+duckdb::unique_ptr<duckdb::FunctionData> choose(ClientContext& context, ScalarFunction& function,
+                                                BoundArguments& arguments) {
+    const std::string name(plain_name(function.name));
+    const Builtin* best = nullptr;
+    int least = 0;
+    for (const Builtin* const builtin : lines_by_name().at(name)) {
+        const auto cost = Signature(builtin->signature).cost_of(arguments);
+        if (!cost || (best != nullptr && *cost >= least)) continue;
+        best = builtin;
+        least = *cost;
+    }
+    if (best == nullptr) {
+        if (!find_scalar_function(context, name)) raise_no_match(name, arguments);
+        return duckdb::make_uniq<ChosenOverload>(nullptr, name);
+    }
+    if (const char* const other = best->delegate == nullptr ? nullptr : best->delegate(arguments))
+        return duckdb::make_uniq<ChosenOverload>(nullptr, other);
+    return bind_builtin(context, *best, function, arguments);
+}
+
+duckdb::unique_ptr<duckdb::Expression> delegate(duckdb::FunctionBindExpressionInput& input) {
+    const auto& chosen = static_cast<const ChosenOverload&>(*input.bind_data);
+    if (chosen.builtin != nullptr) return nullptr;
+    if (chosen.delegate.empty()) return std::move(input.children.at(0));
+    return bind_function(input.context, chosen.delegate, std::move(input.children));
+}
+
+/// One function that takes any arguments stands for all lines of a name. That costs the engine's
+/// start little, and lets PostgreSQL's rules choose the line.
+void add_name(ClientContext& context, std::string_view name) {
+    ScalarFunction function(builtin_name(name), {}, LogicalType::ANY, run_builtin, choose);
+    function.varargs = LogicalType::ANY;
+    function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
+    function.SetBindExpressionCallback(delegate);
+    duckdb::CreateScalarFunctionInfo info(std::move(function));
+    info.internal = true;
+    duckdb::Catalog::GetSystemCatalog(context).CreateFunction(context, info);
+}
+
+void add_overload(ClientContext& context, const Builtin& builtin) {
+    const std::string name(builtin.name);
+    const Signature signature(builtin.signature);
+    ScalarFunction function(
+        name, signature.parameter_types(), signature.result_type(), run_builtin,
+        [](ClientContext& session, ScalarFunction& bound, BoundArguments& arguments) {
+            const auto& chosen = static_cast<const ChosenOverload&>(bound.GetExtraFunctionInfo());
+            return bind_builtin(session, *chosen.builtin, bound, arguments);
+        });
+    function.SetExtraFunctionInfo<ChosenOverload>(&builtin);
+    find_scalar_function(context, name)->functions.AddFunction(std::move(function));
+}
+
+}  // namespace
+
+Call::Call(duckdb::DataChunk& input, duckdb::ExpressionState& state, LogicalType result)
+    : input_(input), state_(state), result_(std::move(result)), cells_(input.ColumnCount()) {
+    for (std::size_t i = 0; i < cells_.size(); ++i)
+        input.data[i].ToUnifiedFormat(input.size(), cells_[i]);
+}
+
+bool Call::is_null(std::size_t i) const {
+    return i >= size() || !cells_[i].validity.RowIsValid(cells_[i].sel->get_index(row_));
+}
+
+std::string_view Call::text(std::size_t i) const {
+    const auto& text = at<duckdb::string_t>(i);
+    return {text.GetData(), text.GetSize()};
+}
+
+builtins::Interval Call::interval(std::size_t i) const {
+    const auto& given = at<duckdb::interval_t>(i);
+    return {.months = given.months, .days = given.days, .micros = given.micros};
+}
+
+std::optional<std::string> Call::printed(std::size_t i) const {
+    if (is_null(i)) return std::nullopt;
+    if (type(i).id() == LogicalTypeId::VARCHAR) return std::string(text(i));
+    return postgres_text(context(), value(i));
+}
+
+std::vector<std::optional<std::string>> Call::texts(std::size_t i) const {
+    const Value all = value(i);
+    std::vector<std::optional<std::string>> elements;
+    for (const Value& element : duckdb::ListValue::GetChildren(all)) {
+        elements.emplace_back();
+        if (!element.IsNull()) elements.back() = duckdb::StringValue::Get(element);
+    }
+    return elements;
+}
+
+std::optional<builtins::Moment> Call::moment(std::size_t i) {
+    if (type(i).id() == LogicalTypeId::DATE) {
+        const auto date = at<duckdb::date_t>(i);
+        if (!duckdb::Date::IsFinite(date)) return std::nullopt;
+        return builtins::Moment{value_or_raise(builtins::make_timestamp(date.days, 0))};
+    }
+    if (type(i).id() == LogicalTypeId::TIME_TZ) {
+        const auto zoned = at<duckdb::dtime_tz_t>(i);
+        return builtins::Moment{zoned.time().micros, zoned.offset()};
+    }
+    const std::int64_t micros = integer(i);
+    if (!is_finite_time(micros)) return std::nullopt;
+    if (type(i).id() != LogicalTypeId::TIMESTAMP_TZ) return builtins::Moment{micros};
+    const std::int64_t local = to_local(zones().session(), micros);
+    return builtins::Moment{
+        .local_micros = local,
+        .offset = static_cast<std::int32_t>((local - micros) / builtins::kSecondMicros)};
+}
+
+const builtins::Regexp& Call::regexp(std::string_view pattern, std::string_view flags) {
+    auto& state = state_.Cast<duckdb::ExecuteFunctionState>().local_state;
+    if (!state) state = duckdb::make_uniq<LastRegexp>();
+    auto& last = state->Cast<LastRegexp>();
+    if (!last.regexp || last.pattern != pattern || last.flags != flags) {
+        last.regexp = value_or_raise(builtins::Regexp::make(pattern, flags));
+        last.pattern = pattern;
+        last.flags = flags;
+    }
+    return *last.regexp;
+}
+
+ZoneLookup& Call::zones() {
+    return zones_ ? *zones_ : zones_.emplace(context());
+}
+
+Value Call::time(std::int64_t micros) const {
+    if (result_.id() == LogicalTypeId::TIME) return Value::TIME(duckdb::dtime_t(micros));
+    if (result_.id() == LogicalTypeId::TIMESTAMP)
+        return Value::TIMESTAMP(duckdb::timestamp_t(micros));
+    return Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(micros));
+}
+
+Value Call::list(duckdb::vector<Value> elements) const {
+    expect_room_for_value(elements.size() * builtins::kElementBytes);
+    const LogicalType& type = duckdb::ListType::GetChildType(result_);
+    for (Value& element : elements)
+        if (!element.IsNull() && type.id() == LogicalTypeId::VARCHAR) element.Reinterpret(type);
+    return Value::LIST(type, std::move(elements));
+}
+
+const Builtin* find_builtin(std::string_view name) {
+    const auto found = lines_by_name().find(name);
+    return found == lines_by_name().end() ? nullptr : found->second.front();
+}
+
+std::string builtin_name(std::string_view name) {
+    return std::string(kPrefix).append(name);
+}
+
+std::string_view plain_name(std::string_view name) {
+    return name.starts_with(kPrefix) ? name.substr(kPrefix.size()) : name;
+}
+
+duckdb::unique_ptr<duckdb::FunctionData> bind_builtin(ClientContext& context,
+                                                      const Builtin& builtin,
+                                                      ScalarFunction& function,
+                                                      BoundArguments& arguments) {
+    Signature(builtin.signature).apply(context, function, arguments);
+    function.SetFunctionCallback(builtin.run_chunk == nullptr ? run_builtin : builtin.run_chunk);
+    function.SetFallible();
+    if ((builtin.traits & Builtin::kVolatile) != 0)
+        function.SetStability(duckdb::FunctionStability::VOLATILE);
+    if ((builtin.traits & Builtin::kStable) != 0)
+        function.SetStability(duckdb::FunctionStability::CONSISTENT_WITHIN_QUERY);
+    return duckdb::make_uniq<ChosenOverload>(&builtin);
+}
+
+duckdb::unique_ptr<duckdb::Expression> bind_function(ClientContext& context,
+                                                     const std::string& name,
+                                                     BoundArguments arguments) {
+    duckdb::ErrorData error;
+    const bool is_operator = !duckdb::StringUtil::CharacterIsAlpha(name[0]);
+    auto bound = duckdb::FunctionBinder(context).BindScalarFunction(
+        DEFAULT_SCHEMA, name, std::move(arguments), error, is_operator);
+    if (!bound) error.Throw();
+    return bound;
+}
+
+const std::string* literal_in(const duckdb::Expression& expression) {
+    if (expression.GetExpressionClass() != duckdb::ExpressionClass::BOUND_CONSTANT) return nullptr;
+    const Value& value = expression.Cast<duckdb::BoundConstantExpression>().value;
+    if (value.IsNull() || value.type() != LogicalType::VARCHAR) return nullptr;
+    return &duckdb::StringValue::Get(value);
+}
+
+bool is_untyped(const duckdb::Expression& expression) {
+    const LogicalTypeId type = expression.return_type.id();
+    // A parameter that was taken for a text may be NULL.
+    const bool is_text =
+        expression.GetExpressionClass() == duckdb::ExpressionClass::BOUND_CONSTANT &&
+        expression.return_type == LogicalType::VARCHAR;
+    return is_text || type == LogicalTypeId::UNKNOWN || type == LogicalTypeId::SQLNULL;
+}
+
+void add_builtins(duckdb::DatabaseInstance& database) {
+    duckdb::Connection connection(database);
+    auto& context = *connection.context;
+    context.RunFunctionInTransaction([&] {
+        for (const auto& [name, lines] : lines_by_name()) add_name(context, name);
+        for_each_line([&](const Builtin& builtin) {
+            if ((builtin.traits & Builtin::kOverload) != 0) add_overload(context, builtin);
+        });
+        add_builtin_operators(context);
+        correct_functions(context);
+        add_float_errors(context);
+        add_integer_series(context);
+        add_jsonb_type(context);
+    });
+}
+
+}  // namespace dlog::duck

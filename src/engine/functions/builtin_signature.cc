@@ -1,0 +1,189 @@
+#include "functions/builtin_signature.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/assert.h"
+#include "types/jsonb_type.h"
+#include "types/numeric.h"
+#include "types/values.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::LogicalType;
+using Id = duckdb::LogicalTypeId;
+
+// The costs of converting an argument to a parameter's type.
+constexpr int kSame = 0;
+constexpr int kUntypedAsText = 1;
+constexpr int kUntyped = 2;
+constexpr int kNear = 3;
+constexpr int kFar = 4;
+
+struct NamedType {
+    std::string_view name;
+    Id id;
+    std::string_view in_full;
+};
+
+constexpr NamedType kSignatureTypes[] = {
+    {"text", Id::VARCHAR, "text"},
+    {"bool", Id::BOOLEAN, "boolean"},
+    {"int2", Id::SMALLINT, "smallint"},
+    {"int4", Id::INTEGER, "integer"},
+    {"int", Id::BIGINT, "bigint"},
+    {"huge", Id::HUGEINT, "numeric"},
+    {"float4", Id::FLOAT, "real"},
+    {"float", Id::DOUBLE, "double precision"},
+    {"bytea", Id::BLOB, "bytea"},
+    {"bit", Id::BIT, "bit"},
+    {"date", Id::DATE, "date"},
+    {"time", Id::TIME, "time without time zone"},
+    {"timetz", Id::TIME_TZ, "time with time zone"},
+    {"timestamp", Id::TIMESTAMP, "timestamp without time zone"},
+    {"timestamptz", Id::TIMESTAMP_TZ, "timestamp with time zone"},
+    {"interval", Id::INTERVAL, "interval"},
+};
+
+LogicalType type_named(std::string_view name) {
+    const std::string_view inner = name.substr(0, name.size() - 2);
+    if (name.ends_with("[]")) return LogicalType::LIST(type_named(inner));
+    if (name.ends_with("{}"))
+        return LogicalType::LIST(
+            LogicalType::STRUCT({{"key", LogicalType::VARCHAR}, {"value", type_named(inner)}}));
+    if (name == "json") return LogicalType::JSON();
+    if (name == "jsonb") return jsonb_type();
+    if (name == "numeric") return numeric_type();
+    const auto* const found = std::ranges::find(kSignatureTypes, name, &NamedType::name);
+    DLOG_ASSERT(found != std::end(kSignatureTypes), name);
+    return found->id;
+}
+
+std::optional<int> cost_if(bool fits, int cost) {
+    return fits ? std::optional(cost) : std::nullopt;
+}
+
+std::optional<int> cost_as(std::string_view parameter, const duckdb::Expression& argument) {
+    const LogicalType& type = argument.return_type;
+    const Id id = type.id();
+    if (is_untyped(argument)) return parameter == "text" ? kUntypedAsText : kUntyped;
+    if (parameter == "any" || parameter == "element") return kNear;
+    if (parameter.ends_with("[]") && id == Id::LIST &&
+        duckdb::ListType::GetChildType(type).IsNested())
+        return std::nullopt;
+    if (parameter == "array" || parameter.ends_with("[]"))
+        return cost_if(id == Id::LIST || id == Id::ARRAY, kSame);
+    if (type == type_named(parameter)) return kSame;
+    if (parameter == "text")
+        return cost_if((id == Id::VARCHAR && !is_jsonb(type)) || id == Id::ENUM, kNear);
+    if (parameter == "json") return cost_if(id == Id::VARCHAR, kNear);
+    if (parameter == "jsonb") return cost_if(id == Id::VARCHAR, kFar);
+    if (parameter == "int") return cost_if(type.IsIntegral(), kSame);
+    if (parameter == "numeric") return cost_if(type.IsNumeric(), kNear);
+    if (parameter == "float") return cost_if(type.IsNumeric(), kFar);
+    if (parameter == "timetz") return cost_if(id == Id::TIME, kNear);
+    const bool is_stamp =
+        id == Id::TIMESTAMP_SEC || id == Id::TIMESTAMP_MS || id == Id::TIMESTAMP_NS;
+    if (parameter == "timestamp") return is_stamp ? kSame : cost_if(id == Id::DATE, kFar);
+    return cost_if(parameter == "timestamptz" && (id == Id::DATE || id == Id::TIMESTAMP), kNear);
+}
+
+const LogicalType& element_type_of(const LogicalType& list) {
+    return list.id() == Id::ARRAY ? duckdb::ArrayType::GetChildType(list)
+                                  : duckdb::ListType::GetChildType(list);
+}
+
+}  // namespace
+
+Signature::Signature(std::string_view text) : result_(text.substr(text.rfind(' ') + 1)) {
+    while (!text.starts_with("->")) {
+        const std::string_view word = text.substr(0, text.find(' '));
+        text.remove_prefix(word.size() + 1);
+        parameters_.push_back(word.substr(0, word.find_first_of("?.")));
+        is_variadic_ = word.ends_with("...");
+        if (parameters_.back() == word) ++required_count_;
+    }
+}
+
+std::string_view Signature::parameter(std::size_t i) const {
+    return parameters_.at(std::min(i, parameters_.size() - 1));
+}
+
+std::optional<int> Signature::cost_of(const BoundArguments& arguments) const {
+    if (arguments.size() < required_count_ ||
+        (!is_variadic_ && arguments.size() > parameters_.size()))
+        return std::nullopt;
+    int sum = 0;
+    for (std::size_t i = 0; i < arguments.size(); ++i) {
+        const auto cost = cost_as(parameter(i), *arguments[i]);
+        if (!cost) return std::nullopt;
+        sum += *cost;
+    }
+    return sum;
+}
+
+LogicalType Signature::element_type(duckdb::ClientContext& context,
+                                    const BoundArguments& arguments) const {
+    LogicalType common = LogicalType::SQLNULL;
+    for (std::size_t i = 0; i < arguments.size(); ++i) {
+        const bool is_array = parameter(i) == "array";
+        if ((!is_array && parameter(i) != "element") || is_untyped(*arguments[i])) continue;
+        const LogicalType& type = arguments[i]->return_type;
+        const LogicalType own = is_array ? element_type_of(type) : type;
+        if (!LogicalType::TryGetMaxLogicalType(context, LogicalType(common), own, common))
+            raise({.sqlstate = "42883",
+                   .message = "the elements of an array are of one type, and " +
+                              postgres_name(own) + " does not fit the others"});
+    }
+    return common.id() == Id::SQLNULL ? LogicalType::VARCHAR : common;
+}
+
+void Signature::apply(duckdb::ClientContext& context, duckdb::ScalarFunction& function,
+                      BoundArguments& arguments) const {
+    const LogicalType element = element_type(context, arguments);
+    const auto resolved = [&](std::string_view name) {
+        if (name == "array") return LogicalType::LIST(element);
+        return name == "element" ? element : type_named(name == "any" ? "text" : name);
+    };
+    function.arguments.clear();
+    for (std::size_t i = 0; i < arguments.size(); ++i) {
+        auto& argument = arguments[i];
+        const bool keeps_type =
+            !is_untyped(*argument) && (parameter(i) == "any" || parameter(i) == "numeric");
+        const LogicalType type = keeps_type ? argument->return_type : resolved(parameter(i));
+        function.arguments.push_back(type);
+        // DuckDB would read '{a,b}' and '\x6162' otherwise.
+        const std::string* const literal = literal_in(*argument);
+        if (literal != nullptr && (type.id() == Id::LIST || type.id() == Id::BLOB))
+            argument = duckdb::make_uniq<duckdb::BoundConstantExpression>(
+                parameter_of(context, *literal, type));
+    }
+    function.SetReturnType(resolved(result_));
+}
+
+duckdb::vector<LogicalType> Signature::parameter_types() const {
+    duckdb::vector<LogicalType> types;
+    for (const std::string_view name : parameters_) types.push_back(type_named(name));
+    return types;
+}
+
+LogicalType Signature::result_type() const {
+    return type_named(result_);
+}
+
+std::string postgres_name(const LogicalType& type) {
+    if (type.HasAlias()) return lower_ascii(type.GetAlias());
+    if (type.id() == Id::LIST) {
+        const std::string name = postgres_name(element_type_of(type));
+        return name.ends_with("[]") ? name : name + "[]";
+    }
+    if (type.id() == Id::DECIMAL) return "numeric";
+    if (type.id() == Id::STRUCT) return "record";
+    const auto* const found = std::ranges::find(kSignatureTypes, type.id(), &NamedType::id);
+    return found == std::end(kSignatureTypes) ? lower_ascii(type.ToString())
+                                              : std::string(found->in_full);
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,59 @@
+/// Computes XPath 1.0 expressions over a document. Unlike pugixml's own evaluator it can be ended.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <variant>
+
+#include "functions/xpath_nodes.h"
+#include "functions/xpath_tree.h"
+
+namespace dlog::duck::xpath {
+
+/// Nodes are in the document's order.
+using Value = std::variant<Nodes, bool, double, std::string>;
+
+/// For one thread. Throws DuckDB's interruption if the statement is to end.
+class Evaluator {
+  public:
+    explicit Evaluator(duckdb::ClientContext& context) : steps_(context) {}
+
+    /// §1: where an expression stands.
+    struct Place {
+        Node node;
+        std::size_t position = 1;
+        std::size_t size = 1;
+    };
+    Value evaluate(const Expression& expression, const Place& place);
+    /// To be called before each document, with its size.
+    void begin(std::string_view xml) { steps_.begin(xml); }
+    std::string text_of(const Value& value);
+    Steps& steps() { return steps_; }
+
+  private:
+    Nodes nodes_of(const Expression& expression, const Place& place);
+    std::string text_of(const Expression& expression, const Place& place);
+    double number_of(const Expression& expression, const Place& place);
+    bool truth_of(const Expression& expression, const Place& place);
+    double number_of(const Value& value);
+
+    Nodes follow(const Expression& path, const Place& place);
+    Nodes take_step(const Step& step, const Nodes& from);
+    /// Leaves the nodes for which the predicate holds (§2.4).
+    void filter(const Expression& predicate, Nodes& nodes);
+    Nodes unite(const Expression& expression, const Place& place);
+    bool compare(const Expression& expression, const Place& place);
+    template <class Holds>
+    bool compare(const Value& left, const Value& right, const Holds& holds);
+    Value compute(const Expression& expression, const Place& place);
+
+    Value call(const Expression& call, const Place& place);
+    Value call_on_node(const Expression& call, const Place& place);
+    std::string call_on_text(const Expression& call, const Place& place);
+    std::string concat(const Expression& call, const Place& place);
+    double sum(const Nodes& nodes);
+
+    Steps steps_;
+};
+
+}  // namespace dlog::duck::xpath

@@ -1,0 +1,37 @@
+/// All relationships of a graph by their ends, for one statement that searches for shortest paths
+/// and has no indexes, or would read much of the graph through them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "cypher/graph.h"
+#include "duck/duckdb.h"
+#include "rowstore/row_index.h"
+
+namespace dlog::duck {
+
+class GraphLinks {
+  public:
+    /// The columns are id, type, from and to. None is NULL.
+    explicit GraphLinks(duckdb::QueryResult& rows);
+
+    /// As `cypher::Source::read_links`.
+    [[nodiscard]] std::vector<cypher::Link> follow(std::span<const std::int64_t> nodes,
+                                                   const cypher::Hop& hop) const;
+
+  private:
+    using End = std::int64_t cypher::Link::*;
+    [[nodiscard]] RowIndex index_of(End end) const;
+
+    std::vector<cypher::Link> links_;
+    std::vector<std::uint32_t> types_;  ///< of each link, as a place in `type_names_`
+    std::vector<std::string> type_names_;
+    std::optional<RowIndex> by_from_;
+    std::optional<RowIndex> by_to_;
+};
+
+}  // namespace dlog::duck

@@ -1,0 +1,161 @@
+#include "graphs/graph_tables.h"
+
+#include <string_view>
+
+#include <duckdb/main/database_manager.hpp>
+#include <duckdb/parser/keyword_helper.hpp>
+
+#include "cypher/json.h"
+#include "cypher/property_graph.h"
+#include "cypher/translator/translator_state.h"
+#include "graphs/cypher_environment.h"
+#include "duck/errors.h"
+#include "duck/missing_entries.h"
+#include "tables/transaction.h"
+
+namespace dlog::duck {
+namespace {
+
+constexpr const char* kDefinition = "property_graph";
+
+std::string quoted_identifier(const std::string& name) {
+    return duckdb::KeywordHelper::WriteQuoted(name, '"');
+}
+
+/// A condition that always holds. DuckDB refuses it if the table lacks one of the columns, or is
+/// not there.
+std::string names_columns(const std::string& table, const std::vector<std::string>& columns) {
+    std::string list;
+    for (const std::string& column : columns)
+        list += (list.empty() ? "" : ", ") + quoted_identifier(column);
+    return " AND NOT EXISTS (SELECT " + (list.empty() ? "1" : list) + " FROM " +
+           quoted_identifier(DEFAULT_SCHEMA) + '.' + quoted_identifier(table) + " WHERE false)";
+}
+
+/// How Cypher calls the times of a column; null if it has none.
+const char* time_tag(const duckdb::LogicalType& type) {
+    switch (type.id()) {
+        case duckdb::LogicalTypeId::DATE:
+            return "date";
+        case duckdb::LogicalTypeId::TIME:
+            return "localtime";
+        case duckdb::LogicalTypeId::TIME_TZ:
+            return "time";
+        case duckdb::LogicalTypeId::TIMESTAMP:
+        case duckdb::LogicalTypeId::TIMESTAMP_SEC:
+        case duckdb::LogicalTypeId::TIMESTAMP_MS:
+        case duckdb::LogicalTypeId::TIMESTAMP_NS:
+            return "localdatetime";
+        case duckdb::LogicalTypeId::TIMESTAMP_TZ:
+            return "datetime";
+        default:
+            return nullptr;
+    }
+}
+
+/// SQL for a value as a property. JSON has no times, no NaN and no infinity, so they get tags, as
+/// `encode` writes them.
+std::string property_of(const std::string& value, const duckdb::LogicalType& type) {
+    if (type.IsFloating())
+        return "CASE WHEN isfinite(coalesce(" + value + ", 0)) THEN to_json(" + value +
+               ") ELSE json_object('~number', CASE WHEN isnan(" + value + ") THEN 'NaN' WHEN " +
+               value + " > 0 THEN 'Infinity' ELSE '-Infinity' END) END";
+    const char* const tag = time_tag(type);
+    if (tag == nullptr) return value;
+    // Others, such as infinity and 24:00, stay texts: Cypher has no such times.
+    const std::string is_known = std::string_view(tag).contains("date")
+                                     ? "year(" + value + ") BETWEEN 1 AND 9999"
+                                     : "hour(" + value + ") < 24";
+    return "CASE WHEN " + is_known + " THEN json_object('~" + tag + "', replace(CAST(" + value +
+           " AS VARCHAR), ' ', 'T')) ELSE to_json(" + value + ") END";
+}
+
+/// SQL for a row `t` as properties.
+std::string properties_sql(const duckdb::TableCatalogEntry& table) {
+    std::string members;
+    for (const auto& column : table.GetColumns().Logical())
+        members += (members.empty() ? "" : ", ") + cypher::sql_text(column.Name()) + ": " +
+                   property_of("t." + quoted_identifier(column.Name()), column.Type());
+    return "to_json({" + members + "})::VARCHAR";
+}
+
+/// The newest record of a table that has nothing but the definition of a graph.
+std::string read_definition(LogTransaction& transaction, const contract::TopicPtr& topic) {
+    std::string text;
+    const auto& ranges = transaction.ranges(topic);
+    for (std::size_t i = 0; i < ranges.size(); ++i) {
+        const auto cursor = transaction.log().read(
+            {.topic = topic, .partition = static_cast<std::int32_t>(i), .range = ranges[i]});
+        while (const auto records = value_or_raise(cursor->next()))
+            for (const contract::Record& record : records->all()) {
+                const auto row = cypher::decode(record.value);
+                if (!row || row->kind() != cypher::Kind::kMap) continue;
+                const auto found = row->map().find(kDefinition);
+                if (found != row->map().end() && found->second.kind() == cypher::Kind::kString)
+                    text = found->second.text();
+            }
+    }
+    return text;
+}
+
+}  // namespace
+
+GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
+                       const std::string& time) {
+    const std::string& database = duckdb::DatabaseManager::GetDefaultDatabase(context);
+    auto& transaction = LogTransaction::of(context, duckdb::Catalog::GetCatalog(context, database));
+    const auto named = [&](const contract::Topic& topic) {
+        return quoted_identifier(database) + '.' + quoted_identifier(DEFAULT_SCHEMA) + '.' +
+               quoted_identifier(topic.name);
+    };
+    const auto topic = transaction.find(name);
+    if (!topic)
+        raise_missing(transaction.log(), name,
+                      {.sqlstate = "42P01",
+                       .message = "graph \"" + name + "\" does not exist",
+                       .hint = "CREATE GRAPH " + name + " makes one."});
+    if (topic->model == "graph") {
+        const std::string table = named(*topic);
+        return {.sql = cypher::stored_graph(table + time), .topic = topic, .table = table};
+    }
+    if (topic->fields.size() != 1 || topic->fields[0].name != kDefinition)
+        raise({.sqlstate = "42809",
+               .message = '"' + name + "\" is no graph",
+               .hint = "CREATE GRAPH makes one, and CREATE PROPERTY GRAPH makes one of tables."});
+    const std::string text = read_definition(transaction, topic);
+    const auto graph = cypher_value_or_raise(cypher::parse_property_graph(text), text);
+    const auto find = [&](const std::string& table) -> cypher::TableSource {
+        const auto source = transaction.find(table);
+        if (!source)
+            raise_missing(
+                transaction.log(), table,
+                {.sqlstate = "42P01",
+                 .message = "table \"" + table + "\" of graph \"" + name + "\" does not exist"});
+        const auto& entry =
+            duckdb::Catalog::GetCatalog(context, database)
+                .GetEntry<duckdb::TableCatalogEntry>(context, DEFAULT_SCHEMA, source->name);
+        cypher::TableSource found{
+            .sql = named(*source) + time, .key = {}, .properties = properties_sql(entry)};
+        for (const contract::Field& field : source->fields)
+            if (field.is_key) found.key.push_back(field.name);
+        // A record of a log is known by its place.
+        if (found.key.empty()) found.key = {"_partition", "_offset"};
+        return found;
+    };
+    return {.sql = cypher::graph_of(graph, find), .topic = nullptr, .table = ""};
+}
+
+std::string store_property_graph(const std::string& definition) {
+    const auto graph = cypher_value_or_raise(cypher::parse_property_graph(definition), definition);
+    std::string sql = "CREATE TABLE " + quoted_identifier(graph.name) +
+                      " WITH (\"retention.ms\" = '-1') AS SELECT " + cypher::sql_text(definition) +
+                      " AS " + kDefinition + " WHERE true";
+    for (const cypher::VertexTable& vertex : graph.vertices)
+        sql += names_columns(vertex.table, vertex.key);
+    for (const cypher::EdgeTable& edge : graph.edges)
+        for (const auto* const columns : {&edge.own.key, &edge.source_key, &edge.destination_key})
+            sql += names_columns(edge.own.table, *columns);
+    return sql;
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,399 @@
+#include "instance/column_maintainer.h"
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "columnar/jobs.h"
+#include "columnstore/column_builder.h"
+#include "columnstore/column_copies.h"
+#include "columnstore/column_layout.h"
+#include "duck/errors.h"
+#include "instance/iceberg_tables.h"
+#include "tables/table_indexes.h"
+
+namespace dlog::duck {
+namespace {
+
+using columnar::Job;
+using columnar::Stretch;
+using contract::OffsetRange;
+using contract::TopicPtr;
+
+/// Making a file costs about as much as so many statements that read its records.
+constexpr int kReadsForFile = 3;
+/// A gap that has not grown to a row group by then gets a small file.
+constexpr std::int64_t kSlowMs = 10'000;
+/// With `columns=always` or an index, a gap gets a file after this time, however small it is.
+constexpr std::int64_t kLatestMs = 30'000;
+/// A gap that another engine should fill gets a file of this one after this time.
+constexpr std::int64_t kCopyWaitMs = 60'000;
+/// The pause between two visits of a topic doubles while they find nothing to do.
+constexpr std::int64_t kVisitPauseMinMs = 500;
+constexpr std::int64_t kPauseMostMs = 4'000;
+constexpr std::int64_t kFailedPauseMostMs = 300'000;
+
+/// Whether all records of the topic should be in files, however seldom they are read.
+bool asks_for_all(const contract::Topic& topic) {
+    return topic.columns == contract::ColumnPolicy::kAlways || !sorted_columns(topic).empty();
+}
+
+/// The files that a topic's settings ask for.
+struct WantedFiles {
+    WantedFiles() = default;
+    explicit WantedFiles(const contract::Topic& topic)
+        : columns(hash_of_columns(topic)),
+          sorted(sorted_columns(topic)),
+          is_all(asks_for_all(topic)) {
+        for (const Source source : sorted) sorted_ids.push_back(field_id(topic, source));
+    }
+
+    std::uint32_t columns = 0;  ///< as `FileName::columns`
+    std::vector<Source> sorted;
+    std::vector<std::int32_t> sorted_ids;
+    bool is_all = false;  ///< as `asks_for_all`
+};
+
+/// The keeper's state for one topic.
+struct Visits {
+    TopicPtr topic;
+    /// Follows from `topic`. Each file of each partition is compared with it at each visit.
+    WantedFiles wanted;
+    std::int64_t due_ms = 0;
+    std::int64_t pause_ms = kVisitPauseMinMs;
+    std::int64_t read_count = 0;  ///< of the store, when the last visit began
+    /// The ranges of the visit that is under way; empty between visits. A visit does at most one
+    /// job for each partition.
+    std::vector<OffsetRange> ranges = {};
+    std::size_t partitions_left = 0;
+    /// It goes round, so that a partition whose job fails does not keep the others from theirs.
+    std::size_t next_partition = 0;
+    bool has_worked = false;
+    /// After a failure, visits only remove files until then.
+    std::int64_t jobs_due_ms = 0;
+    std::int64_t failed_pause_ms = kVisitPauseMinMs;
+    /// By partition: since when it has had a gap that is too small for a file.
+    std::map<std::int32_t, std::int64_t> waits_since_ms = {};
+    std::map<std::int32_t, ColumnCopies> copies = {};  ///< by partition
+};
+
+/// One partition during a visit.
+struct VisitedPartition {
+    const contract::ColumnKeeper::Turn& turn;
+    Visits& visits;
+    std::int32_t partition = 0;
+    OffsetRange range;
+
+    [[nodiscard]] Stretch offsets() const { return {range.first, range.end}; }
+    [[nodiscard]] bool takes_jobs() const { return turn.now_ms >= visits.jobs_due_ms; }
+    [[nodiscard]] columnar::FileName name_for(Stretch covered) const {
+        DLOG_ASSERT(!covered.is_empty() && range.epoch >= 0, covered.first, covered.end,
+                    range.epoch);
+        return {.topic_id = visits.topic->id,
+                .partition = partition,
+                .offsets = covered,
+                .epoch = range.epoch,
+                .columns = visits.wanted.columns,
+                .generation = visits.topic->cleanup_generation};
+    }
+};
+
+/// Returns the first current file that has no sorted copy of the column, or null.
+ColumnFilePtr find_unsorted(const std::vector<ColumnFilePtr>& files, const WantedFiles& wanted,
+                            std::int32_t column_id) {
+    for (const ColumnFilePtr& file : files) {
+        const auto is_its_copy = [&](const ColumnFilePtr& other) {
+            return other->name().offsets == file->name().offsets &&
+                   other->name().sorted_by == column_id;
+        };
+        if (!file->is_sorted_copy() && file->name().columns == wanted.columns &&
+            std::ranges::none_of(files, is_its_copy))
+            return file;
+    }
+    return nullptr;
+}
+
+class Keeper final : public contract::ColumnKeeper {
+  public:
+    Keeper(const contract::Options& options, std::shared_ptr<ColumnStore> store, Connect connect)
+        : sizes_{.group = options.column_group_rows},
+          serves_always_(options.serves_always),
+          store_(std::move(store)),
+          connect_(std::move(connect)),
+          builder_(options, connect_),
+          iceberg_(store_, connect_, builder_) {}
+
+    contract::Result<bool> keep(const Turn& turn) override {
+        store_->make_room();
+        DLOG_TRY(find_topics(turn));
+        if (auto published = iceberg_.publish(turn); !published) {
+            ++failed_jobs_;
+            return std::unexpected(std::move(published).error());
+        }
+        // The topics take turns, so that a long one does not hold up the others.
+        auto next = topics_.upper_bound(last_topic_);
+        for (std::size_t left = topics_.size(); left > 0; --left, ++next) {
+            if (next == topics_.end()) next = topics_.begin();
+            last_topic_ = next->first;
+            const contract::Result<bool> has_worked = try_visit(turn, next->second);
+            if (has_worked.value_or(true)) return has_worked;
+        }
+        return false;
+    }
+
+    contract::ColumnUsage usage() override {
+        contract::ColumnUsage usage = store_->usage();
+        usage.made_rows = made_rows_;
+        usage.merged_rows = merged_rows_;
+        usage.copied_files = copied_files_;
+        usage.failed_jobs = failed_jobs_;
+        return usage;
+    }
+
+  private:
+    /// Brings `topics_` up to date, and removes the files of topics that may have none.
+    contract::Result<void> find_topics(const Turn& turn) {
+        const std::vector<std::string> stored = store_->topic_ids();
+        if (stored.empty() && !serves_always_) return {};
+        const auto is_kept = [&](const std::string& id) {
+            return topics_.contains(id) || iceberg_.has(id);
+        };
+        const bool is_known = turn.topics_version >= 0 && turn.topics_version == topics_version_ &&
+                              std::ranges::all_of(stored, is_kept);
+        if (is_known) return {};
+        DLOG_TRY_ASSIGN(const std::vector<TopicPtr> listed, turn.log.topics());
+        topics_version_ = turn.topics_version;
+        std::map<std::string, Visits> topics;
+        for (const TopicPtr& topic : listed) {
+            if (!topic->is_readable || !may_have_files(*topic)) continue;
+            const bool is_stored = std::ranges::binary_search(stored, topic->id);
+            if (!is_stored && !(serves_always_ && asks_for_all(*topic))) continue;
+            const auto known = topics_.find(topic->id);
+            Visits visits = known == topics_.end() ? Visits() : std::move(known->second);
+            visits.topic = topic;
+            visits.wanted = WantedFiles(*topic);
+            topics.emplace(topic->id, std::move(visits));
+        }
+        topics_ = std::move(topics);
+        if (serves_always_) iceberg_.set_topics(listed);
+        for (const std::string& id : stored)
+            if (!is_kept(id)) store_->remove_topic(id);
+        return {};
+    }
+
+    contract::Result<bool> try_visit(const Turn& turn, Visits& visits) {
+        try {
+            return visit(turn, visits);
+        } catch (const std::exception& thrown) {
+            contract::Error error = error_from(duckdb::ErrorData(thrown), {});
+            error.message = visits.topic->name + ": " + error.message;
+            ++failed_jobs_;
+            visits.ranges.clear();
+            visits.failed_pause_ms = std::min(2 * visits.failed_pause_ms, kFailedPauseMostMs);
+            visits.jobs_due_ms = turn.now_ms + visits.failed_pause_ms;
+            visits.due_ms = turn.now_ms + std::min(visits.failed_pause_ms, kPauseMostMs);
+            return std::unexpected(std::move(error));
+        }
+    }
+
+    /// Goes on with the topic's visit, or begins one if it is due. Returns whether it did a job.
+    bool visit(const Turn& turn, Visits& visits) {
+        const std::int64_t read_count = store_->read_count(visits.topic->id);
+        if (turn.now_ms < visits.due_ms && read_count == visits.read_count) return false;
+        if (visits.ranges.empty()) {
+            visits.read_count = read_count;
+            visits.ranges = value_or_raise(turn.log.ranges({&visits.topic, 1})).at(0);
+            visits.partitions_left = visits.ranges.size();
+            visits.has_worked = false;
+            visits.due_ms = turn.now_ms;
+        }
+        while (visits.partitions_left > 0) {
+            --visits.partitions_left;
+            const std::size_t number = visits.next_partition++ % visits.ranges.size();
+            if (!work({turn, visits, static_cast<std::int32_t>(number), visits.ranges[number]}))
+                continue;
+            visits.has_worked = true;
+            visits.failed_pause_ms = kVisitPauseMinMs;
+            return true;
+        }
+        visits.ranges.clear();
+        visits.pause_ms =
+            visits.has_worked ? kVisitPauseMinMs : std::min(2 * visits.pause_ms, kPauseMostMs);
+        if (visits.has_worked) return visit(turn, visits);
+        visits.due_ms = turn.now_ms + visits.pause_ms;
+        return false;
+    }
+
+    /// Removes the partition's files that the log or the topic has no use for any more, and returns
+    /// the others.
+    std::vector<ColumnFilePtr> sweep(const VisitedPartition& place) {
+        const TopicPtr& topic = place.visits.topic;
+        const std::vector<std::int32_t>& sorted_ids = place.visits.wanted.sorted_ids;
+        for (const ColumnFilePtr& file : store_->files(topic->id, place.partition)) {
+            const columnar::FileName& name = file->name();
+            const bool is_wanted =
+                !file->is_sorted_copy() ||
+                std::ranges::find(sorted_ids, name.sorted_by) != sorted_ids.end();
+            // No job would take the dropped records out of it soon.
+            const bool is_stuck = name.offsets.first < place.range.first && !place.takes_jobs();
+            if (!is_wanted || is_stuck || !name.offsets.overlaps(place.offsets()) ||
+                name.offsets.end > place.range.end)
+                store_->remove(file);
+            else if (value_or_raise(
+                         store_->check_records(file, place.turn.log, topic, place.range.epoch)) &&
+                     place.visits.wanted.is_all)
+                file->touch();
+        }
+        return store_->files(topic->id, place.partition);
+    }
+
+    /// A wide topic gets shorter files, so that each job takes about the same time.
+    [[nodiscard]] columnar::Sizes sizes_for(const contract::Topic& topic) const {
+        const std::int64_t group =
+            sizes_.group * kUsualWidth / std::max(width_of(topic), kUsualWidth);
+        return {.group = std::max(group, sizes_.least())};
+    }
+
+    std::optional<Job> choose_job(const VisitedPartition& place,
+                                  const std::vector<ColumnFilePtr>& files) {
+        const contract::Topic& topic = *place.visits.topic;
+        const bool wants_all = place.visits.wanted.is_all;
+        const auto known = known_files(files, place.visits.wanted.columns);
+        const std::vector<Stretch> wanted =
+            wants_all ? std::vector{place.offsets()}
+                      : store_->read_at_least(topic.id, place.partition, kReadsForFile);
+        columnar::Partition partition{.log = place.offsets(), .files = known, .wanted = wanted};
+
+        auto& waits = place.visits.waits_since_ms;
+        const std::int64_t since =
+            waits.try_emplace(place.partition, place.turn.now_ms).first->second;
+        const std::int64_t waited = place.turn.now_ms - since;
+        const columnar::Sizes sizes = sizes_for(topic);
+        partition.least = waited < kSlowMs ? sizes.group : sizes_.least();
+        if (waited >= kLatestMs && wants_all) partition.least = 1;
+        const std::optional<Job> job = columnar::next_job(partition, sizes);
+        const bool makes = job && job->kind == Job::Kind::kMake;
+        if (makes && is_second(place) && wants_all) {
+            const bool trims = !known.empty() && known.front().offsets.first < place.range.first;
+            if (waited < kCopyWaitMs && !trims) return std::nullopt;
+            // The rest of a long gap does not wait again.
+            if (job->offsets.size() == sizes.made_most()) return job;
+        }
+        if (job ? makes : columnar::find_gaps(partition).empty()) waits.erase(place.partition);
+        return job;
+    }
+
+    /// Whether another engine is the first to make the partition's files: the leader's one for all
+    /// rights.
+    [[nodiscard]] bool is_second(const VisitedPartition& place) const {
+        return place.range.is_remote || !serves_always_;
+    }
+
+    /// Fetches another engine's file for the offset, or else for the first gap. Returns whether one
+    /// came.
+    bool copy(const VisitedPartition& place, std::optional<std::int64_t> offset) {
+        const ColumnCopies::Target target{.store = *store_,
+                                          .log = place.turn.log,
+                                          .topic = place.visits.topic,
+                                          .partition = place.partition,
+                                          .offsets = place.offsets(),
+                                          .pause = place.turn.pause};
+        ColumnCopies& copies = place.visits.copies[place.partition];
+        const bool has_come =
+            offset ? copies.fetch(target, *offset)
+                   : copies.fetch_first_gap(target, place.visits.wanted.is_all, place.turn.now_ms);
+        if (!has_come) return false;
+        ++copied_files_;
+        place.visits.waits_since_ms.erase(place.partition);
+        return true;
+    }
+
+    /// Returns whether the partition had a job.
+    bool work(const VisitedPartition& place) {
+        // A leader that tells no epoch gives nothing to bind a file to.
+        if (place.range.epoch == contract::kNoEpoch && !place.offsets().is_empty()) return false;
+        std::vector<ColumnFilePtr> files = sweep(place);
+        if (!place.takes_jobs()) return false;
+        if (is_second(place) && copy(place, std::nullopt)) return true;
+        const std::optional<Job> job = choose_job(place, files);
+        if (job && job->kind == Job::Kind::kMake && copy(place, job->offsets.first)) return true;
+        const WantedFiles& wanted = place.visits.wanted;
+        const auto is_missing = [&](std::int32_t id) {
+            return find_unsorted(files, wanted, id) != nullptr;
+        };
+        if (!job && std::ranges::none_of(wanted.sorted_ids, is_missing)) return false;
+
+        if (!job) return sort_next(place, files);
+        if (job->kind == Job::Kind::kMake) {
+            const Stretch offsets = place.visits.copies[place.partition].aligned(job->offsets);
+            made_rows_ += build(place, place.name_for(offsets), {});
+            return true;
+        }
+        std::erase_if(files, [&](const ColumnFilePtr& file) {
+            return file->is_sorted_copy() || !file->name().offsets.overlaps(job->offsets);
+        });
+        // Records that the log has dropped go even if the shorter file cannot be written.
+        if (files.front()->name().offsets.first < place.range.first) store_->remove(files.front());
+        // A damaged file is gone now, and the next job makes it again.
+        if (std::ranges::all_of(files, [&](const auto& file) { return store_->check_bytes(file); }))
+            merged_rows_ += build(place, place.name_for(job->offsets), files);
+        return true;
+    }
+
+    /// Returns the number of rows in the new file.
+    std::int64_t build(const VisitedPartition& place, columnar::FileName target,
+                       std::vector<ColumnFilePtr> inputs) {
+        ColumnJob job{
+            .topic = place.visits.topic, .target = std::move(target), .inputs = std::move(inputs)};
+        if (job.target.sorted_by == 0)
+            for (const ColumnFilePtr& input : job.inputs) job.replaced_bytes += input->bytes();
+        return builder_.build(job, *store_, place.turn.log, place.turn.pause).row_count;
+    }
+
+    /// Makes one sorted copy that is missing. Returns false if none is.
+    bool sort_next(const VisitedPartition& place, const std::vector<ColumnFilePtr>& files) {
+        const WantedFiles& wanted = place.visits.wanted;
+        const auto session = connect_(place.turn.log);
+        begin_transaction(*session);
+        for (const FileColumn& column : file_columns(session->context(), *place.visits.topic)) {
+            if (!std::ranges::binary_search(wanted.sorted, column.source) ||
+                !is_sortable(column.type))
+                continue;
+            const ColumnFilePtr file = find_unsorted(files, wanted, column.id);
+            if (!file) continue;
+            columnar::FileName target = file->name();
+            target.sorted_by = column.id;
+            if (store_->check_bytes(file)) merged_rows_ += build(place, std::move(target), {file});
+            return true;
+        }
+        return false;
+    }
+
+    const columnar::Sizes sizes_;
+    const bool serves_always_;
+    const std::shared_ptr<ColumnStore> store_;
+    const Connect connect_;
+    const ColumnBuilder builder_;
+    IcebergTables iceberg_;
+    std::map<std::string, Visits> topics_;  ///< by id
+    std::int64_t topics_version_ = -1;
+    std::string last_topic_;
+    std::atomic<std::int64_t> made_rows_ = 0;
+    std::atomic<std::int64_t> merged_rows_ = 0;
+    std::atomic<std::int64_t> copied_files_ = 0;
+    std::atomic<std::int64_t> failed_jobs_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<contract::ColumnKeeper> make_column_keeper(const contract::Options& options,
+                                                         std::shared_ptr<ColumnStore> store,
+                                                         Connect connect) {
+    return std::make_unique<Keeper>(options, std::move(store), std::move(connect));
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,175 @@
+/// INSERT INTO events, CREATE TABLE events AS SELECT: rows become records on their way to the log,
+/// which shows them at COMMIT.
+#include <algorithm>
+
+#include <duckdb/common/types/column/column_data_collection.hpp>
+
+#include "tables/catalog.h"
+#include "duck/errors.h"
+#include "operators/keyed_write.h"
+#include "tables/row_records.h"
+#include "tables/create_table_as.h"
+#include "tables/transaction.h"
+#include "operators/written_rows.h"
+#include "contract/staged_log.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ClientContext;
+using duckdb::DataChunk;
+using duckdb::idx_t;
+using duckdb::Value;
+
+/// The limits of a statement's rows before it gives them to the log.
+constexpr std::size_t kRecordsAtOnce = 10000;
+constexpr std::size_t kBytesAtOnce = std::size_t{4} << 20;
+
+std::size_t payload_bytes(const contract::NewRecord& record) {
+    return (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+}
+
+/// The end of an INSERT's plan: takes all rows, then gives one row with their number, or the rows
+/// themselves for RETURNING.
+class AppendOperator : public duckdb::PhysicalOperator {
+  public:
+    AppendOperator(duckdb::PhysicalPlan& plan, duckdb::vector<duckdb::LogicalType> row_types,
+                   idx_t estimate, std::function<LogTable&(ClientContext&)> table,
+                   bool is_returning = false)
+        : PhysicalOperator(plan, duckdb::PhysicalOperatorType::EXTENSION, std::move(row_types),
+                           estimate),
+          table_(std::move(table)),
+          is_returning_(is_returning) {}
+
+    std::string GetName() const override { return "DLOG_APPEND"; }
+    bool IsSink() const override { return true; }
+    bool IsSource() const override { return true; }
+
+    duckdb::unique_ptr<duckdb::GlobalSinkState> GetGlobalSinkState(
+        ClientContext& context) const override {
+        auto state = duckdb::make_uniq<State>(context, table_(context));
+        if (is_returning_) state->returned.emplace(context, types);
+        return state;
+    }
+
+    duckdb::SinkResultType Sink(duckdb::ExecutionContext& context, DataChunk& rows,
+                                duckdb::OperatorSinkInput& input) const override {
+        auto& state = input.global_state.Cast<State>();
+        fit_columns(context.client, state.table, rows, false);
+        if (state.returned) state.returned->Append(rows);
+        state.rows.read(context.client, rows);
+        state.collector.add_after(rows);
+        for (idx_t row = 0; row < rows.size(); ++row) {
+            state.records.push_back(state.rows.record(row));
+            state.bytes += payload_bytes(state.records.back());
+            ++state.count;
+            if (state.records.size() >= kRecordsAtOnce || state.bytes >= kBytesAtOnce)
+                flush(context.client, state);
+        }
+        return duckdb::SinkResultType::NEED_MORE_INPUT;
+    }
+
+    duckdb::SinkFinalizeType Finalize(duckdb::Pipeline& /*pipeline*/, duckdb::Event& /*event*/,
+                                      ClientContext& context,
+                                      duckdb::OperatorSinkFinalizeInput& input) const override {
+        auto& state = input.global_state.Cast<State>();
+        flush(context, state);
+        LogTransaction::of(context, state.table.ParentCatalog()).staged().show_added();
+        if (state.returned) state.returned->InitializeScan(state.returning);
+        state.collector.finish();
+        return duckdb::SinkFinalizeType::READY;
+    }
+
+  protected:
+    duckdb::SourceResultType GetDataInternal(
+        duckdb::ExecutionContext& /*context*/, DataChunk& out,
+        duckdb::OperatorSourceInput& /*input*/) const override {
+        auto& state = sink_state->Cast<State>();
+        if (state.returned)
+            return state.returned->Scan(state.returning, out)
+                       ? duckdb::SourceResultType::HAVE_MORE_OUTPUT
+                       : duckdb::SourceResultType::FINISHED;
+        out.SetValue(0, 0, Value::BIGINT(static_cast<std::int64_t>(state.count)));
+        out.SetCardinality(1);
+        return duckdb::SourceResultType::FINISHED;
+    }
+
+  private:
+    struct State : duckdb::GlobalSinkState {
+        State(ClientContext& context, LogTable& to) : table(to), rows(to), collector(context, to) {}
+        LogTable& table;
+        RowRecords rows;
+        RowCollector collector;
+        std::vector<contract::NewRecord> records;
+        std::size_t bytes = 0;
+        std::size_t count = 0;
+        std::optional<duckdb::ColumnDataCollection> returned;
+        duckdb::ColumnDataScanState returning;
+    };
+
+    static void flush(ClientContext& context, State& state) {
+        if (state.records.empty()) return;
+        auto& log = LogTransaction::of(context, state.table.ParentCatalog()).staged();
+        value_or_raise(
+            log.add(std::exchange(state.records, {}), !context.transaction.IsAutoCommit()));
+        state.bytes = 0;
+    }
+
+    std::function<LogTable&(ClientContext&)> table_;
+    const bool is_returning_;
+};
+
+/// Rows that give their whole value have no columns to fill.
+void drop_defaults(duckdb::LogicalInsert& op) {
+    const auto& sources = op.table.Cast<LogTable>().sources();
+    const auto value = std::ranges::find(sources, Source::kValue);
+    if (value == sources.end()) return;
+    const duckdb::PhysicalIndex position(static_cast<idx_t>(value - sources.begin()));
+    if (op.column_index_map[position] == duckdb::DConstants::INVALID_INDEX) return;
+    for (const auto& column : op.table.GetColumns().Physical())
+        op.bound_defaults[column.Physical().index] =
+            duckdb::make_uniq<duckdb::BoundConstantExpression>(Value(column.Type()));
+}
+
+}  // namespace
+
+duckdb::PhysicalOperator& LogCatalog::PlanInsert(
+    ClientContext& /*context*/, duckdb::PhysicalPlanGenerator& planner, duckdb::LogicalInsert& op,
+    duckdb::optional_ptr<duckdb::PhysicalOperator> plan) {
+    check_writable(op.table);
+    const bool has_key = is_keyed(op.table);
+    auto& table = op.table.Cast<LogTable>();
+    if (op.return_chunk && std::ranges::count(table.sources(), Source::kOffset) > 0)
+        refuse("INSERT ... RETURNING is not possible: records get their offsets at COMMIT",
+               "It is possible if the INSERT names only columns that the table declares.");
+    if (!op.column_index_map.empty()) {
+        drop_defaults(op);
+        plan = planner.ResolveDefaultsProjection(op, *plan);
+    }
+    if (has_key) return plan_keyed_insert(planner, op, *plan);
+    auto& append = planner.Make<AppendOperator>(
+        op.types, op.estimated_cardinality, [&table](ClientContext&) -> LogTable& { return table; },
+        op.return_chunk);
+    append.children.push_back(*plan);
+    return append;
+}
+
+duckdb::PhysicalOperator& LogCatalog::PlanCreateTableAs(ClientContext& /*context*/,
+                                                        duckdb::PhysicalPlanGenerator& planner,
+                                                        duckdb::LogicalCreateTable& op,
+                                                        duckdb::PhysicalOperator& plan) {
+    const std::shared_ptr<duckdb::CreateInfo> info(op.info->Base().Copy().release());
+    auto& schema = op.schema;
+    auto& append = planner.Make<AppendOperator>(
+        op.types, op.estimated_cardinality, [info, &schema](ClientContext& context) -> LogTable& {
+            auto* const table =
+                create_topic(context, schema, info->Cast<duckdb::CreateTableInfo>());
+            if (table == nullptr)
+                raise({.sqlstate = "42P07", .message = "there is such a topic already"});
+            return *table;
+        });
+    append.children.push_back(plan);
+    return append;
+}
+
+}  // namespace dlog::duck

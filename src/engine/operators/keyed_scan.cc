@@ -1,0 +1,524 @@
+#include "operators/keyed_scan.h"
+
+#include <algorithm>
+#include <map>
+#include <numeric>
+#include <span>
+#include <utility>
+
+#include <duckdb/planner/binder.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
+#include <duckdb/planner/operator/logical_column_data_get.hpp>
+#include <duckdb/planner/operator/logical_delete.hpp>
+#include <duckdb/planner/operator/logical_filter.hpp>
+#include <duckdb/planner/operator/logical_merge_into.hpp>
+#include <duckdb/planner/operator/logical_projection.hpp>
+#include <duckdb/planner/planner_extension.hpp>
+
+#include "base/assert.h"
+#include "base/sorted.h"
+#include "tables/assigned_values.h"
+#include "functions/corrected_functions.h"
+#include "duck/errors.h"
+#include "operators/fixed_values.h"
+#include "operators/index_scan.h"
+#include "functions/jsonb_aggregates.h"
+#include "operators/key_conditions.h"
+#include "tables/keyed_rows.h"
+#include "types/literals.h"
+#include "translate/nested_nulls.h"
+#include "rowstore/ordered_lookup.h"
+#include "tables/char_padding.h"
+#include "tables/time_travel.h"
+#include "tables/plan_copies.h"
+#include "operators/plan_privileges.h"
+#include "types/postgres_casts.h"
+#include "tables/read_validation.h"
+#include "translate/row_comparisons.h"
+#include "operators/row_locks.h"
+#include "tables/scan_plan.h"
+#include "rowstore/store_snapshots.h"
+#include "rowstore/row_stores.h"
+#include "operators/temporary_savepoints.h"
+#include "tables/transaction.h"
+#include "operators/upserts.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ClientContext;
+using duckdb::LogicalOperator;
+
+constexpr const char* kChangesFunction = "dlog_changes";
+/// A scan reads so many rows in the time in which one is read by its place.
+constexpr std::int64_t kKeyedScanFactor = 200;
+/// So many rows are read by their places whatever the size of their table.
+constexpr std::int64_t kKeyedFewRows = 100;
+
+// ---- The transaction's own changes, as a table function
+
+/// The table that is being put into a plan: only then is the function there.
+struct ChangesData : duckdb::TableFunctionData {
+    explicit ChangesData(KeyedTable& of) : table(of) {}
+    KeyedTable& table;
+
+    duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
+        return duckdb::make_uniq<ChangesData>(table);
+    }
+    bool Equals(const duckdb::FunctionData& other) const override {
+        return table.topic()->id == other.Cast<ChangesData>().table.topic()->id;
+    }
+};
+
+struct ChangesState : duckdb::GlobalTableFunctionState {
+    ChangesState(ClientContext& context, KeyedTable& table, const Changes& all)
+        : rows(context, table), changes(all.all()) {}
+    KeyedRows rows;
+    const std::vector<RowChange>& changes;
+    std::size_t next = 0;
+};
+
+duckdb::unique_ptr<duckdb::FunctionData> bind_changes(ClientContext& context,
+                                                      duckdb::TableFunctionBindInput& /*input*/,
+                                                      duckdb::vector<duckdb::LogicalType>& types,
+                                                      duckdb::vector<std::string>& names) {
+    KeyedTable& table = bound_table(context, kChangesFunction);
+    types = KeyedRows::types(table);
+    names = KeyedRows::names(table);
+    return duckdb::make_uniq<ChangesData>(table);
+}
+
+duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_changes(
+    ClientContext& context, duckdb::TableFunctionInitInput& input) {
+    KeyedTable& table = input.bind_data->Cast<ChangesData>().table;
+    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
+    return duckdb::make_uniq<ChangesState>(context, table, transaction.changes(table.topic()));
+}
+
+void scan_changes(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
+                  duckdb::DataChunk& out) {
+    auto& state = input.global_state->Cast<ChangesState>();
+    state.rows.clear();
+    for (; state.next < state.changes.size() && !state.rows.is_full(); ++state.next) {
+        const RowChange& change = state.changes[state.next];
+        contract::Record record{.offset = change.expected, .key = change.key};
+        if (change.value) record.value = *change.value;
+        state.rows.add(record, change.stray);
+    }
+    out.Reference(state.rows.chunk());
+}
+
+// ---- What a statement sees
+
+/// The key of the record that the row with these values of its key's columns has.
+std::string record_key_of(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
+    const auto columns = table.key_columns();
+    DLOG_ASSERT(key.size() == columns.size(), key.size(), columns.size());
+    if (key.size() == 1 && key[0].type().id() == duckdb::LogicalTypeId::VARCHAR)
+        return duckdb::StringValue::Get(key[0]);
+    if (key.size() == 1 && key[0].type().IsIntegral())
+        return std::to_string(key[0].GetValue<std::int64_t>());
+    duckdb::DataChunk row;
+    row.InitializeEmpty(table.GetTypes());
+    for (std::size_t i = 0; i < columns.size(); ++i) row.data[columns[i]].Reference(key[i]);
+    row.SetCardinality(1);
+    return RowKeys(table).read(row).at(0).value();
+}
+
+/// The partitions that may have rows which pass the filter; empty stands for all.
+std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::LogicalGet& get,
+                                         const duckdb::LogicalFilter* filter) {
+    const KeyedTable& table = get.bind_data->Cast<KeyedScanData>().table;
+    const std::int32_t count = table.topic()->partition_count;
+    if (count == 1 || filter == nullptr) return {};
+    const auto key = find_whole_key(context, *filter, get, table);
+    if (!key || key->empty()) return {};
+    return {home_of(record_key_of(table, *key), count)};
+}
+
+std::string rows_for(ClientContext& context, const KeyedScanData& scan,
+                     std::span<const std::int32_t> partitions, bool is_one_key) {
+    const std::string rows =
+        rows_before(see_views(context, scan.table, scan.at, partitions), is_one_key);
+    auto& transaction = LogTransaction::of(context, scan.table.ParentCatalog());
+    if (scan.at || transaction.changes(scan.table.topic()).all().empty()) return rows;
+    const std::string changes = std::string(kChangesFunction) + "()";
+    // A stray may have the key of a row in another partition.
+    const char* const same = scan.table.topic()->partition_count == 1 ? "key" : "key, part";
+    return "SELECT * FROM (" + rows + ") ANTI JOIN " + changes + " USING (" + same +
+           ") UNION ALL SELECT " + column_list(scan.table.sources().size()) + " FROM " + changes +
+           " WHERE NOT gone";
+}
+
+/// The place in `KeyedRows::types` of a column that a scan gives; nothing if all rows have the
+/// same.
+std::optional<duckdb::idx_t> keyed_column_place(const KeyedTable& table, duckdb::column_t column) {
+    const std::size_t own = table.sources().size();
+    if (column < own) return column;
+    const auto part = [&](RowPart which) { return own + static_cast<std::size_t>(which); };
+    switch (table.source(column)) {
+        case Source::kKey:
+            return part(RowPart::kKey);
+        case Source::kRest:
+            return part(RowPart::kRest);
+        case Source::kError:
+            return part(RowPart::kError);
+        case Source::kTimestamp:
+            return part(RowPart::kTimestamp);
+        case Source::kOffset:
+            return part(RowPart::kOffset);
+        case Source::kPartition:
+            return part(RowPart::kPartition);
+        default:
+            return std::nullopt;
+    }
+}
+
+std::vector<duckdb::idx_t> places_of(const KeyedTable& table, const duckdb::LogicalGet& get) {
+    std::vector<duckdb::idx_t> places;
+    for (const auto& id : get.GetColumnIds())
+        if (const auto place = keyed_column_place(table, id.GetPrimaryIndex()))
+            places.push_back(*place);
+    return places;
+}
+
+/// A projection that gives what the table's scan would. `rows` has the columns at these `places`.
+duckdb::unique_ptr<LogicalOperator> project(const duckdb::LogicalGet& get, const KeyedTable& table,
+                                            duckdb::unique_ptr<LogicalOperator> rows,
+                                            const std::vector<duckdb::idx_t>& places) {
+    rows->ResolveOperatorTypes();
+    const auto from = rows->GetColumnBindings();
+    duckdb::vector<duckdb::unique_ptr<duckdb::Expression>> wanted;
+    const auto add_constant = [&](const duckdb::Value& value) {
+        wanted.push_back(duckdb::make_uniq<duckdb::BoundConstantExpression>(value));
+    };
+    for (const auto& id : get.GetColumnIds()) {
+        if (const auto place = keyed_column_place(table, id.GetPrimaryIndex())) {
+            const auto i =
+                static_cast<std::size_t>(std::ranges::find(places, *place) - places.begin());
+            DLOG_ASSERT(i < from.size(), i, from.size());
+            wanted.push_back(
+                duckdb::make_uniq<duckdb::BoundColumnRefExpression>(rows->types[i], from[i]));
+        } else {
+            add_constant(duckdb::Value::BOOLEAN(true));
+        }
+    }
+    if (wanted.empty()) add_constant(duckdb::Value::BOOLEAN(true));
+    auto result = duckdb::make_uniq<duckdb::LogicalProjection>(get.table_index, std::move(wanted));
+    result->children.push_back(std::move(rows));
+    return result;
+}
+
+/// The few rows that the filter may let pass, found by an index. Null if there are many, or none of
+/// its conditions has an index.
+duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput& input,
+                                                  duckdb::LogicalGet& get,
+                                                  const duckdb::LogicalFilter& filter,
+                                                  std::span<const std::int32_t> partitions) {
+    auto& scan = get.bind_data->Cast<KeyedScanData>();
+    const auto fixed = find_fixed_values(input.context, filter, get, scan.table);
+    auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
+    if (fixed.empty() || (!scan.at && !transaction.changes(scan.table.topic()).all().empty()))
+        return nullptr;
+    const std::vector<ViewAt> views = see_views(input.context, scan.table, scan.at, partitions);
+    const auto all_types = KeyedRows::types(scan.table);
+    const std::vector<duckdb::idx_t> places = places_of(scan.table, get);
+    duckdb::vector<duckdb::LogicalType> types;
+    for (const duckdb::idx_t place : places) types.push_back(all_types[place]);
+    auto found = duckdb::make_uniq<duckdb::ColumnDataCollection>(input.context, types);
+    duckdb::DataChunk chunk;
+    chunk.Initialize(duckdb::Allocator::DefaultAllocator(), types);
+    const auto add = [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
+        for (duckdb::idx_t i = 0; i < types.size(); ++i)
+            duckdb::VectorOperations::Copy(rows.data[i], chunk.data[i], row + 1, row, chunk.size());
+        chunk.SetCardinality(chunk.size() + 1);
+        if (chunk.size() < STANDARD_VECTOR_SIZE) return;
+        found->Append(chunk);
+        chunk.Reset();
+    };
+    const auto most = static_cast<std::size_t>(kKeyedFewRows + size_of(views) / kKeyedScanFactor);
+    RowLookup lookup(input.context, scan.table, views, places);
+    const auto finds = [&](const FixedValue& value) {
+        return lookup.find_values(value.column, {value.bytes}, most, add);
+    };
+    if (!std::ranges::any_of(fixed, finds)) return nullptr;
+    if (chunk.size() > 0) found->Append(chunk);
+    return project(get, scan.table,
+                   duckdb::make_uniq<duckdb::LogicalColumnDataGet>(
+                       input.binder.GenerateTableIndex(), types, std::move(found)),
+                   places);
+}
+
+/// The rows that the operators `above` the scan need, found by the PRIMARY KEY or by an index that
+/// a user has made. Null if none of these pays.
+duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput& input,
+                                                  duckdb::LogicalGet& get,
+                                                  std::span<LogicalOperator* const> above,
+                                                  std::span<const std::int32_t> partitions) {
+    auto& scan = get.bind_data->Cast<KeyedScanData>();
+    const std::vector<duckdb::idx_t> places = places_of(scan.table, get);
+    const ScanConditions conditions = find_conditions(input.context, get, above, places);
+    const std::vector<IndexPlan> plans = plan_indexes(scan.table, conditions);
+    if (plans.empty()) return nullptr;
+    auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
+    const SeenRows seen{.table = scan.table,
+                        .views = see_views(input.context, scan.table, scan.at, partitions),
+                        .changes = scan.at ? nullptr : &transaction.changes(scan.table.topic())};
+
+    for (const IndexPlan& plan : plans) {
+        auto rows = find_ordered_rows(input.context, seen, places, conditions, plan);
+        if (!rows) continue;
+        return project(get, scan.table,
+                       make_index_scan(input.binder.GenerateTableIndex(), scan.table.name,
+                                       plan.index.name, std::move(rows)),
+                       places);
+    }
+    return nullptr;
+}
+
+/// Lets `dlog_changes()` and `dlog_tail()` know the table.
+class BoundTable {
+  public:
+    BoundTable(SessionState& session, KeyedTable& table) : session_(session) {
+        DLOG_ASSERT(session.bound_table == nullptr);
+        session.bound_table = &table;
+    }
+    BoundTable(const BoundTable&) = delete;
+    BoundTable& operator=(const BoundTable&) = delete;
+    ~BoundTable() { session_.bound_table = nullptr; }
+
+  private:
+    SessionState& session_;
+};
+
+/// A projection of the rows' SQL that gives what the table's scan would. `above` has the
+/// operators from the plan's root to the scan's parent.
+duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInput& input,
+                                                     duckdb::LogicalGet& get,
+                                                     std::span<LogicalOperator* const> above) {
+    auto& scan = get.bind_data->Cast<KeyedScanData>();
+    LogTransaction::of(input.context, scan.table.catalog).checks().note_read(scan.table.topic());
+    const bool has_filter =
+        !above.empty() && above.back()->type == duckdb::LogicalOperatorType::LOGICAL_FILTER;
+    auto* const filter = has_filter ? &above.back()->Cast<duckdb::LogicalFilter>() : nullptr;
+    const KeyConditions conditions(filter, get, scan.table);
+    const std::vector<std::int32_t> partitions = partitions_for(input.context, get, filter);
+    auto result = filter == nullptr ? nullptr : find_few_rows(input, get, *filter, partitions);
+    if (!result) result = find_by_order(input, get, above, partitions);
+    if (result) return result;
+    duckdb::Parser parser;
+    parser.ParseQuery(rows_for(input.context, scan, partitions, conditions.is_one_key()));
+    auto& select = parser.statements.at(0)->Cast<duckdb::SelectStatement>();
+    const auto session = SessionState::of(input.context);
+    const BoundTable bound(*session, scan.table);
+    const auto binder = duckdb::Binder::CreateBinder(input.context, &input.binder);
+    auto rows = binder->Bind(*select.node);
+    conditions.add_to(rows.plan);
+    std::vector<duckdb::idx_t> places(rows.types.size());
+    std::iota(places.begin(), places.end(), 0);
+    return project(get, scan.table, std::move(rows.plan), places);
+}
+
+duckdb::LogicalGet* find_scan(LogicalOperator& plan, duckdb::idx_t table_index) {
+    if (plan.type == duckdb::LogicalOperatorType::LOGICAL_GET &&
+        plan.Cast<duckdb::LogicalGet>().table_index == table_index)
+        return &plan.Cast<duckdb::LogicalGet>();
+    for (const auto& child : plan.children)
+        if (auto* const found = find_scan(*child, table_index)) return found;
+    return nullptr;
+}
+
+/// DuckDB asks for the ids of rows to be deleted only; RETURNING needs their columns.
+void return_deleted(duckdb::LogicalDelete& remove) {
+    const auto& id = remove.expressions.at(0)->Cast<duckdb::BoundColumnRefExpression>();
+    auto* const scan = find_scan(remove, id.binding.table_index);
+    if (scan == nullptr) refuse("this DELETE cannot return rows");
+    for (const auto& column : remove.table.GetColumns().Logical()) {
+        remove.expressions.push_back(duckdb::make_uniq<duckdb::BoundColumnRefExpression>(
+            column.Type(), duckdb::ColumnBinding(scan->table_index, scan->GetColumnIds().size())));
+        scan->AddColumnId(column.Logical().index);
+    }
+}
+
+void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOperator>& plan,
+              std::vector<LogicalOperator*>& above) {
+    place_row_locks(plan);
+    note_temporary_change(input.context, *plan);
+    if (plan->type == duckdb::LogicalOperatorType::LOGICAL_DELETE) {
+        auto& remove = plan->Cast<duckdb::LogicalDelete>();
+        if (remove.return_chunk && is_keyed(remove.table)) return_deleted(remove);
+    }
+    // The plan below an EXECUTE was bound, and so handled, by itself.
+    if (plan->type == duckdb::LogicalOperatorType::LOGICAL_MERGE_INTO &&
+        std::ranges::count(above, duckdb::LogicalOperatorType::LOGICAL_EXECUTE,
+                           &LogicalOperator::type) == 0)
+        handle_repeated_keys(input.binder, plan->Cast<duckdb::LogicalMergeInto>(),
+                             SessionState::of(input.context)->on_conflict);
+    if (plan->type == duckdb::LogicalOperatorType::LOGICAL_GET &&
+        plan->Cast<duckdb::LogicalGet>().function.name == kKeyedScanName) {
+        plan = rows_in_place_of(input, plan->Cast<duckdb::LogicalGet>(), above);
+        return;
+    }
+    above.push_back(plan.get());
+    for (auto& child : plan->children) put_rows(input, child, above);
+    above.pop_back();
+}
+
+void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& statement) {
+    const auto session = SessionState::of(input.context);
+    if (!session) return;  // a view's own
+    check_plan(input, statement);
+    if (!statement.plan || session->is_describing) return;
+    // Otherwise EXECUTE would begin to read the views' databases before they have new records.
+    input.binder.SetAlwaysRequireRebind();
+    // The plan below an EXECUTE has been through this.
+    if (statement.plan->type != duckdb::LogicalOperatorType::LOGICAL_EXECUTE) {
+        fit_assigned_values(input.binder, *statement.plan, session->on_conflict);
+        correct_padded_texts(input.context, statement.plan);
+    }
+    correct_nested_nulls(input.binder, *statement.plan);
+    cast_row_fields(input.context, *statement.plan);
+    read_literals(input.context, *statement.plan);
+    check_aggregates(*statement.plan);
+    correct_jsonb_aggregates(input.context, *statement.plan);
+    correct_text_casts(input.context, *statement.plan);
+    std::vector<LogicalOperator*> above;
+    put_rows(input, statement.plan, above);
+}
+
+// ---- One row without a plan
+
+/// The schemas in which a session has found tables. The search through all schemas is dear, and
+/// only a query of DuckDB's can change its result, as CREATE TEMP TABLE or SET search_path do.
+struct FoundSchemas : duckdb::ClientContextState {
+    void QueryBegin(ClientContext& /*context*/) override { by_name.clear(); }
+    void QueryEnd() override { by_name.clear(); }
+
+    /// By the schema and the table that a statement names. The log's schemas live for ever.
+    std::map<std::pair<std::string, std::string>, duckdb::SchemaCatalogEntry*> by_name;
+};
+constexpr std::size_t kFoundSchemasMost = 256;
+
+/// The copy outlives what the chunk refers to.
+duckdb::unique_ptr<duckdb::DataChunk> copy_row(duckdb::DataChunk& rows, duckdb::idx_t row,
+                                               const std::vector<duckdb::idx_t>& columns) {
+    duckdb::vector<duckdb::LogicalType> types;
+    for (const duckdb::idx_t column : columns) types.push_back(rows.data[column].GetType());
+    auto copy = duckdb::make_uniq<duckdb::DataChunk>();
+    copy->Initialize(duckdb::Allocator::DefaultAllocator(), types, 1);
+    for (duckdb::idx_t i = 0; i < columns.size(); ++i)
+        duckdb::VectorOperations::Copy(rows.data[columns[i]], copy->data[i], row + 1, row, 0);
+    copy->SetCardinality(1);
+    return copy;
+}
+
+/// Like `open_lookup`, but the table does not count as read.
+RowLookup lookup_in(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
+                    std::span<const std::int32_t> partitions,
+                    const std::optional<PointInTime>& at = {}) {
+    return {context, table, see_views(context, table, at ? at : as_of(context), partitions),
+            std::move(columns)};
+}
+
+}  // namespace
+
+KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
+                             const std::string& name) {
+    if (!schema.empty() && !duckdb::StringUtil::CIEquals(schema, DEFAULT_SCHEMA) &&
+        !duckdb::StringUtil::CIEquals(schema, "public"))
+        return nullptr;
+    const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
+    const auto found = context.registered_state->GetOrCreate<FoundSchemas>("dlog_found_schemas");
+    const auto known = found->by_name.find({schema, name});
+    duckdb::SchemaCatalogEntry* const home =
+        known == found->by_name.end() ? nullptr : known->second;
+    auto entry = home != nullptr
+                     ? home->LookupEntry(home->GetCatalogTransaction(context), lookup)
+                     : duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup,
+                                                 duckdb::OnEntryNotFound::RETURN_NULL);
+    if (!entry || entry->type != duckdb::CatalogType::TABLE_ENTRY) return nullptr;
+    auto& table = entry->Cast<duckdb::TableCatalogEntry>();
+    if (!is_keyed(table)) return nullptr;
+    if (home == nullptr && found->by_name.size() < kFoundSchemasMost)
+        found->by_name.emplace(std::pair(schema, name), &table.schema);
+    return &table.Cast<KeyedTable>();
+}
+
+RowLookup open_lookup(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
+                      const std::optional<PointInTime>& at,
+                      std::span<const std::int32_t> partitions) {
+    LogTransaction::of(context, table.catalog).checks().note_read(table.topic());
+    return lookup_in(context, table, std::move(columns), partitions, at);
+}
+
+FoundRow look_up_row(ClientContext& context, KeyedTable& table,
+                     const std::vector<duckdb::Value>& key,
+                     const std::vector<duckdb::idx_t>& columns) {
+    auto& transaction = LogTransaction::of(context, table.ParentCatalog());
+    const contract::Topic& topic = *table.topic();
+    const std::string text = record_key_of(table, key);
+    const std::int32_t home = home_of(text, topic.partition_count);
+    // The checks of constraints read other rows, which must be as of the same moment.
+    if (topic.partition_count > 1 && context.transaction.IsAutoCommit() &&
+        topic.constraints.empty())
+        transaction.ask_alone(table.topic(), home);
+    // Needed even for a row that the transaction has written itself: its first look at a table
+    // decides as of when it sees all of them.
+    RowLookup lookup = lookup_in(context, table, columns, {&home, 1});
+    // A statement by itself reads only the row that it writes, or writes nothing.
+    if (!context.transaction.IsAutoCommit())
+        transaction.checks().note_key_read(table.topic(), text);
+    if (const RowChange* const change = transaction.changes(table.topic()).find(text)) {
+        if (!change->value) return {};
+        KeyedRows rows(context, table, 1);
+        rows.add({.offset = change->expected, .key = change->key, .value = *change->value});
+        return {.row = copy_row(rows.chunk(), 0, columns)};
+    }
+    std::vector<duckdb::idx_t> places(columns.size());
+    std::iota(places.begin(), places.end(), 0);
+    FoundRow found;
+    found.is_known = lookup.find_keys({text}, Making::kWhenItPays,
+                                      [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
+                                          found.row = copy_row(rows, row, places);
+                                      });
+    return found;
+}
+
+std::optional<std::string> find_row(ClientContext& context, KeyedTable& table,
+                                    const std::vector<std::string>& keys) {
+    if (keys.empty()) return {};
+    std::optional<std::string> found;
+    const duckdb::idx_t key = table.sources().size() + static_cast<duckdb::idx_t>(RowPart::kKey);
+    const auto take = [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
+        if (!found) found.emplace(bytes_at(rows.data[0], row));
+    };
+    std::vector<std::int32_t> homes;
+    for (const std::string& text : keys)
+        homes.push_back(home_of(text, table.topic()->partition_count));
+    sort_without_repeats(homes);
+    lookup_in(context, table, {key}, homes).search_keys({keys.begin(), keys.end()}, take);
+    // COMMIT checks the keys that are written. One that is refused is only read.
+    if (found)
+        LogTransaction::of(context, table.catalog).checks().note_key_read(table.topic(), *found);
+    return found;
+}
+
+void add_changes_function(duckdb::DatabaseInstance& database) {
+    duckdb::TableFunction function(kChangesFunction, {}, scan_changes, bind_changes, start_changes);
+    function.serialize =
+        [](duckdb::Serializer& to, const duckdb::optional_ptr<duckdb::FunctionData> data,
+           const duckdb::TableFunction&) { write_table(to, data->Cast<ChangesData>().table); };
+    function.deserialize = [](duckdb::Deserializer& from,
+                              duckdb::TableFunction&) -> duckdb::unique_ptr<duckdb::FunctionData> {
+        return duckdb::make_uniq<ChangesData>(read_table(from).Cast<KeyedTable>());
+    };
+    add_table_function(database, std::move(function));
+}
+
+void register_keyed_tables(duckdb::DBConfig& config) {
+    duckdb::PlannerExtension extension;
+    extension.post_bind_function = after_bind;
+    duckdb::PlannerExtension::Register(config, std::move(extension));
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,366 @@
+#include "operators/point_statement.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <duckdb/parser/expression/list.hpp>
+#include <duckdb/parser/statement/delete_statement.hpp>
+#include <duckdb/parser/statement/update_statement.hpp>
+#include <duckdb/parser/tableref/basetableref.hpp>
+#include <duckdb/parser/tableref/expressionlistref.hpp>
+
+#include "ddl/column_types.h"
+#include "types/decimals.h"
+#include "operators/fixed_values.h"
+#include "tables/keyed_rows.h"
+#include "operators/keyed_scan.h"
+#include "types/literals.h"
+#include "translate/operand_types.h"
+#include "duck/plain_select.h"
+#include "translate/type_modifiers.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ClientContext;
+using duckdb::ExpressionClass;
+using duckdb::ExpressionType;
+using duckdb::idx_t;
+using duckdb::LogicalType;
+using duckdb::LogicalTypeId;
+using duckdb::ParsedExpression;
+using duckdb::StatementType;
+using duckdb::StringUtil;
+using duckdb::Value;
+
+constexpr std::array kIntegers = {LogicalTypeId::TINYINT, LogicalTypeId::SMALLINT,
+                                  LogicalTypeId::INTEGER, LogicalTypeId::BIGINT};
+/// Types that a CAST may name here. Others have parameters of their own, as DECIMAL(9,2) has.
+constexpr std::array kCastTypes = {
+    LogicalTypeId::SMALLINT,  LogicalTypeId::INTEGER,     LogicalTypeId::BIGINT,
+    LogicalTypeId::BOOLEAN,   LogicalTypeId::FLOAT,       LogicalTypeId::DOUBLE,
+    LogicalTypeId::VARCHAR,   LogicalTypeId::UUID,        LogicalTypeId::DATE,
+    LogicalTypeId::TIMESTAMP, LogicalTypeId::TIMESTAMP_TZ};
+
+template <class Types>
+bool is_type_among(const Types& types, const LogicalType& type) {
+    return std::ranges::find(types, type.id()) != types.end();
+}
+
+/// Reads DuckDB's tree of a statement. Its functions return false if that is something else.
+class PointStatementReader {
+  public:
+    PointStatementReader(ClientContext& context, const duckdb::SQLStatement& statement,
+                         PointStatement& to)
+        : context_(context), statement_(statement), to_(to) {}
+
+    bool read() {
+        if (statement_.type == StatementType::SELECT_STATEMENT)
+            return read_select(*statement_.Cast<duckdb::SelectStatement>().node);
+        if (statement_.type == StatementType::INSERT_STATEMENT)
+            return read_insert(statement_.Cast<duckdb::InsertStatement>());
+        if (statement_.type == StatementType::UPDATE_STATEMENT)
+            return read_update(statement_.Cast<duckdb::UpdateStatement>());
+        if (statement_.type != StatementType::DELETE_STATEMENT) return false;
+        const auto& remove = statement_.Cast<duckdb::DeleteStatement>();
+        return remove.cte_map.map.empty() && remove.returning_list.empty() &&
+               remove.using_clauses.empty() &&
+               read_row(remove.table, remove.condition, Action::kDelete);
+    }
+
+  private:
+    bool read_select(const duckdb::QueryNode& query) {
+        const duckdb::SelectNode* const node = as_plain_select(query);
+        return node != nullptr && read_row(node->from_table, node->where_clause, std::nullopt) &&
+               std::ranges::all_of(node->select_list,
+                                   [&](const auto& column) { return read_output(*column); }) &&
+               std::ranges::all_of(node->modifiers,
+                                   [&](const auto& modifier) { return read_limit(*modifier); });
+    }
+
+    bool read_insert(const duckdb::InsertStatement& insert) {
+        const auto list = insert.GetValuesList();
+        const bool is_plain = list && list->values.size() == 1 &&
+                              insert.select_statement->node->modifiers.empty() &&
+                              insert.cte_map.map.empty() && insert.returning_list.empty() &&
+                              !insert.on_conflict_info && insert.catalog.empty() &&
+                              insert.column_order == duckdb::InsertColumnOrder::INSERT_BY_POSITION;
+        if (!is_plain || !find(insert.schema, insert.table)) return false;
+        to_.action = Action::kInsert;
+        const auto& values = list->values[0];
+        const auto& names = insert.columns;
+        if (values.size() != (names.empty() ? types_.size() : names.size())) return false;
+        for (idx_t i = 0; i < values.size(); ++i) {
+            const auto column = names.empty() ? i : column_named(names[i]);
+            if (!column || !set(*column, read_value(*values[i], types_[*column]))) return false;
+        }
+        // `run` writes NULL to columns that the statement leaves out: a plan gives them defaults.
+        for (const auto& column : table_->GetColumns().Logical())
+            if (column.HasDefaultValue() && !to_.values.contains(column.Logical().index))
+                return false;
+        return true;
+    }
+
+    bool read_update(const duckdb::UpdateStatement& update) {
+        const auto& assigned = *update.set_info;
+        if (!update.cte_map.map.empty() || !update.returning_list.empty() || update.from_table ||
+            !read_row(update.table, assigned.condition, Action::kUpdate))
+            return false;
+        for (idx_t i = 0; i < assigned.columns.size(); ++i) {
+            const auto column = column_named(assigned.columns[i]);
+            if (!column || to_.key.contains(*column)) return false;
+            auto value = read_sum(*assigned.expressions[i], *column);
+            if (!value) value = read_value(*assigned.expressions[i], types_[*column]);
+            if (!set(*column, std::move(value))) return false;
+        }
+        return true;
+    }
+
+    /// Reads the table, and the condition that names its whole key. `action` is nothing for SELECT.
+    bool read_row(const duckdb::unique_ptr<duckdb::TableRef>& from,
+                  const duckdb::unique_ptr<ParsedExpression>& condition,
+                  std::optional<Action> action) {
+        if (!condition || !from || from->type != duckdb::TableReferenceType::BASE_TABLE ||
+            from->sample || !from->column_name_alias.empty())
+            return false;
+        const auto& table = from->Cast<duckdb::BaseTableRef>();
+        name_ = table.alias.empty() ? table.table_name : table.alias;
+        if (table.at_clause || !table.catalog_name.empty() ||
+            !find(table.schema_name, table.table_name) || !read_key(*condition) ||
+            to_.key.size() != table_->key_columns().size())
+            return false;
+        to_.action = action;
+        if (!action) return true;
+        // In the order that `change_row` wants.
+        for (idx_t i = 0; i < types_.size(); ++i) to_.columns.push_back(i);
+        for (const RowPart part :
+             {RowPart::kOffset, RowPart::kKey, RowPart::kRest, RowPart::kPartition})
+            to_.columns.push_back(types_.size() + static_cast<idx_t>(part));
+        return true;
+    }
+
+    bool find(const std::string& schema, const std::string& name) {
+        table_ = find_keyed_table(context_, schema, name);
+        if (table_ == nullptr || table_->topic()->is_live()) return false;
+        types_ = table_->GetTypes();
+        to_.schema = schema;
+        to_.table = name;
+        to_.fields = table_->topic()->fields;
+        return true;
+    }
+
+    /// `a = 1 AND b = $1`, where each is another column of the key.
+    bool read_key(const ParsedExpression& condition) {
+        if (condition.GetExpressionType() == ExpressionType::CONJUNCTION_AND)
+            return std::ranges::all_of(condition.Cast<duckdb::ConjunctionExpression>().children,
+                                       [&](const auto& part) { return read_key(*part); });
+        if (condition.GetExpressionType() != ExpressionType::COMPARE_EQUAL) return false;
+        const auto& equal = condition.Cast<duckdb::ComparisonExpression>();
+        const bool is_turned = !column_in(*equal.left);
+        const auto column = column_in(is_turned ? *equal.right : *equal.left);
+        const ParsedExpression& other = is_turned ? *equal.left : *equal.right;
+        if (!column || !table_->topic()->fields[field_index(table_->sources()[*column])].is_key)
+            return false;
+        const LogicalType& type = types_[*column];
+        auto value = read_value(other, type);
+        if (!value || !is_exact(type)) return false;
+        // DuckDB compares texts in the column's type, and integers in the greater one of the two.
+        const bool is_text = other.GetExpressionClass() == ExpressionClass::CONSTANT &&
+                             value->type.id() == LogicalTypeId::VARCHAR;
+        const bool are_integers =
+            is_type_among(kIntegers, type) && is_type_among(kIntegers, value->type);
+        return (is_text || are_integers || value->type == type) &&
+               to_.key.emplace(*column, *std::move(value)).second;
+    }
+
+    /// A column of the SELECT, or all of them.
+    bool read_output(const ParsedExpression& expression) {
+        const auto add = [&](const duckdb::ColumnDefinition& column, const std::string& name) {
+            to_.columns.push_back(column.Logical().index);
+            to_.names.push_back(name);
+            to_.types.push_back(column.Type());
+        };
+        if (const auto column = column_in(expression)) {
+            const auto& found = table_->GetColumn(duckdb::LogicalIndex(*column));
+            add(found, expression.HasAlias() ? expression.GetAlias() : found.Name());
+            return true;
+        }
+        if (expression.GetExpressionClass() != ExpressionClass::STAR) return false;
+        const auto& star = expression.Cast<duckdb::StarExpression>();
+        if (!star.exclude_list.empty() || !star.replace_list.empty() || !star.rename_list.empty() ||
+            star.expr || star.columns || star.HasAlias() ||
+            !(star.relation_name.empty() || StringUtil::CIEquals(star.relation_name, name_)))
+            return false;
+        for (const auto& column : table_->GetColumns().Logical()) add(column, column.Name());
+        return true;
+    }
+
+    bool read_limit(const duckdb::ResultModifier& modifier) {
+        if (modifier.type != duckdb::ResultModifierType::LIMIT_MODIFIER) return false;
+        const auto& limit = modifier.Cast<duckdb::LimitModifier>();
+        if (limit.limit && !limit.offset) to_.limit = read_value(*limit.limit, LogicalType::BIGINT);
+        return to_.limit && is_type_among(kIntegers, to_.limit->type);
+    }
+
+    /// `wanted` is the type of a parameter that has none of its own.
+    std::optional<GivenValue> read_value(const ParsedExpression& expression,
+                                         const LogicalType& wanted) {
+        const ParsedExpression* inner = &expression;
+        GivenValue given;
+        // A column of decimals takes the digits that the value has.
+        const auto* const number =
+            wanted.id() == LogicalTypeId::DECIMAL ? numeric_parameter(expression) : nullptr;
+        const bool is_cast =
+            number == nullptr && expression.GetExpressionClass() == ExpressionClass::CAST;
+        if (number != nullptr) inner = number;
+        if (is_cast) {
+            const auto& cast = expression.Cast<duckdb::CastExpression>();
+            std::string name = cast.cast_type.ToString();
+            std::erase(name, '"');
+            given.type = duckdb::DefaultTypeGenerator::GetDefaultType(name);
+            if (cast.try_cast || !is_type_among(kCastTypes, given.type)) return std::nullopt;
+            inner = cast.child.get();
+        }
+        if (inner->GetExpressionClass() == ExpressionClass::CONSTANT) {
+            given.constant = inner->Cast<duckdb::ConstantExpression>().value;
+            if (!is_cast) given.type = given.constant.type();
+            return given;
+        }
+        if (inner->GetExpressionClass() != ExpressionClass::PARAMETER) return std::nullopt;
+        if (!is_cast) given.type = wanted;
+        given.parameter =
+            statement_.named_param_map.at(inner->Cast<duckdb::ParameterExpression>().identifier) -
+            1;
+        // A parameter that stands in two places gets its type from both.
+        if (*given.parameter >= to_.parameter_types.size() ||
+            to_.parameter_types[*given.parameter].IsValid())
+            return std::nullopt;
+        to_.parameter_types[*given.parameter] = given.type;
+        return given;
+    }
+
+    /// n = n + 1, or n + $1
+    std::optional<GivenValue> read_sum(const ParsedExpression& expression, idx_t column) {
+        if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return std::nullopt;
+        const auto& sum = expression.Cast<duckdb::FunctionExpression>();
+        const bool is_sum = sum.function_name == "+" || sum.function_name == "-";
+        if (!is_sum || sum.children.size() != 2 || column_in(*sum.children[0]) != column ||
+            !is_type_among(kIntegers, types_[column]))
+            return std::nullopt;
+        auto value = read_value(*sum.children[1], types_[column]);
+        if (!value || !is_type_among(kIntegers, value->type)) return std::nullopt;
+        value->sign = sum.function_name == "+" ? 1 : -1;
+        return value;
+    }
+
+    bool set(idx_t column, std::optional<GivenValue> value) {
+        return value && to_.values.emplace(column, *std::move(value)).second;
+    }
+
+    std::optional<idx_t> column_named(const std::string& name) const {
+        if (!table_->ColumnExists(name)) return std::nullopt;
+        return table_->GetColumn(name).Logical().index;
+    }
+    std::optional<idx_t> column_in(const ParsedExpression& expression) const {
+        if (expression.GetExpressionClass() != ExpressionClass::COLUMN_REF) return std::nullopt;
+        const auto& names = expression.Cast<duckdb::ColumnRefExpression>().column_names;
+        const bool is_own =
+            names.size() == 1 || (names.size() == 2 && StringUtil::CIEquals(names[0], name_));
+        return is_own ? column_named(names.back()) : std::nullopt;
+    }
+
+    ClientContext& context_;
+    const duckdb::SQLStatement& statement_;
+    PointStatement& to_;
+    KeyedTable* table_ = nullptr;
+    std::string name_;  ///< what the statement calls the table
+    duckdb::vector<LogicalType> types_;
+};
+
+/// Returns nothing if the value cannot be of this type, or needs a plan to become one.
+std::optional<Value> cast(ClientContext& context, const Value& value, const LogicalType& type) {
+    Value result(type);
+    if (value.IsNull()) return result;
+    // Most keys are BIGINT, which every other integer fits.
+    if (type == LogicalType::BIGINT && is_type_among(kIntegers, value.type()))
+        return Value::BIGINT(value.GetValue<std::int64_t>());
+    if (is_inexact_cast(value.type(), type)) return std::nullopt;
+    std::string reason;
+    const bool fits = literal_of(context, value, type).TryCastAs(context, type, result, &reason);
+    if (!fits || result.IsNull()) return std::nullopt;
+    return result;
+}
+
+std::optional<Value> value_as(ClientContext& context, const GivenValue& given,
+                              const LogicalType& type, const std::vector<Value>& parameters) {
+    const Value& from = given.parameter ? parameters.at(*given.parameter) : given.constant;
+    const auto own = cast(context, from, given.type);
+    return own ? cast(context, *own, type) : std::nullopt;
+}
+
+/// Adds the value to the column's old one, or takes it away.
+std::optional<Value> sum_of(ClientContext& context, const GivenValue& given, const Value& old,
+                            const std::vector<Value>& parameters) {
+    const auto added = value_as(context, given, given.type, parameters);
+    if (!added) return std::nullopt;
+    if (old.IsNull() || added->IsNull()) return Value(old.type());
+    const duckdb::hugeint_t first(old.GetValue<std::int64_t>());
+    const duckdb::hugeint_t second(added->GetValue<std::int64_t>());
+    return cast(context, Value::HUGEINT(given.sign > 0 ? first + second : first - second),
+                old.type());
+}
+
+}  // namespace
+
+std::unique_ptr<PointStatement> PointStatement::recognize(ClientContext& context,
+                                                          const duckdb::SQLStatement& statement) {
+    auto point = std::make_unique<PointStatement>();
+    point->parameter_types.resize(statement.named_param_map.size());
+    const bool is_point = PointStatementReader(context, statement, *point).read() &&
+                          std::ranges::all_of(point->parameter_types, &LogicalType::IsValid);
+    return is_point ? std::move(point) : nullptr;
+}
+
+std::optional<PointStatement::Answer> PointStatement::run(
+    ClientContext& context, const std::vector<Value>& parameters) const {
+    KeyedTable* const from = find_keyed_table(context, schema, table);
+    if (from == nullptr || from->topic()->fields != fields) return std::nullopt;
+    const auto row_types = from->GetTypes();
+    FoundRow found;
+    if (action == Action::kInsert) {
+        found.row = duckdb::make_uniq<duckdb::DataChunk>();
+        found.row->Initialize(duckdb::Allocator::DefaultAllocator(), row_types, 1);
+        for (idx_t i = 0; i < row_types.size(); ++i) found.row->SetValue(i, 0, Value(row_types[i]));
+        found.row->SetCardinality(1);
+    } else {
+        std::vector<Value> parts;
+        for (const auto& [column, given] : key) {
+            const auto part = value_as(context, given, row_types[column], parameters);
+            if (!part || part->IsNull()) return std::nullopt;
+            const std::string& type = fields[field_index(from->sources()[column])].type;
+            parts.push_back(ddl::is_padded(type) ? fit_value(*part, kAnyChar) : *part);
+        }
+        const auto most =
+            limit ? value_as(context, *limit, LogicalType::BIGINT, parameters) : Value::BIGINT(1);
+        if (!most || most->IsNull() || most->GetValue<std::int64_t>() < 1) return std::nullopt;
+        found = look_up_row(context, *from, parts, columns);
+    }
+    if (!found.is_known) return std::nullopt;
+    if (!action) return Answer{.row = std::move(found.row)};
+    if (!found.row) return Answer{};
+    for (const auto& [column, given] : values) {
+        const auto value = given.sign == 0
+                               ? value_as(context, given, row_types[column], parameters)
+                               : sum_of(context, given, found.row->GetValue(column, 0), parameters);
+        if (!value) return std::nullopt;
+        const std::string& type = fields[field_index(from->sources()[column])].type;
+        // The writer does not know which keys an UPDATE assigns.
+        const bool is_rounded = action == Action::kUpdate && ddl::precision_of(type);
+        found.row->SetValue(column, 0, is_rounded ? fit_value(*value, type) : *value);
+    }
+    change_row(context, *from, *action, *found.row);
+    return Answer{.changed_count = 1};
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,164 @@
+/// FROM events: the table function that reads a topic, and what it tells the planner.
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "tables/time_travel.h"
+#include "tables/plan_copies.h"
+#include "operators/scan_parts.h"
+#include "tables/scan_plan.h"
+#include "tables/transaction.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ClientContext;
+using duckdb::DataChunk;
+using duckdb::idx_t;
+
+struct GlobalState : duckdb::GlobalTableFunctionState {
+    GlobalState(ClientContext& context, ScanRequest request) : parts(context, std::move(request)) {}
+    idx_t MaxThreads() const override { return std::max<idx_t>(parts.threads_most(), 1); }
+
+    ScanParts parts;
+};
+
+struct LocalState : duckdb::LocalTableFunctionState {
+    LocalState(ClientContext& context, ScanParts& parts) : worker(context, parts) {}
+
+    ScanParts::Worker worker;
+    std::vector<std::pair<idx_t, duckdb::unique_ptr<duckdb::TableFilterState>>> filters;
+};
+
+duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_topic_scan(
+    ClientContext& context, duckdb::TableFunctionInitInput& input) {
+    const auto& data = input.bind_data->Cast<ScanData>();
+    ScanRequest request{.data = data, .sources = {}, .types = {}, .filters = input.filters};
+    const auto hidden = data.table.GetVirtualColumns();
+    for (const auto column : input.column_ids) {
+        request.sources.push_back(data.table.source(column));
+        request.types.push_back(hidden.contains(column)
+                                    ? hidden.at(column).type
+                                    : data.table.GetColumn(duckdb::LogicalIndex(column)).Type());
+    }
+    return duckdb::make_uniq<GlobalState>(context, std::move(request));
+}
+
+duckdb::unique_ptr<duckdb::LocalTableFunctionState> start_thread(
+    duckdb::ExecutionContext& context, duckdb::TableFunctionInitInput& input,
+    duckdb::GlobalTableFunctionState* global) {
+    auto state = duckdb::make_uniq<LocalState>(context.client, global->Cast<GlobalState>().parts);
+    if (input.filters)
+        for (const auto& [column, filter] : input.filters->filters)
+            state->filters.emplace_back(
+                column, duckdb::TableFilterState::Initialize(context.client, *filter));
+    return state;
+}
+
+/// Filters come from WHERE, and from joins and top-N operators while the statement runs.
+void apply_filters(const ScanRequest& request, LocalState& local, DataChunk& out) {
+    if (local.filters.empty()) return;
+    const idx_t count = out.size();
+    duckdb::SelectionVector chosen(STANDARD_VECTOR_SIZE);
+    for (idx_t i = 0; i < count; ++i) chosen.set_index(i, i);
+    idx_t left = count;
+    for (auto& [column, state] : local.filters) {
+        duckdb::UnifiedVectorFormat format;
+        out.data[column].ToUnifiedFormat(count, format);
+        duckdb::ColumnSegment::FilterSelection(chosen, out.data[column], format,
+                                               *request.filter_at(column), *state, count, left);
+    }
+    if (left < count) out.Slice(chosen, left);
+}
+
+void scan_topic(ClientContext& context, duckdb::TableFunctionInput& input, DataChunk& out) {
+    const ScanRequest& request = input.global_state->Cast<GlobalState>().parts.request();
+    auto& local = input.local_state->Cast<LocalState>();
+    while (out.size() == 0) {  // An empty chunk would mean the end.
+        if (context.IsInterrupted()) throw duckdb::InterruptException();
+        const auto read = local.worker.read(out);
+        if (read == ScanParts::Worker::Read::kEnd) return;
+        if (read == ScanParts::Worker::Read::kUnfiltered && out.size() > 0)
+            apply_filters(request, local, out);
+    }
+}
+
+// ---- What the planner asks
+
+duckdb::unique_ptr<duckdb::NodeStatistics> estimate(ClientContext& context,
+                                                    const duckdb::FunctionData* data) {
+    idx_t count = 0;
+    for (const Piece& piece : partitions_to_read(context, data->Cast<ScanData>()))
+        count += static_cast<idx_t>(piece.range.end - piece.range.first);
+    return duckdb::make_uniq<duckdb::NodeStatistics>(count, count);
+}
+
+/// DuckDB answers count(*) by these, if there are any: only where the log knows how many records
+/// there are, and none is left out for its time.
+duckdb::vector<duckdb::PartitionStatistics> count_partition_rows(
+    ClientContext& context, duckdb::GetPartitionStatsInput& input) {
+    const auto& data = input.bind_data->Cast<ScanData>();
+    duckdb::vector<duckdb::PartitionStatistics> result;
+    if (!data.timestamps.has_all()) return result;
+    for (const Piece& piece : partitions_to_read(context, data)) {
+        if (!piece.range.record_count) return {};
+        duckdb::PartitionStatistics statistics;
+        statistics.count = static_cast<idx_t>(*piece.range.record_count);
+        statistics.count_type = duckdb::CountType::COUNT_EXACT;
+        result.push_back(std::move(statistics));
+    }
+    return result;
+}
+
+duckdb::TableFunction make_scan_function() {
+    duckdb::TableFunction function(kScanName, {}, scan_topic, nullptr, start_topic_scan,
+                                   start_thread);
+    function.projection_pushdown = true;
+    function.filter_pushdown = true;
+    function.pushdown_complex_filter = take_bounds;
+    function.cardinality = estimate;
+    function.get_partition_stats = count_partition_rows;
+    function.get_bind_info = [](const duckdb::optional_ptr<duckdb::FunctionData> data) {
+        return duckdb::BindInfo(data->Cast<ScanData>().table);
+    };
+    function.get_virtual_columns = [](ClientContext&,
+                                      duckdb::optional_ptr<duckdb::FunctionData> data) {
+        return data->Cast<ScanData>().table.GetVirtualColumns();
+    };
+    // Numbered pieces let DuckDB read in parallel and still return rows in the order of the log.
+    function.get_partition_data = [](ClientContext&,
+                                     duckdb::TableFunctionGetPartitionInput& input) {
+        return duckdb::OperatorPartitionData(input.local_state->Cast<LocalState>().worker.order());
+    };
+    function.dynamic_to_string = [](duckdb::TableFunctionDynamicToStringInput& input) {
+        return input.global_state->Cast<GlobalState>().parts.describe();
+    };
+    function.serialize = write_scan;
+    function.deserialize = read_scan;
+    return function;
+}
+
+}  // namespace
+
+void add_scan_function(duckdb::DatabaseInstance& database) {
+    add_table_function(database, make_scan_function());
+}
+
+duckdb::TableFunction LogTable::GetScanFunction(
+    ClientContext& context, duckdb::unique_ptr<duckdb::FunctionData>& bind_data) {
+    LogTransaction::of(context, catalog).will_read(topic_);
+    bind_data = duckdb::make_uniq<ScanData>(*this);
+    bind_data->Cast<ScanData>().at = as_of(context);
+    return make_scan_function();
+}
+
+duckdb::TableFunction LogTable::GetScanFunction(ClientContext& context,
+                                                duckdb::unique_ptr<duckdb::FunctionData>& bind_data,
+                                                const duckdb::EntryLookupInfo& lookup) {
+    auto function = GetScanFunction(context, bind_data);
+    if (const auto at = lookup.GetAtClause())
+        bind_data->Cast<ScanData>().at = point_of(context, *at);
+    return function;
+}
+
+}  // namespace dlog::duck

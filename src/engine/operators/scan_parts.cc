@@ -1,0 +1,248 @@
+#include "operators/scan_parts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <duckdb/planner/filter/constant_filter.hpp>
+
+#include "base/assert.h"
+#include "columnstore/column_layout.h"
+#include "duck/errors.h"
+#include "tables/record_lookup.h"
+#include "tables/transaction.h"
+#include "contract/staged_log.h"
+
+namespace dlog::duck {
+namespace {
+
+using columnar::Stretch;
+
+/// Offsets that one thread reads in a row from records.
+constexpr std::int64_t kPieceSize = std::int64_t{1} << 18;
+/// Offsets of a file for each thread that shares it: about one row group.
+constexpr std::int64_t kSeatSize = std::int64_t{1} << 17;
+/// To read fewer records costs less than to cut them out of a row group.
+constexpr std::int64_t kCutLeast = 2000;
+
+Needs needs_of(const ScanRequest& request) {
+    const auto is_offset = [](Source source) {
+        return source == Source::kPartition || source == Source::kOffset || source == Source::kRow;
+    };
+    if (request.has(Source::kHeaders)) return Needs::kHeaders;
+    return std::ranges::all_of(request.sources, is_offset) ? Needs::kOffsets : Needs::kRecords;
+}
+
+std::vector<DeclaredColumn> declared_columns(const LogTable& table) {
+    std::vector<DeclaredColumn> columns;
+    for (std::size_t i = 0; i < table.sources().size(); ++i)
+        if (table.sources()[i] >= Source::kField)
+            columns.push_back(
+                {table.sources()[i], table.GetColumns().GetColumn(duckdb::LogicalIndex(i)).Type()});
+    return columns;
+}
+
+/// Whether the error is the file's fault, and not the statement's or the machine's.
+bool is_damage(const std::exception& thrown) {
+    const auto type = duckdb::ErrorData(thrown).Type();
+    return type != duckdb::ExceptionType::INTERRUPT && type != duckdb::ExceptionType::OUT_OF_MEMORY;
+}
+
+/// The id that a declared column of text must be equal to; empty if there is none.
+std::string wanted_id(const ScanRequest& request) {
+    for (std::size_t place = 0; place < request.sources.size(); ++place) {
+        const duckdb::TableFilter* const filter = request.filter_at(place);
+        if (request.sources[place] < Source::kField || filter == nullptr ||
+            request.types[place] != duckdb::LogicalType::VARCHAR ||
+            filter->filter_type != duckdb::TableFilterType::CONSTANT_COMPARISON)
+            continue;
+        const auto& comparison = filter->Cast<duckdb::ConstantFilter>();
+        if (comparison.comparison_type != duckdb::ExpressionType::COMPARE_EQUAL) continue;
+        std::string text = comparison.constant.ToString();
+        if (is_plain_id(text)) return text;
+    }
+    return {};
+}
+
+}  // namespace
+
+ScanParts::ScanParts(duckdb::ClientContext& context, ScanRequest request)
+    : request_(std::move(request)),
+      needs_(needs_of(request_)),
+      log_(LogTransaction::of(context, request_.data.table.ParentCatalog()).log()),
+      // This is also where the log refuses a user who may not read the topic.
+      ranges_(LogTransaction::of(context, request_.data.table.ParentCatalog())
+                  .ranges(request_.data.table.topic())),
+      committed_ends_(LogTransaction::of(context, request_.data.table.ParentCatalog())
+                          .staged()
+                          .committed_ends(*request_.data.table.topic())) {
+    const contract::Topic& topic = *request_.data.table.topic();
+    if (may_have_files(topic) && !contract::StagedTopic::is_new(topic) && !request_.data.ends &&
+        request_.gains_by_files())
+        store_ = SessionState::of(context)->columns;
+    for (const Piece& partition : ranges_to_read(context, request_.data)) add_partition(partition);
+}
+
+void ScanParts::add_part(const Piece& partition, Stretch offsets,
+                         std::vector<ColumnFilePtr> files) {
+    if (offsets.is_empty()) return;
+    const std::int64_t seats = (offsets.size() - 1) / (files.empty() ? kPieceSize : kSeatSize) + 1;
+    threads_most_ += static_cast<std::size_t>(seats);
+    Part& part = parts_.emplace_back();
+    part.piece = {partition.partition, partition.range.part(offsets.first, offsets.end)};
+    part.files = std::move(files);
+    part.seats = seats;
+    part.next_offset = offsets.first;
+}
+
+void ScanParts::add_partition(const Piece& partition) {
+    Stretch left{partition.range.first, partition.range.end};
+    if (!store_ || is_known_unread(request_.data, partition, needs_))
+        return add_part(partition, left);
+    const Stretch committed{0, committed_ends_.at(static_cast<std::size_t>(partition.partition))};
+    const auto files = store_->files(request_.data.table.topic()->id, partition.partition);
+    for (auto file = files.begin(); file != files.end();) {
+        const auto next = std::find_if_not(std::next(file), files.end(),
+                                           [](const auto& each) { return each->is_sorted_copy(); });
+        const Stretch in_file = (*file)->name().offsets;
+        const Stretch covered = left.within(in_file).within(committed);
+        if (covered == in_file || covered.size() >= kCutLeast) {
+            add_part(partition, {left.first, covered.first});
+            add_part(partition, covered, {file, next});
+            left.first = covered.end;
+        }
+        file = next;
+    }
+    add_part(partition, left);
+}
+
+std::shared_ptr<FileScan> ScanParts::open_file(duckdb::ClientContext& context, const Part& part) {
+    const ColumnFilePtr& file = part.files.front();
+    const contract::TopicPtr& topic = request_.data.table.topic();
+    const std::int32_t epoch = ranges_.at(static_cast<std::size_t>(part.piece.partition)).epoch;
+    if (!value_or_raise(store_->check_records(file, log_, topic, epoch))) return nullptr;
+    if (!store_->check_bytes(file)) return nullptr;
+    const Stretch offsets{part.piece.range.first, part.piece.range.end};
+    std::shared_ptr<FileScan> scan;
+    try {
+        scan = FileScan::open(context, *store_, request_, part.files, offsets);
+    } catch (const std::exception& thrown) {
+        if (!is_damage(thrown)) throw;
+        store_->remove_damaged(file);
+    }
+    if (!scan) return nullptr;
+    file->touch();
+    log_.charge(scan->bytes());
+    ++file_count_;
+    if (scan->is_narrowed()) ++narrowed_count_;
+    // A file for the present columns may spare the records.
+    if (scan->file() != nullptr && !scan->has_rows() &&
+        file->name().columns != hash_of_columns(*topic))
+        note_read(part.piece.partition, offsets);
+    return scan;
+}
+
+void ScanParts::note_read(std::int32_t partition, Stretch offsets) {
+    offsets = offsets.within({0, committed_ends_.at(static_cast<std::size_t>(partition))});
+    if (store_ && !offsets.is_empty())
+        store_->note_read(request_.data.table.topic()->id, partition, offsets);
+}
+
+duckdb::InsertionOrderPreservingMap<std::string> ScanParts::describe() const {
+    duckdb::InsertionOrderPreservingMap<std::string> lines;
+    lines["Column files"] = std::to_string(file_count_);
+    if (narrowed_count_ > 0) lines["Sorted copies"] = std::to_string(narrowed_count_);
+    lines["Records"] = std::to_string(record_count_);
+    return lines;
+}
+
+ScanParts::Worker::Worker(duckdb::ClientContext& context, ScanParts& parts)
+    : context_(context),
+      parts_(parts),
+      records_(context, parts.request_.data.table.topic(), parts.request_.sources,
+               declared_columns(parts.request_.data.table)) {}
+
+ScanParts::Worker::Read ScanParts::Worker::read(duckdb::DataChunk& out) {
+    if (has_records_) {
+        has_records_ = records_.read(out);
+        parts_.record_count_ += static_cast<std::int64_t>(out.size());
+        // A statement that stops early, as LIMIT does, has not read the piece.
+        if (!has_records_)
+            parts_.note_read(parts_.parts_[part_].piece.partition, std::exchange(piece_, {}));
+        return Read::kUnfiltered;
+    }
+    if (reader_) return read_file(out);
+    return take_work() ? Read::kFiltered : Read::kEnd;
+}
+
+ScanParts::Worker::Read ScanParts::Worker::read_file(duckdb::DataChunk& out) {
+    Part& part = parts_.parts_[part_];
+    if (reader_->has_ended()) {
+        reader_.reset();
+        scan_.reset();
+        // This closes the file once the other threads have read their last row groups.
+        const std::lock_guard lock(part.mutex);
+        part.scan.reset();
+        return Read::kFiltered;
+    }
+    step_ = reader_->group();
+    if (scan_->has_rows()) {
+        scan_->show(reader_->read(), out);
+        return Read::kFiltered;
+    }
+    open_found(FileScan::read_offsets(*reader_));
+    return Read::kFiltered;
+}
+
+void ScanParts::Worker::open_found(std::vector<std::int64_t> offsets) {
+    const ScanData& data = parts_.request_.data;
+    const contract::Scan wanted{.topic = data.table.topic(),
+                              .partition = parts_.parts_[part_].piece.partition,
+                              .range = {},
+                              .needs_headers = parts_.needs_ == Needs::kHeaders};
+    records_.open(wanted.partition, read_found(parts_.log_, wanted, std::move(offsets)),
+                  data.timestamps);
+    has_records_ = true;
+}
+
+bool ScanParts::Worker::take_work() {
+    const ScanData& data = parts_.request_.data;
+    for (; part_ < parts_.parts_.size(); ++part_, step_ = 0, has_seat_ = false) {
+        Part& part = parts_.parts_[part_];
+        if (!std::exchange(has_seat_, true) && part.seats-- <= 0) continue;
+        std::unique_lock lock(part.mutex);
+        const contract::OffsetRange& range = part.piece.range;
+        if (!std::exchange(part.is_opened, true) && !part.files.empty()) {
+            part.scan = parts_.open_file(context_, part);
+            if (part.scan) part.next_offset = range.end;
+        }
+        if (part.scan && part.scan->file() == nullptr) {
+            open_found(std::exchange(part.scan, nullptr)->found());
+            return true;
+        }
+        if (part.scan) {
+            scan_ = part.scan;
+            lock.unlock();
+            reader_.emplace(context_, *scan_->file());
+            return true;
+        }
+        if (part.next_offset == range.end) continue;
+        const Piece piece{
+            part.piece.partition,
+            range.part(part.next_offset, std::min(part.next_offset + kPieceSize, range.end))};
+        part.next_offset = piece.range.end;
+        lock.unlock();
+        step_ = static_cast<duckdb::idx_t>((piece.range.first - range.first) / kPieceSize);
+        if (!is_known_unread(data, piece, parts_.needs_))
+            piece_ = {piece.range.first, piece.range.end};
+        auto cursor = open_piece(parts_.log_, data, piece, parts_.needs_);
+        // No index has these records yet, and to parse them costs more than to search their bytes.
+        if (std::string id = wanted_id(parts_.request_); !id.empty())
+            cursor = keep_with_id(std::move(cursor), std::move(id), parts_.record_count_);
+        records_.open(piece.partition, std::move(cursor), data.timestamps);
+        has_records_ = true;
+        return true;
+    }
+    return false;
+}
+
+}  // namespace dlog::duck

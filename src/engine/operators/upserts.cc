@@ -1,0 +1,240 @@
+#include "operators/upserts.h"
+
+#include <algorithm>
+#include <memory>
+#include <mutex>
+#include <utility>
+
+#include <duckdb/function/create_sort_key.hpp>
+#include <duckdb/main/client_data.hpp>
+#include <duckdb/main/prepared_statement_data.hpp>
+#include <duckdb/parser/statement/execute_statement.hpp>
+#include <duckdb/planner/expression/bound_case_expression.hpp>
+#include <duckdb/planner/expression/bound_function_expression.hpp>
+#include <duckdb/planner/expression/bound_window_expression.hpp>
+#include <duckdb/planner/expression_binder.hpp>
+#include <duckdb/planner/operator/logical_distinct.hpp>
+#include <duckdb/planner/operator/logical_merge_into.hpp>
+#include <duckdb/planner/operator/logical_window.hpp>
+
+#include "duck/errors.h"
+#include "duck/key_set.h"
+#include "duck/plan_expressions.h"
+#include "duck/vectors.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::idx_t;
+using duckdb::LogicalType;
+using duckdb::MergeActionType;
+using duckdb::OnConflictAction;
+/// The physical column indexes of each key.
+using UniqueKeys = std::vector<std::vector<idx_t>>;
+
+/// Takes the outermost DISTINCT ON out of a plan. Returns its place, or null if there is none.
+duckdb::unique_ptr<duckdb::LogicalOperator>* remove_distinct(
+    duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+    if (plan->type == duckdb::LogicalOperatorType::LOGICAL_DISTINCT &&
+        plan->Cast<duckdb::LogicalDistinct>().distinct_type == duckdb::DistinctType::DISTINCT_ON) {
+        auto rows = std::move(plan->children.at(0));
+        plan = std::move(rows);
+        return &plan;
+    }
+    for (auto& child : plan->children)
+        if (auto* const place = remove_distinct(child)) return place;
+    return nullptr;
+}
+
+/// Numbers the rows of `source`, an input of `join`, and restores their order after the join.
+void keep_source_order(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::LogicalOperator>& source,
+                       duckdb::unique_ptr<duckdb::LogicalOperator>& join) {
+    const LogicalType type = LogicalType::BIGINT;
+    auto number = duckdb::make_uniq<duckdb::BoundWindowExpression>(
+        duckdb::ExpressionType::WINDOW_ROW_NUMBER, type, nullptr, nullptr);
+    number->start = duckdb::WindowBoundary::UNBOUNDED_PRECEDING;
+    number->end = duckdb::WindowBoundary::CURRENT_ROW_ROWS;
+    const duckdb::ColumnBinding binding(binder.GenerateTableIndex(), 0);
+    auto numbered = duckdb::make_uniq<duckdb::LogicalWindow>(binding.table_index);
+    numbered->expressions.push_back(std::move(number));
+    numbered->AddChild(std::move(source));
+    source = std::move(numbered);
+
+    duckdb::vector<duckdb::BoundOrderByNode> order;
+    order.emplace_back(duckdb::OrderType::ASCENDING, duckdb::OrderByNullType::NULLS_LAST,
+                       duckdb::make_uniq<duckdb::BoundColumnRefExpression>(type, binding));
+    auto sorted = duckdb::make_uniq<duckdb::LogicalOrder>(std::move(order));
+    sorted->AddChild(std::move(join));
+    join = std::move(sorted);
+}
+
+/// The keys of the rows that a statement has written so far. Each execution binds a new plan, and
+/// so starts with none. Thread-safe.
+class ClaimedKeys {
+  public:
+    ClaimedKeys(duckdb::ClientContext& context, UniqueKeys keys, ConflictClause clause)
+        : keys_(std::move(keys)), clause_(std::move(clause)), claimed_(context) {}
+
+    /// `input` has the columns of one key after another. Sets `result` to whether all keys of a row
+    /// were free; only then does the row claim them. Except for DO NOTHING, a conflict throws.
+    void claim(duckdb::DataChunk& input, duckdb::Vector& result) {
+        const auto rows = encode(input);
+        const std::lock_guard lock(mutex_);
+        for (idx_t row = 0; row < input.size(); ++row) {
+            const bool is_free = std::ranges::none_of(
+                rows[row], [&](const std::string& key) { return claimed_.contains(key); });
+            if (is_free)
+                for (const std::string& key : rows[row]) claimed_.insert(key);
+            if (!is_free && clause_.action != OnConflictAction::NOTHING)
+                reject_second_change(clause_.is_upsert());
+            duckdb::FlatVector::GetData<bool>(result)[row] = is_free;
+        }
+    }
+
+  private:
+    /// Returns the keys of each row, without those that have a NULL: they conflict with nothing.
+    std::vector<std::vector<std::string>> encode(duckdb::DataChunk& input) const {
+        input.Flatten();
+        std::vector<std::vector<std::string>> rows(input.size());
+        idx_t column = 0;
+        for (const auto& key : keys_) {
+            std::vector<std::string> encoded(input.size(), std::to_string(column) + ':');
+            for (const idx_t end = column + key.size(); column < end; ++column)
+                append_column(input.data[column], encoded);
+            for (idx_t row = 0; row < input.size(); ++row)
+                if (!encoded[row].empty()) rows[row].push_back(std::move(encoded[row]));
+        }
+        return rows;
+    }
+
+    /// A NULL empties its key for good.
+    static void append_column(duckdb::Vector& column, std::vector<std::string>& keys) {
+        duckdb::Vector sort_keys(LogicalType::BLOB, keys.size());
+        duckdb::CreateSortKeyHelpers::CreateSortKey(
+            column, keys.size(),
+            {duckdb::OrderType::ASCENDING, duckdb::OrderByNullType::NULLS_LAST}, sort_keys);
+        const Texts parts(sort_keys, keys.size());
+        for (idx_t row = 0; row < keys.size(); ++row) {
+            if (duckdb::FlatVector::IsNull(column, row)) keys[row].clear();
+            if (!keys[row].empty()) keys[row] += *parts.at(row);
+        }
+    }
+
+    const UniqueKeys keys_;
+    const ConflictClause clause_;
+    std::mutex mutex_;
+    CountedKeySet claimed_;
+};
+
+/// Restricts the action to the rows that pass its own condition, and then claim their keys.
+void require_claim(duckdb::BoundMergeIntoAction& action,
+                   const std::shared_ptr<ClaimedKeys>& claimed, duckdb::vector<BoundPtr> columns) {
+    duckdb::ScalarFunction function(
+        "dlog_claim_keys", {}, LogicalType::BOOLEAN,
+        [claimed](duckdb::DataChunk& input, duckdb::ExpressionState&, duckdb::Vector& result) {
+            claimed->claim(input, result);
+        });
+    for (const BoundPtr& column : columns) function.arguments.push_back(column->return_type);
+    function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
+    function.SetStability(duckdb::FunctionStability::VOLATILE);
+    function.SetFallible();
+    BoundPtr claim = duckdb::make_uniq<duckdb::BoundFunctionExpression>(
+        LogicalType::BOOLEAN, std::move(function), std::move(columns), nullptr);
+    // Unlike AND, CASE has a fixed order of evaluation.
+    if (action.condition)
+        claim = duckdb::make_uniq<duckdb::BoundCaseExpression>(
+            std::move(action.condition), std::move(claim),
+            duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value::BOOLEAN(false)));
+    action.condition = std::move(claim);
+}
+
+UniqueKeys conflict_keys(duckdb::ClientContext& context, duckdb::TableCatalogEntry& table,
+                         const ConflictClause& clause) {
+    UniqueKeys keys;
+    if (clause.action == OnConflictAction::THROW) return keys;
+    if (!clause.columns.empty()) {
+        keys.emplace_back();
+        for (const std::string& name : clause.columns)
+            keys[0].push_back(table.GetColumn(name).Physical().index);
+        return keys;
+    }
+    for (const duckdb::IndexInfo& index : table.GetStorageInfo(context).index_info)
+        if (index.is_unique) keys.emplace_back(index.column_set.begin(), index.column_set.end());
+    return keys;
+}
+
+void claim_inserted_keys(duckdb::ClientContext& context, duckdb::BoundMergeIntoAction& insert,
+                         const UniqueKeys& keys, const ConflictClause& clause) {
+    duckdb::vector<BoundPtr> columns;
+    for (const auto& key : keys)
+        for (const idx_t column : key) {
+            const auto& places = insert.column_index_map;
+            const BoundPtr& value =
+                insert.expressions[places.empty() ? column : places[duckdb::PhysicalIndex(column)]];
+            columns.push_back(value->Copy());
+            duckdb::ExpressionBinder::PushCollation(context, columns.back(), value->return_type);
+        }
+    require_claim(insert, std::make_shared<ClaimedKeys>(context, keys, clause), std::move(columns));
+}
+
+}  // namespace
+
+ConflictClause conflict_clause_of(duckdb::ClientContext& context,
+                                  const duckdb::SQLStatement& statement) {
+    if (statement.type == duckdb::StatementType::EXPLAIN_STATEMENT)
+        return conflict_clause_of(context, *statement.Cast<duckdb::ExplainStatement>().stmt);
+    if (statement.type == duckdb::StatementType::EXECUTE_STATEMENT) {
+        const auto& prepared = duckdb::ClientData::Get(context).prepared_statements;
+        const auto found = prepared.find(statement.Cast<duckdb::ExecuteStatement>().name);
+        if (found != prepared.end())
+            return conflict_clause_of(context, *found->second->unbound_statement);
+    }
+    if (statement.type != duckdb::StatementType::INSERT_STATEMENT) return {};
+    const auto& conflict = statement.Cast<duckdb::InsertStatement>().on_conflict_info;
+    if (!conflict) return {};
+    return {.action = conflict->action_type, .columns = conflict->indexed_columns};
+}
+
+void handle_repeated_keys(duckdb::Binder& binder, duckdb::LogicalMergeInto& merge,
+                          const ConflictClause& clause) {
+    const UniqueKeys keys = conflict_keys(binder.context, merge.table, clause);
+    // DuckDB drops rows before it looks for conflicts, with one DISTINCT ON for each key. These are
+    // above the statement's own.
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+        auto& join = merge.children[0]->children[0];
+        auto* const source = remove_distinct(join);
+        // Of several new rows with one key, DO NOTHING inserts the first.
+        if (i == 0 && source != nullptr && clause.action == OnConflictAction::NOTHING)
+            keep_source_order(binder, *source, join);
+    }
+    const auto changed =
+        std::make_shared<ClaimedKeys>(binder.context, UniqueKeys(1, {idx_t{0}}), clause);
+    for (auto& [match, actions] : merge.actions)
+        for (auto& action : actions) {
+            const MergeActionType type = action->action_type;
+            if (type == MergeActionType::MERGE_INSERT && !keys.empty())
+                claim_inserted_keys(binder.context, *action, keys, clause);
+            // The writer of a keyed table detects a second change by itself.
+            if (!merge.table.IsDuckTable()) continue;
+            if (type != MergeActionType::MERGE_UPDATE && type != MergeActionType::MERGE_DELETE)
+                continue;
+            duckdb::vector<BoundPtr> row_id;
+            row_id.push_back(duckdb::make_uniq<duckdb::BoundColumnRefExpression>(
+                LogicalType(LogicalType::ROW_TYPE),
+                merge.children[0]->GetColumnBindings()[merge.row_id_start]));
+            require_claim(*action, changed, std::move(row_id));
+        }
+}
+
+void reject_second_change(bool is_upsert) {
+    const char* const hint =
+        is_upsert ? "Ensure that no rows proposed for insertion within the same command have "
+                    "duplicate constrained values."
+                  : "Ensure that not more than one source row matches any one target row.";
+    raise({.sqlstate = "21000",
+           .message = std::string(is_upsert ? "ON CONFLICT DO UPDATE" : "MERGE") +
+                      " command cannot affect row a second time",
+           .hint = hint});
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,240 @@
+#include "rowstore/ordered_lookup.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "base/assert.h"
+#include "tables/keyed_rows.h"
+#include "rowstore/sorted_part.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::DataChunk;
+using duckdb::idx_t;
+using Places = std::span<const std::uint32_t>;
+
+/// A scan reads so many rows in the time in which one is read by its place.
+constexpr std::int64_t kOrderedScanFactor = 100;
+/// So many rows are read by their places in the time that it takes to plan the scan of a partition.
+constexpr std::int64_t kOrderedFewRows = 500;
+/// The search for both ends of a range takes as long as it takes to read so many rows.
+constexpr std::size_t kRowsOfSearch = 4;
+
+/// Reads the rows of one plan. Its functions return false if a scan has to find them instead.
+class OrderedLookup {
+  public:
+    OrderedLookup(duckdb::ClientContext& context, const SeenRows& seen,
+                  const std::vector<idx_t>& columns, const ScanConditions& conditions,
+                  const IndexPlan& plan)
+        : context_(context),
+          seen_(seen),
+          plan_(plan),
+          columns_(columns),
+          has_changes_(seen.changes != nullptr && !seen.changes->all().empty()),
+          room_(static_cast<std::size_t>(kOrderedFewRows * std::ssize(seen.views) +
+                                         size_of(seen.views) / kOrderedScanFactor)) {
+        DLOG_ASSERT(!columns.empty());
+        const auto all_types = KeyedRows::types(seen.table);
+        duckdb::vector<duckdb::LogicalType> types;
+        for (const idx_t column : columns) types.push_back(all_types[column]);
+        found_ = duckdb::make_uniq<duckdb::ColumnDataCollection>(context, std::move(types));
+        if (!plan.limit) return;
+        for (const auto& filter : conditions.filters)
+            filters_.push_back(std::make_unique<duckdb::ExpressionExecutor>(context, *filter));
+    }
+
+    duckdb::unique_ptr<duckdb::ColumnDataCollection> find() {
+        if (!take_room(plan_.groups.size() * kRowsOfSearch * seen_.views.size()) ||
+            !take_room(has_changes_ ? seen_.changes->all().size() : 0))
+            return nullptr;
+        std::vector<SortedPart> parts;
+        bool has_all = true;
+        // Each partition has to learn that its index is wanted, so the loop does not end early.
+        for (const auto& [view, end] : seen_.views) {
+            auto more = SortedPart::open(context_, *view, end, plan_);
+            has_all = has_all && more;
+            if (has_all) std::ranges::move(*more, std::back_inserter(parts));
+        }
+        if (!has_all || !(plan_.limit ? read_first(parts) : read_all(parts))) return nullptr;
+        if (has_changes_) add_changes();
+        return std::move(found_);
+    }
+
+  private:
+    bool take_room(std::size_t row_count) {
+        if (row_count > room_) return false;
+        room_ -= row_count;
+        return true;
+    }
+
+    static Places places_in(SortedPart& part, const KeyRange& range) {
+        const std::size_t first = part.rank_of(range.from);
+        const std::size_t end = part.rank_of(range.to);
+        DLOG_ASSERT(first <= end, first, end);
+        return part.places().subspan(first, end - first);
+    }
+
+    /// Counts the rows of all ranges before it reads any.
+    bool read_all(std::vector<SortedPart>& parts) {
+        std::vector<std::vector<std::uint32_t>> all(parts.size());
+        for (std::size_t i = 0; i < parts.size(); ++i) {
+            for (const auto& group : plan_.groups) {
+                for (const KeyRange& range : group) {
+                    const Places places = places_in(parts[i], range);
+                    if (!take_room(places.size())) return false;
+                    all[i].insert(all[i].end(), places.begin(), places.end());
+                }
+            }
+        }
+        for (std::size_t i = 0; i < parts.size(); ++i)
+            if (!read(parts[i], all[i])) return false;
+        return true;
+    }
+
+    /// The first rows of all are among the first ones of each part and group.
+    bool read_first(std::vector<SortedPart>& parts) {
+        for (SortedPart& part : parts)
+            for (const auto& group : plan_.groups)
+                if (!walk(part, group)) return false;
+        return true;
+    }
+
+    /// Takes so many places off the side at which the walk begins.
+    Places take(Places& places, std::size_t count) const {
+        const std::size_t rest = places.size() - count;
+        return plan_.is_backward ? std::exchange(places, places.first(rest)).last(count)
+                                 : std::exchange(places, places.last(rest)).first(count);
+    }
+
+    /// Reads rows in the order of the index until enough of them have passed the filters.
+    bool walk(SortedPart& part, const std::vector<KeyRange>& ranges) {
+        const std::size_t enough = found_->Count() + *plan_.limit;
+        std::size_t missed = 0;
+        for (const KeyRange& range : ranges) {
+            Places rest = found_->Count() < enough ? places_in(part, range) : Places();
+            while (!rest.empty()) {
+                // The more rows have failed, the more are read at once.
+                const std::size_t before = found_->Count();
+                const Places next = take(rest, std::min(rest.size(), enough - before + missed));
+                if (!take_room(next.size()) || !read(part, next)) return false;
+                if (found_->Count() >= enough)
+                    return read_ties(part, plan_.is_backward ? next.front() : next.back(), rest);
+                missed += next.size() - (found_->Count() - before);
+            }
+        }
+        return true;
+    }
+
+    /// If the index does not decide the whole order, the rows that tie with the `last` one may come
+    /// before it. They are the next ones in `rest`.
+    bool read_ties(SortedPart& part, std::uint32_t last, Places rest) {
+        std::size_t count = 0;
+        for (const bool misplaces_nulls : plan_.misplaces_nulls) {
+            if (misplaces_nulls && part.has_nulls(plan_.fixed_count + count)) break;
+            ++count;
+        }
+        if (rest.empty() || (count == plan_.misplaces_nulls.size() && !plan_.has_other_orders))
+            return true;
+        const std::string key = part.key_at(last, plan_.fixed_count + count);
+        const auto* const border =
+            part.places().data() + part.rank_of(plan_.is_backward ? key : after(key));
+        const auto size =
+            plan_.is_backward ? rest.data() + rest.size() - border : border - rest.data();
+        DLOG_ASSERT(size >= 0, size);
+        const Places ties = take(rest, std::min(rest.size(), static_cast<std::size_t>(size)));
+        return take_room(ties.size()) && read(part, ties);
+    }
+
+    /// Keeps those of the rows that the statement sees and its transaction has not changed.
+    bool read(SortedPart& part, Places places) {
+        std::vector<idx_t> columns = columns_;
+        const auto add_if_needed = [&](RowPart which) {
+            return has_changes_ ? add_column(columns, seen_.views.front().view->place_of(which))
+                                : 0;
+        };
+        const std::size_t key = add_if_needed(RowPart::kKey);
+        const std::size_t partition = add_if_needed(RowPart::kPartition);
+        const auto is_changed = [&](DataChunk& rows, idx_t row) {
+            if (!has_changes_) return false;
+            const std::string text(bytes_at(rows.data[key], row));
+            const auto number =
+                duckdb::FlatVector::GetData<std::int32_t>(rows.data[partition])[row];
+            return seen_.changes->find(text, stray_in(*seen_.table.topic(), number, text)) !=
+                   nullptr;
+        };
+        bool is_good = true;
+        const auto keep = [&](DataChunk& rows, std::span<const idx_t> seen) {
+            duckdb::SelectionVector chosen(rows.size());
+            idx_t count = 0;
+            for (const idx_t row : seen)
+                if (!is_changed(rows, row)) chosen.set_index(count++, row);
+            DataChunk kept;
+            kept.InitializeEmpty(found_->Types());
+            for (idx_t i = 0; i < columns_.size(); ++i)
+                kept.data[i].Slice(rows.data[i], chosen, count);
+            kept.SetCardinality(count);
+            is_good = is_good && filter(kept);
+            if (is_good && kept.size() > 0) found_->Append(kept);
+        };
+        part.rows().read({places.begin(), places.end()}, std::move(columns), keep);
+        return is_good;
+    }
+
+    /// If a filter fails for a row, the plan with a scan decides whether the statement does.
+    bool filter(DataChunk& rows) {
+        try {
+            for (const auto& filter : filters_) {
+                if (rows.size() == 0) break;
+                duckdb::SelectionVector passed(rows.size());
+                const idx_t count = filter->SelectExpression(rows, passed);
+                if (count < rows.size()) rows.Slice(passed, count);
+            }
+            return true;
+        } catch (const duckdb::Exception&) {
+            if (context_.IsInterrupted()) throw;
+            return false;
+        }
+    }
+
+    /// Adds all rows that the transaction has written: the plan's own filters choose among them.
+    void add_changes() {
+        KeyedRows rows(context_, seen_.table);
+        const auto add_rows = [&] {
+            DataChunk wanted;
+            for (const idx_t column : columns_) wanted.data.emplace_back(rows.chunk().data[column]);
+            wanted.SetCardinality(rows.chunk());
+            found_->Append(wanted);
+            rows.clear();
+        };
+        for (const RowChange& change : seen_.changes->all()) {
+            if (!change.value) continue;
+            rows.add({.offset = change.expected, .key = change.key, .value = *change.value});
+            if (rows.is_full()) add_rows();
+        }
+        if (rows.chunk().size() > 0) add_rows();
+    }
+
+    duckdb::ClientContext& context_;
+    const SeenRows& seen_;
+    const IndexPlan& plan_;
+    const std::vector<idx_t>& columns_;
+    const bool has_changes_;
+    /// A scan would be faster than to read more rows than these.
+    std::size_t room_;
+    std::vector<std::unique_ptr<duckdb::ExpressionExecutor>> filters_;
+    duckdb::unique_ptr<duckdb::ColumnDataCollection> found_;
+};
+
+}  // namespace
+
+duckdb::unique_ptr<duckdb::ColumnDataCollection> find_ordered_rows(
+    duckdb::ClientContext& context, const SeenRows& seen, const std::vector<idx_t>& columns,
+    const ScanConditions& conditions, const IndexPlan& plan) {
+    return OrderedLookup(context, seen, columns, conditions, plan).find();
+}
+
+}  // namespace dlog::duck

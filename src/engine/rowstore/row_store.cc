@@ -1,0 +1,506 @@
+#include "rowstore/row_store.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <utility>
+
+#include "base/assert.h"
+#include "duck/errors.h"
+#include "tables/keyed_rows.h"
+#include "tables/scan_plan.h"
+#include "rowstore/tail.h"
+#include "rowstore/tail_rows.h"
+#include "rowstore/store_indexes.h"
+#include "rowstore/store_merge.h"
+#include "rowstore/store_ranks.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::KeywordHelper;
+
+/// A merge reads all keys of `base`, so `tail` may grow to this part of it first.
+constexpr std::int64_t kBasePart = 20;
+/// If another thread merges in time, a statement does so only when `tail` is so much longer.
+constexpr std::int64_t kStatementPatience = 3;
+/// While a long stretch is read, only a full `tail` is merged.
+constexpr std::int64_t kEndlessPatience = 1 << 20;
+/// `tail` takes so many bytes of records at a time: one compressed batch can hold gigabytes.
+constexpr std::size_t kAddedBytes = std::size_t{256} << 10;
+/// If all tails together are too large, shorter ones than this are left alone all the same.
+constexpr std::size_t kMergedBytesLeast = std::size_t{64} << 10;
+/// Runs that wait for a thread which is reading the log, or for an earlier run.
+constexpr std::size_t kWaitingRunsMost = 256;
+constexpr std::size_t kWaitingBytesMost = std::size_t{16} << 10;  ///< of one run
+/// A copy is worth asking for if it saves so many times the records that a view's file may lack
+/// anyway.
+constexpr std::int64_t kCopyFactor = 3;
+/// Statements may still want what is just too old for others.
+constexpr std::int64_t kSpareMs = 600'000;
+
+std::string sql_quoted(const std::string& name) {
+    return KeywordHelper::WriteQuoted(name, '"');
+}
+
+std::string column_definitions(const RowShape& shape) {
+    const bool has_key = std::ranges::any_of(shape.fields, &contract::Field::is_key);
+    std::string definitions;
+    for (std::size_t i = 0; i < shape.fields.size(); ++i) {
+        definitions += "c" + std::to_string(i) + " " + shape.types[i].ToString();
+        // The ids of elements are random, so packing saves little. To read one that is packed,
+        // DuckDB unpacks up to 2,048.
+        const bool is_id = shape.is_graph && shape.types[i] == duckdb::LogicalType::BIGINT;
+        // To unpack one number of 128 bits takes DuckDB 200 microseconds. Each refresh of a
+        // materialized view, which has no key columns, reads rows one by one.
+        const bool is_wide = shape.types[i].InternalType() == duckdb::PhysicalType::INT128;
+        const bool is_refreshed = !has_key && !shape.types[i].IsNested();
+        definitions +=
+            is_id || is_wide || is_refreshed ? " USING COMPRESSION uncompressed, " : ", ";
+    }
+    // No two keys are equal. Finding that out would cost an eighth of a merge.
+    const std::string packing = has_key ? "" : " USING COMPRESSION uncompressed";
+    return definitions + "key VARCHAR USING COMPRESSION uncompressed, rest JSON" + packing +
+           ", error VARCHAR, moment TIMESTAMPTZ" + packing + ", pos BIGINT" + packing +
+           ", part INTEGER";
+}
+
+std::int64_t first_at(contract::Log& log, const contract::TopicPtr& topic, std::int32_t partition,
+                      std::int64_t timestamp_ms) {
+    return value_or_raise(log.first_at(topic, timestamp_ms))
+        .at(static_cast<std::size_t>(partition));
+}
+
+/// The first offset that AT may still ask for, and somewhat before it.
+std::int64_t history_start(contract::Log& log, const contract::TopicPtr& topic,
+                           std::int32_t partition) {
+    return first_at(log, topic, partition, now_ms() - topic->history_ms - kSpareMs);
+}
+
+bool ranks_by_header(const TableView::Reader& reader) {
+    return reader.topic->strategy.kind == CompactionStrategy::Kind::kHeader;
+}
+
+void stop_if_unwanted(const TableView::Reader& reader) {
+    if (reader.is_unwanted) throw duckdb::InterruptException();
+}
+
+void wait_for(std::unique_lock<std::timed_mutex>& lock, const TableView::Reader& reader) {
+    while (!lock.try_lock() && !lock.try_lock_for(std::chrono::milliseconds(20)))
+        stop_if_unwanted(reader);
+}
+
+bool still_has(const TableView::Reader& reader, const ViewState& view) {
+    return value_or_raise(
+        reader.log.still_has(reader.topic, view.partition, {.end = view.end, .epoch = view.epoch}));
+}
+
+}  // namespace
+
+TableView::TableView(duckdb::DatabaseInstance& database, const KeyedTable& table,
+                     ViewOptions options)
+    : database_(database),
+      options_(std::move(options)),
+      topic_id_(table.topic()->id),
+      database_name_(kViewPrefix + topic_id_ + "-" + options_.version + options_.number),
+      has_file_(!options_.file.empty()),
+      state_{.database = database_name_,
+             .partition = options_.partition,
+             .column_count = table.sources().size(),
+             .shape = std::make_shared<RowShape>(table, options_.partition)} {
+    const CompactionStrategy& strategy = table.topic()->strategy;
+    if (strategy.is_ranked()) ranks_ = std::make_shared<ViewRanks>(strategy);
+}
+
+TableView::~TableView() {
+    count_tail_bytes(0);
+    give_back_file(options_.file);
+}
+
+bool TableView::read(const Reader& reader, const contract::OffsetRange& range, const Look& look) {
+    return advance(reader, range, range.end, followed_end_ < 0 ? 1 : kStatementPatience, look);
+}
+
+bool TableView::is_far_behind(const contract::OffsetRange& range) const {
+    return range.end - std::max(range.first, looked_end_.load()) > options_.tail_most;
+}
+
+bool TableView::follow(const Reader& reader, const contract::OffsetRange& range) {
+    const bool has_grown = followed_end_.exchange(range.end) != range.end;
+    contract::ReadMark mark;
+    const auto note = [&](const ViewState& view) { mark = {.end = view.end, .epoch = view.epoch}; };
+    while (advance(reader, range, 0, kEndlessPatience, note) && mark.end < range.end &&
+           extend_unlocked(reader, range, mark)) {
+    }
+    advance(reader, range, 0, 1, note);
+    return has_grown;
+}
+
+bool TableView::advance(const Reader& reader, const contract::OffsetRange& range, std::int64_t until,
+                        std::int64_t patience, const Look& look) {
+    Lock merging(merge_mutex_, std::defer_lock);
+    // The first fold holds this lock across all its merges. Otherwise another thread could discard
+    // the view between two of them, or mistake it for a stale view.
+    if (!is_ready_) wait_for(merging, reader);
+    const auto began_at = std::chrono::steady_clock::now();
+    bool has_merged = false;
+    for (bool is_first = true;; is_first = false) {
+        Lock lock(mutex_, std::defer_lock);
+        wait_for(lock, reader);
+        if (is_broken_) return false;
+        try {
+            if ((is_first || may_have_lost(range)) && !prepare(reader, range)) return false;
+            extend_tail(reader, range, until);
+        } catch (...) {
+            check();
+            throw;
+        }
+        const bool wants_merge = !has_merged && is_merge_due(patience);
+        if (state_.end >= until && !(wants_merge && (merging || merging.try_lock()))) {
+            if (state_.end == range.end) read_at_ = began_at;
+            is_ready_ = true;
+            looked_end_ = state_.end;
+            look(state_);
+            return true;
+        }
+        lock.unlock();
+        // The merge that it waits for may leave nothing to do.
+        has_merged = merging.owns_lock();
+        has_merged ? merge(reader) : wait_for(merging, reader);
+    }
+}
+
+bool TableView::prepare(const Reader& reader, const contract::OffsetRange& range) {
+    const bool has_lost = is_open_ && may_have_lost(range) && !still_has(reader, state_);
+    if (!is_open_) open(reader, range);
+    take_written();
+    if (!has_lost && !may_miss_deletions(reader, range)) return true;
+    distrust();
+    return false;
+}
+
+bool TableView::may_have_lost(const contract::OffsetRange& range) const {
+    const bool is_told = range.epoch == contract::kNoEpoch || range.epoch == state_.epoch;
+    return !is_told || range.end < state_.first;
+}
+
+bool TableView::may_miss_deletions(const Reader& reader, const contract::OffsetRange& range) const {
+    const contract::Topic& topic = *reader.topic;
+    if (!topic.deletions_ms || state_.end == 0 || range.end <= state_.end || range.is_dense())
+        return false;
+    using std::chrono::milliseconds;
+    if (read_at_ && duration_cast<milliseconds>(std::chrono::steady_clock::now() - *read_at_) <
+                        milliseconds(*topic.deletions_ms))
+        return false;
+    const std::int64_t now = now_ms();
+    const std::int64_t kept_ms =
+        std::min(topic.history_ms, now) + std::min(*topic.deletions_ms, now);
+    if (kept_ms >= now) return false;
+    const std::int64_t young =
+        first_at(reader.log, reader.topic, options_.partition, now - kept_ms);
+    return std::min(young, range.end) > state_.end;
+}
+
+void TableView::open(const Reader& reader, const contract::OffsetRange& range) {
+    duckdb::Connection connection(database_);
+    if (!attach(connection, reader)) begin_anew(connection, reader);
+    take_copy(connection, reader, range);
+    ViewState next = state_;
+    auto tail = begin_tail(next, {});
+    set_state(std::move(next), std::move(tail));
+    is_open_ = true;
+}
+
+bool TableView::attach(duckdb::Connection& connection, const Reader& reader) {
+    bool is_readable = true;
+    try {
+        read_file(connection);
+    } catch (const std::exception&) {
+        if (!has_file_) throw;
+        is_readable = false;
+    }
+    if (is_readable && still_has(reader, state_)) return true;
+    (void)connection.Query("ROLLBACK");
+    (void)connection.Query("DETACH DATABASE IF EXISTS " + sql_quoted(state_.database));
+    remove_file(options_.file);
+    return false;
+}
+
+void TableView::begin_anew(duckdb::Connection& connection, const Reader& reader) {
+    if (attach(connection, reader)) return;
+    has_file_ = false;
+    read_file(connection);
+}
+
+void TableView::read_file(duckdb::Connection& connection) {
+    const std::string name = sql_quoted(state_.database);
+    const std::string path = has_file_ ? options_.file : ":memory:";
+    const std::string described = topic_id_ + "-" + options_.version;
+    run(connection, "ATTACH IF NOT EXISTS " + KeywordHelper::WriteQuoted(path, '\'') + " AS " +
+                        name + kAttached);
+    const std::string columns = column_definitions(*state_.shape);
+    const std::string make = "CREATE TABLE IF NOT EXISTS " + name + ".main.";
+    run(connection, "BEGIN");
+    run(connection, make + "base(" + columns + ")");
+    run(connection, make + "hist(" + columns + ", ended BIGINT)");
+    run(connection, make + "merged AS SELECT 0::BIGINT AS pos, 0::BIGINT AS kept, " +
+                        std::to_string(contract::kNoEpoch) + "::INTEGER AS epoch");
+    run(connection,
+        make + "about AS SELECT " + KeywordHelper::WriteQuoted(described, '\'') + " AS version");
+    run(connection, "COMMIT");
+    const auto found = run(connection, "SELECT pos, kept, (SELECT count(*) FROM " + name +
+                                           ".main.base), version, epoch FROM " + name +
+                                           ".main.merged, " + name + ".main.about");
+    if (found->GetValue(3, 0).ToString() != described)
+        throw duckdb::IOException("the file is of another table");
+    state_.merged = state_.end = found->GetValue<std::int64_t>(0, 0);
+    state_.first = found->GetValue<std::int64_t>(1, 0);
+    state_.base_count = found->GetValue<std::int64_t>(2, 0);
+    state_.epoch = found->GetValue<std::int32_t>(4, 0);
+    if (ranks_) ranks_->load(connection, state_);
+}
+
+void TableView::take_copy(duckdb::Connection& connection, const Reader& reader,
+                          const contract::OffsetRange& range) {
+    const std::int64_t least =
+        std::max(state_.merged, range.first) + kCopyFactor * options_.tail_most;
+    if (!has_file_ || !options_.takes_copies || range.end < least) return;
+    const auto copy = reader.log.find_copy(reader.topic, options_.version, least);
+    if (!copy) return;
+    const SpareFile spare(options_.file);
+    if (!write_copy(reader.context, *copy, spare.path())) return;
+    run(connection, "DETACH " + sql_quoted(state_.database));
+    remove_file(options_.file);
+    std::error_code failed;
+    std::filesystem::rename(spare.path(), options_.file, failed);
+    if (!attach(connection, reader)) begin_anew(connection, reader);
+}
+
+std::unique_ptr<contract::TableCopy> TableView::copy(const std::atomic<bool>& is_unwanted) const {
+    return copy_view(database_, database_name_, options_.file, is_unwanted);
+}
+
+void TableView::extend_tail(const Reader& reader, const contract::OffsetRange& range,
+                            std::int64_t until) {
+    if (until <= state_.end || is_tail_full()) return;
+    state_.epoch = range.epoch;
+    const std::int64_t first = std::clamp(range.first, state_.end, until);
+    const auto cursor = reader.log.read({.topic = reader.topic,
+                                         .partition = options_.partition,
+                                         .range = {.first = first, .end = until},
+                                         .needs_headers = ranks_by_header(reader)});
+    while (const contract::RecordsPtr records = value_or_raise(cursor->next())) {
+        stop_if_unwanted(reader);
+        add_to_tail(records->all());
+        if (is_tail_full()) return;
+    }
+    DLOG_ASSERT(state_.end <= until, state_.end, until);
+    state_.end = until;
+    take_written();
+}
+
+bool TableView::extend_unlocked(const Reader& reader, const contract::OffsetRange& range,
+                                contract::ReadMark mark) {
+    const std::int64_t first = std::clamp(range.first, mark.end, range.end);
+    const auto cursor = reader.log.read({.topic = reader.topic,
+                                         .partition = options_.partition,
+                                         .range = {.first = first, .end = range.end},
+                                         .needs_headers = ranks_by_header(reader)});
+    for (;;) {
+        const contract::RecordsPtr records = value_or_raise(cursor->next());
+        stop_if_unwanted(reader);
+        Lock lock(mutex_, std::defer_lock);
+        wait_for(lock, reader);
+        // A statement has gone on meanwhile, perhaps with another leader's records.
+        if (is_broken_ || state_.end != mark.end || state_.epoch != mark.epoch || is_tail_full())
+            return false;
+        state_.epoch = range.epoch;
+        if (!records) {
+            state_.end = range.end;
+            return false;
+        }
+        add_to_tail(records->all());
+        if (is_tail_full()) return true;
+        mark = {.end = state_.end, .epoch = state_.epoch};
+    }
+}
+
+void TableView::add_to_tail(std::span<const contract::Record> records) {
+    while (!records.empty() && !is_tail_full()) {
+        std::size_t count = 0;
+        for (std::size_t bytes = 0; count < records.size() && bytes < kAddedBytes; ++count)
+            bytes += records[count].key.size() + records[count].value.size() + sizeof(records[0]);
+        if (!ranks_) {
+            // If this throws, the next call leaves out the records that `tail` has got.
+            tail_->add(records.first(count));
+        } else {
+            try {
+                tail_->add(ranks_->take(records.first(count)));
+            } catch (...) {
+                // The ranks may be ahead of `tail` now.
+                is_broken_ = true;
+                throw;
+            }
+        }
+        state_.tail_count = tail_->size();
+        state_.end = std::max(state_.end, records[count - 1].offset + 1);
+        count_tail_bytes(tail_->bytes());
+        records = records.subspan(count);
+    }
+}
+
+void TableView::add_written(WrittenRun run) {
+    if (run.records.empty() || run.records.size() != run.place.timestamps_ms.size()) return;
+    std::size_t bytes = 0;
+    for (const RowChange& change : run.records)
+        bytes += sizeof(change) + change.key.size() + (change.value ? change.value->size() : 0);
+    // A run that would fill `tail` is read from the log in pieces, with merges in between.
+    if (bytes > options_.tails->bytes_most / 2) return;
+    const Lock lock(mutex_, std::try_to_lock);
+    if (!is_ready()) return;
+    if (lock) take_written();
+    const bool is_next = lock && run.place.first == state_.end && !is_tail_full();
+    if (!is_next && bytes > kWaitingBytesMost) return;
+    {
+        const std::lock_guard written_lock(written_mutex_);
+        if (!is_next && written_.size() >= kWaitingRunsMost) return;
+        const std::int64_t first = run.place.first;
+        written_.insert_or_assign(first, std::move(run));
+    }
+    if (lock) take_written();
+}
+
+void TableView::take_written() {
+    while (!is_tail_full()) {
+        std::unique_lock lock(written_mutex_);
+        if (written_.empty() || written_.begin()->first > state_.end) return;
+        const WrittenRun run = std::move(written_.extract(written_.begin()).mapped());
+        lock.unlock();
+        // Only within one leader's epoch is it certain that the run follows the view's records.
+        if (run.place.first < state_.end || run.place.epoch != state_.epoch) continue;
+        std::vector<contract::Record> records;
+        for (const RowChange& change : run.records) {
+            records.push_back({.offset = run.place.first + std::ssize(records),
+                               .timestamp_ms = run.place.timestamps_ms[records.size()],
+                               .key = change.key});
+            if (change.value) records.back().value = *change.value;
+        }
+        add_to_tail(records);
+    }
+}
+
+void TableView::count_tail_bytes(std::size_t bytes) {
+    options_.tails->bytes += bytes - std::exchange(counted_bytes_, bytes);
+}
+
+bool TableView::is_memory_spent() const {
+    return options_.tails->bytes >= 2 * options_.tails->bytes_most;
+}
+
+bool TableView::is_tail_full() const {
+    if (counted_bytes_ >= kMergedBytesLeast && is_memory_spent()) return true;
+    return counted_bytes_ >= std::max(options_.tails->bytes_most / 2, merge_bytes_least_);
+}
+
+bool TableView::is_merge_due(std::int64_t patience) const {
+    if (is_tail_full()) return true;
+    if (counted_bytes_ < merge_bytes_least_) return false;
+    const bool lacks_memory = options_.tails->bytes > options_.tails->bytes_most;
+    if (lacks_memory && counted_bytes_ >= kMergedBytesLeast) return true;
+    return state_.tail_count / patience >=
+           std::max(options_.tail_most, state_.base_count / kBasePart);
+}
+
+void TableView::merge(const Reader& reader) {
+    Lock lock(mutex_, std::defer_lock);
+    wait_for(lock, reader);
+    const ViewState view = state_;
+    lock.unlock();
+    try {
+        merge_up_to(reader, view);
+    } catch (const std::exception&) {
+        lock.lock();
+        check();
+        if (is_broken_ || reader.is_unwanted || (is_tail_full() && is_memory_spent())) throw;
+        merge_bytes_least_ = 2 * counted_bytes_;
+    }
+}
+
+void TableView::merge_up_to(const Reader& reader, const ViewState& view) {
+    const std::int64_t first = std::max(
+        view.first, std::min(history_start(reader.log, reader.topic, view.partition), view.end));
+    duckdb::Connection connection(database_);
+    run(connection, "BEGIN");
+    // First of all, since it tells DuckDB that the transaction writes to this file.
+    run(connection, "UPDATE " + view.path_of("merged") + " SET pos = " + std::to_string(view.end) +
+                        ", kept = " + std::to_string(first) +
+                        ", epoch = " + std::to_string(view.epoch));
+    run(connection,
+        "DELETE FROM " + view.path_of("hist") + " WHERE ended < " + std::to_string(first));
+    std::int64_t base_count = 0;
+    connection.context->RunFunctionInTransaction([&] {
+        base_count =
+            write_merge(*connection.context, view, first, [&] { stop_if_unwanted(reader); });
+    });
+    if (ranks_) ranks_->write(connection, view, base_count);
+
+    const Lock lock(mutex_);
+    std::vector<contract::Record> since;
+    for (const Tail::Version& version : tail_->between(view.tail_count, state_.tail_count))
+        since.push_back(version.record);
+    ViewState next = state_;
+    next.merged = view.end;
+    next.first = first;
+    next.base_count = base_count;
+    auto tail = begin_tail(next, since);
+    run(connection, "COMMIT");
+    if (ranks_) ranks_->note_merged(view.end);
+    set_state(std::move(next), std::move(tail));
+}
+
+std::shared_ptr<Tail> TableView::begin_tail(ViewState& next,
+                                            std::span<const contract::Record> records) const {
+    auto tail = std::make_shared<Tail>();
+    tail->add(records);
+    next.tail = tail;
+    next.tail_count = tail->size();
+    next.tail_rows = std::make_shared<TailRows>(database_, next.shape, tail);
+    next.indexes = std::make_shared<ViewIndexes>(database_);
+    return tail;
+}
+
+void TableView::set_state(ViewState next, std::shared_ptr<Tail> tail) {
+    state_ = std::move(next);
+    tail_ = std::move(tail);
+    count_tail_bytes(tail_->bytes());
+    merge_bytes_least_ = 0;
+    saved_ = has_file_ && !is_broken_ ? state_.merged : 0;
+}
+
+void TableView::check() {
+    if (!is_open_ || is_broken_) return;
+    duckdb::Connection connection(database_);
+    if (connection.Query("SELECT count(*) FROM " + state_.path_of("merged"))->HasError())
+        is_broken_ = true;
+}
+
+void TableView::distrust() {
+    is_broken_ = true;
+    saved_ = 0;
+    remove_file(options_.file);
+}
+
+void TableView::discard() {
+    const std::lock_guard merging(merge_mutex_);
+    const std::lock_guard lock(mutex_);
+    duckdb::Connection connection(database_);
+    (void)connection.Query("DETACH DATABASE IF EXISTS " + sql_quoted(database_name_));
+    distrust();
+    is_open_ = false;
+    state_ = {};
+    tail_ = nullptr;
+    ranks_ = nullptr;
+    count_tail_bytes(0);
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,420 @@
+/// The files that keep the rows of keyed tables between two runs of a process.
+#include <doctest/doctest.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <csignal>
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <thread>
+#include <utility>
+
+#include "instance/testing_session.h"
+
+namespace dlog::contract {
+namespace {
+
+/// Gone with the object.
+class TablesDirectory {
+  public:
+    explicit TablesDirectory(const std::string& name = "own")
+        : path_(std::filesystem::temp_directory_path() /
+                ("dlog-view-" + std::to_string(getpid()) + "-" + name)) {
+        std::filesystem::remove_all(path_);
+    }
+    TablesDirectory(const TablesDirectory&) = delete;
+    TablesDirectory& operator=(const TablesDirectory&) = delete;
+    ~TablesDirectory() { std::filesystem::remove_all(path_); }
+
+    [[nodiscard]] const std::filesystem::path& path() const { return path_; }
+    [[nodiscard]] std::vector<std::filesystem::path> files() const {
+        std::vector<std::filesystem::path> files;
+        for (const auto& file : std::filesystem::directory_iterator(path_))
+            if (file.path().extension() == ".duckdb") files.push_back(file.path());
+        return files;
+    }
+
+  private:
+    std::filesystem::path path_;
+};
+
+/// Asks a new engine, as a new process does.
+std::string query_new_engine(const std::shared_ptr<TestingLog>& log, const TablesDirectory& folder,
+                             std::string_view text) {
+    const auto engine = *open_engine({.tables_folder = folder.path(), .table_tail_records = 10});
+    TestingSession sql(log, *engine);
+    return sql(text);
+}
+
+/// Bytes that come as a copy of a table's file, in pieces.
+class Bytes : public TableCopy {
+  public:
+    explicit Bytes(std::string bytes, bool has_end = true)
+        : bytes_(std::move(bytes)), has_end_(has_end) {}
+
+    Result<std::optional<std::string_view>> next() override {
+        if (std::exchange(is_waiting_, !is_waiting_)) return std::string_view();
+        constexpr std::size_t kPiece = 100'000;
+        const std::string_view piece = std::string_view(bytes_).substr(at_, kPiece);
+        at_ += piece.size();
+        if (!piece.empty()) return piece;
+        if (!has_end_) return std::unexpected(Error{.message = "the other node has died"});
+        return std::nullopt;
+    }
+
+  private:
+    const std::string bytes_;
+    const bool has_end_;
+    std::size_t at_ = 0;
+    bool is_waiting_ = true;
+};
+
+/// Knows of another engine, which may have the table that is asked for.
+class SharedLog : public TestingLog {
+  public:
+    using Answer = std::function<std::unique_ptr<TableCopy>(const Topic&, const std::string&)>;
+    void set_answer(Answer answer) { answer_ = std::move(answer); }
+
+    std::unique_ptr<TableCopy> find_copy(const TopicPtr& topic, const std::string& version,
+                                         std::int64_t /*least*/) override {
+        return answer_ ? answer_(*topic, version) : nullptr;
+    }
+
+  private:
+    Answer answer_;
+};
+
+/// An engine that stays, with a folder of its own.
+struct OtherEngine {
+    explicit OtherEngine(const std::shared_ptr<SharedLog>& log) : sql(log, *engine) {}
+    std::unique_ptr<TableCopy> copy(const Topic& topic, const std::string& version) {
+        return engine->copy_table(topic.id, version, is_unwanted);
+    }
+    /// The file in one piece.
+    std::string bytes(const Topic& topic, const std::string& version) {
+        std::string all;
+        const auto pieces = copy(topic, version);
+        REQUIRE(pieces);
+        for (auto piece = pieces->next(); *piece; piece = pieces->next()) all += **piece;
+        return all;
+    }
+
+    const TablesDirectory folder{"other"};
+    const std::unique_ptr<Engine> engine =
+        *open_engine({.tables_folder = folder.path(), .table_tail_records = 10});
+    TestingSession sql;
+    std::atomic<bool> is_unwanted = false;
+};
+
+/// No file of this process can grow beyond so many bytes meanwhile, as if the disk were full.
+class FullDisk {
+  public:
+    explicit FullDisk(rlim_t bytes) {
+        ::getrlimit(RLIMIT_FSIZE, &before_);
+        const rlimit limit{.rlim_cur = bytes, .rlim_max = before_.rlim_max};
+        ::setrlimit(RLIMIT_FSIZE, &limit);
+    }
+    FullDisk(const FullDisk&) = delete;
+    FullDisk& operator=(const FullDisk&) = delete;
+    ~FullDisk() {
+        ::setrlimit(RLIMIT_FSIZE, &before_);
+        std::signal(SIGXFSZ, handler_);
+    }
+
+  private:
+    rlimit before_{};
+    /// The signal would end the process; if it is ignored, writes fail with EFBIG.
+    void (*const handler_)(int) = std::signal(SIGXFSZ, SIG_IGN);
+};
+
+/// Damages one block of the table's file after another, and calls `ask_again` each time. Returns
+/// how often that read the topic anew.
+std::size_t damage_blocks(TestingLog& log, const TablesDirectory& folder,
+                          const std::function<void()>& ask_again) {
+    constexpr std::uintmax_t kHeaders = 3 * 4096;
+    constexpr std::uintmax_t kBlock = 256 * 1024;
+    const auto blocks = (std::filesystem::file_size(folder.files().at(0)) - kHeaders) / kBlock;
+    REQUIRE(blocks > 4);
+    std::size_t read_anew = 0;
+    for (std::uintmax_t block = 0; block < blocks; ++block) {
+        std::fstream file(folder.files().at(0), std::ios::in | std::ios::out | std::ios::binary);
+        file.seekp(static_cast<std::streamoff>(kHeaders + block * kBlock + 1000));
+        file << std::string(1000, 'x');
+        file.close();
+        const auto before = log.records_read();
+        ask_again();
+        if (log.records_read() > before + 1000) ++read_anew;
+    }
+    return read_anew;
+}
+
+TEST_CASE("the next process reads only what is new, unless the file is damaged") {
+    const auto log = std::make_shared<TestingLog>();
+    const TablesDirectory folder;
+    REQUIRE(query_new_engine(log, folder, "CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") ==
+            "");
+    REQUIRE(query_new_engine(log, folder, "INSERT INTO t SELECT range, range FROM range(5000)") ==
+            "");
+    const std::string sum = "SELECT count(*), sum(n) FROM t";
+    CHECK(query_new_engine(log, folder, sum) == "5000|12497500\n");
+    REQUIRE(folder.files().size() == 1);
+
+    const auto records_for = [&](std::string_view text, const std::string& answer) {
+        const auto before = log->records_read();
+        CHECK(query_new_engine(log, folder, text) == answer);
+        return log->records_read() - before;
+    };
+    CHECK(records_for(sum, "5000|12497500\n") == 0);
+    log->append("t", 0, {{.key = "7"}});
+    CHECK(records_for(sum, "4999|12497493\n") == 1);
+
+    std::fstream file(folder.files().at(0), std::ios::in | std::ios::out | std::ios::binary);
+    file << std::string(20'000, 'x');
+    file.close();
+    CHECK(records_for(sum, "4999|12497493\n") == 5001);
+
+    CHECK(query_new_engine(log, folder, "ALTER TABLE t ADD COLUMN name VARCHAR") == "");
+    CHECK(query_new_engine(log, folder, "SELECT * FROM t WHERE id = 8") == "8|8|NULL\n");
+    CHECK(query_new_engine(log, folder, "DROP TABLE t") == "");
+}
+
+TEST_CASE("facts go to the file as other rows do, and keep their past") {
+    const auto log = std::make_shared<TestingLog>();
+    const TablesDirectory folder;
+    REQUIRE(query_new_engine(log, folder, "CREATE FACTS kb") == "");
+    REQUIRE(query_new_engine(
+                log, folder,
+                "INSERT INTO kb (subject, predicate, object, graph) SELECT '<s' || range || '>', "
+                "'<p' || range % 3 || '>', '\"' || range || '\"', '' FROM range(300)") == "");
+    REQUIRE(query_new_engine(log, folder, "DELETE FROM kb WHERE subject = '<s4>'") == "");
+    const auto before = log->records_read();
+    CHECK(query_new_engine(log, folder, "SELECT count(*) FROM kb WHERE predicate = '<p1>'") ==
+          "99\n");
+    CHECK(query_new_engine(log, folder, "SELECT object FROM kb WHERE subject = '<s7>'") ==
+          "\"7\"\n");
+    CHECK(query_new_engine(log, folder, "SELECT count(*) FROM kb AT (VERSION => 300)") == "300\n");
+    // The file has all but the last record, which is read each time.
+    CHECK(log->records_read() - before == 3);
+}
+
+TEST_CASE("a damaged block anywhere in the file is answered with the log's rows") {
+    const auto log = std::make_shared<TestingLog>();
+    const TablesDirectory folder;
+    REQUIRE(query_new_engine(log, folder, "CREATE TABLE t (id BIGINT PRIMARY KEY, name VARCHAR)") ==
+            "");
+    REQUIRE(query_new_engine(log, folder,
+                             "INSERT INTO t SELECT range, md5(range::TEXT) FROM range(40000)") ==
+            "");
+    const std::string all = "SELECT count(*), sum(id), sum(length(name)) FROM t";
+    const std::string answer = "40000|799980000|1280000\n";
+    REQUIRE(query_new_engine(log, folder, all) == answer);
+    const auto read_anew =
+        damage_blocks(*log, folder, [&] { CHECK(query_new_engine(log, folder, all) == answer); });
+    CHECK(read_anew > 1);
+}
+
+TEST_CASE("a SPARQL update of several operations runs again if it meets a damaged block") {
+    const auto log = std::make_shared<TestingLog>();
+    const TablesDirectory folder;
+    REQUIRE(query_new_engine(log, folder, "CREATE FACTS kb") == "");
+    REQUIRE(query_new_engine(
+                log, folder,
+                "INSERT INTO kb (subject, predicate, object, graph) SELECT '<s' || range || '>', "
+                "'<p>', '\"' || md5(range::TEXT) || '\"', '' FROM range(40000)") == "");
+    REQUIRE(query_new_engine(log, folder, "SELECT count(*) FROM kb") == "40000\n");
+    // The first operation reads all texts, and finds none that is so short.
+    const std::string update =
+        "CALL sparql('kb', 'DELETE { ?s <p> ?o } WHERE { ?s <p> ?o FILTER(5 > STRLEN(?o)) } ; "
+        "INSERT DATA { <a> <n> 1 }')";
+    const auto read_anew = damage_blocks(*log, folder, [&] {
+        CHECK(query_new_engine(log, folder, update) == "");
+        CHECK(query_new_engine(log, folder, "SELECT count(*) FROM kb") == "40001\n");
+    });
+    CHECK(read_anew > 1);
+}
+
+TEST_CASE("a fresh engine begins with a copy of another's file") {
+    const auto log = std::make_shared<SharedLog>();
+    OtherEngine other(log);
+    REQUIRE(other.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") == "");
+    REQUIRE(other.sql("INSERT INTO t SELECT range, range FROM range(5000)") == "");
+    const std::string sum = "SELECT count(*), sum(n) FROM t";
+    REQUIRE(other.sql(sum) == "5000|12497500\n");
+    log->append("t", 0, {{.key = "7"}});
+
+    log->set_answer([&](const Topic& topic, const std::string& version) {
+        CHECK(other.engine->table_position(topic.id, version) == 5000);
+        CHECK(other.engine->table_position(topic.id, "another") == 0);
+        return other.copy(topic, version);
+    });
+    const auto before = log->records_read();
+    {
+        const TablesDirectory folder;
+        CHECK(query_new_engine(log, folder, sum) == "4999|12497493\n");
+        CHECK(log->records_read() - before == 1);
+        log->set_answer({});
+        CHECK(query_new_engine(log, folder, sum) == "4999|12497493\n");
+        CHECK(log->records_read() - before == 2);
+        CHECK(folder.files().size() == 1);
+    }
+    CHECK(other.folder.files().size() == 1);
+
+    // The other engine has not asked for the table since it got another column.
+    log->set_answer(
+        [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
+    log->set_fields(*log->find("t"), {{"id", "BIGINT", true}, {"n", "VARCHAR"}}).value();
+    const TablesDirectory folder;
+    CHECK(query_new_engine(log, folder, "SELECT max(n) FROM t") == "999\n");
+    CHECK(log->records_read() - before == 2 + 5001);
+}
+
+TEST_CASE("whatever is wrong with a copy, the rows are those of the topic") {
+    const auto log = std::make_shared<SharedLog>();
+    OtherEngine other(log);
+    for (const std::string table : {"t", "u"}) {
+        REQUIRE(other.sql("CREATE TABLE " + table + " (id BIGINT PRIMARY KEY, n VARCHAR)") == "");
+        REQUIRE(other.sql("INSERT INTO " + table + " SELECT range, md5(range::TEXT || '" + table +
+                          "') FROM range(20000)") == "");
+        REQUIRE(other.sql("SELECT count(*) FROM " + table) == "20000\n");
+    }
+    const std::string all = "SELECT count(*), min(n), max(n) FROM t";
+    const std::string answer = other.sql(all);
+    const auto read_for = [&](const SharedLog::Answer& copy) {
+        log->set_answer(copy);
+        const TablesDirectory folder;
+        const auto before = log->records_read();
+        CHECK(query_new_engine(log, folder, all) == answer);
+        CHECK(folder.files().size() == 1);
+        return log->records_read() - before;
+    };
+    const auto changed = [&](const std::function<void(std::string&)>& change) {
+        return [&, change](const Topic& topic, const std::string& version) {
+            std::string bytes = other.bytes(topic, version);
+            change(bytes);
+            return std::make_unique<Bytes>(std::move(bytes));
+        };
+    };
+    CHECK(read_for(changed([](std::string&) {})) == 0);
+    CHECK(read_for(changed([](std::string& bytes) { bytes.clear(); })) == 20000);
+    CHECK(read_for(changed([](std::string& bytes) { bytes.resize(bytes.size() / 2); })) == 20000);
+    CHECK(read_for(changed([](std::string& bytes) { bytes.replace(0, 20'000, 20'000, 'x'); })) ==
+          20000);
+    // Every block is damaged, and the headers are not.
+    CHECK(read_for(changed([](std::string& bytes) {
+              for (std::size_t at = 3 * 4096 + 1000; at + 100 < bytes.size(); at += 256 << 10)
+                  bytes.replace(at, 100, 100, 'x');
+          })) == 20000);
+    CHECK(read_for([&](const Topic& topic, const std::string& version) {
+              return std::make_unique<Bytes>(other.bytes(topic, version), false);
+          }) == 20000);
+    CHECK(read_for([&](const Topic& /*topic*/, const std::string& version) {
+              return other.copy(**log->find("u"), version);
+          }) == 20000);
+
+    // An old one is of use; one of a log that has lost records since is not.
+    std::string old;
+    read_for([&](const Topic& topic, const std::string& version) {
+        old = other.bytes(topic, version);
+        return nullptr;
+    });
+    const auto give_old = [&](const Topic&, const std::string&) {
+        return std::make_unique<Bytes>(old);
+    };
+    log->append("t", 0, {{.key = "none", .value = "{}"}, {.key = "none"}});
+    CHECK(read_for(give_old) == 2);
+    const auto shorter = std::make_shared<SharedLog>();
+    shorter->add_topic(**log->find("t"));
+    for (int i = 0; i < 50; ++i) shorter->append("t", 0, {{.key = "1", .value = R"({"n":"a"})"}});
+    shorter->set_answer(give_old);
+    const TablesDirectory folder;
+    CHECK(query_new_engine(shorter, folder, all) == "1|a|a\n");
+}
+
+TEST_CASE("a copy is of one moment, whatever is written meanwhile") {
+    const auto log = std::make_shared<SharedLog>();
+    OtherEngine other(log);
+    REQUIRE(other.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") == "");
+    REQUIRE(other.sql("INSERT INTO t SELECT range, 0 FROM range(1000)") == "");
+    int copies = 0;
+    log->set_answer([&](const Topic& topic, const std::string& version) {
+        auto copy = other.copy(topic, version);
+        if (copy) ++copies;
+        return copy;
+    });
+    std::atomic<bool> is_done = false;
+    std::thread writer([&] {
+        while (!is_done) CHECK(other.sql("UPDATE t SET n = n + 1") == "");
+    });
+    for (int i = 0; i < 8; ++i) {
+        const TablesDirectory folder;
+        CHECK(query_new_engine(log, folder, "SELECT count(*), max(n) - min(n) FROM t") ==
+              "1000|0\n");
+    }
+    is_done = true;
+    writer.join();
+    CHECK(copies > 0);
+}
+
+TEST_CASE("a log that has lost its end and grown again is read anew") {
+    const auto log = std::make_shared<SharedLog>();
+    OtherEngine other(log);
+    REQUIRE(other.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") == "");
+    REQUIRE(other.sql("INSERT INTO t SELECT range, 1 FROM range(100)") == "");
+    const TablesDirectory folder;
+    const std::string all = "SELECT count(*), sum(n) FROM t";
+    const auto replace_end = [&](std::int64_t left, int value) {
+        log->lose_end("t", 0, left);
+        std::vector<NewRecord> records(200);
+        for (std::size_t i = 0; i < records.size(); ++i) {
+            records[i].key = std::to_string(i % 50);
+            records[i].value = "{\"n\":" + std::to_string(value) + "}";
+        }
+        log->append("t", 0, std::move(records));
+    };
+    CHECK(query_new_engine(log, folder, all) == "100|100\n");
+    CHECK(other.sql(all) == "100|100\n");
+
+    // Neither the file, nor rows in memory, nor another node's copy may go on with the new records.
+    replace_end(20, 2);
+    CHECK(query_new_engine(log, folder, all) == "50|100\n");
+    log->set_answer(
+        [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
+    const TablesDirectory fresh;
+    CHECK(query_new_engine(log, fresh, all) == "50|100\n");
+    CHECK(other.sql(all) == "50|100\n");
+
+    // An end that is only lost takes its rows along.
+    log->lose_end("t", 0, 20);
+    CHECK(query_new_engine(log, folder, all) == "20|20\n");
+    CHECK(other.sql(all) == "20|20\n");
+    CHECK(other.sql("INSERT INTO t VALUES (1000, 5)") == "");
+    CHECK(other.sql(all) == "21|25\n");
+}
+
+TEST_CASE("a disk that is full costs the file, not the answer") {
+    const auto log = std::make_shared<SharedLog>();
+    OtherEngine other(log);
+    REQUIRE(other.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n VARCHAR)") == "");
+    REQUIRE(other.sql("INSERT INTO t SELECT range, md5(range::TEXT) FROM range(20000)") == "");
+    const std::string all = "SELECT count(*), min(n), max(n) FROM t";
+    const std::string answer = other.sql(all);
+    log->set_answer(
+        [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
+    for (const rlim_t bytes : {0, 5'000, 300'000, 600'000}) {
+        CAPTURE(bytes);
+        const TablesDirectory folder;
+        const auto before = log->records_read();
+        {
+            const FullDisk full(bytes);
+            CHECK(query_new_engine(log, folder, all) == answer);
+            CHECK(log->records_read() - before == 20000);
+        }
+        // There is room again, and whatever was left is of no harm.
+        CHECK(query_new_engine(log, folder, all) == answer);
+    }
+}
+
+}  // namespace
+}  // namespace dlog::contract

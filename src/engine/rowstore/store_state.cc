@@ -1,0 +1,82 @@
+#include "rowstore/store_state.h"
+
+#include <vector>
+
+#include "base/assert.h"
+#include "base/joined.h"
+#include "duck/duckdb.h"
+#include "rowstore/tail_scan.h"
+
+namespace dlog::duck {
+namespace {
+
+/// One scan reads all these tails: each branch of a UNION costs DuckDB memory of its own.
+std::string tails_of(std::span<const ViewAt> views) {
+    const auto pair = [](const ViewAt& one) {
+        return std::to_string(one.view->partition) + ", " + std::to_string(one.end);
+    };
+    return std::string(kTailFunction) + '(' + joined(views, ", ", pair) + ')';
+}
+
+/// DuckDB's parser counts each level of a UNION as depth, so the tree is balanced.
+std::string balanced_union(std::span<const std::string> selects) {
+    DLOG_ASSERT(!selects.empty());
+    if (selects.size() == 1) return selects.front();
+    const std::size_t half = selects.size() / 2;
+    return '(' + balanced_union(selects.first(half)) + ") UNION ALL (" +
+           balanced_union(selects.subspan(half)) + ')';
+}
+
+}  // namespace
+
+std::string ViewState::path_of(const char* table) const {
+    return duckdb::KeywordHelper::WriteQuoted(database, '"') + ".main." + table;
+}
+
+std::int64_t size_of(std::span<const ViewAt> views) {
+    std::int64_t count = 0;
+    for (const auto& [view, end] : views) count += view->base_count + view->tail_count;
+    return count;
+}
+
+std::string column_list(std::size_t own_count) {
+    std::string list;
+    for (std::size_t i = 0; i < own_count; ++i) list += "c" + std::to_string(i) + ", ";
+    return list + "key, rest, error, moment, pos, part";
+}
+
+std::string rows_before(std::span<const ViewAt> views, bool is_one_key) {
+    DLOG_ASSERT(!views.empty());
+    const ViewState& first = *views.front().view;
+    const std::string select = "SELECT " + column_list(first.column_count);
+    std::vector<std::string> all;
+    std::vector<ViewAt> with_tail;
+    std::vector<std::string> outdated;  // the bases in which a tail may replace rows
+    for (const auto& [view, end] : views) {
+        const std::string base = select + " FROM " + view->path_of("base");
+        if (end < view->merged) {
+            const std::string older = " WHERE pos < " + std::to_string(end);
+            all.push_back(base + older);
+            all.push_back(select + " FROM " + view->path_of("hist") + older +
+                          " AND ended >= " + std::to_string(end));
+            continue;
+        }
+        if (view->has_tail_before(end)) with_tail.push_back({view, end});
+        if (view->base_count > 0) (view->has_tail_before(end) ? outdated : all).push_back(base);
+    }
+    if (with_tail.empty())
+        return all.empty() ? select + " FROM " + first.path_of("base") : balanced_union(all);
+    const std::string tails = tails_of(with_tail);
+    if (is_one_key && views.size() == 1 && !outdated.empty())
+        return select + " FROM (" + select + ", gone FROM " + tails + " UNION ALL " + select +
+               ", false FROM " + first.path_of("base") +
+               " ORDER BY pos DESC LIMIT 1) WHERE NOT gone";
+    // A stray may have the key of a row in another partition.
+    if (!outdated.empty())
+        all.push_back("SELECT * FROM (" + balanced_union(outdated) + ") ANTI JOIN " + tails +
+                      (with_tail.size() == 1 ? " USING (key)" : " USING (key, part)"));
+    all.push_back(select + " FROM " + tails + " WHERE NOT gone");
+    return balanced_union(all);
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,90 @@
+/// The records of a keyed table since its view's last merge, as they came, and a map from their
+/// keys to them.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <shared_mutex>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "rowstore/hash_chains.h"
+#include "contract/log.h"
+
+namespace dlog::duck {
+
+/// It only grows: a merge begins a new one. So a transaction that reads it as of an offset needs no
+/// snapshot. A record's place is the number of records before it. Keys are compared as the column
+/// `key` has them. One thread at a time adds, while any number read.
+class Tail {
+  public:
+    /// For `Version::ended`: the key has no later record so far.
+    static constexpr std::int64_t kNever = INT64_MAX;
+
+    struct Version {
+        std::int64_t place = 0;
+        /// Has no headers. Its bytes live as long as the tail.
+        contract::Record record;
+        /// The offset of the key's next record.
+        std::int64_t ended = kNever;
+
+        [[nodiscard]] bool is_gone() const { return record.value.data() == nullptr; }
+        [[nodiscard]] bool is_newest_before(std::int64_t end) const {
+            return record.offset < end && ended >= end;
+        }
+    };
+
+    /// Copies the records, which are in the order of their offsets. Leaves out those without a key,
+    /// and those that are not newer than its last. If it throws, it has added some of them.
+    void add(std::span<const contract::Record> records);
+
+    [[nodiscard]] std::int64_t size() const { return size_; }
+    /// About the memory that it takes.
+    [[nodiscard]] std::size_t bytes() const { return bytes_; }
+
+    [[nodiscard]] Version at(std::int64_t place) const;
+    /// The records from the place `first` on and before `end`.
+    [[nodiscard]] std::vector<Version> between(std::int64_t first, std::int64_t end) const;
+    /// The key's newest record before the offset `end`.
+    [[nodiscard]] std::optional<Version> newest(std::string_view key, std::int64_t end) const;
+    /// Returns the offset of each key's first record, or kNever if it has none.
+    [[nodiscard]] std::vector<std::int64_t> first_offsets(
+        std::span<const std::string_view> keys) const;
+
+  private:
+    struct Entry {
+        std::int64_t offset = 0;
+        std::int64_t timestamp_ms = 0;
+        std::int64_t ended = kNever;
+        /// The value, the key, and the key's text if that differs from it.
+        const char* bytes = nullptr;
+        std::uint32_t value_size = 0;
+        std::uint32_t key_size = 0;
+        std::uint32_t text_size = 0;  ///< 0 if the key is its own text
+        bool has_value = false;
+
+        [[nodiscard]] std::string_view key() const { return {bytes + value_size, key_size}; }
+        [[nodiscard]] std::string_view text() const;
+    };
+
+    void add_one(const contract::Record& record);
+    [[nodiscard]] char* allocate(std::size_t size);
+    [[nodiscard]] Version version_at(std::int64_t place) const;
+    /// The first record with this key in the chain that begins at `place`.
+    [[nodiscard]] std::int32_t find(std::string_view key, std::int32_t place) const;
+
+    mutable std::shared_mutex mutex_;
+    std::deque<Entry> entries_;
+    HashChains keys_;
+    std::vector<std::unique_ptr<char[]>> blocks_;
+    std::span<char> free_;  ///< the rest of a block
+    std::atomic<std::int64_t> size_ = 0;
+    std::atomic<std::size_t> bytes_ = 0;
+};
+
+}  // namespace dlog::duck

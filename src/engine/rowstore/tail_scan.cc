@@ -1,0 +1,136 @@
+#include "rowstore/tail_scan.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <duckdb/common/serializer/deserializer.hpp>
+#include <duckdb/common/serializer/serializer.hpp>
+
+#include "base/assert.h"
+#include "tables/keyed_rows.h"
+#include "tables/plan_copies.h"
+#include "rowstore/tail_rows.h"
+#include "tables/transaction.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ClientContext;
+using duckdb::idx_t;
+
+/// In the bytes of a plan, behind the fields that name the table.
+constexpr duckdb::field_id_t kArgumentsField = 110;
+
+/// The partition and the end of each tail, one after the other.
+using TailEnds = duckdb::vector<std::int64_t>;
+
+struct TailData : duckdb::TableFunctionData {
+    TailData(ClientContext& context, KeyedTable& of, TailEnds given)
+        : table(of), arguments(std::move(given)) {
+        const auto& transaction = LogTransaction::of(context, of.ParentCatalog());
+        for (std::size_t i = 0; i + 1 < arguments.size(); i += 2) {
+            const ViewState* const seen =
+                transaction.seen(*of.topic(), static_cast<std::int32_t>(arguments[i]));
+            DLOG_ASSERT(seen != nullptr);
+            tails.emplace_back(*seen, arguments[i + 1]);
+        }
+    }
+
+    KeyedTable& table;
+    TailEnds arguments;
+    /// Each with its end.
+    std::vector<std::pair<ViewState, std::int64_t>> tails;
+
+    duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
+        return duckdb::make_uniq<TailData>(*this);
+    }
+    bool Equals(const duckdb::FunctionData& other) const override {
+        const auto& data = other.Cast<TailData>();
+        return arguments == data.arguments && tails.at(0).first.tail == data.tails.at(0).first.tail;
+    }
+};
+
+struct TailState : duckdb::GlobalTableFunctionState {
+    duckdb::vector<duckdb::column_t> columns;
+    std::size_t tail = 0;
+    std::int64_t next = 0;  ///< a place in that tail
+};
+
+duckdb::unique_ptr<duckdb::FunctionData> bind_tail(ClientContext& context,
+                                                   duckdb::TableFunctionBindInput& input,
+                                                   duckdb::vector<duckdb::LogicalType>& types,
+                                                   duckdb::vector<std::string>& names) {
+    KeyedTable& table = bound_table(context, kTailFunction);
+    types = KeyedRows::types(table);
+    names = KeyedRows::names(table);
+    TailEnds arguments;
+    for (const duckdb::Value& value : input.inputs)
+        arguments.push_back(value.GetValue<std::int64_t>());
+    return duckdb::make_uniq<TailData>(context, table, std::move(arguments));
+}
+
+duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_tail(
+    ClientContext& /*context*/, duckdb::TableFunctionInitInput& input) {
+    auto state = duckdb::make_uniq<TailState>();
+    state->columns = input.column_ids;
+    return state;
+}
+
+void scan_tail(ClientContext& context, duckdb::TableFunctionInput& input, duckdb::DataChunk& out) {
+    const auto& data = input.bind_data->Cast<TailData>();
+    auto& state = input.global_state->Cast<TailState>();
+
+    duckdb::SelectionVector newest(STANDARD_VECTOR_SIZE);
+    // An empty chunk would end the scan.
+    while (out.size() == 0 && state.tail < data.tails.size()) {
+        const auto& [view, end] = data.tails[state.tail];
+        const std::int64_t count = view.tail_count;
+        if (state.next == count) {
+            ++state.tail;
+            state.next = 0;
+            continue;
+        }
+        const std::int64_t first = state.next;
+        state.next = std::min(count, first + TailRows::kPieceRecords);
+        idx_t size = 0;
+        for (const Tail::Version& version : view.tail->between(first, state.next))
+            if (version.is_newest_before(end))
+                newest.set_index(size++, static_cast<idx_t>(version.place - first));
+        if (size == 0) continue;
+        const auto rows = view.tail_rows->piece(context, first, count);
+        for (idx_t i = 0; i < out.ColumnCount(); ++i)
+            duckdb::VectorOperations::Copy(rows->data.at(state.columns[i]), out.data[i], newest,
+                                           size, 0, 0);
+        out.SetCardinality(size);
+    }
+}
+
+}  // namespace
+
+void add_tail_function(duckdb::DatabaseInstance& database) {
+    duckdb::TableFunction function(kTailFunction, {}, scan_tail, bind_tail, start_tail);
+    function.varargs = duckdb::LogicalType::BIGINT;
+    function.projection_pushdown = true;
+    function.cardinality = [](ClientContext&, const duckdb::FunctionData* data) {
+        idx_t count = 0;
+        for (const auto& [view, end] : data->Cast<TailData>().tails)
+            count += static_cast<idx_t>(view.tail_count);
+        return duckdb::make_uniq<duckdb::NodeStatistics>(count, count);
+    };
+    function.serialize = [](duckdb::Serializer& to,
+                            const duckdb::optional_ptr<duckdb::FunctionData> data,
+                            const duckdb::TableFunction&) {
+        write_table(to, data->Cast<TailData>().table);
+        to.WriteProperty(kArgumentsField, "arguments", data->Cast<TailData>().arguments);
+    };
+    function.deserialize = [](duckdb::Deserializer& from,
+                              duckdb::TableFunction&) -> duckdb::unique_ptr<duckdb::FunctionData> {
+        auto& table = read_table(from).Cast<KeyedTable>();
+        auto arguments = from.ReadProperty<TailEnds>(kArgumentsField, "arguments");
+        return duckdb::make_uniq<TailData>(from.Get<ClientContext&>(), table, std::move(arguments));
+    };
+    add_table_function(database, std::move(function));
+}
+
+}  // namespace dlog::duck

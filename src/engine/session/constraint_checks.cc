@@ -1,0 +1,494 @@
+#include "session/constraint_checks.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include <duckdb/parser/statement/delete_statement.hpp>
+#include <duckdb/parser/statement/merge_into_statement.hpp>
+#include <duckdb/parser/statement/update_statement.hpp>
+#include <duckdb/parser/tableref/basetableref.hpp>
+#include <duckdb/parser/tableref/expressionlistref.hpp>
+
+#include "base/ascii.h"
+#include "base/sql_reader.h"
+#include "ddl/violations.h"
+#include "ddl/syntax.h"
+#include "session/conflict_table.h"
+#include "session/constraint_keys.h"
+#include "duck/errors.h"
+#include "operators/keyed_scan.h"
+#include "duck/missing_entries.h"
+#include "session/retries.h"
+#include "session/session.h"
+#include "tables/table_expressions.h"
+#include "duck/transaction_hooks.h"
+#include "operators/written_rows.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ClientContext;
+using duckdb::StatementType;
+using schema::Constraint;
+using schema::ConstraintKind;
+using schema::KeyAction;
+
+/// Up to so many referenced keys are looked up one by one, without a plan.
+constexpr std::size_t kLookupsMost = 64;
+
+/// A constraint that has to hold for some keys: its table, its name, and whether the keys have
+/// left a referenced table.
+using Check = std::tuple<std::string, std::string, bool>;
+using Checks = std::map<Check, Keys>;
+
+std::string comma_separated(const std::vector<std::string>& parts) {
+    std::string text;
+    for (const std::string& part : parts) text += (text.empty() ? "" : ", ") + part;
+    return text;
+}
+
+std::vector<std::string> all_quoted(std::vector<std::string> names) {
+    for (std::string& name : names) name = ddl::quoted(name);
+    return names;
+}
+
+std::string table_sql(const std::string& name) {
+    return "public." + ddl::quoted(name);
+}
+
+contract::TopicPtr find_topic(ClientContext& context, const std::string& name) {
+    return value_or_raise(log_of(context).find(name));
+}
+
+/// Settings may be written by hand.
+void check_columns(const Constraint& key) {
+    if (key.columns.size() == key.table_columns.size()) return;
+    raise({.sqlstate = "42830",
+           .message = "foreign key \"" + key.name + "\" does not name its referenced columns"});
+}
+
+/// Returns nothing if the table or the constraint is gone. Throws if the user may not know the
+/// table: its constraint holds all the same.
+std::optional<Constraint> find_constraint(ClientContext& context, const std::string& table,
+                                          const std::string& name) {
+    const contract::TopicPtr topic = find_topic(context, table);
+    contract::Log& log = *SessionState::of(context)->log;
+    if (!topic && !value_or_raise(log.may_know(table))) raise(ddl::hidden_reference());
+    const Constraints all = topic ? constraints_of(context, *topic) : nullptr;
+    if (!all) return std::nullopt;
+    const auto found = std::ranges::find_if(*all, [&](const Constraint& each) {
+        return each.name == name && (each.is_unique || each.kind == ConstraintKind::kForeignKey);
+    });
+    if (found == all->end()) return std::nullopt;
+    if (!found->is_unique) check_columns(*found);
+    return *found;
+}
+
+/// Settings may be written by hand. Returns the expression as it may stand in a statement.
+std::string checked_sql(ClientContext& context, const contract::TopicPtr& table,
+                        const std::string& sql) {
+    if (sql.empty()) return "true";
+    context.RunFunctionInTransaction([&] { check_row_expression(context, table, sql); });
+    return '(' + sql + "\n)";
+}
+
+std::vector<std::string> unique_sql(ClientContext& context, const contract::TopicPtr& table,
+                                    const Constraint& unique) {
+    std::vector<std::string> keys = ddl::unique_keys(unique);
+    for (std::size_t i = 0; i < keys.size(); ++i)
+        if (unique.columns[i].empty()) keys[i] = checked_sql(context, table, keys[i]);
+    return keys;
+}
+
+/// Returns the keys that the referenced table lacks, if its index can tell.
+std::optional<Keys> look_up_missing(ClientContext& context, const Constraint& key,
+                                    const Keys& keys) {
+    KeyedTable* const table = find_keyed_table(context, "public", key.table);
+    if (table == nullptr || keys.size() > kLookupsMost) return std::nullopt;
+    std::vector<std::string> columns;
+    for (const std::size_t column : table->key_columns())
+        columns.push_back(table->GetColumn(duckdb::LogicalIndex(column)).Name());
+    if (columns != key.table_columns) return std::nullopt;
+    Keys missing;
+    for (const Key& each : keys) {
+        for (std::size_t i = 0; i < columns.size(); ++i)
+            if (each.at(i).type() != table->GetColumn(columns[i]).Type()) return std::nullopt;
+        const FoundRow found = look_up_row(context, *table, each, {0});
+        if (!found.is_known) return std::nullopt;
+        if (!found.row) missing.push_back(each);
+    }
+    return missing;
+}
+
+Keys find_missing(ClientContext& context, const Constraint& key, const Keys& keys) {
+    std::optional<Keys> missing;
+    context.RunFunctionInTransaction([&] { missing = look_up_missing(context, key, keys); });
+    if (missing) return *std::move(missing);
+    const std::vector<std::string> columns = all_quoted(key.table_columns);
+    return surplus(keys, ask_rows(context, "SELECT " + comma_separated(columns) + " FROM " +
+                                               table_sql(key.table) + " WHERE " +
+                                               is_among(context, columns, keys)));
+}
+
+/// Returns one of the keys that a row of the table refers to; none if no row does.
+Keys find_referring(ClientContext& context, const std::string& table, const Constraint& key,
+                    const Keys& keys) {
+    const std::vector<std::string> columns = all_quoted(key.columns);
+    return ask_rows(context, "SELECT " + comma_separated(columns) + " FROM " + table_sql(table) +
+                                 " WHERE " + is_among(context, columns, keys) + " LIMIT 1");
+}
+
+/// Looks at the tables as they are now, so keys whose changes were taken back do no harm.
+void verify_constraints(ClientContext& context, const Check& check, const Keys& listed) {
+    const auto& [table, name, is_removal] = check;
+    const auto constraint = find_constraint(context, table, name);
+    if (!constraint) return;
+    Keys keys = surplus(listed, {});
+    // The transaction may have given the name to another constraint since.
+    std::erase_if(keys, [&](const Key& key) { return key.size() != constraint->columns.size(); });
+    if (keys.empty()) return;
+    if (constraint->is_unique) {
+        const contract::TopicPtr topic = find_topic(context, table);
+        if (!topic) return;
+        const std::vector<std::string> columns = unique_sql(context, topic, *constraint);
+        const std::string condition = checked_sql(context, topic, constraint->condition);
+        const Keys twice = ask_rows(
+            context, "SELECT " + comma_separated(columns) + " FROM " + table_sql(table) +
+                         " WHERE " + condition + " AND " + is_among(context, columns, keys) +
+                         " GROUP BY " + comma_separated(columns) + " HAVING count(*) > 1 LIMIT 1");
+        if (!twice.empty()) raise(ddl::duplicate_key(*constraint, shown_key(twice[0])));
+        return;
+    }
+    const Keys missing = find_missing(context, *constraint, keys);
+    if (missing.empty()) return;
+    const Keys found = find_referring(context, table, *constraint, missing);
+    if (found.empty()) return;
+    raise((is_removal ? ddl::referenced_key : ddl::missing_key)(table, *constraint,
+                                                                shown_key(found[0])));
+}
+
+void add_keys(Checks& checks, const Check& check, Keys keys) {
+    if (!keys.empty()) std::ranges::move(keys, std::back_inserter(checks[check]));
+}
+
+/// The checks that wait for COMMIT, and what SET CONSTRAINTS has said.
+class Deferred : public TransactionPart, public duckdb::ClientContextState {
+  public:
+    static Deferred& of(DuckSession& session) {
+        const auto state =
+            session.context().registered_state->GetOrCreate<Deferred>("dlog_deferred");
+        if (!std::exchange(state->has_joined_, true))
+            join_transaction(session, {state.get(), [state](TransactionPart*) {}});
+        return *state;
+    }
+
+    [[nodiscard]] bool defers(const Constraint& constraint) const {
+        const auto named = by_name_.find(lower_ascii(constraint.name));
+        return named != by_name_.end() ? named->second : all_.value_or(constraint.is_deferred);
+    }
+    void add(const Check& check, Keys keys) { add_keys(checks_, check, std::move(keys)); }
+    void set(const std::vector<std::string>& names, bool is_deferred) {
+        if (names.empty()) {
+            all_ = is_deferred;
+            by_name_.clear();
+        }
+        for (const std::string& name : names) by_name_[lower_ascii(name)] = is_deferred;
+    }
+    /// The checks stay, since a savepoint may bring back what was mended before this call.
+    void check(DuckSession& session, const std::vector<std::string>& names) const {
+        const CheckingScope scope(session.context(), Checking::kNobody);
+        for (const auto& [check, keys] : checks_) {
+            const auto is_it = [&](const auto& name) {
+                return equal_ignoring_case(name, std::get<1>(check));
+            };
+            if (names.empty() || std::ranges::any_of(names, is_it))
+                verify_constraints(session.context(), check, keys);
+        }
+    }
+
+    void before_commit(DuckSession& session) override { check(session, {}); }
+    void end() override {
+        checks_.clear();
+        set({}, false);
+        all_.reset();
+        has_joined_ = false;
+    }
+
+  private:
+    Checks checks_;
+    std::optional<bool> all_;
+    std::map<std::string, bool> by_name_;
+    bool has_joined_ = false;
+};
+
+/// Does what follows one statement.
+class Checker {
+  public:
+    explicit Checker(DuckSession& session) : session_(session), context_(session.context()) {}
+
+    /// The actions of foreign keys write more rows, which `take_written` then has.
+    void look_at(const WrittenRows& rows) {
+        for (const Constraint& constraint : *rows.constraints) {
+            if (constraint.is_unique) look_at_unique(rows, constraint);
+            if (constraint.kind == ConstraintKind::kCheck) check_condition(rows, constraint);
+            if (constraint.kind == ConstraintKind::kForeignKey)
+                look_at_references(rows, constraint);
+            if (constraint.kind == ConstraintKind::kReferencedBy) look_at_removed(rows, constraint);
+        }
+    }
+
+    void verify_all() const {
+        for (const auto& [check, keys] : checks_) verify_constraints(context_, check, keys);
+    }
+
+  private:
+    void add(const Check& check, const Constraint& constraint, Keys keys, bool may_wait = true) {
+        if (may_wait && constraint.is_deferrable && Deferred::of(session_).defers(constraint))
+            return Deferred::of(session_).add(check, std::move(keys));
+        add_keys(checks_, check, std::move(keys));
+    }
+
+    /// Returns what stands behind FROM to read the rows by their table's name.
+    std::string offered(const WrittenRows& written, const RowsPtr& rows) const {
+        offer_rows(context_, written.names, rows, written.topic);
+        return std::string(kOfferedRows) + " AS " + ddl::quoted(written.topic->name);
+    }
+
+    void check_condition(const WrittenRows& rows, const Constraint& check) const {
+        if (!rows.after) return;
+        const Keys failed =
+            ask_rows(context_, "SELECT * FROM " + offered(rows, rows.after) + " WHERE NOT " +
+                                   checked_sql(context_, rows.topic, check.condition) + " LIMIT 1");
+        if (!failed.empty())
+            raise(ddl::failed_check(rows.topic->name, check, shown_key(failed[0])));
+    }
+
+    Keys unique_keys(const WrittenRows& written, const RowsPtr& rows,
+                     const Constraint& unique) const {
+        if (!rows) return {};
+        const bool is_plain =
+            unique.condition.empty() && std::ranges::count(unique.columns, "") == 0;
+        Keys keys =
+            is_plain ? keys_in(rows, written.names, unique.columns)
+                     : ask_rows(context_,
+                                "SELECT " +
+                                    comma_separated(unique_sql(context_, written.topic, unique)) +
+                                    " FROM " + offered(written, rows) + " WHERE " +
+                                    checked_sql(context_, written.topic, unique.condition));
+        if (!unique.has_equal_nulls) std::erase_if(keys, has_null);
+        return keys;
+    }
+
+    void look_at_unique(const WrittenRows& rows, const Constraint& unique) {
+        const Keys before = unique_keys(rows, rows.before, unique);
+        const Keys after = unique_keys(rows, rows.after, unique);
+        Keys added = surplus(after, before);
+        // While the check is deferred, another row may still have a key that this one loses.
+        claim_keys(context_, rows.topic->name, unique.name, added,
+                   unique.is_deferrable ? Keys() : surplus(before, after));
+        add({rows.topic->name, unique.name, false}, unique, std::move(added));
+    }
+
+    /// Gives the keys the types of the referenced columns. Throws for one that these cannot hold.
+    void cast_keys(const std::string& table, const Constraint& key, Keys& keys) const {
+        const contract::TopicPtr referenced = find_topic(context_, key.table);
+        if (!referenced)
+            explain_missing(*session_.state().log,
+                            duckdb::EntryLookupInfo(duckdb::CatalogType::TABLE_ENTRY, key.table));
+        // Otherwise anybody could learn from a table's rows which keys its writers may read.
+        const Constraints lines = constraints_of(context_, *referenced);
+        const Constraint line{
+            .name = key.name, .kind = ConstraintKind::kReferencedBy, .table = table};
+        if (!lines || std::ranges::count(*lines, line) == 0)
+            raise({.sqlstate = "55000",
+                   .message = "table " + ddl::quoted(key.table) +
+                              " does not know of the foreign key " + ddl::quoted(key.name),
+                   .hint = "Drop the constraint, and add it again by ALTER TABLE."});
+        for (std::size_t i = 0; i < key.table_columns.size(); ++i) {
+            const contract::Field* const field = referenced->find_field(key.table_columns[i]);
+            if (field == nullptr) raise(ddl::missing_key(table, key, shown_key(keys[0])));
+            duckdb::LogicalType type;
+            context_.RunFunctionInTransaction([&] { type = type_of(context_, *field); });
+            for (Key& each : keys) {
+                duckdb::Value cast;
+                std::string reason;
+                if (!each[i].DefaultTryCastAs(type, cast, &reason) || cast != each[i])
+                    raise(ddl::missing_key(table, key, shown_key(each)));
+                each[i] = std::move(cast);
+            }
+        }
+    }
+
+    void look_at_references(const WrittenRows& rows, const Constraint& key) {
+        Keys added = surplus(keys_in(rows.after, rows.names, key.columns),
+                             keys_in(rows.before, rows.names, key.columns));
+        std::erase_if(added, has_null);
+        if (added.empty()) return;
+        check_columns(key);
+        cast_keys(rows.topic->name, key, added);
+        claim_references(context_, rows.topic->name, key, added);
+        add({rows.topic->name, key.name, false}, key, std::move(added));
+    }
+
+    void look_at_removed(const WrittenRows& rows, const Constraint& line) {
+        if (!rows.before) return;
+        const auto key = find_constraint(context_, line.table, line.name);
+        if (!key || key->is_unique || key->table != rows.topic->name) return;
+        const Keys before = keys_in(rows.before, rows.names, key->table_columns);
+        const Keys after = keys_in(rows.after, rows.names, key->table_columns);
+        Keys removed;
+        Keys moves;  // each has the old values, then the new ones
+        for (std::size_t i = 0; i < before.size(); ++i) {
+            if (has_null(before[i]) || (rows.after && key_text(before[i]) == key_text(after.at(i))))
+                continue;
+            removed.push_back(before[i]);
+            if (rows.after)
+                std::ranges::copy(after[i], back_inserter(moves.emplace_back(before[i])));
+        }
+        if (removed.empty()) return;
+        claim_referenced(context_, line.table, *key, removed);
+        if (checking_of(context_) == Checking::kClaimed) return;
+        const KeyAction action = rows.after ? key->on_update : key->on_delete;
+        act(line.table, *key, action, removed, moves);
+        add({line.table, key->name, true}, *key, std::move(removed),
+            action != KeyAction::kRestrict);
+    }
+
+    void act(const std::string& table, const Constraint& key, KeyAction action, const Keys& removed,
+             const Keys& moves) const {
+        if (action == KeyAction::kNoAction || action == KeyAction::kRestrict) return;
+        // A log refuses each change, also one of no rows.
+        if (!find_topic(context_, table)->is_keyed() &&
+            find_referring(context_, table, key, removed).empty())
+            return;
+        const std::vector<std::string> columns = all_quoted(key.columns);
+        const bool is_moved = action == KeyAction::kCascade && !moves.empty();
+        std::vector<std::string> assignments;
+        std::string pairs;
+        for (std::size_t i = 0; i < columns.size(); ++i) {
+            const std::string value = is_moved ? "dlog_" + std::to_string(columns.size() + i)
+                                      : action == KeyAction::kSetNull ? "NULL"
+                                                                      : "DEFAULT";
+            assignments.push_back(columns[i] + " = " + value);
+            pairs += (i == 0 ? "" : " AND ") + columns[i] + " = dlog_" + std::to_string(i);
+        }
+        const std::string update =
+            "UPDATE " + table_sql(table) + " SET " + comma_separated(assignments);
+        if (is_moved) {
+            offer_keys(context_, moves);
+            ask_rows(context_, update + " FROM " + kOfferedRows + " WHERE " + pairs);
+            return;
+        }
+        const std::string change =
+            action == KeyAction::kCascade ? "DELETE FROM " + table_sql(table) : update;
+        ask_rows(context_, change + " WHERE " + is_among(context_, columns, removed));
+    }
+
+    DuckSession& session_;
+    ClientContext& context_;
+    Checks checks_;
+};
+
+/// Whether the statement gives the column another value than DEFAULT.
+bool gives_value(const duckdb::SQLStatement& statement, const WrittenRows& rows,
+                 const std::string& column) {
+    const auto is_column = [&](const std::string& name) {
+        return equal_ignoring_case(name, column);
+    };
+    const auto is_given = [](const duckdb::unique_ptr<duckdb::ParsedExpression>& value) {
+        return value->GetExpressionClass() != duckdb::ExpressionClass::DEFAULT;
+    };
+    if (statement.type == StatementType::UPDATE_STATEMENT) {
+        const auto& set = *statement.Cast<duckdb::UpdateStatement>().set_info;
+        const auto place = std::ranges::find_if(set.columns, is_column) - set.columns.begin();
+        return std::cmp_less(place, set.columns.size()) && is_given(set.expressions.begin()[place]);
+    }
+    if (statement.type != StatementType::INSERT_STATEMENT) return false;
+    const auto& insert = statement.Cast<duckdb::InsertStatement>();
+    if (insert.default_values) return false;
+    const std::vector<std::string>& names = insert.columns.empty() ? rows.names : insert.columns;
+    const auto place =
+        static_cast<std::size_t>(std::ranges::find_if(names, is_column) - names.begin());
+    const auto list = insert.GetValuesList();
+    if (place == names.size() || !list) return place < names.size();
+    return std::ranges::any_of(list->values, [&](const auto& values) {
+        return place < values.size() && is_given(values[place]);
+    });
+}
+
+void check_identities(const duckdb::SQLStatement& statement, const std::string& text,
+                      const WrittenRows& rows) {
+    for (const Constraint& line : *rows.constraints) {
+        if (!line.is_always || !gives_value(statement, rows, line.columns.at(0))) continue;
+        // DuckDB's parser takes these words, and forgets them.
+        for (SqlReader reader(text); !reader.is_at_end(); reader.skip())
+            if (reader.take({"overriding", "system", "value"})) return;
+        const std::string column = ddl::quoted(line.columns[0]);
+        const bool is_insert = statement.type == StatementType::INSERT_STATEMENT;
+        raise({.sqlstate = "428C9",
+               .message = is_insert ? "cannot insert a non-DEFAULT value into column " + column
+                                    : "column " + column + " can only be updated to DEFAULT",
+               .detail = "Column " + column + " is an identity column defined as GENERATED ALWAYS.",
+               .hint = is_insert ? "Use OVERRIDING SYSTEM VALUE to override." : ""});
+    }
+}
+
+/// The name of the table that the statement writes; empty if it is none that writes rows.
+std::string written_table_name(const duckdb::SQLStatement& statement) {
+    const auto name_of = [](const duckdb::TableRef& table) {
+        const bool is_named = table.type == duckdb::TableReferenceType::BASE_TABLE;
+        return is_named ? table.Cast<duckdb::BaseTableRef>().table_name : "";
+    };
+    switch (statement.type) {
+        case StatementType::INSERT_STATEMENT:
+            return statement.Cast<duckdb::InsertStatement>().table;
+        case StatementType::UPDATE_STATEMENT:
+            return name_of(*statement.Cast<duckdb::UpdateStatement>().table);
+        case StatementType::DELETE_STATEMENT:
+            return name_of(*statement.Cast<duckdb::DeleteStatement>().table);
+        case StatementType::MERGE_INTO_STATEMENT:
+            return name_of(*statement.Cast<duckdb::MergeIntoStatement>().target);
+        default:
+            return {};
+    }
+}
+
+}  // namespace
+
+void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
+                   const std::string& text, const std::function<void()>& write) {
+    ClientContext& context = session.context();
+    const std::string target = written_table_name(statement);
+    if (target.empty() || checking_of(context) == Checking::kWaived) return write();
+    // Most tables have no constraints, and their statements need no BEGIN and COMMIT.
+    if (session.transaction() == contract::TransactionState::kNone) {
+        const contract::TopicPtr topic = value_or_raise(session.state().log->find(target));
+        if (!topic || !constraints_of(context, *topic)) return write();
+    }
+    run_in_transaction(session, [&] {
+        const CheckingScope scope(context, std::max(checking_of(context), Checking::kAfterward));
+        write();
+        Checker checker(session);
+        auto rows = take_written(context);
+        if (rows) check_identities(statement, text, *rows);
+        for (; rows; rows = take_written(context)) checker.look_at(*rows);
+        checker.verify_all();
+    });
+}
+
+void defer_constraints(DuckSession& session, const std::vector<std::string>& names,
+                       bool is_deferred) {
+    Deferred& deferred = Deferred::of(session);
+    deferred.set(names, is_deferred);
+    if (!is_deferred) deferred.check(session, names);
+}
+
+void check_deferred(DuckSession& session) {
+    Deferred::of(session).check(session, {});
+}
+
+}  // namespace dlog::duck

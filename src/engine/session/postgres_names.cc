@@ -1,0 +1,431 @@
+#include "session/postgres_names.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include <duckdb/parser/expression/list.hpp>
+#include <duckdb/parser/keyword_helper.hpp>
+#include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/parser/query_node/select_node.hpp>
+#include <duckdb/parser/statement/copy_statement.hpp>
+#include <duckdb/parser/statement/delete_statement.hpp>
+#include <duckdb/parser/statement/explain_statement.hpp>
+#include <duckdb/parser/statement/insert_statement.hpp>
+#include <duckdb/parser/statement/merge_into_statement.hpp>
+#include <duckdb/parser/statement/prepare_statement.hpp>
+#include <duckdb/parser/statement/update_statement.hpp>
+#include <duckdb/parser/tableref/emptytableref.hpp>
+#include <duckdb/parser/tableref/joinref.hpp>
+#include <duckdb/parser/tableref/subqueryref.hpp>
+#include <duckdb/parser/tableref/table_function_ref.hpp>
+
+#include "base/ascii.h"
+#include "base/sql_lexer.h"
+#include "duck/errors.h"
+#include "translate/operand_types.h"
+#include "syscatalog/pg_catalog.h"
+#include "operators/ctid.h"
+#include "syscatalog/session_catalog.h"
+#include "duck/sql_trees.h"
+#include "duck/statement_walk.h"
+#include "tables/transaction.h"
+#include "pgcatalog/facts.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ExpressionClass;
+using duckdb::ExpressionType;
+using duckdb::FunctionExpression;
+using duckdb::ParsedExpression;
+using duckdb::TableReferenceType;
+
+// ---- Words
+
+/// Each try parses the statement again, up to its next error.
+constexpr std::size_t kTriesMost = 400;
+constexpr std::size_t kTriedBytesMost = std::size_t{16} << 20;
+
+struct SyntaxError {
+    duckdb::ErrorData error;
+    std::size_t place = 0;
+};
+
+std::optional<SyntaxError> try_to_parse(duckdb::Parser& parser, const std::string& text) {
+    parser.statements.clear();
+    try {
+        parser.ParseQuery(text);
+        return std::nullopt;
+    } catch (const duckdb::ParserException& thrown) {
+        SyntaxError failure{.error = duckdb::ErrorData(thrown), .place = text.size()};
+        const auto& details = failure.error.ExtraInfo();
+        if (!failure.error.RawMessage().starts_with("syntax error")) throw;
+        if (const auto place = details.find("position"); place != details.end())
+            std::from_chars(place->second.data(), place->second.data() + place->second.size(),
+                            failure.place);
+        return failure;
+    }
+}
+
+bool is_free_word(const SqlToken& token) {
+    if (token.kind != SqlToken::Kind::kWord) return false;
+    const std::string word = token.value();
+    if (!duckdb::KeywordHelper::IsKeyword(word)) return false;
+    const auto fact = pgcatalog::find_fact("keywords", "word", word);
+    return !fact || (*fact)["catcode"].text() == "U" || (*fact)["catcode"].text() == "C";
+}
+
+/// The token at a place, and the one before it: DuckDB may take that for the name of a function.
+std::array<SqlToken, 2> tokens_at(std::string_view text, std::size_t place) {
+    SqlLexer lexer(text);
+    std::array<SqlToken, 2> tokens = {lexer.next(), SqlToken()};
+    while (tokens[0].kind != SqlToken::Kind::kEnd &&
+           tokens[0].text.data() < text.data() + std::min(place, text.size()))
+        tokens = {lexer.next(), tokens[0]};
+    return tokens;
+}
+
+// ---- Parts of statements
+
+bool is_schema(const std::string& name) {
+    constexpr std::array<std::string_view, 5> kSchemas = {
+        "public", "pg_catalog", "information_schema", "pg_temp", "pg_temp_1"};
+    return std::ranges::any_of(kSchemas,
+                               [&](auto schema) { return equal_ignoring_case(name, schema); });
+}
+
+/// There is one schema of tables, and functions are found without theirs.
+void leave_out_schema(ParsedExpression& expression) {
+    if (expression.GetExpressionClass() == ExpressionClass::FUNCTION) {
+        auto& function = expression.Cast<FunctionExpression>();
+        if (function.catalog.empty() && is_schema(function.schema)) function.schema.clear();
+    } else if (expression.GetExpressionClass() == ExpressionClass::COLUMN_REF) {
+        auto& names = expression.Cast<duckdb::ColumnRefExpression>().column_names;
+        const std::size_t place = names.size() > 3 && names[0] == pgcatalog::kDatabase ? 1 : 0;
+        if (names.size() > 2 && is_schema(names[place]))
+            names.erase(names.begin(), names.begin() + static_cast<std::ptrdiff_t>(place) + 1);
+    }
+}
+
+/// DuckDB makes a subquery of `x = ANY (list)`, which an outer join cannot have if it reads both
+/// sides.
+void write_any_as_call(ExpressionTree& expression) {
+    ExpressionTree* const list = list_of_any(*expression);
+    if (list == nullptr) return;
+    auto& any = expression->Cast<duckdb::SubqueryExpression>();
+    bool has_column = false;
+    duckdb::ParsedExpressionIterator::VisitExpressionClass(
+        **list, ExpressionClass::COLUMN_REF, [&](const ParsedExpression&) { has_column = true; });
+    // A list of parameters or literals has yet to get its type.
+    if (!has_column || any.comparison_type != ExpressionType::COMPARE_EQUAL) return;
+    auto call = call_of("dlog_any", std::move(any.child), std::move(*list));
+    call->SetAlias(any.GetAlias());
+    expression = std::move(call);
+}
+
+/// Returns 1 if the expression is a column with vectors, as an expression. Null if it is no column.
+ExpressionTree vector_shift(const ParsedExpression& list) {
+    if (list.GetExpressionClass() == ExpressionClass::CAST)
+        return vector_shift(*list.Cast<duckdb::CastExpression>().child);
+    if (list.GetExpressionClass() != ExpressionClass::COLUMN_REF) return nullptr;
+    return call_of("dlog_is_vector", list.Copy());
+}
+
+void shift_subscripts(duckdb::OperatorExpression& subscript) {
+    for (std::size_t i = 1; i < std::min<std::size_t>(subscript.children.size(), 3); ++i) {
+        ExpressionTree& place = subscript.children[i];
+        // The name of a member, or a bound of a slice that is left out.
+        if (place->GetExpressionClass() == ExpressionClass::CONSTANT &&
+            !place->Cast<duckdb::ConstantExpression>().value.type().IsIntegral())
+            continue;
+        if (auto shift = vector_shift(*subscript.children[0]))
+            place = call_of("+", std::move(place), std::move(shift));
+    }
+}
+
+void count_vectors_from_zero(ExpressionTree& expression) {
+    const ExpressionType type = expression->GetExpressionType();
+    if (type == ExpressionType::ARRAY_EXTRACT || type == ExpressionType::ARRAY_SLICE)
+        return shift_subscripts(expression->Cast<duckdb::OperatorExpression>());
+    if (expression->GetExpressionClass() != ExpressionClass::FUNCTION) return;
+    constexpr std::array<std::string_view, 4> kSubscriptFunctions = {
+        "array_lower", "array_upper", "array_position", "generate_subscripts"};
+    const auto& function = expression->Cast<FunctionExpression>();
+    if (function.children.empty() ||
+        std::ranges::count(kSubscriptFunctions, function.function_name) == 0)
+        return;
+    auto shift = vector_shift(*function.children[0]);
+    if (!shift) return;
+    const std::string alias = function.GetAlias();
+    expression->ClearAlias();
+    expression = call_of("-", std::move(expression), std::move(shift));
+    expression->SetAlias(alias);
+}
+
+TableTree subquery_of(duckdb::vector<ExpressionTree> outputs, TableTree from) {
+    auto select = duckdb::make_uniq<duckdb::SelectNode>();
+    select->select_list = std::move(outputs);
+    select->from_table = std::move(from);
+    auto statement = duckdb::make_uniq<duckdb::SelectStatement>();
+    statement->node = std::move(select);
+    return duckdb::make_uniq<duckdb::SubqueryRef>(std::move(statement));
+}
+
+/// Puts `rows` in the place of a function, with its names, and its ordinality if it has one.
+TableTree in_place_of(const duckdb::TableFunctionRef& function, TableTree rows) {
+    if (function.with_ordinality == duckdb::OrdinalityType::WITH_ORDINALITY)
+        rows = subquery_of(
+            duckdb::Parser::ParseExpressionList("*, row_number() OVER () AS ordinality"),
+            std::move(rows));
+    rows->alias = function.alias;
+    rows->column_name_alias = function.column_name_alias;
+    return rows;
+}
+
+/// Writes `(SELECT f(x))` for `f(x)`, and `(SELECT unnest(a), unnest(b))` for `unnest(a, b)`.
+TableTree as_subquery(duckdb::TableFunctionRef& ref) {
+    auto& function = ref.function->Cast<FunctionExpression>();
+    const std::string name = function.function_name;
+    duckdb::vector<ExpressionTree> outputs;
+    if (name == "unnest") {
+        for (ExpressionTree& list : function.children)
+            outputs.push_back(call_of("unnest", std::move(list)));
+    } else {
+        outputs.push_back(std::move(ref.function));
+    }
+    for (ExpressionTree& output : outputs) output->SetAlias(outputs.size() == 1 ? ref.alias : name);
+    return in_place_of(ref,
+                       subquery_of(std::move(outputs), duckdb::make_uniq<duckdb::EmptyTableRef>()));
+}
+
+/// `array_agg(attname)` is a `name[]`. Drivers for Node.js leave that a text, and Sequelize counts
+/// on it. Within a statement names are plain texts, so only the outermost outputs get the type.
+void type_lists_of_names(duckdb::SQLStatement& statement,
+                         const duckdb::case_insensitive_set_t& name_columns) {
+    if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return;
+    duckdb::QueryNode& query = *statement.Cast<duckdb::SelectStatement>().node;
+    if (query.type != duckdb::QueryNodeType::SELECT_NODE) return;
+    duckdb::LogicalType name = duckdb::LogicalType::VARCHAR;
+    name.SetAlias("name");
+    for (ExpressionTree& output : query.Cast<duckdb::SelectNode>().select_list) {
+        if (output->GetExpressionClass() != ExpressionClass::FUNCTION) continue;
+        const auto& call = output->Cast<FunctionExpression>();
+        if (call.function_name != "array_agg" || call.children.size() != 1 ||
+            call.children[0]->GetExpressionClass() != ExpressionClass::COLUMN_REF ||
+            !name_columns.contains(
+                call.children[0]->Cast<duckdb::ColumnRefExpression>().GetColumnName()))
+            continue;
+        const std::string alias = call.HasAlias() ? call.GetAlias() : call.function_name;
+        output->ClearAlias();
+        output = duckdb::make_uniq<duckdb::CastExpression>(duckdb::LogicalType::LIST(name),
+                                                           std::move(output));
+        output->SetAlias(alias);
+    }
+}
+
+/// `StatementWalk` does not visit this table. Returns an empty name if there is none.
+std::string target_table_name(const duckdb::SQLStatement& statement) {
+    const auto name_of = [](const TableTree& table) {
+        const bool is_base = table->type == TableReferenceType::BASE_TABLE;
+        return is_base ? table->Cast<duckdb::BaseTableRef>().table_name : "";
+    };
+    switch (statement.type) {
+        case duckdb::StatementType::INSERT_STATEMENT:
+            return statement.Cast<duckdb::InsertStatement>().table;
+        case duckdb::StatementType::UPDATE_STATEMENT:
+            return name_of(statement.Cast<duckdb::UpdateStatement>().table);
+        case duckdb::StatementType::DELETE_STATEMENT:
+            return name_of(statement.Cast<duckdb::DeleteStatement>().table);
+        case duckdb::StatementType::MERGE_INTO_STATEMENT:
+            return name_of(statement.Cast<duckdb::MergeIntoStatement>().target);
+        case duckdb::StatementType::COPY_STATEMENT:
+            return statement.Cast<duckdb::CopyStatement>().info->table;
+        case duckdb::StatementType::EXPLAIN_STATEMENT:
+            return target_table_name(*statement.Cast<duckdb::ExplainStatement>().stmt);
+        case duckdb::StatementType::PREPARE_STATEMENT:
+            return target_table_name(*statement.Cast<duckdb::PrepareStatement>().statement);
+        default:
+            return "";
+    }
+}
+
+/// The identifier in `query_table(Orders)` or `histogram(Orders, n)`. Empty for other functions.
+std::string table_identifier(const duckdb::TableFunctionRef& ref) {
+    if (ref.function->GetExpressionClass() != ExpressionClass::FUNCTION) return "";
+    const auto& call = ref.function->Cast<FunctionExpression>();
+    const std::string name = lower_ascii(call.function_name);
+    if ((name != "query_table" && !name.starts_with("histogram")) || call.children.empty() ||
+        call.children[0]->GetExpressionClass() != ExpressionClass::COLUMN_REF)
+        return "";
+    return call.children[0]->Cast<duckdb::ColumnRefExpression>().GetColumnName();
+}
+
+class Resolver {
+  public:
+    explicit Resolver(duckdb::ClientContext& context) : context_(context) {}
+
+    void resolve(duckdb::SQLStatement& statement) {
+        walk_.at_expression = [this](ExpressionTree& expression) {
+            leave_out_schema(*expression);
+            has_row_places_ |= is_row_place(*expression);
+        };
+        walk_.at_table = [this](TableTree& table) {
+            if (table->type == TableReferenceType::BASE_TABLE)
+                resolve_table(table);
+            else if (table->type == TableReferenceType::TABLE_FUNCTION)
+                resolve_function(table);
+            else if (table->type == TableReferenceType::JOIN)
+                resolve_join(table->Cast<duckdb::JoinRef>());
+        };
+        walk_.visit(statement);
+        if (has_row_places_)
+            in_transaction(context_, [&] { write_row_places(context_, statement); });
+        if (!name_columns_.empty()) type_lists_of_names(statement, name_columns_);
+        if (!has_vectors_) return;
+        StatementWalk walk;
+        walk.at_expression = count_vectors_from_zero;
+        walk.visit(statement);
+    }
+
+  private:
+    void resolve_table(TableTree& ref) {
+        auto& table = ref->Cast<duckdb::BaseTableRef>();
+        const std::string schema = lower_ascii(table.schema_name);
+        if (schema.starts_with("pg_temp") && is_schema(schema)) table.schema_name = TEMP_CATALOG;
+        if (!(schema.empty() || schema == "pg_catalog" || schema == "information_schema") ||
+            !(table.catalog_name.empty() || table.catalog_name == pgcatalog::kDatabase) ||
+            table.at_clause || walk_.is_of_with(table))
+            return;
+        const auto* const relation = pgcatalog::find_system_relation(
+            schema.empty() ? "pg_catalog" : schema, table.table_name);
+        if (relation == nullptr) return;
+        table.catalog_name.clear();
+        has_vectors_ = true;
+        for (const pgcatalog::Attribute& column : relation->columns)
+            if (column.type.oid == pgcatalog::kName) name_columns_.insert(column.name);
+        TableTree scan = scan_of(*relation);
+        if (!scan) return;
+        scan->alias = table.alias.empty() ? table.table_name : table.alias;
+        scan->column_name_alias = table.column_name_alias;
+        scan->sample = std::move(table.sample);
+        ref = std::move(scan);
+    }
+
+    /// Returns INVALID if there is none. Macros are among the functions.
+    duckdb::CatalogType find_function(duckdb::CatalogType type, const std::string& name) {
+        auto found = duckdb::CatalogType::INVALID;
+        in_transaction(context_, [&] {
+            if (const auto entry =
+                    duckdb::Catalog::GetEntry(context_, INVALID_CATALOG, INVALID_SCHEMA,
+                                              {type, name}, duckdb::OnEntryNotFound::RETURN_NULL))
+                found = entry->type;
+        });
+        return found;
+    }
+
+    void resolve_function(TableTree& table) {
+        auto& ref = table->Cast<duckdb::TableFunctionRef>();
+        if (ref.function->GetExpressionClass() != ExpressionClass::FUNCTION) return;
+        leave_out_schema(*ref.function);
+        const auto& function = ref.function->Cast<FunctionExpression>();
+        const std::string& name = function.function_name;
+        if (!function.schema.empty()) return;
+        const bool is_of_lists = name == "unnest" && function.children.size() > 1 &&
+                                 std::ranges::none_of(function.children, [](const auto& list) {
+                                     return list->HasAlias();
+                                 });
+        // DuckDB gives a macro's table no name, and no ordinality.
+        if (ref.alias.empty()) ref.alias = name;
+        using enum duckdb::CatalogType;
+        const duckdb::CatalogType kind = find_function(TABLE_FUNCTION_ENTRY, name);
+        if (is_of_lists ||
+            (kind == INVALID && find_function(SCALAR_FUNCTION_ENTRY, name) != INVALID)) {
+            table = as_subquery(ref);
+        } else if (kind == TABLE_MACRO_ENTRY &&
+                   ref.with_ordinality == duckdb::OrdinalityType::WITH_ORDINALITY) {
+            auto macro = duckdb::make_uniq<duckdb::TableFunctionRef>();
+            macro->function = std::move(ref.function);
+            table = in_place_of(ref, std::move(macro));
+        }
+    }
+
+    static void resolve_join(duckdb::JoinRef& join) {
+        if (join.type == duckdb::JoinType::INNER) return;
+        StatementWalk walk;
+        walk.at_expression = write_any_as_call;
+        walk.visit(join.condition);
+    }
+
+    duckdb::ClientContext& context_;
+    StatementWalk walk_;
+    /// The columns of the type `name` in those tables of the catalog that the statement reads.
+    duckdb::case_insensitive_set_t name_columns_;
+    bool has_vectors_ = false;
+    bool has_row_places_ = false;
+};
+
+}  // namespace
+
+void parse_with_free_words(duckdb::Parser& parser, const std::string& text) {
+    auto failure = try_to_parse(parser, text);
+    if (!failure) return;
+    std::string mended = text;
+    const std::size_t tries_most = std::min(kTriesMost, 1 + kTriedBytesMost / (text.size() + 1));
+    for (std::size_t tries = 0; failure && tries < tries_most; ++tries) {
+        bool has_moved_on = false;
+        for (const SqlToken& token : tokens_at(mended, failure->place)) {
+            if (!is_free_word(token)) continue;
+            std::string tried = mended;
+            tried.replace(token.text.data() - mended.data(), token.text.size(),
+                          '"' + token.value() + '"');
+            auto next = try_to_parse(parser, tried);
+            // The quotes move what follows by two bytes.
+            has_moved_on = !next || next->place > failure->place + 2;
+            if (!has_moved_on) continue;
+            mended = std::move(tried);
+            failure = std::move(next);
+            break;
+        }
+        if (!has_moved_on) break;
+    }
+    if (failure) failure->error.Throw();
+}
+
+void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
+                      std::string_view text) {
+    std::set<std::string, std::less<>> names = {target_table_name(statement)};
+    StatementWalk walk;
+    walk.at_table = [&](const TableTree& ref) {
+        if (ref->type == TableReferenceType::TABLE_FUNCTION)
+            names.insert(table_identifier(ref->Cast<duckdb::TableFunctionRef>()));
+        if (ref->type != TableReferenceType::BASE_TABLE) return;
+        const auto& table = ref->Cast<duckdb::BaseTableRef>();
+        if (!walk.is_of_with(table)) names.insert(table.table_name);
+    };
+    walk.visit(statement);
+    std::erase_if(names, [](const std::string& name) { return name == lower_ascii(name); });
+    const auto exists = [&](const std::string& name) {
+        const contract::TopicPtr topic = value_or_raise(log_of(context).find(name));
+        return topic != nullptr && topic->name == name;
+    };
+    SqlLexer lexer(text);
+    while (!names.empty()) {
+        const SqlToken token = lexer.next();
+        if (token.kind == SqlToken::Kind::kEnd) return;
+        const std::string name(token.text);
+        if (names.erase(name) == 0 || !exists(name) || !exists(lower_ascii(name))) continue;
+        raise({.sqlstate = "42P09",
+               .message = "table reference " + name + " is ambiguous",
+               .hint = "Write \"" + name + "\" or " + lower_ascii(name) + ": both topics exist."});
+    }
+}
+
+void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
+    Resolver(context).resolve(statement);
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,441 @@
+#include "session/sequences.h"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <utility>
+
+#include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
+#include <duckdb/planner/expression/bound_function_expression.hpp>
+
+#include "ddl/sequences.h"
+#include "ddl/syntax.h"
+#include "tables/catalog.h"
+#include "duck/errors.h"
+#include "types/json_document.h"
+#include "duck/missing_entries.h"
+#include "session/retries.h"
+#include "tables/scan_plan.h"
+#include "tables/transaction.h"
+#include "duck/vectors.h"
+
+namespace dlog::duck {
+namespace {
+
+using ddl::SequenceValue;
+using duckdb::ClientContext;
+using duckdb::LogicalType;
+using contract::TopicPtr;
+using schema::Sequence;
+
+/// Marks the records of reservations. Any other record has set the value, and voids all ranges.
+constexpr std::string_view kReservedHeader = "dlog-reserved";
+/// A range has a 16th of the values that the engine has handed out without a pause, up to 4,096.
+/// So a sequence in slow use has no gaps, and one in fast use few records.
+constexpr std::int64_t kRangeShare = 16;
+constexpr std::int64_t kRangeMost = 4096;
+constexpr std::int64_t kPauseMs = 1000;
+/// The most sequences that an engine keeps ranges of, and that a session has or remembers.
+constexpr std::size_t kSequencesMost = 10'000;
+
+std::string sequence_json(SequenceValue value) {
+    return R"({"last_value":)" + std::to_string(value.last) + R"(,"log_cnt":0,"is_called":)" +
+           (value.is_called ? "true" : "false") + R"(,"id":1})";
+}
+
+SequenceValue parse_sequence_value(std::string_view json, const contract::Topic& topic) {
+    using namespace duckdb_yyjson;  // NOLINT(google-build-using-namespace)
+    JsonReader reader;
+    yyjson_read_err error;
+    const JsonDocument document = reader.read(json, error, YYJSON_READ_NUMBER_AS_RAW);
+    yyjson_val* const row = document ? yyjson_doc_get_root(document.get()) : nullptr;
+    yyjson_val* const last = yyjson_obj_get(row, "last_value");
+    // SQL writes long numbers as strings.
+    const char* const digits = yyjson_is_raw(last) ? yyjson_get_raw(last) : yyjson_get_str(last);
+    SequenceValue value{.is_called = yyjson_get_bool(yyjson_obj_get(row, "is_called"))};
+    if (digits == nullptr ||
+        std::from_chars(digits, digits + yyjson_get_len(last), value.last).ec != std::errc())
+        raise({.sqlstate = "55000",
+               .message = "the last record of sequence \"" + topic.name + "\" has no last_value",
+               .hint = "ALTER SEQUENCE ... RESTART WITH gives it one."});
+    return value;
+}
+
+/// What an engine knows of a sequence's topic, and the values that it may still hand out.
+struct Reservation {
+    std::mutex mutex;
+    std::int64_t end = 0;  ///< of the records that were read
+    std::int64_t offset = contract::kNoRecord;
+    std::string record;  ///< the value at `offset`
+
+    Sequence sequence;  ///< for which `values` were reserved
+    ddl::SequenceRange values;
+    std::int64_t handed = 0;  ///< since the last pause
+    std::int64_t used_ms = 0;
+
+    /// Reads the newest record. A statement sees each `setval` that was answered before it began.
+    void catch_up(contract::Log& log, const TopicPtr& topic) {
+        const contract::OffsetRange range = value_or_raise(log.ranges({&topic, 1})).at(0).at(0);
+        if (range.end == end) return;
+        if (range.end < end) {
+            end = 0;
+            offset = contract::kNoRecord;
+        }
+        const std::int64_t known = std::max(end, range.first);
+        std::int64_t reservations = 0;
+        // Markers of transactions and other keys may stand at the end.
+        for (std::int64_t first = range.end, count = 16; offset < first && first > known;
+             count *= 4) {
+            first = std::max(known, range.end - count);
+            reservations = read(*log.read({topic, 0, range.part(first, range.end), true}));
+        }
+        if (reservations != range.end - end) values = {};
+        end = range.end;
+    }
+
+    /// Returns the number of reservations among the records.
+    std::int64_t read(contract::Cursor& cursor) {
+        std::int64_t reservations = 0;
+        while (const contract::RecordsPtr records = value_or_raise(cursor.next())) {
+            for (const contract::Record& each : records->all()) {
+                if (each.key != ddl::kSequenceKey) continue;
+                offset = each.offset;
+                record = each.value;
+                reservations +=
+                    std::ranges::count(each.headers, kReservedHeader, &contract::Header::name);
+            }
+        }
+        return reservations;
+    }
+
+    /// A sequence has no record if its node stopped in the middle of CREATE SEQUENCE.
+    [[nodiscard]] SequenceValue value(const contract::Topic& topic, const Sequence& defined) const {
+        return offset == contract::kNoRecord ? SequenceValue{.last = defined.start}
+                                           : parse_sequence_value(record, topic);
+    }
+
+    /// Returns false if somebody else has written first.
+    bool write(contract::Log& log, const TopicPtr& topic, SequenceValue next, bool is_reservation) {
+        contract::NewRecord made{.topic = topic,
+                               .key = std::string(ddl::kSequenceKey),
+                               .value = sequence_json(next),
+                               .expected = offset};
+        if (is_reservation) made.headers.emplace_back(kReservedHeader, "");
+        const auto writer = log.write();
+        auto written = writer->add({std::move(made)});
+        if (written) written = writer->commit();
+        if (!written && written.error().sqlstate == "40001") return false;
+        value_or_raise(std::move(written));
+        values = {};
+        if (writer->appended().empty()) return true;
+        offset = writer->appended()[0].first;
+        end = offset + 1;
+        record = sequence_json(next);
+        return true;
+    }
+};
+
+struct Reservations : duckdb::ScalarFunctionInfo {
+    std::shared_ptr<Reservation> of(const contract::Topic& topic) {
+        const std::lock_guard lock(mutex);
+        if (by_id.size() >= kSequencesMost) by_id.clear();
+        auto& found = by_id[topic.id];
+        if (!found) found = std::make_shared<Reservation>();
+        return found;
+    }
+
+    std::mutex mutex;
+    std::map<std::string, std::shared_ptr<Reservation>> by_id;
+};
+
+struct SessionSequences : duckdb::ClientContextState {
+    static SessionSequences& of(ClientContext& context) {
+        return *context.registered_state->GetOrCreate<SessionSequences>("dlog_sequences");
+    }
+
+    /// Several threads of a statement may call the functions.
+    std::mutex mutex;
+    std::map<std::string, std::pair<Sequence, SequenceValue>> temporary;
+    /// For currval, by the topic's id or the temporary sequence's name.
+    std::map<std::string, std::int64_t> current;
+    std::optional<std::int64_t> last;
+};
+
+/// Not null if the transaction has created or restarted the sequence.
+const RowChange* own_change(ClientContext& context, const TopicPtr& topic) {
+    const RowChange* const change =
+        LogTransaction::of(context).changes(topic).find(std::string(ddl::kSequenceKey));
+    return change != nullptr && change->value ? change : nullptr;
+}
+
+/// One sequence as a function sees it. It holds the session's mutex.
+class OpenSequence {
+  public:
+    OpenSequence(duckdb::ExpressionState& state, std::string_view text)
+        : context_(state.GetContext()),
+          session_(SessionSequences::of(context_)),
+          lock_(session_.mutex),
+          shared_(state.expr.Cast<duckdb::BoundFunctionExpression>()
+                      .function.function_info->Cast<Reservations>()) {
+        SqlReader reader(text);
+        name_ = value_or_raise(ddl::read_relation(reader));
+        value_or_raise(ddl::expect_end(reader));
+        if (const auto own = session_.temporary.find(name_); own != session_.temporary.end()) {
+            sequence_ = own->second.first;
+            return;
+        }
+        topic_ = LogTransaction::of(context_).find(name_);
+        if (!topic_)
+            raise_missing(log(), name_,
+                          {.sqlstate = "42P01",
+                           .message = "relation " + ddl::quoted(name_) + " does not exist"},
+                          {});
+        auto parsed = schema::parse_sequence(topic_->sequence);
+        if (topic_->sequence.empty() || !parsed)
+            raise({.sqlstate = "42809", .message = ddl::quoted(name_) + " is not a sequence"});
+        sequence_ = *std::move(parsed);
+    }
+
+    void next(std::span<std::int64_t> numbers) {
+        if (topic_ && own_change(context_, topic_) == nullptr) {
+            hand_out(numbers);
+        } else {
+            SequenceValue value = this->value();
+            for (std::int64_t& number : numbers) {
+                number = value_or_raise(ddl::next_range(name_, sequence_, value, 1)).next;
+                value = {.last = number, .is_called = true};
+            }
+            set_own(value);
+        }
+        remember(numbers.back());
+        session_.last = numbers.back();
+    }
+
+    void set(SequenceValue value) {
+        if (value.last < sequence_.least || value.last > sequence_.most)
+            raise({.sqlstate = "22003",
+                   .message = "setval: value " + std::to_string(value.last) +
+                              " is out of bounds for sequence " + ddl::quoted(name_) + " (" +
+                              std::to_string(sequence_.least) + ".." +
+                              std::to_string(sequence_.most) + ')'});
+        if (topic_ && own_change(context_, topic_) == nullptr) {
+            const auto reservation = shared_.of(*topic_);
+            const std::lock_guard lock(reservation->mutex);
+            repeat_until_written(context_, [&] {
+                reservation->catch_up(log(), topic_);
+                return reservation->write(log(), topic_, value, false);
+            });
+        } else {
+            set_own(value);
+        }
+        if (value.is_called) remember(value.last);
+    }
+
+    [[nodiscard]] SequenceValue value() const {
+        return topic_ ? sequence_value(context_, topic_) : session_.temporary.at(name_).second;
+    }
+
+    [[nodiscard]] std::int64_t current() const {
+        const auto found = session_.current.find(topic_ ? topic_->id : name_);
+        if (found != session_.current.end()) return found->second;
+        raise({.sqlstate = "55000",
+               .message = "currval of sequence " + ddl::quoted(name_) +
+                          " is not yet defined in this session"});
+    }
+
+  private:
+    /// Unlike the transaction's, it writes at once.
+    [[nodiscard]] contract::Log& log() const { return *SessionState::of(context_)->log; }
+
+    void remember(std::int64_t value) {
+        if (session_.current.size() >= kSequencesMost) session_.current.clear();
+        session_.current[topic_ ? topic_->id : name_] = value;
+    }
+
+    void set_own(SequenceValue value) {
+        if (topic_) return set_sequence_value(context_, topic_, value);
+        session_.temporary.at(name_).second = value;
+    }
+
+    void hand_out(std::span<std::int64_t> numbers) {
+        const auto shared = shared_.of(*topic_);
+        Reservation& own = *shared;
+        const std::lock_guard lock(own.mutex);
+        own.catch_up(log(), topic_);
+        if (std::exchange(own.sequence, sequence_) != sequence_) own.values = {};
+        if (now_ms() - std::exchange(own.used_ms, now_ms()) > kPauseMs) own.handed = 0;
+        for (std::size_t i = 0; i < numbers.size(); ++i) {
+            if (own.values.count == 0) reserve(own, static_cast<std::int64_t>(numbers.size() - i));
+            numbers[i] = own.values.next;
+            if (--own.values.count > 0) own.values.next += sequence_.increment;
+            ++own.handed;
+        }
+    }
+
+    void reserve(Reservation& own, std::int64_t needed) {
+        const std::int64_t wanted =
+            std::max({needed, sequence_.cache, std::min(own.handed / kRangeShare, kRangeMost)});
+        repeat_until_written(context_, [&] {
+            own.catch_up(log(), topic_);
+            const ddl::SequenceRange range = value_or_raise(
+                ddl::next_range(name_, sequence_, own.value(*topic_, sequence_), wanted));
+            if (!own.write(log(), topic_, {.last = range.last, .is_called = true}, true))
+                return false;
+            own.values = range;
+            return true;
+        });
+    }
+
+    ClientContext& context_;
+    SessionSequences& session_;
+    const std::lock_guard<std::mutex> lock_;
+    Reservations& shared_;
+    std::string name_;
+    TopicPtr topic_;  ///< null for a temporary sequence
+    Sequence sequence_;
+};
+
+void next_values(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
+    const Texts names(input.data[0], input.size());
+    const std::span numbers(duckdb::FlatVector::GetData<std::int64_t>(result), input.size());
+    // Nearly always all rows name the same sequence.
+    for (std::size_t first = 0, end = 0; first < numbers.size(); first = end) {
+        const auto name = names.at(first);
+        for (end = first + 1; name && end < numbers.size() && names.at(end) == name;) ++end;
+        if (name)
+            OpenSequence(state, *name).next(numbers.subspan(first, end - first));
+        else
+            duckdb::FlatVector::SetNull(result, first, true);
+    }
+}
+
+void set_values(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
+    for (duckdb::idx_t row = 0; row < input.size(); ++row) {
+        const duckdb::Value name = input.GetValue(0, row);
+        const duckdb::Value last = input.GetValue(1, row);
+        const auto is_called =
+            input.ColumnCount() > 2 ? input.GetValue(2, row) : duckdb::Value::BOOLEAN(true);
+        const bool is_null = name.IsNull() || last.IsNull() || is_called.IsNull();
+        result.SetValue(row, is_null ? duckdb::Value(LogicalType::BIGINT) : last);
+        if (is_null) continue;
+        OpenSequence(state, duckdb::StringValue::Get(name))
+            .set({.last = last.GetValue<std::int64_t>(), .is_called = is_called.GetValue<bool>()});
+    }
+}
+
+void current_values(duckdb::DataChunk& input, duckdb::ExpressionState& state,
+                    duckdb::Vector& result) {
+    const Texts names(input.data[0], input.size());
+    for (duckdb::idx_t row = 0; row < input.size(); ++row) {
+        const auto name = names.at(row);
+        result.SetValue(row, name ? duckdb::Value::BIGINT(OpenSequence(state, *name).current())
+                                  : duckdb::Value(LogicalType::BIGINT));
+    }
+}
+
+/// NULL for a sequence that has given no number yet.
+void stored_values(duckdb::DataChunk& input, duckdb::ExpressionState& state,
+                   duckdb::Vector& result) {
+    const Texts names(input.data[0], input.size());
+    for (duckdb::idx_t row = 0; row < input.size(); ++row) {
+        const auto name = names.at(row);
+        const auto value = name ? std::optional(OpenSequence(state, *name).value()) : std::nullopt;
+        result.SetValue(row, value && value->is_called ? duckdb::Value::BIGINT(value->last)
+                                                       : duckdb::Value(LogicalType::BIGINT));
+    }
+}
+
+void last_value(duckdb::DataChunk& /*input*/, duckdb::ExpressionState& state,
+                duckdb::Vector& result) {
+    SessionSequences& session = SessionSequences::of(state.GetContext());
+    const std::lock_guard lock(session.mutex);
+    if (!session.last)
+        raise({.sqlstate = "55000", .message = "lastval is not yet defined in this session"});
+    result.Reference(duckdb::Value::BIGINT(*session.last));
+}
+
+/// So a read-only transaction refuses the statement.
+void note_write(ClientContext& context, duckdb::FunctionModifiedDatabasesInput& input) {
+    input.properties.RegisterDBModify(duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase),
+                                      context, duckdb::DatabaseModificationType::SEQUENCE);
+}
+
+}  // namespace
+
+void add_sequence_functions(duckdb::DatabaseInstance& database) {
+    const auto shared = duckdb::make_shared_ptr<Reservations>();
+    duckdb::Connection connection(database);
+    ClientContext& context = *connection.context;
+    const auto add = [&](const char* name, const duckdb::scalar_function_t& run, bool is_writing,
+                         std::initializer_list<duckdb::vector<LogicalType>> forms) {
+        duckdb::ScalarFunctionSet set(name);
+        for (const auto& arguments : forms) {
+            duckdb::ScalarFunction function(arguments, LogicalType::BIGINT, run);
+            function.SetVolatile();
+            function.SetFallible();
+            if (is_writing) function.SetModifiedDatabasesCallback(note_write);
+            function.function_info = shared;
+            set.AddFunction(std::move(function));
+        }
+        duckdb::CreateScalarFunctionInfo info(std::move(set));
+        info.internal = true;
+        duckdb::Catalog::GetSystemCatalog(context).CreateFunction(context, info);
+    };
+    const LogicalType name = LogicalType::VARCHAR;
+    const LogicalType number = LogicalType::BIGINT;
+    context.RunFunctionInTransaction([&] {
+        add("nextval", next_values, true, {{name}});
+        add("currval", current_values, false, {{name}});
+        add("setval", set_values, true, {{name, number}, {name, number, LogicalType::BOOLEAN}});
+        add("pg_sequence_last_value", stored_values, false, {{name}});
+        add("lastval", last_value, false, {{}});
+    });
+}
+
+SequenceValue sequence_value(ClientContext& context, const TopicPtr& sequence) {
+    if (const RowChange* const own = own_change(context, sequence))
+        return parse_sequence_value(*own->value, *sequence);
+    Reservation seen;
+    seen.catch_up(*SessionState::of(context)->log, sequence);
+    return seen.value(*sequence, schema::parse_sequence(sequence->sequence).value_or(Sequence()));
+}
+
+void set_sequence_value(ClientContext& context, const TopicPtr& sequence, SequenceValue value) {
+    LogTransaction& transaction = LogTransaction::of(context);
+    Reservation seen;
+    // The transaction's own calls of nextval have written records since it first read the log.
+    if (own_change(context, sequence) == nullptr && !transaction.is_staged(*sequence))
+        seen.catch_up(*SessionState::of(context)->log, sequence);
+    transaction.changes(sequence).add({{.key = std::string(ddl::kSequenceKey),
+                                        .expected = seen.offset,
+                                        .value = sequence_json(value)}});
+}
+
+const Sequence* temporary_sequence(ClientContext& context, const std::string& name) {
+    const auto& temporary = SessionSequences::of(context).temporary;
+    const auto found = temporary.find(name);
+    return found == temporary.end() ? nullptr : &found->second.first;
+}
+
+std::vector<std::string> temporary_sequence_names(ClientContext& context) {
+    std::vector<std::string> names;
+    for (const auto& [name, sequence] : SessionSequences::of(context).temporary)
+        names.push_back(name);
+    return names;
+}
+
+void set_temporary_sequence(ClientContext& context, const std::string& name,
+                            std::optional<Sequence> sequence) {
+    SessionSequences& session = SessionSequences::of(context);
+    session.temporary.erase(name);
+    session.current.erase(name);
+    if (!sequence) return;
+    if (session.temporary.size() >= kSequencesMost)
+        raise({.sqlstate = "54000", .message = "this session has too many temporary sequences"});
+    session.temporary[name] = {*sequence, {.last = sequence->start}};
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,548 @@
+#include "session/statement.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <duckdb/common/type_visitor.hpp>
+
+#include "columnstore/result_file.h"
+#include "tables/catalog.h"
+#include "session/client_functions.h"
+#include "translate/column_names.h"
+#include "session/constraint_checks.h"
+#include "tables/declared_types.h"
+#include "duck/errors.h"
+#include "session/group_by_key.h"
+#include "types/numeric.h"
+#include "translate/operand_types.h"
+#include "tables/char_padding.h"
+#include "session/postgres_names.h"
+#include "translate/postgres_sql.h"
+#include "session/retries.h"
+#include "operators/row_locks.h"
+#include "translate/statement_rules.h"
+#include "session/running_query.h"
+#include "session/session.h"
+#include "translate/type_modifiers.h"
+#include "operators/upserts.h"
+#include "types/values.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::StatementType;
+using contract::Result;
+
+DeepLists deep_lists_of(duckdb::ClientContext& context) {
+    return client_of(context) != nullptr ? DeepLists::kArrays : DeepLists::kJson;
+}
+
+contract::Column column_for(DuckSession& session, const std::string& name,
+                          const duckdb::LogicalType& type) {
+    return column_of(name, type, deep_lists_of(session.context()));
+}
+
+/// A statement need not use all parameters up to its last one.
+std::size_t count_parameters(const duckdb::SQLStatement& statement) {
+    constexpr std::size_t kParametersMax = 65'535;
+    std::size_t count = 0;
+    for (const auto& [name, number] : statement.named_param_map)
+        count = std::max<std::size_t>(count, number);
+    if (count > kParametersMax)
+        raise({.sqlstate = "54000", .message = "a statement has at most 65535 parameters"});
+    return count;
+}
+
+/// Rows that come while the statement runs.
+class DuckRows : public contract::Rows {
+  public:
+    /// Values are shown as of `types`, which were promised.
+    DuckRows(std::unique_ptr<RunningQuery> query, duckdb::vector<duckdb::LogicalType> types,
+             std::span<const contract::Column> columns)
+        : query_(std::move(query)),
+          view_(std::move(types), deep_lists_of(query_->context())),
+          lengths_(padded_lengths(columns)) {}
+
+    Result<const contract::Chunk*> next() override {
+        auto rows = query_->next();
+        if (!rows) return std::unexpected(std::move(rows).error());
+        if (!*rows) return nullptr;
+        try {
+            pad_columns(**rows, lengths_);
+            return &view_.show(query_->context(), *std::move(rows));
+        } catch (const std::exception& thrown) {
+            return std::unexpected(query_->fail(duckdb::ErrorData(thrown)));
+        }
+    }
+
+    std::uint64_t affected() const override { return 0; }
+
+  private:
+    std::unique_ptr<RunningQuery> query_;
+    ChunkView view_;
+    const std::vector<std::size_t> lengths_;
+};
+
+/// The rows that a SELECT has found without a plan.
+class OneChunk : public contract::Rows {
+  public:
+    OneChunk(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::DataChunk> rows,
+             duckdb::vector<duckdb::LogicalType> types)
+        : view_(std::move(types), deep_lists_of(context)),
+          chunk_(rows->size() == 0 ? nullptr : &view_.show(context, std::move(rows))) {}
+    Result<const contract::Chunk*> next() override { return std::exchange(chunk_, nullptr); }
+    std::uint64_t affected() const override { return 0; }
+
+  private:
+    ChunkView view_;
+    const contract::Chunk* chunk_;
+};
+
+std::string_view object_keyword(duckdb::CatalogType type) {
+    switch (type) {
+        case duckdb::CatalogType::VIEW_ENTRY:
+            return "VIEW";
+        case duckdb::CatalogType::SCHEMA_ENTRY:
+            return "SCHEMA";
+        case duckdb::CatalogType::INDEX_ENTRY:
+            return "INDEX";
+        case duckdb::CatalogType::SEQUENCE_ENTRY:
+            return "SEQUENCE";
+        case duckdb::CatalogType::TYPE_ENTRY:
+            return "TYPE";
+        case duckdb::CatalogType::MACRO_ENTRY:
+        case duckdb::CatalogType::TABLE_MACRO_ENTRY:
+            return "FUNCTION";
+        default:
+            return "TABLE";
+    }
+}
+
+/// PostgreSQL 15 §55.7, CommandComplete.
+std::string tag_of(const duckdb::SQLStatement& statement) {
+    switch (statement.type) {
+        case StatementType::INSERT_STATEMENT:
+            return "INSERT";
+        case StatementType::UPDATE_STATEMENT:
+            return "UPDATE";
+        case StatementType::DELETE_STATEMENT:
+            return "DELETE";
+        case StatementType::MERGE_INTO_STATEMENT:
+            return "MERGE";
+        case StatementType::SET_STATEMENT:
+            return statement.Cast<duckdb::SetStatement>().set_type == duckdb::SetType::RESET
+                       ? "RESET"
+                       : "SET";
+        case StatementType::EXPLAIN_STATEMENT:
+            return "EXPLAIN";
+        case StatementType::PREPARE_STATEMENT:
+            return "PREPARE";
+        case StatementType::ALTER_STATEMENT:
+            return "ALTER TABLE";
+        case StatementType::CREATE_STATEMENT: {
+            const auto& info = *statement.Cast<duckdb::CreateStatement>().info;
+            if (info.type == duckdb::CatalogType::TABLE_ENTRY &&
+                info.Cast<duckdb::CreateTableInfo>().query)
+                return "SELECT";
+            return "CREATE " + std::string(object_keyword(info.type));
+        }
+        case StatementType::DROP_STATEMENT: {
+            const auto& info = *statement.Cast<duckdb::DropStatement>().info;
+            if (info.type == duckdb::CatalogType::PREPARED_STATEMENT) return "DEALLOCATE";
+            return "DROP " + std::string(object_keyword(info.type));
+        }
+        case StatementType::TRANSACTION_STATEMENT:
+            switch (statement.Cast<duckdb::TransactionStatement>().info->type) {
+                case duckdb::TransactionType::COMMIT:
+                    return "COMMIT";
+                case duckdb::TransactionType::ROLLBACK:
+                    return "ROLLBACK";
+                default:
+                    return "BEGIN";
+            }
+        default:
+            return "SELECT";
+    }
+}
+
+/// For INSERT INTO events (_key, user_id): only a table that has all columns as its own can take
+/// these.
+void name_all_columns(duckdb::ClientContext& context, duckdb::InsertStatement& insert) {
+    const bool is_topic =
+        insert.schema.empty() || insert.schema == "main" || insert.schema == "public";
+    const auto topic = is_topic ? value_or_raise(log_of(context).find(insert.table)) : nullptr;
+    if (!topic || topic->is_keyed() || !topic->view.empty()) return;
+    if (insert.on_conflict_info)
+        refuse("ON CONFLICT is not possible: the table has no PRIMARY KEY");
+    const auto is_field = [&](const std::string& name) {
+        return topic->find_field(name) != nullptr;
+    };
+    if (std::ranges::all_of(insert.columns, is_field)) return;
+    for (std::string& name : insert.columns)
+        if (!is_field(name) && !name.starts_with('_')) name.insert(0, 1, '_');
+    insert.schema = LogCatalog::kRecordsSchema;
+}
+
+/// 1 as a value of the type; NULL if the type has none.
+duckdb::Value some_value(const duckdb::LogicalType& type) {
+    duckdb::Value value;
+    std::string reason;
+    const bool fits = duckdb::Value("1").DefaultTryCastAs(type, value, &reason, true);
+    return fits ? value : duckdb::Value(type);
+}
+
+bool is_same_column(const contract::Column& first, const contract::Column& second) {
+    return first.name == second.name && first.type == second.type &&
+           first.is_list == second.is_list;
+}
+
+}  // namespace
+
+std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, const std::string& text,
+                                                      Author author) {
+    auto& context = session.context();
+    duckdb::Parser parser(context.GetParserOptions());
+    const PostgresSql sql(text);
+    parse_with_free_words(parser, author == Author::kUser ? sql.for_parser() : text);
+    const auto only = [&]() -> duckdb::SQLStatement& {
+        if (parser.statements.size() != 1)
+            raise({.sqlstate = "42601", .message = "one statement is prepared at a time"});
+        return *parser.statements[0];
+    };
+    const bool is_transaction = only().type == StatementType::TRANSACTION_STATEMENT;
+    if (!is_transaction) session.expect_no_failure();
+    check_kind(only());
+
+    std::unique_ptr<DuckStatement> statement(new DuckStatement(session));
+    statement->text_ = text;
+    statement->tag_ = tag_of(*parser.statements[0]);
+    check_table_case(context, *parser.statements[0], text);
+    resolve_names(context, *parser.statements[0]);
+    if (author == Author::kUser) sql.translate(*parser.statements[0]);
+    if (!is_transaction) {
+        // Some PRAGMAs become a SELECT.
+        context.PreprocessStatements(parser.statements);
+        check_kind(only());
+    }
+    statement->parsed_ = std::move(parser.statements[0]);
+    read_row_locks(context, *statement->parsed_);
+    if (!is_transaction && statement->describe_point()) return statement;
+    if (text.contains('\'')) give_literals_types(*statement->parsed_);
+    if (may_have_windows(text)) statement->window_ = expand_windows(context, *statement->parsed_);
+    if (statement->parsed_->type == StatementType::INSERT_STATEMENT)
+        name_all_columns(context, statement->parsed_->Cast<duckdb::InsertStatement>());
+    if (!is_transaction) statement->plan();
+    declare_parameters(statement->parameters_, *statement->parsed_);
+    return statement;
+}
+
+bool DuckStatement::describe_point() {
+    auto& context = session_.context();
+    session_.state().has_plain_names = false;
+    session_.state().is_describing = true;
+    context.RunFunctionInTransaction([&] {
+        point_ = PointStatement::recognize(context, *parsed_);
+        if (!point_) entity_ = EntityStatement::recognize(context, *parsed_);
+    });
+    if (!point_) return describe_entity();
+    is_writing_ = point_->action.has_value();
+    parameter_types_ = point_->parameter_types;
+    for (const auto& type : parameter_types_) parameters_.push_back(column_for(session_, "", type));
+    column_types_ = point_->types;
+    for (std::size_t i = 0; i < column_types_.size(); ++i)
+        columns_.push_back(column_for(session_, point_->names[i], column_types_[i]));
+    for (std::size_t i = 0; i < columns_.size(); ++i)
+        if (point_->columns.at(i) < point_->fields.size())
+            declare(columns_[i], point_->fields[point_->columns[i]].type);
+    return true;
+}
+
+bool DuckStatement::describe_entity() {
+    if (!entity_) return false;
+    parameter_types_.assign(count_parameters(*parsed_), duckdb::LogicalType::VARCHAR);
+    parameters_.resize(parameter_types_.size());
+    column_types_ = entity_->types;
+    for (std::size_t i = 0; i < column_types_.size(); ++i)
+        columns_.push_back(column_for(session_, entity_->names[i], column_types_[i]));
+    return true;
+}
+
+/// A statement is bound without `key`, `timestamp` and so on first, so that its own names win.
+void DuckStatement::plan() {
+    const auto bind = [&](bool with_plain_names) {
+        has_plain_names_ = with_plain_names;
+        session_.state().has_plain_names = with_plain_names;
+        session_.state().is_describing = true;
+        session_.context().RunFunctionInTransaction([&] { describe(); });
+    };
+    try {
+        bind(false);
+    } catch (const std::exception& thrown) {
+        const duckdb::ErrorData error(thrown);
+        if (error.Type() != duckdb::ExceptionType::BINDER) throw;
+        if (complete_groups(session_.context(), *parsed_, error)) return plan();
+        bind(true);
+    }
+}
+
+void DuckStatement::describe() {
+    duckdb::Planner planner(session_.context());
+    planner.CreatePlan(parsed_->Copy());
+    describe_parameters(planner);
+    if (planner.properties.bound_all_parameters) return describe_columns(planner);
+    // If nothing says of what type some are, they are texts, as in PostgreSQL.
+    if (describe_typed({}) || describe_typed(parameters_of(duckdb::LogicalTypeId::VARCHAR))) return;
+    // Table functions are bound with values. If these are NULL, DuckDB does not know the types of
+    // columns that are computed with them, so NULL is only for what takes no such value.
+    try {
+        describe_valued(some_value);
+    } catch (const std::exception&) {
+        describe_valued([](const duckdb::LogicalType& type) { return duckdb::Value(type); });
+    }
+}
+
+void DuckStatement::describe_valued(duckdb::Value (*value_of)(const duckdb::LogicalType& type)) {
+    duckdb::Planner planner(session_.context());
+    for (const auto& [name, number] : parsed_->named_param_map)
+        planner.parameter_data.emplace(
+            name, duckdb::BoundParameterData(value_of(parameter_types_.at(number - 1))));
+    planner.CreatePlan(parsed_->Copy());
+    describe_columns(planner);
+}
+
+void DuckStatement::describe_parameters(const duckdb::Planner& planner) {
+    parameters_.clear();
+    parameter_types_.assign(count_parameters(*parsed_), duckdb::LogicalType::VARCHAR);
+    for (const auto& [name, number] : parsed_->named_param_map) {
+        const auto found = planner.value_map.find(name);
+        if (number == 0 || number > parameter_types_.size() || found == planner.value_map.end())
+            continue;
+        if (const auto& type = found->second->return_type;
+            type.IsValid() && type.id() != duckdb::LogicalTypeId::UNKNOWN)
+            parameter_types_[number - 1] = type;
+    }
+    for (const auto& type : parameter_types_) parameters_.push_back(column_for(session_, "", type));
+}
+
+bool DuckStatement::describe_typed(const std::set<std::string>& texts) {
+    auto typed = parsed_->Copy();
+    const auto names = give_parameters_types(*typed, texts);
+    duckdb::Planner planner(session_.context());
+    try {
+        planner.CreatePlan(std::move(typed));
+    } catch (const std::exception&) {
+        return false;  // As in DATE + $1: there is no sum of two dates.
+    }
+    describe_parameters(planner);
+    for (const std::string& name : names) {
+        const auto number = parsed_->named_param_map.at(name);
+        if (number == 0 || number > parameter_types_.size()) continue;
+        auto& type = parameter_types_[number - 1];
+        // A price may be multiplied by a number with more decimals than prices have.
+        if (type.id() == duckdb::LogicalTypeId::DECIMAL) type = numeric_type();
+    }
+    const bool is_known =
+        planner.plan && std::ranges::none_of(planner.types, [](const auto& type) {
+            return duckdb::TypeVisitor::Contains(type, duckdb::LogicalTypeId::UNKNOWN);
+        });
+    if (is_known) describe_columns(planner);
+    return is_known;
+}
+
+std::set<std::string> DuckStatement::parameters_of(duckdb::LogicalTypeId type) const {
+    std::set<std::string> names;
+    for (const auto& [name, number] : parsed_->named_param_map)
+        if (number > 0 && number <= parameter_types_.size() &&
+            parameter_types_[number - 1].id() == type)
+            names.insert(name);
+    return names;
+}
+
+void DuckStatement::describe_columns(const duckdb::Planner& planner) {
+    const bool is_only_explained = parsed_->type == StatementType::EXPLAIN_STATEMENT &&
+                                   parsed_->Cast<duckdb::ExplainStatement>().explain_type !=
+                                       duckdb::ExplainType::EXPLAIN_ANALYZE;
+    is_writing_ = !is_only_explained && !planner.properties.modified_databases.empty();
+    columns_.clear();
+    column_types_.clear();
+    if (planner.properties.return_type != duckdb::StatementReturnType::QUERY_RESULT) return;
+    // The protocol counts columns in 16 bits.
+    if (planner.names.size() > INT16_MAX)
+        raise({.sqlstate = "54011", .message = "an answer has at most 32767 columns"});
+    const auto names = column_names(*parsed_, planner.names);
+    for (std::size_t i = 0; i < names.size(); ++i)
+        columns_.push_back(column_for(session_, names[i], planner.types[i]));
+    declare_columns(columns_, *parsed_, planner.plan.get());
+    column_types_ = planner.types;
+}
+
+template <class Start>
+Result<std::unique_ptr<contract::Rows>> DuckStatement::guarded(const Start& start) {
+    try {
+        return start();
+    } catch (const std::exception& thrown) {
+        session_.note_failure();
+        return std::unexpected(error_from(duckdb::ErrorData(thrown), text_));
+    }
+}
+
+Result<std::unique_ptr<contract::Rows>> DuckStatement::run(
+    std::span<const std::optional<std::string>> values) {
+    return guarded([&] { return start(values); });
+}
+
+Result<std::unique_ptr<contract::Rows>> DuckStatement::run_as_file(
+    contract::FileFormat format, std::span<const std::optional<std::string>> values) {
+    if (columns_.empty()) return Statement::run_as_file(format, values);
+    return guarded([&] {
+        duckdb::vector<std::string> names;
+        for (const contract::Column& column : columns_) names.push_back(column.name);
+        auto writer = make_file_writer(session_.context(), format, std::move(names), column_types_);
+        return file_rows(std::make_unique<RunningQuery>(session_, query(read(values)), text_),
+                         std::move(writer));
+    });
+}
+
+std::vector<duckdb::Value> DuckStatement::read(std::span<const std::optional<std::string>> values) {
+    session_.expect_no_failure();
+    // CREATE TABLE AS has the tag of a SELECT.
+    if (is_writing_)
+        session_.expect_writable(tag_ == "SELECT" ? duckdb::StatementTypeToString(parsed_->type)
+                                                  : tag_);
+    check_value_count(parameter_types_.size(), values.size());
+    std::vector<duckdb::Value> parameters;
+    for (std::size_t i = 0; i < values.size(); ++i)
+        parameters.push_back(parameter_of(session_.context(), values[i], parameter_types_[i]));
+    return parameters;
+}
+
+void DuckStatement::repeat(const std::function<std::optional<duckdb::ErrorData>()>& once) {
+    auto& state = session_.state();
+    state.has_plain_names = has_plain_names_;
+    state.is_describing = false;
+    state.on_conflict = conflict_clause_of(session_.context(), *parsed_);
+    run_until_done(session_, once);
+}
+
+std::unique_ptr<contract::Rows> DuckStatement::start(
+    std::span<const std::optional<std::string>> values) {
+    if (parsed_->type == StatementType::TRANSACTION_STATEMENT) {
+        tag_ = value_or_raise(session_.run(parsed_->Cast<duckdb::TransactionStatement>()));
+        return std::make_unique<NoRows>(0);
+    }
+    const auto parameters = read(values);
+    if (!is_writing_) return start_with(parameters);
+    // DuckDB has all rows of RETURNING before it gives the first.
+    std::unique_ptr<contract::Rows> rows;
+    write_checked(session_, *parsed_, text_, [&] {
+        rows.reset();
+        rows = start_with(parameters);
+    });
+    return rows;
+}
+
+std::unique_ptr<contract::Rows> DuckStatement::start_with(
+    const std::vector<duckdb::Value>& parameters) {
+    if ((point_ || entity_) && !with_text_parameters(*parsed_, parameters))
+        if (auto rows = run_point(parameters)) return rows;
+    std::optional<PaddedResultScope> padding;
+    if (auto places = columns_without_length(columns_, column_types_); !places.empty())
+        padding.emplace(session_.context(), std::move(places));
+    auto result = query(parameters);
+    padding.reset();
+    if (result->properties.return_type == duckdb::StatementReturnType::QUERY_RESULT) {
+        return std::make_unique<DuckRows>(
+            std::make_unique<RunningQuery>(session_, std::move(result), text_), column_types_,
+            columns_);
+    }
+    std::uint64_t affected = 0;
+    if (const auto rows = result->Fetch(); rows && rows->size() > 0 && rows->ColumnCount() == 1 &&
+                                           rows->data[0].GetType() == duckdb::LogicalType::BIGINT)
+        affected = rows->GetValue(0, 0).GetValue<std::uint64_t>();
+    return std::make_unique<NoRows>(affected);
+}
+
+std::unique_ptr<contract::Rows> DuckStatement::rows_without_plan(
+    const std::vector<duckdb::Value>& parameters) {
+    auto& context = session_.context();
+    if (entity_) {
+        auto found = entity_->run(context, parameters);
+        if (!found) return nullptr;
+        return std::make_unique<OneChunk>(context, std::move(found), column_types_);
+    }
+    auto answer = point_->run(context, parameters);
+    if (!answer) return nullptr;
+    if (!answer->row) return std::make_unique<NoRows>(answer->changed_count);
+    pad_columns(*answer->row, padded_lengths(columns_));
+    return std::make_unique<OneChunk>(context, std::move(answer->row), column_types_);
+}
+
+std::unique_ptr<contract::Rows> DuckStatement::run_point(
+    const std::vector<duckdb::Value>& parameters) {
+    auto& context = session_.context();
+    std::unique_ptr<contract::Rows> rows;
+    repeat([&]() -> std::optional<duckdb::ErrorData> {
+        rows.reset();
+        try {
+            // Ends what the session may have left open, as each query of DuckDB's does.
+            context.CancelTransaction();
+            context.RunFunctionInTransaction([&] { rows = rows_without_plan(parameters); });
+            return std::nullopt;
+        } catch (const std::exception& thrown) {
+            return duckdb::ErrorData(thrown);
+        }
+    });
+    return rows;
+}
+
+duckdb::unique_ptr<duckdb::QueryResult> DuckStatement::query(
+    const std::vector<duckdb::Value>& parameters) {
+    if (auto result = execute(parameters, true)) return result;
+    expect_same_columns();
+    return execute(parameters, false);
+}
+
+duckdb::unique_ptr<duckdb::QueryResult> DuckStatement::execute(
+    const std::vector<duckdb::Value>& parameters, bool only_as_described) {
+    duckdb::case_insensitive_map_t<duckdb::BoundParameterData> named;
+    for (const auto& [name, number] : parsed_->named_param_map)
+        named.emplace(name, duckdb::BoundParameterData(parameters.at(number - 1)));
+    const auto decimals = parameters_of(duckdb::LogicalTypeId::DECIMAL);
+    duckdb::unique_ptr<duckdb::QueryResult> result;
+    repeat([&]() -> std::optional<duckdb::ErrorData> {
+        result.reset();
+        auto statement = with_text_parameters(*parsed_, parameters);
+        if (!statement) statement = parsed_->Copy();
+        keep_digits(*statement, decimals);
+        auto pending = session_.context().PendingQuery(std::move(statement), named,
+                                                       duckdb::QueryParameters(true));
+        if (pending->HasError()) return pending->GetErrorObject();
+        if (only_as_described && !is_as_described(*pending)) return std::nullopt;
+        result = result_of(*pending);
+        if (result && !result->HasError()) return std::nullopt;
+        return result ? result->GetErrorObject() : pending->GetErrorObject();
+    });
+    return result;
+}
+
+bool DuckStatement::is_as_described(const duckdb::BaseQueryResult& answer) const {
+    if (answer.properties.return_type != duckdb::StatementReturnType::QUERY_RESULT) return true;
+    if (answer.types.size() != columns_.size()) return false;
+    const auto names = column_names(*parsed_, answer.names);
+    for (std::size_t i = 0; i < columns_.size(); ++i)
+        if (!is_same_column(column_for(session_, names[i], answer.types[i]), columns_[i]))
+            return false;
+    return true;
+}
+
+void DuckStatement::expect_same_columns() {
+    // Ends what `execute` has bound and not run.
+    session_.context().CancelTransaction();
+    if (!std::ranges::equal(prepare(session_, text_)->columns_, columns_, is_same_column))
+        raise({.sqlstate = "0A000",
+               // PostgreSQL's words: drivers know by them to prepare it anew.
+               .message = "cached plan must not change result type",
+               .hint = "Prepare it anew."});
+}
+
+}  // namespace dlog::duck

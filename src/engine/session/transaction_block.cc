@@ -1,0 +1,354 @@
+#include "session/transaction_block.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <duckdb/main/valid_checker.hpp>
+
+#include "base/result.h"
+#include "duck/errors.h"
+#include "tables/time_travel.h"
+#include "tables/read_validation.h"
+#include "session/session.h"
+#include "session/statement.h"
+#include "contract/client.h"
+#include "contract/staged_log.h"
+#include "parser/transactions.h"
+
+namespace dlog::duck {
+namespace {
+
+using contract::TransactionCommand;
+using contract::TransactionState;
+using CommandKind = TransactionCommand::Kind;
+
+/// JDBC's autosave sets one for each statement, and releases none.
+constexpr std::size_t kSavepointsMost = 1'000'000;
+
+class TransactionStatement final : public contract::Statement {
+  public:
+    TransactionStatement(DuckSession& session, TransactionCommand command)
+        : session_(session), command_(std::move(command)), tag_(command_.tag) {}
+
+    std::string_view tag() const override { return tag_; }
+    std::span<const contract::Column> parameters() const override { return {}; }
+    std::span<const contract::Column> columns() const override { return {}; }
+    contract::Result<std::unique_ptr<contract::Rows>> run(
+        std::span<const std::optional<std::string>> /*values*/) override {
+        DLOG_TRY_ASSIGN(tag_, session_.block().run(command_));
+        return std::make_unique<NoRows>(0);
+    }
+
+  private:
+    DuckSession& session_;
+    const TransactionCommand command_;
+    std::string_view tag_;
+};
+
+[[noreturn]] void refuse_late(const std::string& what) {
+    raise({.sqlstate = "25001", .message = what});
+}
+
+/// DuckDB refuses all statements of a transaction once one has failed, since it cannot undo part of
+/// it. It has no way to take that back but a new checker.
+void make_valid_again(duckdb::ClientContext& context) {
+    duckdb::ValidChecker& checker = context.ActiveTransaction().transaction_validity;
+    std::destroy_at(&checker);
+    std::construct_at(&checker, *context.db);
+}
+
+}  // namespace
+
+contract::Result<std::string_view> TransactionBlock::run(const TransactionCommand& command) {
+    try {
+        return dispatch(command);
+    } catch (const std::exception& thrown) {
+        note_failure();
+        return std::unexpected(error_from(session_.cause_of(duckdb::ErrorData(thrown)), {}));
+    }
+}
+
+std::string_view TransactionBlock::dispatch(const TransactionCommand& command) {
+    if (command.kind == CommandKind::kCommit || command.kind == CommandKind::kRollback)
+        return finish(command) ? "COMMIT" : "ROLLBACK";
+    if (command.kind != CommandKind::kRollbackTo) session_.expect_no_failure();
+    // Ends a query whose rows were not all read.
+    session_.context().CancelTransaction();
+    switch (command.kind) {
+        case CommandKind::kBegin:
+            is_open_ ? set_modes(command.modes) : begin(command.modes);
+            break;
+        case CommandKind::kSetModes:
+            if (is_open_) set_modes(command.modes);
+            break;
+        case CommandKind::kSavepoint:
+            expect_open("SAVEPOINT");
+            set_savepoint(command.savepoint);
+            break;
+        case CommandKind::kRelease:
+            expect_open("RELEASE SAVEPOINT");
+            release(depth_of(command.savepoint));
+            break;
+        case CommandKind::kRollbackTo:
+            expect_open("ROLLBACK TO SAVEPOINT");
+            roll_back_to(depth_of(command.savepoint));
+            break;
+        case CommandKind::kLock:
+            expect_open("LOCK TABLE");
+            lock_tables(command);
+            break;
+        default:
+            refuse("this session has no defaults for its transactions", "Name the modes at BEGIN.");
+    }
+    return command.tag;
+}
+
+TransactionState TransactionBlock::state() const {
+    if (has_failed_) return TransactionState::kFailed;
+    return session_.context().transaction.IsAutoCommit() ? TransactionState::kNone
+                                                         : TransactionState::kOpen;
+}
+
+void TransactionBlock::note_failure() {
+    has_failed_ = is_open_;
+}
+
+void TransactionBlock::expect_open(std::string_view command) const {
+    if (!is_open_)
+        raise({.sqlstate = "25P01",
+               .message = std::string(command) + " can only be used in transaction blocks"});
+}
+
+// ---- Modes
+
+std::string TransactionBlock::shown_isolation() const {
+    contract::Client* const client = session_.state().client;
+    return client == nullptr ? "" : client->setting("transaction_isolation").value_or("");
+}
+
+bool TransactionBlock::is_read_only_by_default() const {
+    duckdb::Value value;
+    return session_.context().TryGetCurrentSetting("default_transaction_read_only", value) &&
+           !value.IsNull() && value.GetValue<bool>();
+}
+
+bool TransactionBlock::is_serializable() const {
+    // set_config() changes the level without a statement of its own.
+    return (is_open_ && isolation_ == contract::kSerializable) ||
+           shown_isolation() == contract::kSerializable;
+}
+
+void TransactionBlock::expect_writable(const std::string& command) const {
+    if (as_of(session_.context()))
+        raise({.sqlstate = "25006",
+               .message = "cannot execute " + command + ": the past cannot be changed"});
+    if (is_open_ ? is_read_only_ : is_read_only_by_default())
+        raise({.sqlstate = "25006",
+               .message = "cannot execute " + command + " in a read-only transaction"});
+}
+
+void TransactionBlock::begin(const contract::TransactionModes& modes) {
+    isolation_ = modes.isolation.empty() ? shown_isolation() : modes.isolation;
+    is_read_only_ = modes.is_read_only ? *modes.is_read_only : is_read_only_by_default();
+    tell_duckdb("BEGIN");
+    is_open_ = true;
+}
+
+void TransactionBlock::set_modes(const contract::TransactionModes& modes) {
+    LogTransaction* const transaction = LogTransaction::if_begun(session_.context());
+    const bool has_read = transaction != nullptr && transaction->staged().has_any_snapshot();
+    if (!modes.isolation.empty() && modes.isolation != isolation_) {
+        if (has_read)
+            refuse_late("SET TRANSACTION ISOLATION LEVEL must be called before any query");
+        if (!savepoints_.empty())
+            refuse_late("SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction");
+        isolation_ = modes.isolation;
+    }
+    if (is_read_only_ && modes.is_read_only == false) {
+        if (!savepoints_.empty())
+            refuse_late("cannot set transaction read-write mode inside a read-only transaction");
+        if (has_read) refuse_late("transaction read-write mode must be set before any query");
+    }
+    is_read_only_ = modes.is_read_only.value_or(is_read_only_);
+}
+
+// ---- The end
+
+bool TransactionBlock::finish(const TransactionCommand& command) {
+    const bool wants_commit = command.kind == CommandKind::kCommit;
+    if (command.is_chained) expect_open(wants_commit ? "COMMIT AND CHAIN" : "ROLLBACK AND CHAIN");
+    if (!is_open_) return wants_commit;
+    const contract::TransactionModes modes{.isolation = isolation_, .is_read_only = is_read_only_};
+    duckdb::ClientContext& context = session_.context();
+    const bool commits = wants_commit && !has_failed_ &&
+                         !duckdb::ValidChecker::IsInvalidated(context.ActiveTransaction());
+    try {
+        commits ? commit() : tell_duckdb("ROLLBACK");
+    } catch (const std::exception&) {
+        if (!context.transaction.IsAutoCommit()) (void)context.Query("ROLLBACK", false);
+        end();
+        throw;
+    }
+    end();
+    if (command.is_chained) begin(modes);
+    return commits;
+}
+
+void TransactionBlock::commit() {
+    // Parts may join while others run statements.
+    for (std::size_t i = 0; i < parts_.size(); ++i) {
+        const std::shared_ptr<TransactionPart> part = parts_[i];
+        part->before_commit(session_);
+    }
+    session_.expect_no_failure();
+    hold_interrupts(true);
+    session_.context().CancelTransaction();
+    // First the log, which may refuse: DuckDB could have committed the temporary tables by then.
+    if (auto* const transaction = LogTransaction::if_begun(session_.context()))
+        transaction->commit();
+    tell_duckdb("COMMIT");
+    for (const auto& part : parts_) part->after_commit();
+}
+
+void TransactionBlock::end() {
+    hold_interrupts(false);
+    is_open_ = has_failed_ = false;
+    savepoints_.clear();
+    for (const auto& part : std::exchange(parts_, {})) part->end();
+}
+
+void TransactionBlock::tell_duckdb(const char* statement) {
+    // DuckDB looks for an interrupt once more after a commit, and would say that it has failed.
+    hold_interrupts(true);
+    const auto result = session_.context().Query(statement, false);
+    hold_interrupts(false);
+    if (result->HasError()) result->GetErrorObject().Throw();
+}
+
+void TransactionBlock::hold_interrupts(bool is_held) {
+    const std::lock_guard lock(interrupt_mutex_);
+    holds_interrupts_ = is_held;
+}
+
+void TransactionBlock::interrupt() {
+    const std::lock_guard lock(interrupt_mutex_);
+    if (!holds_interrupts_) session_.context().Interrupt();
+}
+
+// ---- Savepoints
+
+void TransactionBlock::join(std::shared_ptr<TransactionPart> part) {
+    if (!is_open_) return part->end();
+    const std::lock_guard lock(parts_mutex_);
+    if (std::ranges::find(parts_, part) != parts_.end()) return;
+    for (std::size_t depth = 0; depth < savepoints_.size(); ++depth) part->savepoint(depth);
+    parts_.push_back(std::move(part));
+}
+
+void TransactionBlock::set_savepoint(const std::string& name) {
+    if (savepoints_.size() >= kSavepointsMost)
+        raise({.sqlstate = "54000",
+               .message = "this transaction has too many savepoints",
+               .hint = "RELEASE those that are not needed."});
+    savepoints_.push_back({.name = name,
+                           .step = LogTransaction::of(session_.context()).set_savepoint(),
+                           .is_read_only = is_read_only_});
+    for (const auto& part : parts_) part->savepoint(savepoints_.size() - 1);
+}
+
+std::size_t TransactionBlock::depth_of(const std::string& name) const {
+    for (std::size_t depth = savepoints_.size(); depth > 0; --depth)
+        if (savepoints_[depth - 1].name == name) return depth - 1;
+    raise({.sqlstate = "3B001", .message = "savepoint \"" + name + "\" does not exist"});
+}
+
+void TransactionBlock::release(std::size_t depth) {
+    savepoints_.resize(depth);
+    if (depth == 0) LogTransaction::of(session_.context()).release_savepoints();
+    for (const auto& part : parts_) part->release(depth);
+}
+
+/// If this throws, some things are undone and others not. The transaction has failed then, and only
+/// going back as far again, or further, makes it usable.
+void TransactionBlock::roll_back_to(std::size_t depth) {
+    duckdb::ClientContext& context = session_.context();
+    if (duckdb::ValidChecker::IsInvalidated(*context.db)) raise(session_is_over());
+    savepoints_.resize(depth + 1);
+    make_valid_again(context);
+    has_failed_ = false;
+    is_read_only_ = savepoints_.back().is_read_only;
+    LogTransaction::of(context).roll_back_to(savepoints_.back().step);
+    for (const auto& part : std::vector(parts_)) part->roll_back_to(depth);
+}
+
+// ---- LOCK TABLE
+
+namespace {
+
+/// A dump has no topic settings, because PostgreSQL could not load them. pg_dump locks each table
+/// that it dumps, and prints the server's notices only with --verbose.
+void check_dump(contract::Client* client, const contract::Topic& table) {
+    const bool changes_meaning = table.strategy.is_ranked() || !table.secrecy.empty();
+    if (client == nullptr || (table.partition_count == 1 && !changes_meaning)) return;
+    // PGAPPNAME replaces pg_dump's name, but it always turns this setting off.
+    if (client->setting("application_name") != "pg_dump" &&
+        client->setting("synchronize_seqscans") != "off")
+        return;
+    if (changes_meaning && client->setting("dlog.dump_without_settings") != "on")
+        raise({.sqlstate = "0A000",
+               .message = std::string("a dump would lose the ") +
+                          (table.secrecy.empty() ? "compaction strategy" : "encryption") +
+                          " of table \"" + table.name + '"',
+               .hint = "Use dlog backup, or --exclude-table. To dump it as a plain table, set "
+                       "PGOPTIONS='-c dlog.dump_without_settings=on'."});
+    client->notice(
+        {.sqlstate = "01000",
+         .message =
+             "the dump omits the partitions, compaction strategy and encryption of table \"" +
+             table.name + '"',
+         .hint = "dlog backup saves a table with its settings."});
+}
+
+}  // namespace
+
+/// Nobody waits for such a lock. The tables stay as they are for this transaction, and a mode that
+/// excludes writers makes its COMMIT fail if others have written to them.
+void TransactionBlock::lock_tables(const TransactionCommand& command) {
+    duckdb::ClientContext& context = session_.context();
+    context.RunFunctionInTransaction([&] {
+        auto& transaction = LogTransaction::of(context);
+        std::vector<contract::TopicPtr> topics;
+        for (const auto& [schema, name] : command.tables) {
+            const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
+            const auto& entry = duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup);
+            if (const auto* const table = dynamic_cast<const LogTable*>(&entry))
+                topics.push_back(table->topic());
+            else if (command.excludes_writers && entry.type == duckdb::CatalogType::VIEW_ENTRY)
+                refuse("a view cannot be locked in this mode", "Lock the tables that it reads.");
+        }
+        for (const contract::TopicPtr& topic : topics) transaction.will_read(topic);
+        for (const contract::TopicPtr& topic : topics) {
+            check_dump(session_.state().client, *topic);
+            transaction.snapshot(topic);
+            if (command.excludes_writers)
+                transaction.checks().lock_table(topic, transaction.staged().step());
+        }
+    });
+}
+
+std::unique_ptr<contract::Statement> prepare_transaction_statement(DuckSession& session,
+                                                                 std::string_view text) {
+    auto command = value_or_raise(parser::parse_transaction_command(text));
+    if (!command) return nullptr;
+    return std::make_unique<TransactionStatement>(session, *std::move(command));
+}
+
+void join_transaction(DuckSession& session, std::shared_ptr<TransactionPart> part) {
+    session.block().join(std::move(part));
+}
+
+void join_transaction(duckdb::ClientContext& context, std::shared_ptr<TransactionPart> part) {
+    SessionState::of(context)->block->join(std::move(part));
+}
+
+}  // namespace dlog::duck

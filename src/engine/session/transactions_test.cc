@@ -1,0 +1,343 @@
+/// DDL that waits for COMMIT, a transaction's own rows in logs, savepoints, locks and SERIALIZABLE.
+#include <doctest/doctest.h>
+
+#include <initializer_list>
+
+#include "instance/testing_session.h"
+
+namespace dlog::contract {
+namespace {
+
+void run_all(TestingSession& sql, std::initializer_list<std::string> statements) {
+    for (const std::string& statement : statements) {
+        const Answer answer = sql.run(statement);
+        REQUIRE_MESSAGE(!answer.error, statement << ": " << answer.text());
+    }
+}
+
+std::string state_after(TestingSession& sql, const std::string& statement) {
+    const Answer answer = sql.run(statement);
+    return answer.error ? answer.error->sqlstate : "ok";
+}
+
+struct TwoSessions {
+    TwoSessions() {
+        run_all(ann, {"CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)",
+                      "INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)", "CREATE TABLE l (n BIGINT)",
+                      "INSERT INTO l VALUES (1), (2)"});
+    }
+
+    std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
+    TestingSession ann{log};
+    TestingSession bob{log};
+};
+
+TEST_CASE_FIXTURE(TwoSessions, "only the transaction sees its DDL before COMMIT") {
+    for (const std::string end : {"ROLLBACK", "COMMIT"}) {
+        run_all(ann,
+                {"BEGIN", "CREATE TABLE u (id BIGINT PRIMARY KEY, s VARCHAR)",
+                 "INSERT INTO u VALUES (1, 'a')", "CREATE INDEX by_s ON u (s)",
+                 "ALTER TABLE t ADD COLUMN m BIGINT", "UPDATE t SET m = n + 1", "DROP TABLE l"});
+        CHECK(ann("SELECT * FROM u JOIN t USING (id)") == "1|a|10|11\n");
+        CHECK(bob("SELECT * FROM t WHERE id = 1") == "1|10\n");
+        CHECK(ann("SELECT * FROM t WHERE id = 2") == "2|20|21\n");
+        CHECK(state_after(bob, "SELECT * FROM u") == "42P01");
+        CHECK(bob("SELECT count(*) FROM l") == "2\n");
+        run_all(ann, {end});
+    }
+    CHECK(bob("SELECT * FROM u JOIN t USING (id)") == "1|a|10|11\n");
+    CHECK((*log->find("u"))->indexes == "by_s btree (s)");
+    CHECK(state_after(bob, "SELECT * FROM l") == "42P01");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "a table is dropped and created again with rows of the old one") {
+    run_all(ann, {"BEGIN", "CREATE TEMP TABLE old AS FROM t", "DROP TABLE t",
+                  "CREATE TABLE t (n BIGINT PRIMARY KEY, id BIGINT)",
+                  "INSERT INTO t SELECT n, id FROM old"});
+    CHECK(ann("SELECT * FROM t WHERE n = 20") == "20|2\n");
+    CHECK(bob("SELECT * FROM t WHERE n = 20") == "2|20\n");
+    run_all(ann, {"COMMIT"});
+    CHECK(bob("SELECT * FROM t ORDER BY 1") == "10|1\n20|2\n30|3\n");
+    CHECK(log->topics()->size() == 2);
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "COMMIT fails if another has changed the same definition") {
+    for (const auto& [own, other] : std::initializer_list<std::pair<std::string, std::string>>{
+             {"ALTER TABLE t ADD COLUMN a BIGINT", "ALTER TABLE t ADD COLUMN b BIGINT"},
+             {"CREATE TABLE u (a BIGINT)", "CREATE TABLE u (b BIGINT)"},
+             {"DROP TABLE u", "ALTER TABLE u ADD COLUMN c BIGINT"},
+             {"CREATE INDEX one ON t (n)", "CREATE INDEX two ON t (n)"}}) {
+        run_all(ann, {"BEGIN", "CREATE TABLE first AS SELECT 1 AS n", own});
+        run_all(bob, {other});
+        CHECK_MESSAGE(state_after(ann, "COMMIT") == "40001", own);
+        CHECK(*log->find("first") == nullptr);
+    }
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "a conflict of rows takes the DDL and temporary tables back") {
+    run_all(ann, {"BEGIN", "UPDATE t SET n = 0", "ALTER TABLE l ADD COLUMN m BIGINT",
+                  "CREATE TABLE u (n BIGINT)", "CREATE TEMP TABLE mine (n BIGINT)"});
+    run_all(bob, {"UPDATE t SET n = 1 WHERE id = 1"});
+    CHECK(state_after(ann, "COMMIT") == "40001");
+    CHECK(ann("SELECT * FROM l ORDER BY 1") == "1\n2\n");
+    CHECK(state_after(ann, "SELECT * FROM u") == "42P01");
+    CHECK(state_after(ann, "SELECT * FROM mine") == "42P01");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "a table that was copied is not dropped with newer rows") {
+    run_all(ann, {"BEGIN", "CREATE TABLE renamed AS FROM l", "DROP TABLE l"});
+    run_all(bob, {"INSERT INTO l VALUES (3)"});
+    CHECK(state_after(ann, "COMMIT") == "40001");
+    CHECK(bob("SELECT count(*) FROM l") == "3\n");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "a transaction reads its own rows of a log") {
+    run_all(ann, {"BEGIN"});
+    CHECK(ann("INSERT INTO l VALUES (3), (4) RETURNING n * 2") == "6\n8\n");
+    CHECK(ann("SELECT count(*), max(_offset) FROM l") == "4|3\n");
+    run_all(bob, {"INSERT INTO l VALUES (100)"});
+    CHECK(ann.run("INSERT INTO l SELECT n + 4 FROM l UNION ALL SELECT n + 8 FROM l").affected == 8);
+    CHECK(ann("SELECT sum(n) FROM l") == "78\n");
+    CHECK(ann("SELECT count(*) FROM l WHERE _timestamp > now() - INTERVAL 1 HOUR") == "10\n");
+    CHECK(ann("SELECT n FROM l ORDER BY _offset DESC LIMIT 1") != "2\n");
+    CHECK(bob("SELECT sum(n) FROM l") == "103\n");
+    run_all(ann, {"COMMIT"});
+    CHECK(bob("SELECT sum(n) FROM l") == "178\n");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "DELETE without WHERE empties a log up to what it has seen") {
+    run_all(ann, {"BEGIN", "INSERT INTO l VALUES (3)"});
+    CHECK(ann.run("DELETE FROM l").affected == 3);
+    run_all(ann, {"INSERT INTO l VALUES (4)"});
+    run_all(bob, {"INSERT INTO l VALUES (5)"});
+    CHECK(ann("SELECT n FROM l") == "4\n");
+    CHECK(bob("SELECT count(*) FROM l") == "3\n");
+    run_all(ann, {"COMMIT"});
+    for (const std::string rest :
+         {"WHERE n = 4", "WHERE _offset > 2", "WHERE _partition = 1", "WHERE n IN (SELECT 4)",
+          "USING t WHERE t.id = l.n", "RETURNING n"})
+        CHECK_MESSAGE(state_after(ann, "DELETE FROM l " + rest) == "0A000", rest);
+    CHECK(bob("SELECT n FROM l ORDER BY 1") == "4\n5\n");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "ROLLBACK TO undoes rows and DDL, also after an error") {
+    run_all(ann, {"BEGIN", "UPDATE t SET n = 11 WHERE id = 1", "INSERT INTO l VALUES (3)"});
+    for (const std::string wrong : {"INSERT INTO t VALUES (1, 0)", "SELECT 'x'::INTEGER FROM t",
+                                    "no SQL", "RELEASE nothing"}) {
+        run_all(ann, {"SAVEPOINT a", "DELETE FROM t WHERE id = 2", "UPDATE t SET n = 12",
+                      "SAVEPOINT b", "DELETE FROM l", "ALTER TABLE t DROP COLUMN n",
+                      "ALTER TABLE t ADD COLUMN m INT", "CREATE TABLE u (n BIGINT)", "RELEASE b"});
+        CHECK(state_after(ann, wrong) != "ok");
+        CHECK(state_after(ann, "SAVEPOINT c") == "25P02");
+        CHECK(state_after(ann, "ROLLBACK TO b") == "3B001");
+        run_all(ann, {"ROLLBACK TRANSACTION TO SAVEPOINT A"});
+        CHECK(ann("SELECT * FROM t ORDER BY 1") == "1|11\n2|20\n3|30\n");
+        CHECK(ann("SELECT sum(n) FROM l") == "6\n");
+    }
+    CHECK(ann.run("COMMIT").tag == "COMMIT");
+    CHECK(bob("SELECT (SELECT sum(n) FROM t), sum(n) FROM l") == "61|6\n");
+    CHECK(log->topics()->size() == 2);
+    CHECK(state_after(ann, "SAVEPOINT a") == "25P01");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "temporary tables go back to a savepoint") {
+    run_all(ann,
+            {"CREATE TEMP TABLE kept AS SELECT 1 AS n", "CREATE TEMP TABLE gone AS SELECT 2 AS n",
+             "CREATE TEMP TABLE p (id INTEGER PRIMARY KEY, s VARCHAR DEFAULT 'd')",
+             "CREATE UNIQUE INDEX once ON p (s)", "INSERT INTO p VALUES (1, 'a')", "BEGIN",
+             "SAVEPOINT start", "INSERT INTO p VALUES (2, 'b')", "DROP TABLE gone",
+             "CREATE TEMP TABLE made AS SELECT [1, 2] AS n", "CREATE TEMP VIEW v AS FROM made",
+             "CREATE TEMP MACRO twice(x) AS 2 * x", "SAVEPOINT a"});
+    for (int round = 0; round < 2; ++round) {
+        run_all(ann, {"DELETE FROM p WHERE id = 1", "UPDATE kept SET n = 5", "DROP VIEW v",
+                      "ALTER TABLE made ADD COLUMN m INTEGER", "CREATE TEMP TABLE t (n INTEGER)"});
+        CHECK(state_after(ann, "INSERT INTO p VALUES (3, 'c'), (4, 'b')").starts_with("23"));
+        run_all(ann, {"ROLLBACK TO a"});
+        CHECK(ann("SELECT * FROM p, kept, v ORDER BY 1") == "1|a|1|{1,2}\n2|b|1|{1,2}\n");
+        CHECK(ann("SELECT twice(n) FROM t WHERE id = 1") == "20\n");
+    }
+    CHECK(state_after(ann, "SELECT * FROM gone") == "42P01");
+    run_all(ann, {"ROLLBACK TO start"});
+    CHECK(ann("SELECT * FROM p, gone") == "1|a|2\n");
+    run_all(ann, {"INSERT INTO p (id) VALUES (7)", "SAVEPOINT b", "DELETE FROM p", "ROLLBACK TO b",
+                  "COMMIT"});
+    CHECK(ann("SELECT * FROM p ORDER BY 1") == "1|a\n7|d\n");
+    CHECK(state_after(ann, "INSERT INTO p (id) VALUES (8)").starts_with("23"));
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "large temporary tables cannot go back") {
+    run_all(ann, {"BEGIN", "CREATE TEMP TABLE big AS FROM range(2000000)", "SAVEPOINT a",
+                  "DELETE FROM big WHERE range = 1"});
+    CHECK(state_after(ann, "ROLLBACK TO a") == "0A000");
+    CHECK(ann.run("COMMIT").tag == "ROLLBACK");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "FOR UPDATE locks the rows that are returned, and no others") {
+    run_all(ann, {"CREATE TABLE u (id BIGINT PRIMARY KEY)", "INSERT INTO u VALUES (2)"});
+    for (const std::string query :
+         {"SELECT id FROM t WHERE id = 2 FOR UPDATE",
+          "SELECT id FROM t WHERE n = 20 FOR SHARE NOWAIT",
+          "SELECT id FROM t ORDER BY n LIMIT 1 OFFSET 1 FOR NO KEY UPDATE SKIP LOCKED",
+          "SELECT id FROM t WHERE id > 1 ORDER BY id FOR KEY SHARE LIMIT 1",
+          "SELECT a.id FROM t a JOIN u ON a.id = u.id FOR UPDATE OF a",
+          "SELECT u.id FROM t, u WHERE t.id = u.id FOR UPDATE OF u FOR SHARE OF t",
+          "SELECT id FROM u WHERE id IN (SELECT id FROM t WHERE n = 20 FOR UPDATE)",
+          "WITH w AS (SELECT id FROM t WHERE n = 20 FOR UPDATE) SELECT * FROM w",
+          "SELECT * FROM (SELECT id FROM t WHERE n = 20) s FOR UPDATE",
+          "(SELECT t.id FROM t JOIN l ON l.n = t.id WHERE l.n = 2) FOR UPDATE"})
+        for (const std::string write : {"SELECT 1", "INSERT INTO l VALUES (0)"})
+            for (const std::string changed : {"id <> 2", "id = 2"}) {
+                CAPTURE(query);
+                CAPTURE(write);
+                run_all(ann, {"BEGIN", write});
+                CHECK(ann(query) == "2\n");
+                run_all(bob, {"UPDATE t SET n = n WHERE " + changed});
+                CHECK(state_after(ann, "COMMIT") == (changed == "id = 2" ? "40001" : "ok"));
+            }
+    CHECK(ann("SELECT * FROM t ORDER BY 1") == "1|10\n2|20\n3|30\n");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "of two that lock a row and write elsewhere, one commits") {
+    for (TestingSession* const sql : {&ann, &bob})
+        run_all(*sql,
+                {"BEGIN", "SELECT * FROM t WHERE id = 1 FOR UPDATE", "INSERT INTO l VALUES (9)"});
+    CHECK(state_after(ann, "COMMIT") == "ok");
+    CHECK(state_after(bob, "COMMIT") == "40001");
+    CHECK(ann("UPDATE t SET n = 0 WHERE id = (SELECT id FROM t WHERE n > 10 ORDER BY id LIMIT 1 "
+              "FOR UPDATE SKIP LOCKED) RETURNING id") == "2\n");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "rows that cannot be locked are refused") {
+    run_all(ann, {"CREATE TEMP VIEW v AS FROM t"});
+    for (const std::string query : {"SELECT DISTINCT n FROM t", "SELECT n FROM t GROUP BY n",
+                                    "SELECT 1 UNION SELECT n FROM t", "SELECT * FROM v",
+                                    "CREATE TEMP VIEW w AS SELECT n FROM t"})
+        CHECK_MESSAGE(state_after(ann, query + " FOR UPDATE") == "0A000", query);
+    CHECK(state_after(ann, "SELECT n FROM t FOR UPDATE OF u") == "42P01");
+    CHECK(ann("SELECT substring('for update' FROM 1 FOR 3)") == "for\n");
+    run_all(ann, {"BEGIN READ ONLY"});
+    CHECK(state_after(ann, "SELECT n FROM t FOR UPDATE") == "25006");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "SERIALIZABLE allows no write skew") {
+    for (const std::string level : {"REPEATABLE READ", "SERIALIZABLE"})
+        for (const bool by_key : {false, true}) {
+            for (const auto& [sql, own, other] : {std::tuple(&ann, "1", "2"), {&bob, "2", "1"}})
+                run_all(*sql, {"BEGIN ISOLATION LEVEL " + level,
+                               by_key ? std::string("SELECT n FROM t WHERE id = ") + other
+                                      : "SELECT sum(n) FROM t",
+                               std::string("UPDATE t SET n = n + 1 WHERE id = ") + own});
+            CHECK(state_after(ann, "COMMIT") == "ok");
+            CHECK(state_after(bob, "COMMIT") == (level == "SERIALIZABLE" ? "40001" : "ok"));
+        }
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "SERIALIZABLE lets transactions insert other keys side by side") {
+    run_all(ann, {"BEGIN ISOLATION LEVEL SERIALIZABLE", "INSERT INTO t VALUES (4, 0)"});
+    run_all(bob, {"BEGIN ISOLATION LEVEL SERIALIZABLE", "INSERT INTO t VALUES (5, 0)", "COMMIT"});
+    CHECK(state_after(ann, "COMMIT") == "ok");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "LOCK TABLE fixes the rows, and may exclude writers") {
+    CHECK(state_after(ann, "LOCK TABLE t") == "25P01");
+    for (const std::string mode :
+         {"ACCESS SHARE", "SHARE UPDATE EXCLUSIVE", "SHARE", "EXCLUSIVE"}) {
+        const std::string before = bob("SELECT count(*) FROM l");
+        run_all(ann, {"BEGIN", "LOCK TABLE public.t, ONLY l IN " + mode + " MODE NOWAIT"});
+        run_all(bob, {"INSERT INTO l VALUES (0)"});
+        CHECK(ann("SELECT count(*) FROM l") == before);
+        CHECK(state_after(ann, "COMMIT") == (mode.contains(' ') ? "ok" : "40001"));
+    }
+    run_all(ann, {"BEGIN"});
+    CHECK(state_after(ann, "LOCK nowhere") == "42P01");
+}
+
+TEST_CASE_FIXTURE(TwoSessions, "AND CHAIN keeps the modes, which are fixed by the first query") {
+    CHECK(state_after(ann, "COMMIT AND CHAIN") == "25P01");
+    CHECK(state_after(ann, "EXPLAIN ANALYZE BEGIN") == "0A000");
+    run_all(ann, {"START TRANSACTION READ ONLY, NOT DEFERRABLE", "COMMIT AND CHAIN"});
+    CHECK(state_after(ann, "INSERT INTO l VALUES (0)") == "25006");
+    run_all(ann, {"ABORT AND CHAIN", "SET TRANSACTION READ WRITE", "SELECT count(*) FROM l"});
+    CHECK(state_after(ann, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE") == "25001");
+    run_all(ann, {"END WORK AND NO CHAIN"});
+    CHECK(ann.session().transaction() == TransactionState::kNone);
+    for (const std::string wrong :
+         {"BEGIN READ", "BEGIN READ ONLY,", "SAVEPOINT", "LOCK t IN ROW MODE"})
+        CHECK_MESSAGE(state_after(ann, wrong) == "42601", wrong);
+}
+
+/// Fails each snapshot that includes the table "stuck".
+struct StuckTableLog : TestingLog {
+    Result<std::vector<std::vector<OffsetRange>>> ranges(
+        std::span<const TopicPtr> topics) override {
+        for (const TopicPtr& topic : topics) {
+            if (topic->name != "stuck") continue;
+            if (drops_table) REQUIRE(drop(topic));
+            return std::unexpected(Error{.sqlstate = "58000", .message = "no leader"});
+        }
+        return TestingLog::ranges(topics);
+    }
+    bool drops_table = false;
+};
+
+TEST_CASE("a transaction never reads a table outside of its snapshot") {
+    const auto log = std::make_shared<StuckTableLog>();
+    TestingSession reader(log);
+    TestingSession writer(log);
+    for (const std::string name : {"cash", "bank", "stuck"})
+        REQUIRE(writer("CREATE TABLE " + name + " (id INT PRIMARY KEY)") == "");
+    SUBCASE("another table is unavailable") {}
+    SUBCASE("another table is dropped") {
+        log->drops_table = true;
+    }
+    REQUIRE(reader("BEGIN") == "");
+    CHECK(reader("SELECT count(*) FROM cash") == "0\n");
+    REQUIRE(writer("INSERT INTO bank VALUES (1)") == "");
+    REQUIRE(reader("SAVEPOINT before_read") == "");
+    for (const char* const query : {"SELECT id FROM bank", "SELECT id FROM bank WHERE id = 1"}) {
+        const Answer result = reader.run(query);
+        CHECK(result.rows.empty());
+        CHECK(result.error.value_or(Error()).message.contains("snapshot") == !log->drops_table);
+        REQUIRE(reader("ROLLBACK TO before_read") == "");
+    }
+}
+
+TEST_CASE("constraint topics reveal nothing about the values of an encrypted table") {
+    const auto entries_for = [](const std::string& phone) {
+        const auto log = std::make_shared<TestingLog>();
+        TestingSession sql(log);
+        REQUIRE(sql("BEGIN") == "");
+        REQUIRE(sql("CREATE TABLE people (id INT PRIMARY KEY, phone TEXT UNIQUE) "
+                    "WITH (encryption = 'per-key')") == "");
+        REQUIRE(sql("INSERT INTO people VALUES (1, $1)", {phone}) == "");
+        REQUIRE(sql("COMMIT") == "");
+        REQUIRE(sql("CREATE TABLE calls (phone TEXT REFERENCES people (phone))") == "");
+        REQUIRE(sql("DELETE FROM people") == "");
+
+        REQUIRE(sql("BEGIN") == "");
+        REQUIRE(sql("INSERT INTO people VALUES (2, $1)", {phone}) == "");
+        REQUIRE(TestingSession(log)("INSERT INTO people VALUES (3, $1)", {phone}) == "");
+        CHECK(sql("COMMIT").contains("40001"));
+        std::string entries;
+        for (const char* const topic : {"people__constraints", "calls__constraints"})
+            for (const NewRecord& record : log->records(topic)) entries += *record.key + '\n';
+        return entries;
+    };
+    CHECK(entries_for("555-0101") == entries_for("555-0199"));
+}
+
+TEST_CASE("before the upgrade, an encrypted table also writes the entries of older nodes") {
+    const auto log = std::make_shared<TestingLog>();
+    log->add_topic({.name = "t",
+                    .fields = {{"id", "INT", true}, {"n", "INT"}},
+                    .secrecy = "1",
+                    .needs_hashed_claims = true});
+    TestingSession sql(log);
+    REQUIRE(sql("ALTER TABLE t ADD UNIQUE (n)") == "");
+    REQUIRE(sql("INSERT INTO t VALUES (1, 1)") == "");
+    CHECK(sql("SELECT length(split_part(entry, ' ', 2)) FROM t__constraints ORDER BY 1") ==
+          "3\n24\n");
+}
+
+}  // namespace
+}  // namespace dlog::contract

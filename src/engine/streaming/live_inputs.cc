@@ -1,0 +1,395 @@
+#include "streaming/live_inputs.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <duckdb/parser/expression/subquery_expression.hpp>
+
+#include "base/sorted.h"
+#include "duck/errors.h"
+#include "tables/keyed_rows.h"
+
+namespace dlog::duck {
+namespace {
+
+/// Beyond so many changes of a keyed input, the whole query costs less than their lookups.
+constexpr std::int64_t kChangesMost = 200'000;
+/// The index of times gets a mark for so many offsets.
+constexpr std::int64_t kBlockOffsets = 16'384;
+/// A time further in the future is an outlier, not the result of a producer's fast clock.
+constexpr std::int64_t kClockSkewMostUs = 60'000'000;
+
+void keep_newest(std::map<std::size_t, std::int64_t>& times, std::int64_t partition,
+                 std::int64_t time) {
+    std::int64_t& newest =
+        times.try_emplace(static_cast<std::size_t>(partition), time).first->second;
+    newest = std::max(newest, time);
+}
+
+}  // namespace
+
+LiveInputs::LiveInputs(LiveSession& session, const LivePlan& plan, live::Progress& progress)
+    : session_(session), plan_(plan), progress_(progress) {
+    if (plan.inputs.empty()) return;
+    auto all = value_or_raise(session.log().ranges(plan.inputs));
+    for (std::size_t i = 0; i < all.size(); ++i) {
+        const contract::TopicPtr& topic = plan.inputs[i];
+        inputs_[topic->first_id()] = {.topic = topic, .ranges = std::move(all[i]), .from = {}};
+    }
+    std::erase_if(progress.inputs,
+                  [&](const auto& entry) { return !inputs_.contains(entry.first); });
+    std::erase_if(progress.times, [&](const auto& entry) {
+        return !inputs_.contains(entry.first.substr(0, entry.first.rfind('.')));
+    });
+    for (const auto& [id, input] : inputs_) {
+        std::vector<live::Covered>& covered = progress.inputs[id];
+        for (std::size_t i = covered.size(); i < input.ranges.size(); ++i)
+            covered.push_back({.first = input.ranges[i].first, .end = input.ranges[i].first});
+        covered.resize(input.ranges.size());
+    }
+}
+
+bool LiveInputs::have_lost_start() const {
+    for (const auto& [id, input] : inputs_)
+        for (std::size_t i = 0; i < input.ranges.size(); ++i)
+            if (input.ranges[i].first != progress_.inputs.at(id)[i].first) return true;
+    return false;
+}
+
+bool LiveInputs::have_lost_end() const {
+    for (const auto& [id, input] : inputs_)
+        for (std::size_t i = 0; i < input.ranges.size(); ++i)
+            if (input.ranges[i].end < progress_.inputs.at(id)[i].end) return true;
+    return false;
+}
+
+void LiveInputs::begin_anew() {
+    progress_.times.clear();
+    for (const auto& [id, input] : inputs_)
+        for (std::size_t i = 0; i < input.ranges.size(); ++i)
+            progress_.inputs.at(id)[i].end = input.ranges[i].first;
+}
+
+void LiveInputs::pin(std::int64_t records_most) {
+    for (auto& [id, input] : inputs_) {
+        std::vector<live::Covered>& covered = progress_.inputs.at(id);
+        std::int64_t backlog = 0;
+        for (std::size_t i = 0; i < covered.size(); ++i) {
+            const contract::OffsetRange& range = input.ranges[i];
+            progress_.missed += std::max<std::int64_t>(range.first - covered[i].end, 0);
+            input.from.push_back(std::clamp(covered[i].end, range.first, range.end));
+            backlog += range.end - input.from[i];
+        }
+        // Each partition gives the same share of its backlog, so that their times stay close.
+        const std::int64_t steps = input.topic->is_keyed() ? 1 : 1 + backlog / records_most;
+        is_behind_ |= steps > 1;
+        for (std::size_t i = 0; i < covered.size(); ++i) {
+            contract::OffsetRange& range = input.ranges[i];
+            const std::int64_t share = (range.end - input.from[i] + steps - 1) / steps;
+            if (steps > 1) range = range.part(range.first, input.from[i] + share);
+            covered[i] = {.first = range.first, .end = range.end};
+        }
+        session_.pinned().pin(input.topic, input.ranges);
+    }
+}
+
+const LiveInputs::Input& LiveInputs::input_of(std::size_t source) const {
+    return inputs_.at(plan_.sources.at(source).topic->first_id());
+}
+
+bool LiveInputs::has_new(const Input& input) {
+    return !std::ranges::equal(input.from, input.ranges, {}, {}, &contract::OffsetRange::end);
+}
+
+bool LiveInputs::has_changed() const {
+    return std::ranges::any_of(inputs_, [](const auto& entry) { return has_new(entry.second); });
+}
+
+bool LiveInputs::has_changed(std::size_t source) const {
+    return has_new(input_of(source));
+}
+
+bool LiveInputs::is_trimmed() const {
+    return std::ranges::any_of(inputs_, [](const auto& entry) {
+        return std::ranges::any_of(entry.second.ranges,
+                                   [](const auto& range) { return range.first > 0; });
+    });
+}
+
+std::vector<contract::Pause::Watched> LiveInputs::watched() const {
+    std::vector<contract::Pause::Watched> all;
+    for (const auto& [id, input] : inputs_) {
+        all.push_back({.topic = input.topic->name, .ends = {}});
+        for (const contract::OffsetRange& range : input.ranges) all.back().ends.push_back(range.end);
+    }
+    return all;
+}
+
+// ---- Times
+
+std::vector<live::TimeIndex>& LiveInputs::times(std::size_t source) {
+    const Input& input = input_of(source);
+    auto& indexes = progress_.times[input.topic->first_id() + '.' + std::to_string(source)];
+    indexes.resize(input.ranges.size());
+    return indexes;
+}
+
+void LiveInputs::read_times(std::int64_t now_us) {
+    const std::int64_t horizon = now_us + kClockSkewMostUs;
+    for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
+        const LiveSource& timed = plan_.sources[source];
+        if (!timed.time) continue;
+        const Input& input = input_of(source);
+        std::vector<live::TimeIndex>& indexes = times(source);
+        if (!has_new(input)) continue;
+        SelectTree records = select_of("SELECT _partition, _offset", table_of(timed));
+        records->select_list.push_back(expression_of("dlog_micros($1)", {timed.time.get()}));
+        keep_new(*records, source);
+        const Collected blocks = session_.run(
+            select_of("SELECT p, max(o) + 1, min(t), max(t), max(t) FILTER (WHERE t <= " +
+                          std::to_string(horizon) + ") WHERE t IS NOT NULL GROUP BY p, o // " +
+                          std::to_string(kBlockOffsets) + " ORDER BY 2",
+                      as_table(std::move(records), "r", {"p", "o", "t"})));
+        for (const duckdb::ColumnDataRow& block : blocks->Rows()) {
+            const auto at = [&](duckdb::idx_t column) {
+                return block.GetValue(column).GetValue<std::int64_t>();
+            };
+            indexes.at(static_cast<std::size_t>(at(0))).add({.offset = at(1), .newest = at(3)});
+            std::int64_t& oldest = oldest_new_.try_emplace(source, at(2)).first->second;
+            oldest = std::min(oldest, at(2));
+            if (source != plan_.clock) continue;
+            has_future_records_ |= at(3) > horizon;
+            if (!block.GetValue(4).IsNull()) keep_newest(newest_new_, at(0), at(4));
+        }
+    }
+}
+
+/// The clock's time index must keep a future time, to find its record again. The watermark has
+/// indexes of its own, in which no time is later than the moment at which it was read.
+std::vector<live::TimeIndex>& LiveInputs::event_times(std::int64_t now_us) {
+    const std::vector<live::TimeIndex>& exact = times(*plan_.clock);
+    auto& capped = progress_.times[input_of(*plan_.clock).topic->first_id() + ".watermark"];
+    // Progress from an earlier version has only the exact times.
+    for (std::size_t i = capped.size(); i < exact.size(); ++i) {
+        capped.emplace_back();
+        if (exact[i].last().newest <= now_us) capped[i].add(exact[i].last());
+    }
+    capped.resize(exact.size());
+    return capped;
+}
+
+/// An outlier counts only if the query selects it, and then as the time at which it was written.
+void LiveInputs::count_future_records(std::int64_t now_us) {
+    const Window& window = *plan_.window;
+    const std::string& alias = plan_.sources[*plan_.clock].alias;
+    SelectTree records = copy_of(*window.records);
+    records->select_list[0] = column_named(alias, "_partition");
+    records->select_list.push_back(call_of("dlog_micros", column_named(alias, "_timestamp")));
+    add_condition(records->where_clause,
+                  expression_of("dlog_micros($1) > " + std::to_string(now_us + kClockSkewMostUs),
+                                {window.time.get()}));
+    keep_new(*records, *plan_.clock);
+    const Collected newest =
+        session_.run(select_of("SELECT p, max(t) WHERE t IS NOT NULL GROUP BY p",
+                               as_table(std::move(records), "r", {"p", "t"})));
+    for (const duckdb::ColumnDataRow& row : newest->Rows())
+        keep_newest(newest_new_, row.GetValue(0).GetValue<std::int64_t>(),
+                    row.GetValue(1).GetValue<std::int64_t>());
+}
+
+std::int64_t LiveInputs::advance_watermark(std::int64_t now_us) {
+    // In a backlog, an outlier would make all records late that are still unread.
+    if (has_future_records_ && !is_behind_) count_future_records(now_us);
+    const Input& input = input_of(*plan_.clock);
+    std::vector<live::TimeIndex>& partitions = event_times(now_us);
+    for (std::size_t i = 0; i < partitions.size(); ++i)
+        if (partitions[i].active_at == live::kNoTime || input.from[i] < input.ranges[i].end)
+            partitions[i].active_at = now_us;
+    for (const auto& [i, newest] : newest_new_)
+        partitions.at(i).add({.offset = input.ranges[i].end, .newest = std::min(newest, now_us)});
+    return live::watermark_of(partitions, now_us);
+}
+
+std::optional<std::int64_t> LiveInputs::oldest_new(std::size_t source) const {
+    const auto found = oldest_new_.find(source);
+    return found == oldest_new_.end() ? std::nullopt : std::optional(found->second);
+}
+
+// ---- Changed rows
+
+std::optional<std::vector<std::vector<std::string>>> LiveInputs::changed_keys(const Input& input) {
+    std::int64_t count = 0;
+    for (std::size_t i = 0; i < input.ranges.size(); ++i)
+        count += input.ranges[i].end - input.from[i];
+    if (count > kChangesMost) return std::nullopt;
+    std::vector<std::vector<std::string>> keys(input.ranges.size());
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+        const contract::OffsetRange& range = input.ranges[i];
+        if (input.from[i] == range.end) continue;
+        const auto cursor = session_.log().read({.topic = input.topic,
+                                                 .partition = static_cast<std::int32_t>(i),
+                                                 .range = range.part(input.from[i], range.end)});
+        while (const auto records = value_or_raise(cursor->next()))
+            for (const contract::Record& record : records->all())
+                keys[i].push_back(stand_in_for(record.key).value_or(std::string(record.key)));
+        sort_without_repeats(keys[i]);
+    }
+    return keys;
+}
+
+bool LiveInputs::read_changed_rows() {
+    for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
+        const Input& input = input_of(source);
+        if (!input.topic->is_keyed() || !has_new(input)) continue;
+        const auto keys = changed_keys(input);
+        if (!keys) return false;
+        const std::string slot = std::to_string(source);
+        PinnedLog& log = session_.pinned();
+        try {
+            images_[source].before =
+                log.show(slot + 'b', input.topic, session_.look_up(input.topic, *keys, input.from));
+        } catch (const std::exception& thrown) {
+            const std::string sqlstate = sqlstate_of(thrown);
+            if (sqlstate == "72000" || sqlstate == "40001") return false;
+            throw;
+        }
+        images_[source].after =
+            log.show(slot + 'a', input.topic, session_.look_up(input.topic, *keys));
+    }
+    return true;
+}
+
+// ---- Variants of a SELECT
+
+std::string LiveInputs::show(std::size_t source, char slot, const Offsets& firsts, bool is_old) {
+    const Input& input = input_of(source);
+    PinnedLog::Ranges ranges;
+    for (std::size_t i = 0; i < input.ranges.size(); ++i) {
+        const contract::OffsetRange& all = input.ranges[i];
+        const std::int64_t end = is_old ? input.from[i] : all.end;
+        ranges.push_back(all.part(std::clamp(firsts[i], all.first, end), end));
+    }
+    return session_.pinned().show(std::to_string(source) + slot, input.topic, std::move(ranges));
+}
+
+void LiveInputs::redirect(duckdb::SelectNode& select, std::size_t source,
+                          const std::string& name) const {
+    change_source(*select.from_table, plan_.sources[source], [&](duckdb::BaseTableRef& table) {
+        table.table_name = name;
+        table.at_clause.reset();
+    });
+}
+
+void LiveInputs::keep_new(duckdb::SelectNode& select, std::size_t source) {
+    redirect(select, source, show(source, 'n', input_of(source).from, false));
+}
+
+bool LiveInputs::keep_since(duckdb::SelectNode& select, std::size_t source, std::int64_t time,
+                            bool is_old) {
+    const Input& input = input_of(source);
+    Offsets firsts(input.ranges.size(), 0);
+    bool leaves_out = false;
+    for (std::size_t i = 0; time > live::kNoTime && i < firsts.size(); ++i) {
+        firsts[i] = times(source)[i].first_offset(time);
+        leaves_out |= firsts[i] > input.ranges[i].first;
+    }
+    // The topic itself may have column files.
+    if (!leaves_out && !is_old)
+        redirect(select, source, input.topic->name);
+    else
+        redirect(select, source, show(source, is_old ? 'o' : 's', firsts, is_old));
+    return leaves_out;
+}
+
+void LiveInputs::narrow_others(duckdb::SelectNode& select, std::size_t source,
+                               bool keeps_earlier_old) {
+    for (std::size_t other = 0; other < plan_.sources.size(); ++other) {
+        const LiveSource& log = plan_.sources[other];
+        if (other == source || !log.is_log()) continue;
+        const auto oldest = log.reach_us ? oldest_new(source) : std::nullopt;
+        keep_since(select, other, oldest ? *oldest - *log.reach_us : live::kNoTime,
+                   keeps_earlier_old && other < source && has_changed(other));
+    }
+}
+
+/// The change of a join is the sum of each source's change, joined with the sources before it as
+/// they were, and with those behind it as they are.
+std::vector<SelectTree> LiveInputs::added(const duckdb::SelectNode& select,
+                                          const duckdb::SelectNode* negated) {
+    std::vector<SelectTree> variants;
+    for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
+        if (!has_changed(source)) continue;
+        const auto vary = [&](const duckdb::SelectNode& from) -> duckdb::SelectNode& {
+            duckdb::SelectNode& variant = *variants.emplace_back(copy_of(from));
+            for (std::size_t other = 0; negated != nullptr && other < source; ++other)
+                if (has_changed(other)) turn_back(variant, other);
+            return variant;
+        };
+        if (plan_.sources[source].is_log()) {
+            duckdb::SelectNode& variant = vary(select);
+            keep_new(variant, source);
+            narrow_others(variant, source, true);
+        } else if (negated != nullptr) {
+            redirect(vary(select), source, images_.at(source).after);
+            redirect(vary(*negated), source, images_.at(source).before);
+        }
+    }
+    return variants;
+}
+
+void LiveInputs::turn_back(duckdb::SelectNode& select, std::size_t source) {
+    if (plan_.sources[source].is_log()) {
+        redirect(select, source, show(source, 'w', Offsets(input_of(source).from.size(), 0), true));
+        return;
+    }
+    duckdb::vector<duckdb::Value> offsets;
+    for (const std::int64_t offset : input_of(source).from)
+        offsets.push_back(duckdb::Value::BIGINT(offset));
+    const auto version = duckdb::Value::LIST(duckdb::LogicalType::BIGINT, std::move(offsets));
+    change_source(*select.from_table, plan_.sources[source], [&](duckdb::BaseTableRef& table) {
+        table.at_clause = duckdb::make_uniq<duckdb::AtClause>(
+            "VERSION", duckdb::make_uniq<duckdb::ConstantExpression>(version));
+    });
+}
+
+/// A change on the right of a LEFT JOIN also reaches the rows that had no match, or have none now.
+/// In the subquery the alias means the changed rows.
+ExpressionTree LiveInputs::matches_change(std::size_t source) {
+    const LiveSource& right = plan_.sources[source];
+    const auto exists = [&](const std::string& name) {
+        SelectTree changed = select_of("SELECT 1", table_of(right));
+        redirect(*changed, source, name);
+        changed->where_clause = right.outer_condition->Copy();
+        ExpressionTree test = expression_of("EXISTS (SELECT 1)");
+        test->Cast<duckdb::SubqueryExpression>().subquery->node = std::move(changed);
+        return test;
+    };
+    if (right.is_log()) return exists(show(source, 'n', input_of(source).from, false));
+    const Images& images = images_.at(source);
+    return expression_of("$1 OR $2", {exists(images.before).get(), exists(images.after).get()});
+}
+
+std::vector<SelectTree> LiveInputs::reached(const duckdb::SelectNode& select, bool is_old) {
+    std::vector<SelectTree> variants;
+    for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
+        const LiveSource& changed = plan_.sources[source];
+        // The old rows have none of a log's new records.
+        if (!has_changed(source) || (is_old && changed.is_log() && !changed.outer_condition))
+            continue;
+        duckdb::SelectNode& variant = *variants.emplace_back(copy_of(select));
+        for (std::size_t other = 0; is_old && other < plan_.sources.size(); ++other)
+            if (has_changed(other)) turn_back(variant, other);
+        if (changed.outer_condition) {
+            add_condition(variant.where_clause, matches_change(source));
+        } else if (changed.is_log()) {
+            keep_new(variant, source);
+            narrow_others(variant, source, false);
+        } else {
+            redirect(variant, source,
+                     is_old ? images_.at(source).before : images_.at(source).after);
+        }
+    }
+    return variants;
+}
+
+}  // namespace dlog::duck

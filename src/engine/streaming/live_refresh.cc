@@ -1,0 +1,481 @@
+#include "streaming/live_refresh.h"
+
+#include <algorithm>
+#include <chrono>
+#include <unordered_map>
+#include <unordered_set>
+#include <utility>
+
+#include "base/assert.h"
+#include "duck/errors.h"
+#include "types/json_fields.h"
+#include "streaming/live_inputs.h"
+#include "streaming/live_originals.h"
+#include "tables/scan_plan.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::DataChunk;
+using duckdb::SelectNode;
+using KeySet = std::unordered_set<std::string>;
+
+/// If changes reach more keys, the whole query runs: these would have to lie in memory.
+constexpr duckdb::idx_t kReachedMost = 500'000;
+/// Records that come one by one are taken together for so long.
+constexpr std::int64_t kRestLeastMs = 30;
+constexpr std::int64_t kWholeRestLeastMs = 1000;
+
+std::vector<std::string> keys_of(const std::vector<contract::NewRecord>& records) {
+    std::vector<std::string> keys;
+    keys.reserve(records.size());
+    for (const contract::NewRecord& record : records) keys.push_back(*record.key);
+    return keys;
+}
+
+/// Removes the records that would change nothing.
+void drop_unchanged(std::vector<contract::NewRecord>& records,
+                    const std::unordered_map<std::string, std::string>& old) {
+    std::erase_if(records, [&](const contract::NewRecord& record) {
+        const auto found = old.find(*record.key);
+        return found != old.end() && found->second == record.value;
+    });
+}
+
+class Refresh {
+  public:
+    Refresh(LiveSession& session, const LivePlan& plan, live::Progress& progress, LiveStore& store)
+        : session_(session),
+          plan_(plan),
+          progress_(progress),
+          store_(store),
+          inputs_(session, plan, progress),
+          encoder_(plan),
+          was_closed_(progress.closed) {}
+
+    void run(const RefreshOptions& options, Refreshed& refreshed) {
+        const bool is_whole = !options.only_appends && !plan_.definition.is_final && needs_whole();
+        if (is_whole) inputs_.begin_anew();
+        inputs_.pin(is_whole || plan_.way == LivePlan::Way::kWhole || options.skips_records
+                        ? INT64_MAX
+                        : options.records_most);
+        progress_.shape = plan_.shape;
+        if (has_computed_window_keys() && (is_whole || is_of_other_revision()))
+            progress_.key_check = {.revision = live::kSemanticsRevision,
+                                   .time = is_whole ? live::kNoTime : -live::kNoTime};
+        refreshed.is_behind = inputs_.is_behind();
+        refreshed.watched = inputs_.watched();
+        const std::int64_t now_us = now_ms() * 1000;
+        inputs_.read_times(now_us);
+        if (plan_.definition.closes_windows()) close_windows(now_us);
+        refreshed.has_worked =
+            is_whole || plan_.is_timed || inputs_.has_changed() || has_closed_some();
+        if (!refreshed.has_worked || options.skips_records) return;
+        if (has_computed_window_keys()) check_stored_keys();
+        if (plan_.definition.closes_windows() && !is_whole) set_late_aside();
+        if (plan_.definition.is_final) return write_closed();
+        if (is_whole || plan_.way == LivePlan::Way::kWhole || !write_changes()) write_whole();
+    }
+
+  private:
+    /// Windows stay when retention deletes their records. All else follows its inputs.
+    bool keeps_windows() const { return plan_.window && plan_.way != LivePlan::Way::kWhole; }
+
+    /// Whether another version may have computed other keys for the same records. The last group
+    /// is the window.
+    bool has_computed_window_keys() const {
+        if (!keeps_windows() || !plan_.clock || plan_.definition.is_final) return false;
+        const ExpressionTrees& groups = plan_.select().groups.group_expressions;
+        return std::any_of(groups.begin(), groups.end() - 1, [](const ExpressionTree& group) {
+            return group->GetExpressionClass() != duckdb::ExpressionClass::COLUMN_REF;
+        });
+    }
+
+    bool is_of_other_revision() const {
+        return progress_.key_check.revision != live::kSemanticsRevision;
+    }
+
+    bool needs_whole() const {
+        const bool can_rebuild_windows = was_closed_ == live::kNoTime && !inputs_.is_trimmed();
+        if (has_computed_window_keys() && is_of_other_revision() && can_rebuild_windows)
+            return true;
+        return progress_.shape != plan_.shape || inputs_.have_lost_end() ||
+               (inputs_.have_lost_start() && !keeps_windows());
+    }
+
+    /// Returns false if the whole query has to run, and has changed nothing then.
+    bool write_changes() {
+        bool only_grows = true;
+        bool may_merge = plan_.merge.has_value();
+        for (std::size_t i = 0; i < plan_.sources.size(); ++i) {
+            const LiveSource& source = plan_.sources[i];
+            if (!inputs_.has_changed(i)) continue;
+            only_grows &= source.is_log() ? !source.outer_condition : plan_.is_continuous();
+            may_merge &= !source.outer_condition && (source.is_log() || plan_.subtracts());
+        }
+        if (only_grows && !plan_.is_grouped) {
+            for (SelectTree& variant : inputs_.added(plan_.select()))
+                add(*session_.run(std::move(variant)));
+        } else if (may_merge) {
+            if (!inputs_.read_changed_rows()) return false;
+            return merge() || (plan_.keys && write_groups(false));
+        } else if (only_grows && plan_.has_sessions()) {
+            write_sessions();
+        } else {
+            if (plan_.has_sessions() || !plan_.keys || !inputs_.read_changed_rows()) return false;
+            return plan_.is_grouped ? write_groups(only_grows) : write_rows();
+        }
+        return true;
+    }
+
+    // ---- Changes of the store
+
+    void add(duckdb::ColumnDataCollection& rows) {
+        for (DataChunk& chunk : rows.Chunks()) {
+            session_.check_interrupt();
+            std::vector<contract::NewRecord> records = encoder_.encode(session_.context(), chunk);
+            if (plan_.is_continuous()) restore_bytes(session_.pinned(), plan_, chunk, records);
+            store_.put(std::move(records));
+        }
+    }
+
+    /// Writes the rows that differ from those of the store. `look` may take records out, and
+    /// `offsets` gets those of the rows that were there.
+    void replace(duckdb::ColumnDataCollection& rows,
+                 const std::function<void(std::vector<contract::NewRecord>&)>& look,
+                 std::vector<std::int64_t>* offsets = nullptr) {
+        for (DataChunk& chunk : rows.Chunks()) {
+            session_.check_interrupt();
+            std::vector<contract::NewRecord> records = encoder_.encode(session_.context(), chunk);
+            look(records);
+            std::unordered_map<std::string, std::string> old;
+            for (RowImage& row : store_.find(keys_of(records))) {
+                if (offsets != nullptr) offsets->push_back(row.offset);
+                old.emplace(std::move(row.key), std::move(row.value));
+            }
+            drop_unchanged(records, old);
+            store_.put(std::move(records));
+        }
+    }
+
+    /// Writes `rows`, which may have a key twice. Removes the rows that have one of the keys in
+    /// `old` from the column `first_key` on, and are not among `rows`.
+    void exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnDataCollection* old,
+                  std::size_t first_key = 0) {
+        KeySet seen;
+        replace(rows, [&](std::vector<contract::NewRecord>& records) {
+            std::erase_if(records,
+                          [&](const auto& record) { return !seen.insert(*record.key).second; });
+        });
+        if (old == nullptr) return;
+        for (DataChunk& chunk : old->Chunks()) {
+            std::vector<std::string> gone = keys_in(chunk, first_key, plan_.key_count);
+            std::erase_if(gone, [&](const std::string& key) { return !seen.insert(key).second; });
+            store_.remove(store_.find(gone));
+        }
+    }
+
+    // ---- The three ways
+
+    void write_whole() {
+        QueryTree query = plan_.rows->Copy();
+        if (keeps_windows()) keep_open(query->Cast<SelectNode>());
+        std::vector<std::int64_t> offsets;
+        replace(*session_.run(std::move(query)), [](const auto& /*records*/) {}, &offsets);
+        if (keeps_windows() && (was_closed_ != live::kNoTime || inputs_.is_trimmed())) return;
+        std::ranges::sort(offsets);
+        store_.keep_only(offsets);
+    }
+
+    /// Earlier versions summed quotients as DOUBLE, without the counts that subtraction needs.
+    bool lacks_states(const std::string& value) const {
+        const auto& names = plan_.merge->hidden_names;
+        return plan_.subtracts() && !names.empty() && !value.contains('"' + names.back() + "\":");
+    }
+
+    /// Returns false, without any change, if a stored group has to be computed again.
+    bool merge() {
+        const MergePlan& plan = *plan_.merge;
+        const SelectTree open = copy_of(*plan.partials);
+        keep_open(*open);
+        const SelectTree negated = plan.negated ? copy_of(*plan.negated) : nullptr;
+        if (negated) keep_open(*negated);
+        std::vector<SelectTree> variants = inputs_.added(*open, negated.get());
+        const bool is_one = variants.size() == 1;
+        QueryTree query = union_of(std::move(variants));
+        if (!is_one) {
+            duckdb::vector<std::string> names = plan.merged_names;
+            names.resize(names.size() - plan.state_names.size());
+            SelectTree regrouped = copy_of(*plan.regrouped);
+            regrouped->from_table = as_table(std::move(query), "$merged", std::move(names));
+            query = std::move(regrouped);
+        }
+        std::unordered_map<std::string, std::string> old;
+        const Collected both = with_old_states(*session_.run(std::move(query)), old);
+        if (both->Count() == 0) return true;
+        if (std::ranges::any_of(old, [&](const auto& row) { return lacks_states(row.second); }))
+            return false;
+        SelectTree merged = copy_of(*plan.merged);
+        merged->from_table = as_table(*both, "$merged", plan.merged_names);
+        const Collected rows = session_.run(std::move(merged));
+        for (DataChunk& chunk : rows->Chunks()) {
+            std::vector<contract::NewRecord> records = encoder_.encode(session_.context(), chunk);
+            if (negated) remove_empty(chunk, records, old);
+            drop_unchanged(records, old);
+            store_.put(std::move(records));
+        }
+        return true;
+    }
+
+    /// Takes the records of groups out that have lost their last row, and removes these groups.
+    void remove_empty(DataChunk& rows, std::vector<contract::NewRecord>& records,
+                      const std::unordered_map<std::string, std::string>& old) {
+        duckdb::Vector& is_empty = rows.data.back();
+        is_empty.Flatten(rows.size());
+        std::vector<RowImage> gone;
+        for (duckdb::idx_t row = 0; row < rows.size(); ++row) {
+            if (!duckdb::FlatVector::GetData<bool>(is_empty)[row]) continue;
+            records[row].value.reset();
+            if (const auto found = old.find(*records[row].key); found != old.end())
+                gone.push_back({.key = found->first, .value = found->second});
+        }
+        std::erase_if(records, [](const contract::NewRecord& record) { return !record.value; });
+        store_.remove(std::move(gone));
+    }
+
+    /// Adds to each row the states that the store has for its key. `old` gets these records.
+    Collected with_old_states(duckdb::ColumnDataCollection& partials,
+                              std::unordered_map<std::string, std::string>& old) {
+        const MergePlan& plan = *plan_.merge;
+        auto types = partials.Types();
+        types.insert(types.end(), plan.state_types.begin(), plan.state_types.end());
+        auto both = duckdb::make_uniq<duckdb::ColumnDataCollection>(session_.context(), types);
+        JsonFields reader(session_.context());
+        for (DataChunk& chunk : partials.Chunks()) {
+            DataChunk rows;
+            rows.Initialize(duckdb::Allocator::DefaultAllocator(), types, chunk.size());
+            for (duckdb::idx_t i = 0; i < chunk.ColumnCount(); ++i)
+                rows.data[i].Reference(chunk.data[i]);
+            std::vector<JsonFields::Target> states;
+            for (std::size_t i = 0; i < plan.state_names.size(); ++i)
+                states.push_back({plan.state_names[i], plan.state_types[i],
+                                  &rows.data[chunk.ColumnCount() + i]});
+            const std::vector<std::string> keys = keys_in(chunk, 0, plan_.key_count);
+            for (RowImage& row : store_.find(keys))
+                old.emplace(std::move(row.key), std::move(row.value));
+            for (std::size_t row = 0; row < keys.size(); ++row) {
+                const auto found = old.find(keys[row]);
+                reader.read(found == old.end() ? std::string_view("{}") : found->second, states,
+                            row, nullptr);
+            }
+            rows.SetCardinality(chunk.size());
+            both->Append(rows);
+        }
+        return both;
+    }
+
+    /// Each row is a group of its own, so the rows that the changes reach are all that is needed.
+    bool write_rows() {
+        const Collected rows = session_.run(union_of(inputs_.reached(plan_.select(), false)));
+        std::vector<SelectTree> variants = inputs_.reached(*plan_.keys, true);
+        const Collected old =
+            variants.empty() ? nullptr : session_.run(union_of(std::move(variants)));
+        if (rows->Count() + (old ? old->Count() : 0) > kReachedMost) return false;
+        exchange(*rows, old.get());
+        return true;
+    }
+
+    /// Any superset of the groups that the changes reach would give the right rows.
+    bool write_groups(bool only_grows) {
+        const SelectTree open = copy_of(*plan_.keys);
+        keep_open(*open);
+        std::vector<SelectTree> variants = inputs_.reached(*open, false);
+        std::ranges::move(inputs_.reached(*open, true), back_inserter(variants));
+        const Collected touched = session_.run(union_of(std::move(variants)));
+        if (touched->Count() > kReachedMost) return false;
+        if (touched->Count() == 0) return true;
+        SelectTree select = copy_of(plan_.select());
+        const auto names = numbered_names("$touched", plan_.key_count);
+        ExpressionTree is_touched;
+        for (std::size_t i = 0; i < names.size(); ++i)
+            add_condition(is_touched, expression_of("$1 IS NOT DISTINCT FROM $2",
+                                                    {plan_.keys->select_list[i].get(),
+                                                     column_named("$touched", names[i]).get()}));
+        add_join(*select, as_table(*touched, "$touched", names), duckdb::JoinRefType::REGULAR,
+                 duckdb::JoinType::SEMI, std::move(is_touched));
+        if (const auto oldest =
+                only_grows && plan_.clock ? inputs_.oldest_new(*plan_.clock) : std::nullopt)
+            inputs_.keep_since(*select, *plan_.clock,
+                               std::max(*oldest, was_closed_) - plan_.window->size_us, false);
+        exchange(*session_.run(std::move(select)), touched.get());
+        return true;
+    }
+
+    // ---- Windows
+
+    /// Leaves the windows that end after the time, or else those that end before or at it.
+    void keep_ending(SelectNode& select, bool is_after, std::int64_t time) const {
+        if (time == live::kNoTime) return;
+        add_condition(plan_.has_sessions() ? select.having : select.where_clause,
+                      expression_of(std::string("dlog_micros($1) ") + (is_after ? "> " : "<= ") +
+                                        std::to_string(time),
+                                    {plan_.window->end.get()}));
+    }
+
+    void keep_open(SelectNode& select) const { keep_ending(select, true, was_closed_); }
+
+    void close_windows(std::int64_t now_us) {
+        const std::int64_t watermark = inputs_.advance_watermark(now_us);
+        if (watermark != live::kNoTime)
+            progress_.closed = std::max(progress_.closed, watermark - plan_.within_us);
+    }
+
+    /// Whether a window has ended between the last refresh and this one.
+    bool has_closed_some() const {
+        if (!plan_.definition.is_final || progress_.closed == was_closed_) return false;
+        const std::int64_t slide = plan_.window->slide_us;
+        const std::int64_t start = progress_.closed - plan_.window->size_us;
+        return progress_.closed - (start % slide + slide) % slide > was_closed_;
+    }
+
+    void set_late_aside() {
+        const std::size_t clock = *plan_.clock;
+        const auto oldest = inputs_.oldest_new(clock);
+        if (!oldest || *oldest >= was_closed_) return;
+        const Window& window = *plan_.window;
+        SelectTree late = select_of("SELECT DISTINCT 1", window.records->from_table->Copy());
+        late->select_list.clear();
+        for (const char* const column : {"_partition", "_offset", "_timestamp"})
+            late->select_list.push_back(column_named(plan_.sources[clock].alias, column));
+        if (window.records->where_clause) late->where_clause = window.records->where_clause->Copy();
+        add_condition(late->where_clause, expression_of("dlog_micros(dlog_window($1, " +
+                                                            std::to_string(window.slide_us) + ", " +
+                                                            std::to_string(window.size_us) +
+                                                            ")) <= " + std::to_string(was_closed_),
+                                                        {window.time.get()}));
+        inputs_.keep_new(*late, clock);
+        const Collected records = session_.run(std::move(late));
+        progress_.late += static_cast<std::int64_t>(records->Count());
+        RowEncoder encoder(late_fields());
+        for (DataChunk& chunk : records->Chunks())
+            store_.set_aside(encoder.encode(session_.context(), chunk));
+    }
+
+    /// Returns a time from which on the records make all sessions whole that end after `time`.
+    std::int64_t start_of_sessions(std::int64_t time) {
+        const std::int64_t gap = plan_.window->size_us;
+        for (std::int64_t back = 4 * gap; time > live::kNoTime && back < -live::kNoTime / 8;
+             back *= 4) {
+            SelectTree sessions = copy_of(plan_.select());
+            if (!inputs_.keep_since(*sessions, *plan_.clock, time - back, false)) break;
+            sessions->having.reset();
+            keep_ending(*sessions, true, time);
+            sessions->select_list.clear();
+            sessions->select_list.push_back(
+                expression_of("dlog_micros($1)", {plan_.window->start.get()}));
+            // A session that starts within one gap of the cut may have earlier records.
+            const Collected cut = session_.run(
+                select_of("SELECT 1 WHERE t < " + std::to_string(time - back + gap) + " LIMIT 1",
+                          as_table(std::move(sessions), "s", {"t"})));
+            if (cut->Count() == 0) return time - back;
+        }
+        return live::kNoTime;
+    }
+
+    /// The windows that end after `time`, computed from the records since `start`.
+    SelectTree windows_after(std::int64_t time, std::int64_t start, bool is_old) {
+        SelectTree select = copy_of(plan_.select());
+        keep_ending(*select, true, time);
+        inputs_.keep_since(*select, *plan_.clock, start, is_old);
+        return select;
+    }
+
+    /// Returns INT64_MAX if no new record has a time. A merge keeps no index of times.
+    std::int64_t read_oldest_new_time() {
+        SelectTree records = select_of("SELECT 1", table_of(plan_.sources[*plan_.clock]));
+        records->select_list[0] = expression_of("min(dlog_micros($1))", {plan_.window->time.get()});
+        inputs_.keep_new(*records, *plan_.clock);
+        const Collected rows = session_.run(std::move(records));
+        const duckdb::Value oldest = rows->GetRows().GetValue(0, 0);
+        return oldest.IsNull() ? INT64_MAX : oldest.GetValue<std::int64_t>();
+    }
+
+    /// Throws if a window that new records reach lacks the group of one of its old records. That
+    /// record was counted under another key, so the group would be split.
+    void check_stored_keys() {
+        if (progress_.key_check.time <= was_closed_) return;
+        const std::int64_t time = std::max(read_oldest_new_time(), was_closed_);
+        if (time >= progress_.key_check.time) return;
+        // A changed table may give the old records other keys too.
+        for (std::size_t source = 0; source < plan_.sources.size(); ++source)
+            if (source != plan_.clock && inputs_.has_changed(source)) return;
+        const std::int64_t start =
+            plan_.has_sessions() ? start_of_sessions(time) : time - plan_.window->size_us;
+        const Collected old = session_.run(windows_after(time, start, true));
+        for (DataChunk& chunk : old->Chunks())
+            if (store_.find(keys_in(chunk, plan_.names.size(), plan_.key_count)).size() <
+                chunk.size())
+                raise({.sqlstate = "55000",
+                       .message =
+                           "an earlier version computed other GROUP BY values for an open window",
+                       .hint = "Save the rows that you need with AT (TIMESTAMP => now()). Then "
+                               "drop the view, and create it again."});
+        progress_.key_check.time = time;
+    }
+
+    /// A new record makes a session, or makes one longer, or joins two.
+    void write_sessions() {
+        const auto oldest = inputs_.oldest_new(*plan_.clock);
+        if (!oldest) return;
+        const std::int64_t start = start_of_sessions(*oldest);
+        const Collected old = session_.run(windows_after(*oldest, start, true));
+        exchange(*session_.run(windows_after(*oldest, start, false)), old.get(),
+                 plan_.names.size());
+    }
+
+    void write_closed() {
+        if (!has_closed_some()) return;
+        const std::int64_t start = plan_.has_sessions() ? start_of_sessions(was_closed_)
+                                                        : was_closed_ - plan_.window->size_us;
+        SelectTree select = windows_after(was_closed_, start, false);
+        keep_ending(*select, false, progress_.closed);
+        add(*session_.run(std::move(select)));
+    }
+
+    LiveSession& session_;
+    const LivePlan& plan_;
+    live::Progress& progress_;
+    LiveStore& store_;
+    LiveInputs inputs_;
+    RowEncoder encoder_;
+    /// As `Progress::closed` before this refresh.
+    const std::int64_t was_closed_;
+};
+
+}  // namespace
+
+Refreshed refresh(LiveSession& session, const LivePlan& plan, live::Progress progress,
+                  LiveStore& store, const RefreshOptions& options) {
+    DLOG_ASSERT(options.records_most > 0 && (!options.only_appends || plan.only_adds()));
+    session.check_interrupt();
+    Refreshed refreshed{.progress = std::move(progress)};
+    Refresh(session, plan, refreshed.progress, store).run(options, refreshed);
+    return refreshed;
+}
+
+contract::Pause Pace::after(const LivePlan& plan, const Refreshed& refreshed, std::int64_t took_ms) {
+    contract::Pause pause{.watched = refreshed.watched};
+    if (!refreshed.has_worked || refreshed.is_behind) return pause;
+    // One long refresh, such as the first, does not hold up the next.
+    const std::int64_t usual_ms = std::min(took_ms, std::exchange(last_took_ms_, took_ms));
+    pause.least_ms = plan.way == LivePlan::Way::kWhole ? std::max(kWholeRestLeastMs, 4 * usual_ms)
+                                                       : std::max(kRestLeastMs, usual_ms);
+    pause.least_ms = std::min(pause.least_ms, contract::kPauseLeastMostMs);
+    return pause;
+}
+
+std::int64_t steady_ms() {
+    return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,179 @@
+#include "streaming/live_session.h"
+
+#include <array>
+#include <numeric>
+#include <utility>
+
+#include "duck/errors.h"
+#include "types/json_column.h"
+#include "tables/keyed_rows.h"
+#include "operators/keyed_scan.h"
+#include "session/retries.h"
+#include "tables/row_records.h"
+#include "session/running_query.h"
+#include "session/statement.h"
+#include "duck/vectors.h"
+
+namespace dlog::duck {
+namespace {
+
+/// Collects the rows that a lookup finds one by one, and writes them chunk by chunk.
+class ImageWriter {
+  public:
+    /// Rows have the table's own columns, then those of `kParts`.
+    static constexpr std::array kParts = {RowPart::kKey, RowPart::kRest, RowPart::kOffset,
+                                          RowPart::kTimestamp, RowPart::kPartition};
+
+    ImageWriter(duckdb::ClientContext& context, const KeyedTable& table)
+        : context_(context), places_(table.sources().size()) {
+        std::iota(places_.begin(), places_.end(), 0);
+        for (const std::string& name : table.GetColumns().GetColumnNames())
+            columns_.emplace_back(name);
+        for (const RowPart part : kParts)
+            places_.push_back(columns_.size() + static_cast<duckdb::idx_t>(part));
+        const auto all = KeyedRows::types(table);
+        duckdb::vector<duckdb::LogicalType> types;
+        for (const duckdb::idx_t place : places_) types.push_back(all[place]);
+        chunk_.Initialize(duckdb::Allocator::DefaultAllocator(), types);
+    }
+
+    const std::vector<duckdb::idx_t>& places() const { return places_; }
+
+    void add(duckdb::DataChunk& rows, duckdb::idx_t row) {
+        for (duckdb::idx_t i = 0; i < chunk_.ColumnCount(); ++i)
+            duckdb::VectorOperations::Copy(rows.data[i], chunk_.data[i], row + 1, row,
+                                           chunk_.size());
+        chunk_.SetCardinality(chunk_.size() + 1);
+        if (chunk_.size() == STANDARD_VECTOR_SIZE) write();
+    }
+
+    std::vector<RowImage> finish() {
+        if (chunk_.size() > 0) write();
+        return std::move(images_);
+    }
+
+  private:
+    void write() {
+        const std::size_t own = columns_.size();
+        for (std::size_t i = 0; i < own; ++i)
+            columns_[i].read(context_, chunk_.data[i], chunk_.size());
+        const Texts keys(chunk_.data[own], chunk_.size());
+        const Texts rests(chunk_.data[own + 1], chunk_.size());
+        const auto* const offsets = duckdb::FlatVector::GetData<std::int64_t>(chunk_.data[own + 2]);
+        const auto* const times = duckdb::FlatVector::GetData<std::int64_t>(chunk_.data[own + 3]);
+        const auto* const partitions =
+            duckdb::FlatVector::GetData<std::int32_t>(chunk_.data[own + 4]);
+        for (duckdb::idx_t row = 0; row < chunk_.size(); ++row) {
+            std::string object;
+            write_object(columns_, row, object);
+            images_.push_back({.key = std::string(keys.at(row).value_or("")),
+                               .value = join_objects(std::move(object), rests.at(row).value_or("")),
+                               .partition = partitions[row],
+                               .offset = offsets[row],
+                               .timestamp_ms = milliseconds_before(times[row])});
+        }
+        chunk_.Reset();
+    }
+
+    duckdb::ClientContext& context_;
+    std::vector<duckdb::idx_t> places_;
+    std::vector<JsonColumn> columns_;
+    duckdb::DataChunk chunk_;
+    std::vector<RowImage> images_;
+};
+
+}  // namespace
+
+std::string sqlstate_of(const std::exception& thrown) {
+    return error_from(duckdb::ErrorData(thrown), {}).sqlstate;
+}
+
+contract::Result<std::unique_ptr<contract::Rows>> guarded(
+    DuckSession& session, const std::function<std::unique_ptr<contract::Rows>()>& run) {
+    try {
+        session.expect_no_failure();
+        session.context().ClearInterrupt();
+        return run();
+    } catch (const std::exception& thrown) {
+        session.note_failure();
+        return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+    }
+}
+
+LiveSession::LiveSession(DuckSession& outer, std::shared_ptr<contract::Log> log)
+    : log_(std::move(log)),
+      pinned_(std::make_shared<PinnedLog>(log_)),
+      session_(outer.open_inner(pinned_)) {}
+
+void LiveSession::check_interrupt() {
+    // DuckDB also sets its own flag when a query fails.
+    context().ClearInterrupt();
+    if (session_->was_ever_interrupted()) throw duckdb::InterruptException();
+}
+
+void LiveSession::bind(const duckdb::QueryNode& query,
+                       const std::function<void(duckdb::Planner&)>& look) {
+    session_->state().has_plain_names = has_plain_names_;
+    session_->state().is_describing = true;
+    context().RunFunctionInTransaction([&] {
+        duckdb::Planner planner(context());
+        planner.CreatePlan(statement_of(query.Copy()));
+        look(planner);
+    });
+}
+
+std::optional<duckdb::vector<duckdb::LogicalType>> LiveSession::types_of(
+    const duckdb::QueryNode& query) {
+    std::optional<duckdb::vector<duckdb::LogicalType>> types;
+    try {
+        bind(query, [&](const duckdb::Planner& planner) { types = planner.types; });
+    } catch (const std::exception&) {
+        check_interrupt();
+    }
+    return types;
+}
+
+Collected LiveSession::run(QueryTree query) {
+    session_->state().has_plain_names = has_plain_names_;
+    session_->state().is_describing = false;
+    session_->state().read_views.clear();
+    check_interrupt();
+    duckdb::QueryParameters parameters;
+    parameters.memory_type = duckdb::QueryResultMemoryType::BUFFER_MANAGED;
+    const auto pending = context().PendingQuery(statement_of(std::move(query)), parameters);
+    const auto result = pending->HasError() ? nullptr : result_of(*pending);
+    if (result && !result->HasError())
+        return result->Cast<duckdb::MaterializedQueryResult>().TakeCollection();
+    const duckdb::ErrorData error = result ? result->GetErrorObject() : pending->GetErrorObject();
+    session_->forget_damaged_views(error);
+    error.Throw();
+}
+
+std::vector<RowImage> LiveSession::look_up(const contract::TopicPtr& topic,
+                                           std::span<const std::vector<std::string>> keys,
+                                           const std::vector<std::int64_t>& version) {
+    check_interrupt();
+    std::vector<RowImage> images;
+    if (std::ranges::all_of(keys, &std::vector<std::string>::empty)) return images;
+    session_->state().is_describing = false;
+    read_in_transaction(*session_, [&] {
+        KeyedTable* const table = find_keyed_table(context(), "", topic->name);
+        if (table == nullptr) refuse('"' + topic->name + "\" cannot be read as a table");
+        ImageWriter writer(context(), *table);
+        std::optional<PointInTime> at;
+        if (!version.empty()) at = {.is_offset = true, .offsets = version};
+        for (std::size_t i = 0; i < keys.size(); ++i) {
+            if (keys[i].empty()) continue;
+            const auto partition = static_cast<std::int32_t>(i);
+            RowLookup lookup = open_lookup(context(), *table, writer.places(), at, {&partition, 1});
+            lookup.include_misfits();
+            lookup.search_keys(
+                {keys[i].begin(), keys[i].end()},
+                [&](duckdb::DataChunk& rows, duckdb::idx_t row) { writer.add(rows, row); });
+        }
+        images = writer.finish();
+    });
+    return images;
+}
+
+}  // namespace dlog::duck

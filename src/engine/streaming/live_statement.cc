@@ -1,0 +1,359 @@
+#include "streaming/live_statement.h"
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+#include <utility>
+
+#include "base/result.h"
+#include "base/sql_reader.h"
+#include "ddl/tables.h"
+#include "ddl/views.h"
+#include "ddl/syntax.h"
+#include "tables/column_origins.h"
+#include "commands/ddl_statement.h"
+#include "duck/errors.h"
+#include "streaming/materialized_view.h"
+#include "streaming/live_rows.h"
+#include "duck/missing_entries.h"
+#include "session/statement.h"
+#include "contract/client.h"
+#include "schema/live.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::duck {
+namespace {
+
+using contract::Result;
+using contract::TopicPtr;
+using ParameterValues = std::span<const std::optional<std::string>>;
+using ResultRowsPtr = std::unique_ptr<contract::Rows>;
+
+/// Views over a view find the rows as they were by its history.
+constexpr const char* kHistoryMs = "3600000";
+/// A view that moves reports once a second, and one that rests once a minute.
+constexpr std::int64_t kReportLeastMs = 900;
+constexpr std::int64_t kReportMostMs = 60'000;
+
+void notice(DuckSession& session, std::string message) {
+    if (contract::Client* const client = session.state().client)
+        client->notice({.sqlstate = "00000", .message = std::move(message)});
+}
+
+/// Returns when the view has all records that are there now.
+void refresh_until_current(DuckSession& session, TopicPtr topic) {
+    KeptView view(session, std::move(topic));
+    for (bool is_done = false; !is_done;) {
+        try {
+            is_done = view.refresh_once();
+        } catch (const std::exception& thrown) {
+            // The node that leads the view ends the transaction, if it is not its own.
+            if (sqlstate_of(thrown) != "55006") throw;
+        }
+        if (!is_done) std::this_thread::sleep_for(std::chrono::milliseconds(view.pause().least_ms));
+    }
+}
+
+/// The rows of REFRESH ... CONTINUOUSLY.
+class Reports final : public contract::Rows {
+  public:
+    static inline const std::vector<contract::Column> kColumns = {
+        {.name = "topic"}, {.name = "partition"}, {.name = "offset"}, {.name = "note"}};
+
+    Reports(DuckSession& session, TopicPtr topic) : view_(session, std::move(topic)) {}
+
+    Result<const contract::Chunk*> next() override {
+        try {
+            // A chunk without rows follows each report, since only that one leads to the pause.
+            if (std::exchange(chunk_.row_count, 0) > 0) return &chunk_;
+            (void)view_.refresh_once();
+            if (view_.has_refreshed()) report();
+            return &chunk_;
+        } catch (const std::exception& thrown) {
+            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+    }
+    std::uint64_t affected() const override { return 0; }
+    const contract::Pause* pause() const override { return &view_.pause(); }
+
+  private:
+    /// `dlog view describe` reads it from the offsets of the view's group.
+    std::string note() const {
+        const live::Progress& progress = view_.progress();
+        std::string text = "refresh=" + std::string(view_.plan().way_name()) +
+                           ";because=" + view_.plan().reason +
+                           ";missed=" + std::to_string(progress.missed);
+        if (view_.plan().definition.closes_windows())
+            text += ";late=" + std::to_string(progress.late);
+        if (progress.closed != live::kNoTime)
+            text += ";closed_ms=" + std::to_string(progress.closed / 1000);
+        return text;
+    }
+
+    void report() {
+        if (steady_ms() - reported_at_ms_ < kReportLeastMs) return;
+        const std::string text = note();
+        std::vector<std::string> cells;
+        for (const TopicPtr& input : view_.plan().inputs) {
+            const auto covered = view_.progress().inputs.find(input->first_id());
+            if (covered == view_.progress().inputs.end()) return;
+            for (std::size_t i = 0; i < covered->second.size(); ++i)
+                cells.insert(cells.end(), {input->name, std::to_string(i),
+                                           std::to_string(covered->second[i].end), text});
+        }
+        if (cells.empty()) cells = {"-", "0", "0", text};
+        if (cells == cells_ && steady_ms() - reported_at_ms_ < kReportMostMs) return;
+        reported_at_ms_ = steady_ms();
+        cells_ = std::move(cells);
+        columns_.assign(kColumns.size(), {});
+        for (std::size_t i = 0; i < cells_.size(); ++i)
+            columns_[i % kColumns.size()].push_back(cells_[i]);
+        chunk_ = {.row_count = columns_[0].size(), .columns = {}};
+        for (const auto& column : columns_) chunk_.columns.push_back({.data = column.data()});
+    }
+
+    KeptView view_;
+    std::int64_t reported_at_ms_ = INT64_MIN / 2;
+    std::vector<std::string> cells_;  ///< row by row
+    std::vector<std::vector<std::string_view>> columns_;
+    contract::Chunk chunk_;
+};
+
+class RefreshStatement final : public contract::Statement {
+  public:
+    RefreshStatement(DuckSession& session, SqlReader reader, std::string_view tag)
+        : session_(session), tag_(tag) {
+        reader.take({"concurrently"});
+        name_ = value_or_raise(ddl::read_relation(reader));
+        is_endless_ = reader.take({"continuously"});
+        reader.take({"with", "data"});
+        value_or_raise(ddl::expect_end(reader));
+    }
+
+    std::string_view tag() const override { return tag_; }
+    std::span<const contract::Column> parameters() const override { return {}; }
+    std::span<const contract::Column> columns() const override {
+        return is_endless_ ? std::span(Reports::kColumns) : std::span<const contract::Column>();
+    }
+
+    Result<ResultRowsPtr> run(ParameterValues /*values*/) override {
+        return guarded(session_, [&]() -> ResultRowsPtr {
+            session_.expect_writable(std::string(tag_));
+            contract::Log& log = *session_.state().log;
+            TopicPtr topic = value_or_raise(log.find(name_));
+            if (topic == nullptr &&
+                value_or_raise(log_of(session_.context()).find(name_)) != nullptr) {
+                notice(session_, ddl::quoted(name_) + " is filled after COMMIT");
+                return std::make_unique<NoRows>(0);
+            }
+            if (topic == nullptr)
+                raise_missing(log, name_,
+                              {.sqlstate = "42P01",
+                               .message = "relation " + ddl::quoted(name_) + " does not exist"},
+                              {});
+            if (!topic->is_live())
+                raise({.sqlstate = "42809",
+                       .message = ddl::quoted(name_) + " is not a materialized view"});
+            if (is_endless_) return std::make_unique<Reports>(session_, std::move(topic));
+            refresh_until_current(session_, topic);
+            // Without the right to do this, the node does it at its next attempt.
+            if (!topic->live.error.empty())
+                (void)log.alter(topic,
+                                {.settings = {{std::string(schema::kLiveErrorSetting), ""}}});
+            return std::make_unique<NoRows>(0);
+        });
+    }
+
+  private:
+    DuckSession& session_;
+    const std::string_view tag_;
+    std::string name_;
+    bool is_endless_ = false;
+};
+
+/// Removes `WITH [NO] DATA` from the end of the text. Returns false for WITH NO DATA.
+bool take_data_clause(std::string_view& text) {
+    for (SqlReader reader(text); !reader.is_at_end(); reader.skip()) {
+        SqlReader ahead = reader;
+        const bool has_none = ahead.take({"with", "no", "data"});
+        if (!(has_none || ahead.take({"with", "data"})) || !ahead.is_at_end()) continue;
+        text = {text.data(), reader.peek().text.data()};
+        return !has_none;
+    }
+    return true;
+}
+
+class CreateStatement final : public contract::Statement {
+  public:
+    /// `text` is what stands behind VIEW or QUERY.
+    CreateStatement(DuckSession& session, std::string_view text, bool is_continuous)
+        : session_(session), text_(text), is_continuous_(is_continuous) {}
+
+    std::string_view tag() const override {
+        return is_continuous_ ? "CREATE CONTINUOUS QUERY" : "CREATE MATERIALIZED VIEW";
+    }
+    std::span<const contract::Column> parameters() const override { return {}; }
+    std::span<const contract::Column> columns() const override { return {}; }
+
+    Result<ResultRowsPtr> run(ParameterValues /*values*/) override {
+        const bool is_alone = session_.transaction() == contract::TransactionState::kNone;
+        DLOG_TRY(run_ddl(session_, {.tag = tag()},
+                         [&](ddl::Database& database) { return create(database); }));
+        if (is_filled_ && !is_alone)
+            notice(session_, ddl::quoted(name_) + " is filled after COMMIT");
+        if (!is_filled_ || !is_alone) return std::make_unique<NoRows>(0);
+        auto filled = guarded(session_, [&]() -> ResultRowsPtr {
+            session_.state().log->forget_topics();
+            if (TopicPtr topic = value_or_raise(session_.state().log->find(name_)))
+                refresh_until_current(session_, std::move(topic));
+            return std::make_unique<NoRows>(0);
+        });
+        // As in PostgreSQL, a view whose query fails is not made. If this fails too, it shows as
+        // broken.
+        if (!filled)
+            (void)run_ddl(session_, {.tag = tag()}, [&](ddl::Database& database) -> ddl::Done {
+                DLOG_TRY_ASSIGN(const TopicPtr topic, database.find(name_));
+                return topic == nullptr ? ddl::Done() : ddl::drop_view(database, topic);
+            });
+        return filled;
+    }
+
+  private:
+    Result<live::Definition> read_definition(ddl::Database& database, SqlReader& reader) {
+        std::string target;
+        if (reader.take({"into"})) {
+            DLOG_TRY_ASSIGN(target, ddl::read_relation(reader));
+        }
+        if (!reader.take({"as"})) return ddl::syntax_error(reader);
+        std::string_view query = ddl::rest_of(reader);
+        is_filled_ = take_data_clause(query) && !is_continuous_;
+        DLOG_TRY_ASSIGN(live::Definition definition, live::read_definition(query));
+        if (definition.target.empty()) definition.target = std::move(target);
+        if (!definition.target.empty()) {
+            DLOG_TRY_ASSIGN(const TopicPtr known, database.find(definition.target));
+            if (known != nullptr) definition.target = known->name;
+        }
+        if (definition.target.empty() == is_continuous_)
+            return ddl::fail(
+                "42601",
+                is_continuous_ ? "a continuous query needs INTO and a topic" : "a view has no INTO",
+                "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
+        return definition;
+    }
+
+    LivePlan plan_of(LiveSession& session, live::Definition definition) const {
+        const bool names_itself = ddl::mentions(definition.query, name_);
+        try {
+            return plan_live(session, std::move(definition));
+        } catch (const std::exception& thrown) {
+            const contract::Error error = error_from(duckdb::ErrorData(thrown), {});
+            if (!names_itself || error.message != "table " + name_ + " does not exist") throw;
+        }
+        raise({.sqlstate = "42P17", .message = ddl::quoted(name_) + " would read its own rows"});
+    }
+
+    ddl::Done create(ddl::Database& database) {
+        is_filled_ = false;
+        SqlReader reader(text_);
+        const bool is_optional = reader.take({"if", "not", "exists"});
+        DLOG_TRY_ASSIGN(name_, ddl::read_relation(reader));
+        if (reader.peek().is_sign('('))
+            return ddl::refuse("a materialized view takes the names of its columns from its query",
+                               "Name them there with AS.");
+        ddl::Settings settings;
+        if (reader.take({"with"})) {
+            DLOG_TRY_ASSIGN(settings, ddl::read_settings(database, reader));
+        }
+        if (ddl::Done is_free = ddl::check_free(database, name_); !is_free) {
+            if (!is_optional || is_free.error().sqlstate != "42P07") return is_free;
+            database.notice(is_free.error().message + ", skipping");
+            return {};
+        }
+        DLOG_TRY_ASSIGN(live::Definition definition, read_definition(database, reader));
+        // The transaction may have made the inputs.
+        contract::Log& log = log_of(session_.context());
+        LiveSession session(session_,
+                            std::shared_ptr<contract::Log>(&log, [](contract::Log* /*borrowed*/) {}));
+        const LivePlan plan = plan_of(session, std::move(definition));
+        if (!plan.inputs.empty()) DLOG_TRY(log.ranges(plan.inputs));
+        check_keepable(log, name_, plan);
+        if (plan.unstorable_column)
+            reject_unstorable_column(plan.names.at(*plan.unstorable_column));
+        return is_continuous_ ? create_query(database, plan, std::move(settings))
+                              : create_view(database, plan, std::move(settings));
+    }
+
+    static ddl::Settings live_settings(const LivePlan& plan) {
+        return {{std::string(schema::kLiveQuerySetting), live::definition_text(plan.definition)},
+                {std::string(schema::kLiveInputsSetting), schema::inputs_text(plan.named)},
+                {"cleanup.policy", "compact"},
+                {"message.timestamp.type", "LogAppendTime"},
+                {"partitions", "1"}};
+    }
+
+    ddl::Done create_view(ddl::Database& database, const LivePlan& plan,
+                          ddl::Settings asked) const {
+        ddl::Settings settings = live_settings(plan);
+        settings.emplace("model", "table");
+        for (const auto& [name, value] : settings)
+            if (asked.contains(name) && asked.at(name) != value)
+                return ddl::refuse("a materialized view chooses its setting " + name +
+                                   " by itself");
+        settings.merge(asked);
+        settings.merge(
+            ddl::Settings{{"min.compaction.lag.ms", kHistoryMs}, {"segment.ms", kHistoryMs}});
+        if (plan.definition.closes_windows()) {
+            settings.emplace(live::kTombstoneRetentionSetting, live::kTombstoneRetentionMs);
+            const std::string late = schema::late_topic_of(name_);
+            DLOG_TRY(ddl::check_free(database, late));
+            DLOG_TRY(database.create(
+                {.name = late, .fields = late_fields(), .settings = ddl::keyed_settings()}));
+        }
+        return database.create(
+            {.name = name_, .fields = fields_of(plan), .settings = std::move(settings)});
+    }
+
+    /// The settings are those of the target, if the statement makes it.
+    ddl::Done create_query(ddl::Database& database, const LivePlan& plan,
+                           ddl::Settings settings) const {
+        const std::string& name = plan.definition.target;
+        if (name == name_)
+            return ddl::fail("42P07", "a continuous query and its target need different names");
+        std::vector<contract::Field> fields = fields_of(plan);
+        DLOG_TRY_ASSIGN(const TopicPtr target, database.find(name));
+        if (target == nullptr)
+            DLOG_TRY(database.create(
+                {.name = name, .fields = std::move(fields), .settings = std::move(settings)}));
+        else if (!settings.empty())
+            return ddl::refuse("WITH has the settings of a new topic, and " + ddl::quoted(name) +
+                               " exists");
+        return database.create({.name = name_, .fields = {}, .settings = live_settings(plan)});
+    }
+
+    DuckSession& session_;
+    const std::string text_;
+    const bool is_continuous_;
+    // The last run has found these.
+    std::string name_;
+    bool is_filled_ = false;  ///< The statement waits for the view's first rows.
+};
+
+}  // namespace
+
+std::unique_ptr<contract::Statement> prepare_live_statement(DuckSession& session,
+                                                          const std::string& text) {
+    SqlReader reader(text);
+    const bool creates = reader.take({"create"});
+    if (!creates && !reader.take({"refresh"})) return nullptr;
+    const bool replaces = creates && reader.take({"or", "replace"});
+    const bool is_continuous = reader.take({"continuous", "query"});
+    if (!is_continuous && !reader.take({"materialized", "view"})) return nullptr;
+    session.expect_no_failure();
+    if (replaces) refuse("OR REPLACE would delete a topic", "Drop it first.");
+    if (creates)
+        return std::make_unique<CreateStatement>(session, ddl::rest_of(reader), is_continuous);
+    return std::make_unique<RefreshStatement>(
+        session, reader, is_continuous ? "REFRESH CONTINUOUS QUERY" : "REFRESH MATERIALIZED VIEW");
+}
+
+}  // namespace dlog::duck

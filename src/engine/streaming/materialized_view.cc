@@ -1,0 +1,377 @@
+#include "streaming/materialized_view.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "ddl/syntax.h"
+#include "duck/errors.h"
+#include "streaming/live_rows.h"
+#include "tables/scan_plan.h"
+#include "tables/table.h"
+#include "duck/vectors.h"
+#include "schema/live.h"
+
+namespace dlog::duck {
+namespace {
+
+using contract::NewRecord;
+using contract::TopicPtr;
+
+/// A refresh waits so long before it tries again, if another session was faster.
+constexpr std::int64_t kTurnPauseMs = 20;
+/// A transaction of another node that is open for longer is most likely that of a dead one.
+constexpr std::int64_t kRefusedMostMs = 1000;
+/// A continuous query that finds no rows writes its progress so often.
+constexpr std::int64_t kQuietMostMs = 10'000;
+
+[[noreturn]] void stop(std::string message, std::string hint) {
+    raise({.sqlstate = "55000", .message = std::move(message), .hint = std::move(hint)});
+}
+
+/// A topic whose name differs in capitals may be a stranger's.
+TopicPtr find_exact_topic(contract::Log& log, const std::string& name) {
+    TopicPtr topic = value_or_raise(log.find(name));
+    if (topic == nullptr || topic->name != name)
+        raise(
+            {.sqlstate = "42P01", .message = "relation " + ddl::quoted(name) + " does not exist"});
+    return topic;
+}
+
+std::shared_ptr<ViewMemory> memory_of(const std::string& view_id) {
+    static std::mutex mutex;
+    static std::map<std::string, std::weak_ptr<ViewMemory>> all;
+    const std::lock_guard lock(mutex);
+    std::erase_if(all, [](const auto& entry) { return entry.second.expired(); });
+    std::shared_ptr<ViewMemory> memory = all[view_id].lock();
+    if (memory == nullptr) all[view_id] = memory = std::make_shared<ViewMemory>();
+    return memory;
+}
+
+/// Whether records of `written` come back to the plan's inputs, by the live queries that the user
+/// knows.
+bool leads_back(contract::Log& log, const std::string& written, const LivePlan& plan) {
+    std::multimap<std::string, std::string> feeds;
+    for (const TopicPtr& topic : value_or_raise(log.topics())) {
+        if (!topic->is_live()) continue;
+        const auto definition = live::read_definition(topic->live.query);
+        const std::string& output =
+            definition && !definition->target.empty() ? definition->target : topic->name;
+        for (const schema::LiveInput& input : schema::parse_inputs(topic->live.inputs))
+            feeds.emplace(input.topic, output);
+    }
+    std::set<std::string> reached = {written};
+    for (std::vector<std::string> open = {written}; !open.empty();) {
+        auto [at, end] = feeds.equal_range(open.back());
+        for (open.pop_back(); at != end; ++at)
+            if (reached.insert(at->second).second) open.push_back(at->second);
+    }
+    return std::ranges::any_of(plan.named,
+                               [&](const auto& input) { return reached.contains(input.topic); });
+}
+
+void check_target(const contract::Topic& target, const LivePlan& plan) {
+    if (target.is_keyed() || target.is_live() || !target.view.empty() || target.is_internal)
+        refuse("a continuous query writes only to a plain topic, and " + ddl::quoted(target.name) +
+                   " is none",
+               "CREATE MATERIALIZED VIEW keeps rows by their keys.");
+    for (const contract::Field& field : fields_of(plan))
+        if (!target.fields.empty() && target.find_field(field.name) == nullptr)
+            raise({.sqlstate = "42703",
+                   .message = "column " + ddl::quoted(field.name) + " of relation " +
+                              ddl::quoted(target.name) + " does not exist"});
+}
+
+/// The view's topic as of one end. Records go to the log as they come, but for the newest one: it
+/// will carry the progress.
+class TopicStore final : public LiveStore {
+  public:
+    TopicStore(LiveSession& session, const LivePlan& plan, TopicPtr view,
+               const contract::OffsetRange& range)
+        : session_(session), plan_(plan), view_(std::move(view)), range_(range) {}
+
+    std::vector<RowImage> find(const std::vector<std::string>& keys) override {
+        return is_empty() ? std::vector<RowImage>() : session_.look_up(view_, {&keys, 1});
+    }
+
+    void keep_only(const std::vector<std::int64_t>& offsets) override {
+        if (is_empty()) return;
+        // With AT even a view that has stopped can be read.
+        const Collected all = session_.run(
+            select_of("SELECT v._key, v._offset FROM public." + ddl::quoted(view_->name) +
+                      " AS v AT (VERSION => " + std::to_string(range_.end) + ')'));
+        for (duckdb::DataChunk& chunk : all->Chunks()) {
+            chunk.Flatten();
+            const Texts keys(chunk.data[0], chunk.size());
+            std::vector<RowImage> gone;
+            for (duckdb::idx_t row = 0; row < chunk.size(); ++row)
+                if (!std::ranges::binary_search(
+                        offsets, duckdb::FlatVector::GetData<std::int64_t>(chunk.data[1])[row]))
+                    gone.push_back({.key = std::string(keys.at(row).value_or("")), .value = {}});
+            remove(std::move(gone));
+        }
+    }
+
+    void put(std::vector<NewRecord> rows) override {
+        if (!plan_.is_continuous()) return write_own(std::move(rows));
+        // If the node dies now, the next one has to find the open transaction in the query's own
+        // topic.
+        if (!has_records()) write({first_record({.topic = view_, .key = "progress", .value = ""})});
+        write_to(plan_.definition.target, std::move(rows));
+    }
+
+    void remove(std::vector<RowImage> rows) override {
+        std::vector<NewRecord> deletions;
+        for (RowImage& row : rows) deletions.push_back({.topic = view_, .key = std::move(row.key)});
+        write_own(std::move(deletions));
+    }
+
+    void set_aside(std::vector<NewRecord> rows) override {
+        write_to(schema::late_topic_of(view_->name), std::move(rows));
+    }
+
+    [[nodiscard]] bool has_records() const { return writer_ != nullptr; }
+
+    /// Returns false if the topic has got no record, and so not the progress.
+    bool commit(const std::string& progress) {
+        if (plan_.is_continuous())
+            write_own({NewRecord{.topic = view_, .key = "progress", .value = progress}});
+        // Late records must stay late after a restart. If no row carries the progress, a tombstone
+        // does, for a key that no row has.
+        if (has_records() && !last_) write_own({NewRecord{.topic = view_, .key = "progress"}});
+        const bool has_own = last_.has_value();
+        if (has_own) {
+            last_->headers.emplace_back(schema::kProgressHeader, progress);
+            write({*std::exchange(last_, std::nullopt)});
+        }
+        if (writer_ != nullptr) value_or_raise(writer_->commit());
+        return has_own;
+    }
+
+    /// The topic's end after the commit, if the log has told it.
+    [[nodiscard]] std::optional<std::int64_t> new_end() const {
+        for (const contract::Appended& place : writer_->appended())
+            if (place.topic_id == view_->id) return place.first + std::ssize(place.timestamps_ms);
+        return std::nullopt;
+    }
+
+  private:
+    bool is_empty() const { return range_.first == range_.end; }
+
+    void write(std::vector<NewRecord> records) {
+        if (writer_ == nullptr) writer_ = session_.log().write();
+        value_or_raise(writer_->add(std::move(records)));
+    }
+
+    NewRecord first_record(NewRecord record) {
+        has_begun_ = true;
+        record.partition = 0;
+        record.headers.emplace_back(schema::kExpectEndHeader, std::to_string(range_.end));
+        return record;
+    }
+
+    void write_to(const std::string& name, std::vector<NewRecord> records) {
+        if (records.empty()) return;
+        const TopicPtr topic = find_exact_topic(session_.log(), name);
+        if (plan_.is_continuous()) check_target(*topic, plan_);
+        for (NewRecord& record : records) record.topic = topic;
+        write(std::move(records));
+    }
+
+    void write_own(std::vector<NewRecord> records) {
+        if (records.empty()) return;
+        for (NewRecord& record : records) {
+            record.topic = view_;
+            record.partition = 0;
+        }
+        if (!has_begun_) records.front() = first_record(std::move(records.front()));
+        if (last_) records.insert(records.begin(), *std::move(last_));
+        last_ = std::move(records.back());
+        records.pop_back();
+        write(std::move(records));
+    }
+
+    LiveSession& session_;
+    const LivePlan& plan_;
+    const TopicPtr view_;
+    const contract::OffsetRange range_;
+    std::unique_ptr<contract::Writer> writer_;
+    bool has_begun_ = false;  ///< The view has got its first record.
+    std::optional<NewRecord> last_;
+};
+
+/// Returns the progress in the topic's last record, or an empty text. The end may have markers of
+/// transactions and aborted records.
+std::string read_progress(contract::Log& log, const TopicPtr& view, const contract::OffsetRange& range,
+                          bool has_deletions) {
+    for (std::int64_t end = range.end, depth = 2; end > range.first; end -= depth, depth *= 16) {
+        const auto cursor = log.read({.topic = view,
+                                      .range = range.part(std::max(range.first, end - depth), end),
+                                      .needs_headers = true});
+        contract::RecordsPtr newest;
+        while (auto records = value_or_raise(cursor->next())) newest = std::move(records);
+        if (newest == nullptr) continue;
+        const contract::Record& last = newest->all().back();
+        // Compaction may have removed a later refresh that only deleted rows.
+        const bool may_be_outdated = has_deletions && last.offset + 1 < range.end &&
+                                     view->deletions_ms &&
+                                     now_ms() - last.timestamp_ms >= *view->deletions_ms;
+        const auto header =
+            std::ranges::find(last.headers, schema::kProgressHeader, &contract::Header::name);
+        if (may_be_outdated || header == last.headers.end()) return {};
+        return std::string(header->value.value_or(""));
+    }
+    return {};
+}
+
+/// Earlier versions declared averages and quotients as DOUBLE, and all integer sums as HUGEINT.
+/// Their views keep running, and keep those column types.
+bool fits_declared_type(const duckdb::LogicalType& computed, const duckdb::LogicalType& declared) {
+    using duckdb::LogicalTypeId;
+    if (computed.id() == LogicalTypeId::DECIMAL && declared.id() == LogicalTypeId::DECIMAL)
+        return duckdb::DecimalType::GetScale(computed) == duckdb::DecimalType::GetScale(declared) &&
+               duckdb::DecimalType::GetWidth(computed) <= duckdb::DecimalType::GetWidth(declared);
+    return computed == declared || (computed.IsFloating() && declared.IsFloating()) ||
+           (computed.IsNumeric() && declared.IsNumeric() &&
+            duckdb::LogicalType::ForceMaxLogicalType(computed, declared) == declared);
+}
+
+/// Whether stored windows, which are never rebuilt, are looked up by the text of this column.
+bool is_window_key(const LivePlan& plan, const std::string& column) {
+    if (!plan.window || plan.way == LivePlan::Way::kWhole || plan.definition.is_final) return false;
+    const duckdb::SelectNode& select = plan.select();
+    const auto& output = select.select_list.at(
+        static_cast<std::size_t>(std::ranges::find(plan.names, column) - plan.names.begin()));
+    return std::ranges::any_of(select.groups.group_expressions,
+                               [&](const auto& group) { return is_same_value(*group, *output); });
+}
+
+}  // namespace
+
+std::vector<contract::Field> fields_of(const LivePlan& plan) {
+    std::vector<contract::Field> fields;
+    const RowEncoder encoder(plan);
+    for (const std::size_t place : encoder.places())
+        if (place < plan.names.size())
+            fields.push_back({.name = plan.names[place], .type = plan.stored_types[place]});
+    return fields;
+}
+
+void check_keepable(contract::Log& log, const std::string& name, const LivePlan& plan) {
+    for (const TopicPtr& input : plan.inputs)
+        if (!input->secrecy.empty())
+            refuse("the values of " + ddl::quoted(input->name) +
+                       " are encrypted, and a copy of them could not be forgotten",
+                   "CREATE VIEW and SUBSCRIBE store no rows.");
+    const TopicPtr target =
+        plan.is_continuous() ? value_or_raise(log.find(plan.definition.target)) : nullptr;
+    if (target != nullptr) check_target(*target, plan);
+    if (leads_back(log, target != nullptr ? target->name : name, plan))
+        raise({.sqlstate = "42P17", .message = ddl::quoted(name) + " would read its own rows"});
+}
+
+KeptView::KeptView(DuckSession& outer, TopicPtr view)
+    : session_(outer, outer.state().log), view_(std::move(view)), memory_(memory_of(view_->id)) {
+    if (!view_->live.is_own)
+        raise({.sqlstate = "42501", .message = "must be owner of " + ddl::quoted(view_->name)});
+}
+
+void KeptView::follow_topics() {
+    const TopicPtr view = find_exact_topic(session_.log(), view_->name);
+    if (view->id != view_->id) stop(ddl::quoted(view_->name) + " was dropped", "");
+    const bool is_same = view->fields == view_->fields && view->view == view_->view;
+    view_ = view;
+    if (plan_ && is_same && !session_.pinned().is_outdated()) return;
+    plan_.reset();
+    plan_ = plan_live(session_, value_or_raise(live::read_definition(view_->live.query)));
+    check_plan();
+}
+
+void KeptView::check_plan() {
+    constexpr const char* kAnew = "Drop it, and create it anew.";
+    check_keepable(session_.log(), view_->name, *plan_);
+    const auto allowed = schema::parse_inputs(view_->live.inputs);
+    for (const schema::LiveInput& input : plan_->named)
+        if (std::ranges::count(allowed, input) == 0)
+            stop("its input " + ddl::quoted(input.topic) +
+                     " is not the table or view that it was created with",
+                 kAnew);
+    if (plan_->is_continuous() == view_->is_materialized() || view_->partition_count != 1 ||
+        !view_->view.empty())
+        stop("the settings of its topic do not fit its query", kAnew);
+    if (plan_->is_continuous()) return;
+    const auto is_same = [&](const contract::Field& one, const contract::Field& other) {
+        const duckdb::LogicalType computed = type_of(session_.context(), one);
+        const duckdb::LogicalType declared = type_of(session_.context(), other);
+        if (computed != declared && declared.IsFloating() && is_window_key(*plan_, one.name))
+            return false;
+        return one.name == other.name && !other.is_key && fits_declared_type(computed, declared);
+    };
+    bool are_same = false;
+    session_.context().RunFunctionInTransaction(
+        [&] { are_same = std::ranges::equal(fields_of(*plan_), view_->fields, is_same); });
+    if (!are_same) stop("its query has other columns than when it was created", kAnew);
+}
+
+void KeptView::follow_view(const contract::OffsetRange& range) {
+    if (memory_->end == range.end) return;
+    refused_since_ms_.reset();
+    // Windows over logs can repeat a refresh that only deleted rows, and must not open again.
+    const bool can_repeat = plan_->definition.closes_windows() &&
+                            std::ranges::none_of(plan_->inputs, &contract::Topic::is_keyed);
+    const bool has_deletions =
+        !plan_->is_continuous() && !plan_->definition.is_final && !can_repeat;
+    const std::string text = read_progress(session_.log(), view_, range, has_deletions);
+    if (text.empty() || text != memory_->written)
+        memory_->progress = live::parse_progress(text).value_or(live::Progress());
+    memory_->end = range.end;
+}
+
+bool KeptView::write_refresh() {
+    const std::int64_t began_ms = steady_ms();
+    const contract::OffsetRange range =
+        value_or_raise(session_.log().ranges({&view_, 1})).at(0).at(0);
+    follow_view(range);
+    session_.pinned().pin(view_, {range});
+    TopicStore store(session_, *plan_, view_, range);
+    Refreshed refreshed = refresh(session_, *plan_, memory_->progress, store,
+                                  {.only_appends = plan_->is_continuous()});
+    if (store.has_records() ||
+        (refreshed.has_worked && began_ms - memory_->written_at_ms >= kQuietMostMs)) {
+        std::string text = live::progress_text(refreshed.progress);
+        if (store.commit(text)) {
+            memory_->written = std::move(text);
+            memory_->written_at_ms = began_ms;
+            memory_->end = store.new_end();
+        }
+    }
+    pause_ = pace_.after(*plan_, refreshed, steady_ms() - began_ms);
+    progress_ = memory_->progress = std::move(refreshed.progress);
+    refused_since_ms_.reset();
+    has_refreshed_ = true;
+    return !refreshed.is_behind;
+}
+
+bool KeptView::refresh_once() {
+    session_.check_interrupt();
+    // No topic has this end, so the wait is over after the pause.
+    pause_ = {.least_ms = kTurnPauseMs, .watched = {{.topic = view_->name, .ends = {-1}}}};
+    const std::unique_lock turn(memory_->turn, std::try_to_lock);
+    if (!turn.owns_lock()) return false;
+    follow_topics();
+    try {
+        return write_refresh();
+    } catch (const std::exception& thrown) {
+        if (sqlstate_of(thrown) != "40001") throw;
+    }
+    // The log may have taken the refresh and refused its repetition. The next look tells.
+    session_.log().forget_topics();
+    if (!refused_since_ms_) refused_since_ms_ = steady_ms();
+    if (steady_ms() - *refused_since_ms_ < kRefusedMostMs) return false;
+    refused_since_ms_.reset();
+    raise({.sqlstate = "55006",
+           .message = "another transaction is open in " + ddl::quoted(view_->name)});
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,206 @@
+#include "streaming/pinned_log.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "base/result.h"
+#include "duck/errors.h"
+
+namespace dlog::duck {
+
+using contract::Result;
+using contract::TopicPtr;
+
+namespace {
+
+class NoWriter final : public contract::Writer {
+  public:
+    Result<void> add(std::vector<contract::NewRecord> /*records*/) override {
+        return PinnedLog::only_reads();
+    }
+    Result<void> commit() override { return {}; }
+};
+
+class OnePiece final : public contract::Cursor {
+  public:
+    explicit OnePiece(contract::RecordsPtr records) : records_(std::move(records)) {}
+    Result<contract::RecordsPtr> next() override { return std::exchange(records_, nullptr); }
+
+  private:
+    contract::RecordsPtr records_;
+};
+
+/// A partition and an offset in it.
+using RecordPosition = std::pair<std::int32_t, std::int64_t>;
+
+RecordPosition record_position(const RowImage& row) {
+    return {row.partition, row.offset};
+}
+
+/// Whether a plan that was made for one holds for the other.
+bool plans_alike(const contract::Topic& one, const contract::Topic& other) {
+    const auto parts = [](const contract::Topic& topic) {
+        return std::tie(topic.id, topic.partition_count, topic.fields, topic.model, topic.secrecy,
+                        topic.view, topic.history_ms, topic.live.error);
+    };
+    return parts(one) == parts(other);
+}
+
+}  // namespace
+
+/// The rows within a range of offsets, in their order.
+class PinnedLog::Rows final : public contract::Records {
+  public:
+    Rows(std::shared_ptr<const std::vector<RowImage>> rows, const contract::Scan& scan)
+        : rows_(std::move(rows)) {
+        auto row = std::ranges::lower_bound(
+            *rows_, RecordPosition(scan.partition, scan.range.first), {}, record_position);
+        for (; row != rows_->end() &&
+               record_position(*row) < RecordPosition(scan.partition, scan.range.end);
+             ++row)
+            list_.push_back({.offset = row->offset,
+                             .timestamp_ms = row->timestamp_ms,
+                             .key = row->key,
+                             .value = row->value});
+        records_ = list_;
+    }
+
+  private:
+    const std::shared_ptr<const std::vector<RowImage>> rows_;
+    std::vector<contract::Record> list_;
+};
+
+Result<void> PinnedLog::only_reads() {
+    return std::unexpected(
+        contract::Error{.sqlstate = "25006", .message = "a live query cannot change anything"});
+}
+
+void PinnedLog::begin_planning() {
+    is_planning_ = true;
+    found_.clear();
+    pinned_.clear();
+    ranges_.clear();
+    parts_.clear();
+}
+
+std::vector<TopicPtr> PinnedLog::end_planning() {
+    is_planning_ = false;
+    for (auto& [name, topic] : found_)
+        topic = pinned_.try_emplace(topic->name, topic).first->second;
+    return value_or_raise(topics());
+}
+
+bool PinnedLog::is_outdated() {
+    return std::ranges::any_of(found_, [&](const auto& entry) {
+        const TopicPtr now = value_or_raise(log_->find(entry.first));
+        return now == nullptr || (now != entry.second && !plans_alike(*now, *entry.second));
+    });
+}
+
+void PinnedLog::pin(const TopicPtr& topic, Ranges ranges) {
+    pinned_[topic->name] = topic;
+    ranges_[topic->name] = std::move(ranges);
+}
+
+PinnedLog::Part& PinnedLog::part_of(const std::string& slot, const TopicPtr& topic) {
+    // No topic has such a name.
+    const auto [known, is_new] = parts_.try_emplace('$' + slot);
+    if (!is_new) return known->second;
+    contract::Topic shown{.name = known->first,
+                        .partition_count = topic->partition_count,
+                        .fields = topic->fields,
+                        .id = topic->id + '-' + slot,
+                        .model = "log",
+                        .columns = contract::ColumnPolicy::kNever};
+    for (contract::Field& field : shown.fields) field.is_key = false;
+    known->second = {.shown = std::make_shared<const contract::Topic>(std::move(shown)),
+                     .source = topic};
+    return known->second;
+}
+
+std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic, Ranges ranges) {
+    const std::string& name = part_of(slot, topic).shown->name;
+    ranges_[name] = std::move(ranges);
+    return name;
+}
+
+std::string PinnedLog::show(const std::string& slot, const TopicPtr& topic,
+                            std::vector<RowImage> rows) {
+    std::ranges::sort(rows, {}, record_position);
+    Ranges ranges(static_cast<std::size_t>(topic->partition_count));
+    for (const RowImage& row : rows) {
+        contract::OffsetRange& range = ranges.at(static_cast<std::size_t>(row.partition));
+        if (range.end == 0) range.first = row.offset;
+        range.end = row.offset + 1;
+    }
+    part_of(slot, topic).rows = std::make_shared<const std::vector<RowImage>>(std::move(rows));
+    return show(slot, topic, std::move(ranges));
+}
+
+void PinnedLog::hide_parts() {
+    for (auto& [name, part] : parts_) part.rows.reset();
+}
+
+Result<std::vector<TopicPtr>> PinnedLog::topics() {
+    if (is_planning_) return log_->topics();
+    std::vector<TopicPtr> all;
+    for (const auto& [name, topic] : pinned_) all.push_back(topic);
+    return all;
+}
+
+Result<TopicPtr> PinnedLog::find(std::string_view name) {
+    if (const auto part = parts_.find(name); part != parts_.end()) return part->second.shown;
+    if (const auto known = found_.find(name); known != found_.end()) return known->second;
+    if (const auto known = pinned_.find(name); known != pinned_.end()) return known->second;
+    if (!is_planning_) return nullptr;
+    DLOG_TRY_ASSIGN(TopicPtr topic, log_->find(name));
+    if (topic != nullptr) found_.emplace(name, topic);
+    return topic;
+}
+
+Result<std::vector<PinnedLog::Ranges>> PinnedLog::ranges(std::span<const TopicPtr> topics) {
+    std::vector<Ranges> all;
+    for (const TopicPtr& topic : topics) {
+        const auto known = ranges_.find(topic->name);
+        if (known == ranges_.end()) return log_->ranges(topics);
+        all.push_back(known->second);
+    }
+    return all;
+}
+
+Result<std::vector<std::int64_t>> PinnedLog::first_at(const TopicPtr& topic,
+                                                      std::int64_t timestamp_ms) {
+    const auto part = parts_.find(topic->name);
+    if (part == parts_.end()) return log_->first_at(topic, timestamp_ms);
+    // A part is short: to read all of it costs less than the question.
+    return std::vector<std::int64_t>(static_cast<std::size_t>(topic->partition_count), 0);
+}
+
+std::unique_ptr<contract::Cursor> PinnedLog::read(contract::Scan scan) {
+    if (const auto part = parts_.find(scan.topic->name); part != parts_.end()) {
+        if (part->second.rows) {
+            const auto rows = std::make_shared<const Rows>(part->second.rows, scan);
+            return std::make_unique<OnePiece>(rows->all().empty() ? nullptr : rows);
+        }
+        scan.topic = part->second.source;
+    }
+    return log_->read(std::move(scan));
+}
+
+Result<bool> PinnedLog::still_has(const TopicPtr& topic, std::int32_t partition,
+                                  const contract::ReadMark& read) {
+    return log_->still_has(topic, partition, read);
+}
+
+std::unique_ptr<contract::TableCopy> PinnedLog::find_copy(const TopicPtr& topic,
+                                                        const std::string& version,
+                                                        std::int64_t least) {
+    return log_->find_copy(topic, version, least);
+}
+
+std::unique_ptr<contract::Writer> PinnedLog::write() {
+    return std::make_unique<NoWriter>();
+}
+
+}  // namespace dlog::duck

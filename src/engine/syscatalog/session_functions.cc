@@ -1,0 +1,464 @@
+/// The functions for advisory locks, notifications and the sessions of the node (PostgreSQL 15
+/// §9.27.2, §9.27.10, §28.2.3, §54.12).
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <mutex>
+#include <set>
+#include <string>
+#include <thread>
+
+#include "base/trim.h"
+#include "tables/catalog.h"
+#include "duck/errors.h"
+#include "syscatalog/node_calls.h"
+#include "tables/transaction.h"
+#include "contract/client.h"
+#include "contract/staged_log.h"
+#include "pgcatalog/catalog.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ClientContext;
+using duckdb::LogicalType;
+using duckdb::Value;
+using contract::Lock;
+using contract::SessionInfo;
+using contract::SessionPhase;
+
+constexpr auto kDatabaseOid = static_cast<std::int32_t>(pgcatalog::kDatabaseOid);
+/// A transaction with more than this may send a notification twice.
+constexpr std::size_t kRememberedBytesMost = std::size_t{8} << 20;
+
+/// The state of a session that has taken a lock or sent a notification.
+struct NodeEffects : duckdb::ClientContextState {
+    static duckdb::shared_ptr<NodeEffects> of(ClientContext& context) {
+        return context.registered_state->GetOrCreate<NodeEffects>("dlog_node_effects");
+    }
+
+    /// A statement that runs again after a conflict would take its locks twice.
+    void QueryBegin(ClientContext& context) override {
+        const std::lock_guard lock(mutex);
+        if (SessionState::of(context)->is_rerun)
+            for (const Lock& taken : locks) (void)node_of(context).unlock(taken);
+        locks.clear();
+    }
+    void TransactionCommit(duckdb::MetaTransaction& /*transaction*/,
+                           ClientContext& /*context*/) override {
+        const std::lock_guard lock(mutex);
+        locks.clear();
+    }
+    void TransactionBegin(duckdb::MetaTransaction& /*transaction*/,
+                          ClientContext& /*context*/) override {
+        const std::lock_guard lock(mutex);
+        sent.clear();
+        sent_bytes = 0;
+    }
+
+    std::mutex mutex;
+    std::vector<Lock> locks;  ///< that the statement has taken for the session
+    /// The channels and payloads of the transaction.
+    std::set<std::pair<std::string, std::string>> sent;
+    std::size_t sent_bytes = 0;
+};
+
+void warn(ClientContext& context, std::string message) {
+    if (contract::Client* const client = SessionState::of(context)->client)
+        client->notice({.sqlstate = "01000", .message = std::move(message)});
+}
+
+/// Functions of PostgreSQL's type `void` return an empty text.
+Value nothing() {
+    return Value("");
+}
+
+// ---- locks ----
+
+Lock advisory_lock_in(NodeArguments arguments, bool is_shared) {
+    if (arguments.size() == 1) return {arguments[0].GetValue<std::int64_t>(), false, is_shared};
+    const auto bits = [&](std::size_t i) -> std::uint64_t {
+        return static_cast<std::uint32_t>(arguments[i].GetValue<std::int32_t>());
+    };
+    return {static_cast<std::int64_t>(bits(0) << 32U | bits(1)), true, is_shared};
+}
+
+std::int64_t lock_timeout_ms(ClientContext& context) {
+    constexpr std::pair<std::string_view, std::int64_t> kUnits[] = {
+        {"ms", 1}, {"s", 1000}, {"min", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
+    contract::Client* const client = SessionState::of(context)->client;
+    const std::string shown = client == nullptr ? "" : client->setting("lock_timeout").value_or("");
+    std::int32_t number = 0;
+    const char* const end = shown.data() + shown.size();
+    const std::string_view unit = trim({std::from_chars(shown.data(), end, number).ptr, end});
+    if (number <= 0) return contract::Node::kNoTimeLimit;
+    for (const auto& [name, ms] : kUnits)
+        if (name == unit) return number * ms;
+    return number;
+}
+
+struct LockForm {
+    const char* name;
+    bool waits;
+    bool is_for_transaction;
+    bool is_shared;
+};
+
+Value take_lock(const LockForm& form, ClientContext& context, NodeArguments arguments) {
+    const Lock lock = advisory_lock_in(arguments, form.is_shared);
+    const bool is_taken = value_or_raise(node_of(context).lock(
+        lock, form.is_for_transaction, form.waits ? lock_timeout_ms(context) : 0));
+    if (is_taken && !form.is_for_transaction) {
+        const auto effects = NodeEffects::of(context);
+        const std::lock_guard guard(effects->mutex);
+        effects->locks.push_back(lock);
+    }
+    if (!form.waits) return Value::BOOLEAN(is_taken);
+    if (!is_taken)
+        raise({.sqlstate = "55P03", .message = "canceling statement due to lock timeout"});
+    return nothing();
+}
+
+Value release_lock(bool is_shared, ClientContext& context, NodeArguments arguments) {
+    const bool had_lock =
+        value_or_raise(node_of(context).unlock(advisory_lock_in(arguments, is_shared)));
+    if (!had_lock)
+        warn(context, std::string("you don't own a lock of type ") +
+                          (is_shared ? "ShareLock" : "ExclusiveLock"));
+    return Value::BOOLEAN(had_lock);
+}
+
+void add_advisory_lock_functions(ClientContext& context) {
+    constexpr LockForm kForms[] = {{"pg_advisory_lock", true, false, false},
+                                   {"pg_advisory_lock_shared", true, false, true},
+                                   {"pg_advisory_xact_lock", true, true, false},
+                                   {"pg_advisory_xact_lock_shared", true, true, true},
+                                   {"pg_try_advisory_lock", false, false, false},
+                                   {"pg_try_advisory_lock_shared", false, false, true},
+                                   {"pg_try_advisory_xact_lock", false, true, false},
+                                   {"pg_try_advisory_xact_lock_shared", false, true, true}};
+    const std::vector<duckdb::vector<LogicalType>> keys = {
+        {LogicalType::BIGINT}, {LogicalType::INTEGER, LogicalType::INTEGER}};
+    for (const LockForm& form : kForms)
+        add_node_function(
+            context, {form.name, keys, form.waits ? LogicalType::VARCHAR : LogicalType::BOOLEAN,
+                      std::bind_front(take_lock, form), true});
+    for (const bool is_shared : {false, true})
+        add_node_function(context,
+                          {is_shared ? "pg_advisory_unlock_shared" : "pg_advisory_unlock", keys,
+                           LogicalType::BOOLEAN, std::bind_front(release_lock, is_shared), true});
+    const auto release_all = [](ClientContext& session, NodeArguments /*none*/) {
+        if (contract::Node* const node = SessionState::of(session)->log->node())
+            value_or_raise(node->unlock_all(false));
+        return nothing();
+    };
+    add_node_function(context,
+                      {"pg_advisory_unlock_all", {{}}, LogicalType::VARCHAR, release_all, true});
+}
+
+Value time_value(std::int64_t us) {
+    return us == 0 ? Value() : Value::TIMESTAMPTZ(duckdb::timestamp_tz_t(us));
+}
+
+NodeRows advisory_lock_rows(contract::Node& node) {
+    NodeRows rows;
+    for (const auto& [lock, process, waits_since_ms] : value_or_raise(node.locks())) {
+        const auto key = static_cast<std::uint64_t>(lock.key);
+        rows.push_back({"advisory", Value::INTEGER(kDatabaseOid), Value(), Value(), Value(),
+                        Value(), Value(), Value::BIGINT(static_cast<std::uint32_t>(key >> 32U)),
+                        Value::BIGINT(static_cast<std::uint32_t>(key)),
+                        Value::SMALLINT(lock.is_pair ? 2 : 1), std::to_string(process) + "/0",
+                        Value::INTEGER(process), lock.is_shared ? "ShareLock" : "ExclusiveLock",
+                        Value::BOOLEAN(waits_since_ms == 0), Value::BOOLEAN(false),
+                        time_value(waits_since_ms * 1000)});
+    }
+    return rows;
+}
+
+// ---- notifications ----
+
+/// Returns false if the transaction has sent the same before, as PostgreSQL sends it only once.
+/// Only a notification that `is_lasting` is remembered: ROLLBACK TO may take another one back.
+bool is_first(ClientContext& context, bool is_lasting, const std::string& channel,
+              const std::string& payload) {
+    constexpr std::size_t kEntryCost = 128;
+    const auto effects = NodeEffects::of(context);
+    const std::lock_guard lock(effects->mutex);
+    if (effects->sent.contains({channel, payload})) return false;
+    if (!is_lasting) return true;
+    effects->sent_bytes += channel.size() + payload.size() + kEntryCost;
+    if (effects->sent_bytes <= kRememberedBytesMost) effects->sent.emplace(channel, payload);
+    return true;
+}
+
+Value notify(ClientContext& context, NodeArguments arguments) {
+    const auto text = [&](std::size_t i) {
+        return arguments[i].IsNull() ? "" : duckdb::StringValue::Get(arguments[i]);
+    };
+    const std::string channel = text(0);
+    const std::string payload = text(1);
+    const auto invalid = [](const char* message) {
+        raise({.sqlstate = "22023", .message = message});
+    };
+    if (channel.empty()) invalid("channel name cannot be empty");
+    if (channel.size() > contract::kChannelBytesMost) invalid("channel name too long");
+    if (payload.size() > contract::kPayloadBytesMost) invalid("payload string too long");
+    if (channel.contains('\0') || payload.contains('\0'))
+        invalid("a notification cannot have a zero byte");
+    const auto session = SessionState::of(context);
+    contract::Node& node = node_of(context);
+    auto& transaction =
+        LogTransaction::of(context, duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase));
+    const std::string name(contract::kNotificationsTopic);
+    contract::TopicPtr topic = transaction.find(name);
+    if (topic == nullptr || topic->name != name) {
+        value_or_raise(node.prepare_to_notify());
+        topic = transaction.find(name);
+    }
+    if (topic == nullptr || topic->name != name)
+        raise({.sqlstate = "40001",
+               .message = "the topic " + name + " is not there yet",
+               .hint = "Run the transaction again."});
+    contract::StagedLog& staged = transaction.staged();
+    value_or_raise(staged.check_write(topic));
+    if (!is_first(context, staged.step() == 0, channel, payload)) return nothing();
+    std::vector<contract::NewRecord> records = {
+        {.topic = topic, .partition = 0, .key = channel, .value = payload}};
+    if (session->client != nullptr)
+        records[0].headers.emplace_back(contract::kSenderHeader,
+                                        std::to_string(session->client->process_id()));
+    value_or_raise(staged.add(std::move(records), true));
+    return nothing();
+}
+
+Value channel_list(ClientContext& context, NodeArguments /*none*/) {
+    duckdb::vector<Value> names;
+    for (const std::string& channel : node_of(context).channels())
+        names.push_back(valid_text_value(channel));
+    return Value::LIST(LogicalType::VARCHAR, std::move(names));
+}
+
+// ---- sessions ----
+
+Value optional_text(std::string_view text) {
+    return text.empty() ? Value() : valid_text_value(text);
+}
+
+Value optional_number(std::int32_t number) {
+    return number == 0 ? Value() : Value::INTEGER(number);
+}
+
+Value host_value(const std::string& host) {
+    // A name is no address, and the last two stand for all addresses of the machine.
+    const bool is_address = host.contains(':')
+                                ? host.find_first_not_of("0123456789abcdef:.") == host.npos
+                                : host.find_first_not_of("0123456789.") == host.npos;
+    return is_address && host != "0.0.0.0" && host != "::" ? optional_text(host) : Value();
+}
+
+std::vector<Value> activity_row(const SessionInfo& session) {
+    constexpr std::array<std::string_view, 5> kStates = {
+        "", "active", "idle", "idle in transaction", "idle in transaction (aborted)"};
+    const contract::Activity& activity = session.activity;
+    const bool is_locked = session.waits_for_lock && !session.is_hidden;
+    const bool is_idle = activity.phase > SessionPhase::kActive;
+    return {Value::INTEGER(kDatabaseOid),
+            LogCatalog::kDatabase,
+            Value::INTEGER(session.process),
+            Value(),
+            session.user.empty() ? Value() : Value::INTEGER(session.user_oid),
+            optional_text(session.user),
+            valid_text_value(activity.application),
+            host_value(session.addresses.client_host),
+            Value(),
+            optional_number(session.addresses.client_port),
+            time_value(session.start_ms * 1000),
+            time_value(activity.transaction_start_us),
+            time_value(activity.statement_start_us),
+            time_value(activity.change_us),
+            optional_text(is_locked ? "Lock"
+                          : is_idle ? "Client"
+                                    : ""),
+            optional_text(is_locked ? "advisory"
+                          : is_idle ? "ClientRead"
+                                    : ""),
+            optional_text(kStates.at(static_cast<std::size_t>(activity.phase))),
+            Value(),
+            Value(),
+            Value(),
+            valid_text_value(session.is_hidden ? "<insufficient privilege>" : activity.statement),
+            session.is_hidden ? Value() : Value("client backend")};
+}
+
+NodeRows activity_rows(contract::Node& node) {
+    NodeRows rows;
+    for (const SessionInfo& session : value_or_raise(node.sessions()))
+        rows.push_back(activity_row(session));
+    return rows;
+}
+
+/// The second argument of pg_terminate_backend is the time to wait for the end, in milliseconds.
+Value send_signal(bool is_termination, ClientContext& context, NodeArguments arguments) {
+    constexpr std::int64_t kLookMs = 20;
+    const auto process = arguments[0].GetValue<std::int32_t>();
+    const auto wait_ms = arguments.size() > 1 ? arguments[1].GetValue<std::int64_t>() : 0;
+    if (wait_ms < 0) raise({.sqlstate = "22003", .message = "\"timeout\" must not be negative"});
+    contract::Node& node = node_of(context);
+    if (!value_or_raise(node.signal(process, is_termination))) {
+        warn(context, "PID " + std::to_string(process) + " is not a session of this node");
+        return Value::BOOLEAN(false);
+    }
+    for (std::int64_t waited_ms = 0; waited_ms < wait_ms; waited_ms += kLookMs) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(kLookMs));
+        if (context.IsInterrupted()) throw duckdb::InterruptException();
+        if (!value_or_raise(node.signal(process, true))) return Value::BOOLEAN(true);
+    }
+    return Value::BOOLEAN(wait_ms == 0);
+}
+
+/// The sessions of the node as a statement has first asked for them. It may ask for each row.
+struct KnownSessions : duckdb::ClientContextState {
+    void QueryEnd() override {
+        const std::lock_guard lock(mutex);
+        sessions.clear();
+    }
+    std::mutex mutex;
+    std::vector<SessionInfo> sessions;
+};
+
+Value blocking_processes(ClientContext& context, NodeArguments arguments) {
+    const auto known = context.registered_state->GetOrCreate<KnownSessions>("dlog_known_sessions");
+    const std::lock_guard lock(known->mutex);
+    if (known->sessions.empty()) known->sessions = value_or_raise(node_of(context).sessions());
+    const auto session = std::ranges::find(known->sessions, arguments[0].GetValue<std::int32_t>(),
+                                           &SessionInfo::process);
+    duckdb::vector<Value> blockers;
+    if (session != known->sessions.end())
+        for (const std::int32_t process : session->blockers)
+            blockers.push_back(Value::INTEGER(process));
+    return Value::LIST(LogicalType::INTEGER, std::move(blockers));
+}
+
+void add_address_functions(ClientContext& context) {
+    const auto add = [&](const char* name, const LogicalType& type,
+                         Value (*part)(const contract::Addresses&)) {
+        add_node_function(context,
+                          {name, {{}}, type, [part](ClientContext& session, NodeArguments) {
+                               contract::Node* const node = SessionState::of(session)->log->node();
+                               return node == nullptr
+                                          ? Value()
+                                          : part(value_or_raise(node->own_session()).addresses);
+                           }});
+    };
+    using Ends = const contract::Addresses&;
+    add("inet_client_addr", LogicalType::VARCHAR,
+        [](Ends ends) { return host_value(ends.client_host); });
+    add("inet_client_port", LogicalType::INTEGER,
+        [](Ends ends) { return optional_number(ends.client_port); });
+    add("inet_server_addr", LogicalType::VARCHAR,
+        [](Ends ends) { return host_value(ends.server_host); });
+    add("inet_server_port", LogicalType::INTEGER,
+        [](Ends ends) { return optional_number(ends.server_port); });
+}
+
+void add_session_tables(duckdb::DatabaseInstance& database) {
+    const LogicalType oid = LogicalType::INTEGER;
+    const LogicalType text = LogicalType::VARCHAR;
+    const LogicalType number = LogicalType::INTEGER;
+    const LogicalType time = LogicalType::TIMESTAMP_TZ;
+    add_node_table(database, {"dlog_activity",
+                              {{"datid", oid},
+                               {"datname", text},
+                               {"pid", number},
+                               {"leader_pid", number},
+                               {"usesysid", oid},
+                               {"usename", text},
+                               {"application_name", text},
+                               {"client_addr", text},
+                               {"client_hostname", text},
+                               {"client_port", number},
+                               {"backend_start", time},
+                               {"xact_start", time},
+                               {"query_start", time},
+                               {"state_change", time},
+                               {"wait_event_type", text},
+                               {"wait_event", text},
+                               {"state", text},
+                               {"backend_xid", oid},
+                               {"backend_xmin", oid},
+                               {"query_id", LogicalType::BIGINT},
+                               {"query", text},
+                               {"backend_type", text}},
+                              activity_rows});
+    add_node_table(database, {"dlog_locks",
+                              {{"locktype", text},
+                               {"database", oid},
+                               {"relation", oid},
+                               {"page", number},
+                               {"tuple", LogicalType::SMALLINT},
+                               {"virtualxid", text},
+                               {"transactionid", oid},
+                               {"classid", LogicalType::BIGINT},
+                               {"objid", LogicalType::BIGINT},
+                               {"objsubid", LogicalType::SMALLINT},
+                               {"virtualtransaction", text},
+                               {"pid", number},
+                               {"mode", text},
+                               {"granted", LogicalType::BOOLEAN},
+                               {"fastpath", LogicalType::BOOLEAN},
+                               {"waitstart", time}},
+                              advisory_lock_rows});
+    add_node_table(
+        database,
+        {"pg_listening_channels", {{"pg_listening_channels", text}}, [](contract::Node& node) {
+             NodeRows rows;
+             for (const std::string& channel : node.channels())
+                 rows.push_back({valid_text_value(channel)});
+             return rows;
+         }});
+}
+
+/// A function that returns rows may also stand in a SELECT's list.
+void add_channels_macro(ClientContext& context) {
+    duckdb::Parser parser;
+    parser.ParseQuery("CREATE MACRO pg_listening_channels() AS unnest(dlog_channels())");
+    auto& info = *parser.statements.at(0)->Cast<duckdb::CreateStatement>().info;
+    info.catalog = SYSTEM_CATALOG;
+    info.schema = "pg_catalog";
+    info.internal = true;
+    duckdb::Catalog::GetSystemCatalog(context).CreateFunction(
+        context, info.Cast<duckdb::CreateFunctionInfo>());
+}
+
+}  // namespace
+
+void add_session_functions(duckdb::DatabaseInstance& database) {
+    add_session_tables(database);
+    duckdb::Connection connection(database);
+    ClientContext& context = *connection.context;
+    context.RunFunctionInTransaction([&] {
+        const LogicalType text = LogicalType::VARCHAR;
+        const LogicalType process = LogicalType::INTEGER;
+        add_advisory_lock_functions(context);
+        add_address_functions(context);
+        add_node_function(context, {"pg_notify", {{text, text}}, text, notify, true, true});
+        add_node_function(context, {"dlog_channels", {{}}, LogicalType::LIST(text), channel_list});
+        add_channels_macro(context);
+        add_node_function(context, {"pg_cancel_backend",
+                                    {{process}},
+                                    LogicalType::BOOLEAN,
+                                    std::bind_front(send_signal, false),
+                                    true});
+        add_node_function(context, {"pg_terminate_backend",
+                                    {{process}, {process, LogicalType::BIGINT}},
+                                    LogicalType::BOOLEAN,
+                                    std::bind_front(send_signal, true),
+                                    true});
+        add_node_function(
+            context,
+            {"pg_blocking_pids", {{process}}, LogicalType::LIST(process), blocking_processes});
+    });
+}
+
+}  // namespace dlog::duck

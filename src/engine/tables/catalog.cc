@@ -1,0 +1,273 @@
+#include "tables/catalog.h"
+
+#include <duckdb/catalog/catalog_entry/view_catalog_entry.hpp>
+#include <duckdb/catalog/similar_catalog_entry.hpp>
+#include <duckdb/parser/parsed_data/create_view_info.hpp>
+#include <duckdb/planner/operator/logical_delete.hpp>
+#include <duckdb/planner/operator/logical_merge_into.hpp>
+#include <duckdb/planner/operator/logical_update.hpp>
+
+#include "ddl/views.h"
+#include "duck/errors.h"
+#include "tables/keyed_table.h"
+#include "operators/keyed_write.h"
+#include "duck/missing_entries.h"
+#include "tables/create_table_as.h"
+#include "tables/stored_view.h"
+#include "tables/transaction.h"
+#include "operators/truncation.h"
+#include "pgcatalog/catalog.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::CatalogEntry;
+using duckdb::CatalogTransaction;
+using duckdb::CatalogType;
+using duckdb::ClientContext;
+using duckdb::optional_ptr;
+
+constexpr const char* kNeverChange = "rows of a table without a PRIMARY KEY never change";
+
+/// The room `ddl` has these statements, and DuckDB gets only the forms that it lacks.
+[[noreturn]] void refuse_form(const std::string& statement) {
+    refuse("this " + statement + " is not possible for a topic",
+           "Write it as PostgreSQL does, without OR REPLACE, EXPLAIN or PREPARE.");
+}
+
+class LogSchema : public duckdb::SchemaCatalogEntry {
+  public:
+    LogSchema(duckdb::Catalog& catalog, duckdb::CreateSchemaInfo& info, Columns columns)
+        : SchemaCatalogEntry(catalog, info), columns_(columns) {}
+
+    void Scan(ClientContext& context, CatalogType type,
+              const std::function<void(CatalogEntry&)>& each) override {
+        if (type != CatalogType::TABLE_ENTRY || !SessionState::of(context)) return;
+        auto& transaction = LogTransaction::of(context, catalog);
+        for (const auto& topic : value_or_raise(transaction.log().topics()))
+            if (!topic->is_internal) each(transaction.keep(make_table(context, topic)));
+    }
+    void Scan(CatalogType /*type*/, const std::function<void(CatalogEntry&)>& /*each*/) override {}
+
+    optional_ptr<CatalogEntry> LookupEntry(CatalogTransaction transaction,
+                                           const duckdb::EntryLookupInfo& lookup) override {
+        if (lookup.GetCatalogType() != CatalogType::TABLE_ENTRY) return nullptr;
+        if (catalog.Cast<LogCatalog>().is_reserved(lookup.GetEntryName())) return nullptr;
+        auto& context = transaction.GetContext();
+        auto& log = LogTransaction::of(context, catalog);
+        const auto topic = log.find(lookup.GetEntryName());
+        if (!topic) return nullptr;
+        if (!topic->view.empty() && columns_ == Columns::kDeclared)
+            if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;
+        // A connection without a session has found no topic.
+        const auto session = SessionState::of(context);
+        return &log.keep(session->tables.find(topic, columns_, session->has_plain_names, [&] {
+            check_column_types(context, *topic);
+            return make_table(context, topic);
+        }));
+    }
+
+    /// DuckDB asks for names that are similar to one that it has found nowhere.
+    duckdb::SimilarCatalogEntry GetSimilarEntry(CatalogTransaction transaction,
+                                                const duckdb::EntryLookupInfo& lookup) override {
+        auto& context = transaction.GetContext();
+        if (SessionState::of(context))
+            explain_missing(LogTransaction::of(context, catalog).log(), lookup);
+        return {};
+    }
+
+    optional_ptr<CatalogEntry> CreateTable(CatalogTransaction transaction,
+                                           duckdb::BoundCreateTableInfo& info) override {
+        // DuckDB comes here for CREATE TABLE ... AS if the table exists.
+        auto& log = LogTransaction::of(transaction.GetContext(), catalog);
+        if (!log.find(info.Base().table)) refuse_form("CREATE TABLE");
+        return create_topic(transaction.GetContext(), *this, info.Base());
+    }
+    void DropEntry(ClientContext& /*context*/, duckdb::DropInfo& /*info*/) override {
+        refuse_form("DROP");
+    }
+    void Alter(CatalogTransaction /*transaction*/, duckdb::AlterInfo& /*info*/) override {
+        refuse_form("ALTER");
+    }
+
+    optional_ptr<CatalogEntry> CreateIndex(CatalogTransaction /*transaction*/,
+                                           duckdb::CreateIndexInfo& /*info*/,
+                                           duckdb::TableCatalogEntry& /*table*/) override {
+        refuse_form("CREATE INDEX");
+    }
+    optional_ptr<CatalogEntry> CreateView(CatalogTransaction /*transaction*/,
+                                          duckdb::CreateViewInfo& /*info*/) override {
+        refuse_form("CREATE VIEW");
+    }
+    optional_ptr<CatalogEntry> CreateFunction(CatalogTransaction /*transaction*/,
+                                              duckdb::CreateFunctionInfo& /*info*/) override {
+        refuse("functions cannot be stored", "CREATE TEMP MACRO makes one for this session.");
+    }
+    optional_ptr<CatalogEntry> CreateSequence(CatalogTransaction /*transaction*/,
+                                              duckdb::CreateSequenceInfo& /*info*/) override {
+        refuse_form("CREATE SEQUENCE");
+    }
+    optional_ptr<CatalogEntry> CreateType(CatalogTransaction /*transaction*/,
+                                          duckdb::CreateTypeInfo& /*info*/) override {
+        refuse("types cannot be stored", "CREATE TEMP TYPE makes one for this session.");
+    }
+    optional_ptr<CatalogEntry> CreateTableFunction(
+        CatalogTransaction /*transaction*/, duckdb::CreateTableFunctionInfo& /*info*/) override {
+        refuse("functions cannot be stored");
+    }
+    optional_ptr<CatalogEntry> CreateCopyFunction(
+        CatalogTransaction /*transaction*/, duckdb::CreateCopyFunctionInfo& /*info*/) override {
+        refuse("functions cannot be stored");
+    }
+    optional_ptr<CatalogEntry> CreatePragmaFunction(
+        CatalogTransaction /*transaction*/, duckdb::CreatePragmaFunctionInfo& /*info*/) override {
+        refuse("functions cannot be stored");
+    }
+    optional_ptr<CatalogEntry> CreateCollation(CatalogTransaction /*transaction*/,
+                                               duckdb::CreateCollationInfo& /*info*/) override {
+        refuse("collations cannot be stored");
+    }
+
+  private:
+    /// Null if the setting is no SELECT: then the topic shows its own records.
+    std::unique_ptr<CatalogEntry> make_view(const contract::Topic& topic) {
+        duckdb::CreateViewInfo info(*this, topic.name);
+        info.query = guarded_query(topic);
+        if (!info.query) return nullptr;
+        return std::make_unique<duckdb::ViewCatalogEntry>(catalog, *this, info);
+    }
+
+    std::unique_ptr<LogTable> make_table(ClientContext& context, const contract::TopicPtr& topic) {
+        return LogTable::make(context, catalog, *this, topic, columns_);
+    }
+
+    Columns columns_;
+};
+
+std::unique_ptr<duckdb::SchemaCatalogEntry> make_schema(duckdb::Catalog& catalog, const char* name,
+                                                        Columns columns) {
+    duckdb::CreateSchemaInfo info;
+    info.schema = name;
+    info.internal = true;
+    return std::make_unique<LogSchema>(catalog, info, columns);
+}
+
+}  // namespace
+
+bool LogCatalog::is_reserved(const std::string& name) const {
+    return reserved_.contains(name) ||
+           pgcatalog::find_system_relation("pg_catalog", name) != nullptr;
+}
+
+void LogCatalog::Initialize(bool /*load_builtin*/) {
+    schema_ = make_schema(*this, DEFAULT_SCHEMA, Columns::kDeclared);
+    records_schema_ = make_schema(*this, kRecordsSchema, Columns::kAll);
+}
+
+void LogCatalog::ScanSchemas(ClientContext& /*context*/,
+                             std::function<void(duckdb::SchemaCatalogEntry&)> each) {
+    each(*schema_);
+}
+
+optional_ptr<duckdb::SchemaCatalogEntry> LogCatalog::LookupSchema(
+    CatalogTransaction /*transaction*/, const duckdb::EntryLookupInfo& lookup,
+    duckdb::OnEntryNotFound if_not_found) {
+    const auto& name = lookup.GetEntryName();
+    // PostgreSQL's users write "public".
+    if (duckdb::StringUtil::CIEquals(name, DEFAULT_SCHEMA) ||
+        duckdb::StringUtil::CIEquals(name, "public"))
+        return schema_.get();
+    if (name == kRecordsSchema) return records_schema_.get();
+    if (if_not_found == duckdb::OnEntryNotFound::RETURN_NULL) return nullptr;
+    raise({.sqlstate = "3F000", .message = "schema \"" + name + "\" does not exist"});
+}
+
+duckdb::ErrorData LogCatalog::SupportsCreateTable(duckdb::BoundCreateTableInfo& info) {
+    const auto& table = info.Base();
+    if (!table.partition_keys.empty() || !table.sort_keys.empty())
+        refuse("a topic is partitioned by its records' keys and sorted by offset",
+               "WITH (partitions = 3) says how many partitions it has.");
+    return {};
+}
+
+optional_ptr<CatalogEntry> LogCatalog::CreateSchema(CatalogTransaction /*transaction*/,
+                                                    duckdb::CreateSchemaInfo& info) {
+    if (info.on_conflict == duckdb::OnCreateConflict::IGNORE_ON_CONFLICT &&
+        (info.schema == DEFAULT_SCHEMA || info.schema == "public"))
+        return nullptr;
+    refuse("all topics are in one schema, \"public\"");
+}
+
+void LogCatalog::DropSchema(ClientContext& /*context*/, duckdb::DropInfo& /*info*/) {
+    refuse("all topics are in one schema, which stays");
+}
+
+duckdb::unique_ptr<duckdb::LogicalOperator> LogCatalog::BindCreateIndex(
+    duckdb::Binder& /*binder*/, duckdb::CreateStatement& /*statement*/,
+    duckdb::TableCatalogEntry& /*table*/, duckdb::unique_ptr<duckdb::LogicalOperator> /*plan*/) {
+    refuse_form("CREATE INDEX");
+}
+
+duckdb::PhysicalOperator& LogCatalog::PlanDelete(ClientContext& /*context*/,
+                                                 duckdb::PhysicalPlanGenerator& planner,
+                                                 duckdb::LogicalDelete& op,
+                                                 duckdb::PhysicalOperator& plan) {
+    check_writable(op.table);
+    if (is_keyed(op.table)) return plan_keyed_delete(planner, op, plan);
+    if (auto* const emptying = plan_truncation(planner, op, plan)) return *emptying;
+    refuse(std::string(kNeverChange) + ": DELETE is not possible with WHERE or RETURNING",
+           "Without them it deletes all records. The topic's retention deletes old ones.");
+}
+
+duckdb::PhysicalOperator& LogCatalog::PlanUpdate(ClientContext& /*context*/,
+                                                 duckdb::PhysicalPlanGenerator& planner,
+                                                 duckdb::LogicalUpdate& op,
+                                                 duckdb::PhysicalOperator& plan) {
+    check_writable(op.table);
+    if (is_keyed(op.table)) return plan_keyed_update(planner, op, plan);
+    refuse(std::string(kNeverChange) + ": UPDATE is not possible",
+           "INSERT a record that says what is new.");
+}
+
+duckdb::PhysicalOperator& LogCatalog::PlanMergeInto(ClientContext& context,
+                                                    duckdb::PhysicalPlanGenerator& planner,
+                                                    duckdb::LogicalMergeInto& op,
+                                                    duckdb::PhysicalOperator& plan) {
+    check_writable(op.table);
+    if (is_keyed(op.table)) return plan_keyed_merge(context, planner, op, plan);
+    refuse(std::string(kNeverChange) + ": MERGE is not possible");
+}
+
+void check_writable(duckdb::TableCatalogEntry& table) {
+    value_or_raise(ddl::check_not_live(*table.Cast<LogTable>().topic()));
+}
+
+void reserve_server_names(duckdb::DatabaseInstance& database) {
+    duckdb::Connection connection(database);
+    auto& context = *connection.context;
+    context.RunFunctionInTransaction([&] {
+        auto& log = duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase).Cast<LogCatalog>();
+        for (auto& schema : duckdb::Catalog::GetSystemCatalog(context).GetSchemas(context))
+            if (schema.get().name == DEFAULT_SCHEMA)
+                schema.get().Scan(context, CatalogType::VIEW_ENTRY, [&](const CatalogEntry& view) {
+                    log.reserved_.insert(view.name);
+                });
+    });
+}
+
+void register_log(duckdb::DBConfig& config) {
+    auto storage = duckdb::make_shared_ptr<duckdb::StorageExtension>();
+    storage->attach = [](duckdb::optional_ptr<duckdb::StorageExtensionInfo>, ClientContext&,
+                         duckdb::AttachedDatabase& db, const std::string&, duckdb::AttachInfo&,
+                         duckdb::AttachOptions&) -> duckdb::unique_ptr<duckdb::Catalog> {
+        return duckdb::make_uniq<LogCatalog>(db);
+    };
+    storage->create_transaction_manager =
+        [](duckdb::optional_ptr<duckdb::StorageExtensionInfo>, duckdb::AttachedDatabase& db,
+           duckdb::Catalog&) -> duckdb::unique_ptr<duckdb::TransactionManager> {
+        return duckdb::make_uniq<LogTransactionManager>(db);
+    };
+    duckdb::StorageExtension::Register(config, "dlog", std::move(storage));
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,178 @@
+#include "tables/declared_types.h"
+
+#include <algorithm>
+
+#include <duckdb/parser/expression/cast_expression.hpp>
+#include <duckdb/parser/expression/constant_expression.hpp>
+#include <duckdb/parser/expression/parameter_expression.hpp>
+
+#include "base/sql_lexer.h"
+#include "ddl/column_types.h"
+#include "functions/builtin.h"
+#include "translate/column_names.h"
+#include "tables/column_origins.h"
+#include "duck/sql_trees.h"
+#include "duck/statement_walk.h"
+#include "translate/type_modifiers.h"
+#include "pgtypes/fields.h"
+#include "pgtypes/types.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::LogicalOperator;
+using contract::Type;
+
+/// PostgreSQL adds the size of a value's header to the lengths of texts and numbers.
+constexpr std::int32_t kHeaderBytes = 4;
+
+struct Declared {
+    const pgtypes::PgType* type = nullptr;
+    /// The numbers in parentheses behind its name; -1 for those that are not there.
+    std::int32_t first = -1;
+    std::int32_t second = -1;
+};
+
+Declared read_type(std::string_view text) {
+    SqlLexer lexer(text);
+    const SqlToken word = lexer.next();
+    SqlToken next = lexer.next();
+    const bool is_varying = next.is("varying");
+    if (is_varying) next = lexer.next();
+    Declared declared;
+    std::string name = word.value();
+    if (word.is("char") || word.is("character")) name = is_varying ? "varchar" : "bpchar";
+    if (word.is("bit") && is_varying) name = "varbit";
+    if (word.is("decimal") || word.is("dec")) name = "numeric";
+    // A column of the type CHAR has any length. In a cast it means CHAR(1), which the plan shows.
+    if (word.is("bit") && !is_varying) declared.first = 1;
+    const auto take_number = [&] {
+        const auto number = pgtypes::number_in<std::uint32_t>(lexer.next().text).value_or(0);
+        next = lexer.next();
+        return static_cast<std::int32_t>(std::min(number, 1U << 24));
+    };
+    if (next.is_sign('(')) {
+        declared.first = take_number();
+        if (next.is_sign(',')) declared.second = take_number();
+        next = lexer.next();
+    }
+    if ((word.is("time") || word.is("timestamp")) && next.is("with")) name += "tz";
+    declared.type = pgtypes::find_type(name);
+    return declared;
+}
+
+std::int32_t modifier_of(const Declared& declared) {
+    const std::string_view name = declared.type->name;
+    if (declared.first < 0) return -1;
+    if (name == "varchar" || name == "bpchar") return declared.first + kHeaderBytes;
+    if (name != "numeric") return declared.first;
+    return (std::min(declared.first, 1000) << 16 | std::max(declared.second, 0)) + kHeaderBytes;
+}
+
+bool can_say_more(const contract::Column& column) {
+    return column.type == Type::kText || column.type == Type::kInt32 ||
+           column.type == Type::kInt64 ||
+           (column.type >= Type::kTime && column.type <= Type::kNumeric);
+}
+
+}  // namespace
+
+void declare(contract::Column& column, std::string_view declared) {
+    if (!can_say_more(column)) return;
+    const Declared read = read_type(declared);
+    if (read.type == nullptr) return;
+    const bool is_of_catalog =
+        read.type->form == pgtypes::Form::kUnsigned && column.type == Type::kInt32;
+    if (read.type->stored != column.type && !is_of_catalog) return;
+    if (read.type != &pgtypes::type_of(column.type)) column.oid = read.type->oid;
+    column.modifier = modifier_of(read);
+}
+
+void declare_columns(std::span<contract::Column> columns, const duckdb::SQLStatement& statement,
+                     LogicalOperator* plan) {
+    if (std::ranges::none_of(columns, can_say_more)) return;
+    const auto expressions = column_expressions(statement, columns.size());
+    std::vector<std::string> found(columns.size());
+    if (plan != nullptr && statement.type != duckdb::StatementType::EXPLAIN_STATEMENT) {
+        ColumnOrigins origins(*plan);
+        const auto bindings = plan->GetColumnBindings();
+        for (std::size_t i = 0; i < columns.size() && bindings.size() == columns.size(); ++i)
+            found[i] = origins.type_of(bindings[i]);
+    }
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+        // A cast to the same type of DuckDB's is not in the plan. A cast to `bpchar` is, and keeps
+        // the length of its operand.
+        const std::string_view cast = cast_type_text(statement, expressions[i]);
+        const bool is_bpchar = postgres_name(cast) == "bpchar" && ddl::is_padded(found[i]);
+        declare(columns[i], cast.empty() || is_bpchar ? found[i] : cast);
+    }
+}
+
+std::vector<std::size_t> padded_lengths(std::span<const contract::Column> columns) {
+    static const std::int32_t bpchar = pgtypes::find_type("bpchar")->oid;
+    std::vector<std::size_t> lengths;
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+        if (columns[i].oid != bpchar || columns[i].modifier <= kHeaderBytes) continue;
+        lengths.resize(columns.size());
+        lengths[i] = static_cast<std::size_t>(columns[i].modifier - kHeaderBytes);
+    }
+    return lengths;
+}
+
+std::vector<std::size_t> columns_without_length(std::span<const contract::Column> columns,
+                                                std::span<const duckdb::LogicalType> types) {
+    static const std::int32_t bpchar = pgtypes::find_type("bpchar")->oid;
+    std::vector<std::size_t> places;
+    for (std::size_t i = 0; i < columns.size(); ++i)
+        if ((columns[i].oid == bpchar && columns[i].modifier <= kHeaderBytes) ||
+            contains_rows(types[i]))
+            places.push_back(i);
+    return places;
+}
+
+duckdb::unique_ptr<duckdb::SQLStatement> with_text_parameters(
+    const duckdb::SQLStatement& statement, std::span<const duckdb::Value> parameters) {
+    const auto ends_with_space = [](const duckdb::Value& value) {
+        return value.type() == duckdb::LogicalType::VARCHAR && !value.IsNull() &&
+               duckdb::StringValue::Get(value).ends_with(' ');
+    };
+    if (std::ranges::none_of(parameters, ends_with_space)) return nullptr;
+    auto typed = statement.Copy();
+    bool is_changed = false;
+    StatementWalk walk;
+    walk.at_expression = [&](const StatementWalk::ExpressionPtr& expression) {
+        if (!SqlLexer(cast_type_text(statement, expression.get())).next().is("text")) return;
+        auto& child = expression->Cast<duckdb::CastExpression>().child;
+        if (child->GetExpressionClass() != duckdb::ExpressionClass::PARAMETER) return;
+        const auto& name = child->Cast<duckdb::ParameterExpression>().identifier;
+        if (!ends_with_space(parameters[statement.named_param_map.at(name) - 1])) return;
+        child = call_of(builtin_name(kFitFunction).c_str(), std::move(child),
+                        duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value("TEXT")));
+        is_changed = true;
+    };
+    walk.visit(*typed);
+    return is_changed ? std::move(typed) : nullptr;
+}
+
+void declare_parameters(std::span<contract::Column> parameters, duckdb::SQLStatement& statement) {
+    if (std::ranges::none_of(parameters, can_say_more)) return;
+    StatementWalk walk;
+    walk.at_expression = [&](const StatementWalk::ExpressionPtr& expression) {
+        const std::string_view type = cast_type_text(statement, expression.get());
+        if (type.empty()) return;
+        const duckdb::ParsedExpression& child = *expression->Cast<duckdb::CastExpression>().child;
+        if (child.GetExpressionClass() != duckdb::ExpressionClass::PARAMETER) return;
+        const auto named =
+            statement.named_param_map.find(child.Cast<duckdb::ParameterExpression>().identifier);
+        if (named != statement.named_param_map.end() && named->second - 1 < parameters.size())
+            declare(parameters[named->second - 1], type);
+    };
+    walk.visit(statement);
+}
+
+std::string_view postgres_name(std::string_view declared) {
+    const pgtypes::PgType* const type = read_type(declared).type;
+    return type == nullptr ? std::string_view() : type->name;
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,70 @@
+/// Topics whose schema has a PRIMARY KEY, as DuckDB's tables: the newest record of each key is a
+/// row, which can change and go.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "duck/duckdb.h"
+#include "tables/scan_plan.h"
+#include "tables/table.h"
+
+namespace dlog::duck {
+
+class KeyedTable : public LogTable {
+  public:
+    using LogTable::LogTable;
+
+    /// The columns by which UPDATE and DELETE name the rows that they saw, in this order: the
+    /// record's offset, its key, the members of its value that no column declares, and its
+    /// partition.
+    static constexpr std::size_t kRowIds = 4;
+
+    duckdb::virtual_column_map_t GetVirtualColumns() const override;
+    duckdb::vector<duckdb::column_t> GetRowIdColumns() const override;
+    /// Only marks the place of the rows: `register_keyed_tables` puts them there after binding.
+    duckdb::TableFunction GetScanFunction(
+        duckdb::ClientContext& context,
+        duckdb::unique_ptr<duckdb::FunctionData>& bind_data) override;
+    duckdb::TableFunction GetScanFunction(duckdb::ClientContext& context,
+                                          duckdb::unique_ptr<duckdb::FunctionData>& bind_data,
+                                          const duckdb::EntryLookupInfo& lookup) override;
+    /// Tells ON CONFLICT of the key.
+    duckdb::TableStorageInfo GetStorageInfo(duckdb::ClientContext& context) override;
+    /// An UPDATE needs all columns: a record holds the whole row.
+    void BindUpdateConstraints(duckdb::Binder& binder, duckdb::LogicalGet& get,
+                               duckdb::LogicalProjection& projection, duckdb::LogicalUpdate& update,
+                               duckdb::ClientContext& context) override;
+
+    /// The positions of the key's columns among the table's own.
+    std::vector<std::size_t> key_columns() const;
+};
+
+/// Whether it is a `KeyedTable`.
+bool is_keyed(const duckdb::TableCatalogEntry& table);
+
+std::unique_ptr<LogTable> make_keyed_table(duckdb::Catalog& catalog,
+                                           duckdb::SchemaCatalogEntry& schema,
+                                           duckdb::CreateTableInfo& info, contract::TopicPtr topic,
+                                           std::vector<Source> sources);
+
+/// The name of this scan in plans.
+constexpr const char* kKeyedScanName = "dlog_keyed_scan";
+
+struct KeyedScanData : duckdb::TableFunctionData {
+    explicit KeyedScanData(KeyedTable& from) : table(from) {}
+
+    KeyedTable& table;
+    std::optional<PointInTime> at;
+
+    duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
+        return duckdb::make_uniq<KeyedScanData>(*this);
+    }
+    bool Equals(const duckdb::FunctionData& other) const override {
+        const auto& scan = other.Cast<KeyedScanData>();
+        return table.topic()->id == scan.table.topic()->id && at == scan.at;
+    }
+};
+
+}  // namespace dlog::duck

@@ -1,0 +1,264 @@
+#include "tables/record_columns.h"
+
+#include <algorithm>
+#include <cmath>
+#include <span>
+#include <utility>
+
+#include "ddl/column_types.h"
+#include "duck/errors.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::DataChunk;
+using duckdb::FlatVector;
+using duckdb::string_t;
+using duckdb::StringVector;
+using duckdb::Vector;
+using RecordSpan = std::span<const contract::Record>;
+
+/// A chunk takes no more records once it has so many bytes of them.
+constexpr std::size_t kChunkBytes = 8 << 20;
+
+/// Keeps the memory that the strings of a vector point into.
+struct Holder : duckdb::VectorBuffer {
+    explicit Holder(std::vector<contract::RecordsPtr> all)
+        : VectorBuffer(duckdb::VectorBufferType::OPAQUE_BUFFER), records(std::move(all)) {}
+    std::vector<contract::RecordsPtr> records;
+};
+
+/// Text as it is, where it lies. A VARCHAR must be UTF-8: other bytes become what a BLOB looks
+/// like, `\xFF`.
+void fill_text(Vector& vector, RecordSpan chosen, std::string_view contract::Record::* text) {
+    auto* const to = FlatVector::GetData<string_t>(vector);
+    for (std::size_t i = 0; i < chosen.size(); ++i) {
+        const std::string_view bytes = chosen[i].*text;
+        if (bytes.data() == nullptr) {
+            FlatVector::SetNull(vector, i, true);
+            continue;
+        }
+        const string_t view(bytes.data(), static_cast<std::uint32_t>(bytes.size()));
+        to[i] = duckdb::Value::StringIsValid(bytes.data(), bytes.size())
+                    ? view
+                    : StringVector::AddString(vector, duckdb::Blob::ToString(view));
+    }
+}
+
+/// A MAP has each key once and headers may repeat: the last one counts, as for most readers.
+void fill_headers(Vector& vector, RecordSpan chosen) {
+    for (std::size_t i = 0; i < chosen.size(); ++i) {
+        // Most records have none, and a `duckdb::Value` costs more than all else in their row.
+        if (chosen[i].headers.empty()) {
+            duckdb::ListVector::GetData(vector)[i] = {duckdb::ListVector::GetListSize(vector), 0};
+            continue;
+        }
+        duckdb::vector<duckdb::Value> names;
+        duckdb::vector<duckdb::Value> values;
+        for (const contract::Header& header : chosen[i].headers) {
+            const duckdb::Value name(text_of_bytes(header.name));
+            auto value = header.value ? duckdb::Value(text_of_bytes(*header.value))
+                                      : duckdb::Value(duckdb::LogicalType::VARCHAR);
+            const auto known = std::ranges::find(names, name);
+            if (known == names.end()) {
+                names.push_back(name);
+                values.push_back(std::move(value));
+            } else {
+                values[static_cast<std::size_t>(known - names.begin())] = std::move(value);
+            }
+        }
+        vector.SetValue(
+            i, duckdb::Value::MAP(duckdb::LogicalType::VARCHAR, duckdb::LogicalType::VARCHAR,
+                                  std::move(names), std::move(values)));
+    }
+}
+
+template <class Number>
+void fill_numbers(Vector& vector, RecordSpan chosen, const Number& number_of) {
+    std::ranges::transform(chosen, FlatVector::GetData<std::int64_t>(vector), number_of);
+}
+
+template <class Float>
+void drop_signs(Vector& vector, std::size_t count) {
+    // -0 + 0 is 0, and all other numbers stay as they are.
+    for (Float& number : std::span(FlatVector::GetData<Float>(vector), count))
+        number = std::isnan(number) ? std::abs(number) : number + Float{0};
+}
+
+/// Makes 0 of -0, and NaN of -NaN. DuckDB's writer takes such a pair for one entry of a dictionary,
+/// so a column file could give either of them for both.
+void drop_empty_signs(Vector& vector, std::size_t count) {
+    switch (vector.GetType().InternalType()) {
+        case duckdb::PhysicalType::FLOAT:
+            return drop_signs<float>(vector, count);
+        case duckdb::PhysicalType::DOUBLE:
+            return drop_signs<double>(vector, count);
+        case duckdb::PhysicalType::LIST:
+            return drop_empty_signs(duckdb::ListVector::GetEntry(vector),
+                                    duckdb::ListVector::GetListSize(vector));
+        case duckdb::PhysicalType::STRUCT:
+            for (const auto& member : duckdb::StructVector::GetEntries(vector))
+                drop_empty_signs(*member, count);
+            return;
+        default:
+            return;
+    }
+}
+
+/// An empty text is NULL. Does nothing without a vector.
+void set_text_if_selected(Vector* vector, std::size_t row, const std::string& text) {
+    if (vector == nullptr) return;
+    if (text.empty())
+        FlatVector::SetNull(*vector, row, true);
+    else
+        FlatVector::GetData<string_t>(*vector)[row] = StringVector::AddString(*vector, text);
+}
+
+}  // namespace
+
+std::string text_of_bytes(std::string_view bytes) {
+    if (duckdb::Value::StringIsValid(bytes.data(), bytes.size())) return std::string(bytes);
+    return duckdb::Blob::ToString(string_t(bytes.data(), static_cast<std::uint32_t>(bytes.size())));
+}
+
+RecordColumns::RecordColumns(duckdb::ClientContext& context, contract::TopicPtr topic,
+                             std::vector<Source> sources, std::vector<DeclaredColumn> declared)
+    : topic_(std::move(topic)),
+      sources_(std::move(sources)),
+      declared_(std::move(declared)),
+      json_(context) {}
+
+void RecordColumns::open(std::int32_t partition, std::unique_ptr<contract::Cursor> cursor,
+                         Bounds timestamps) {
+    partition_ = partition;
+    cursor_ = std::move(cursor);
+    timestamps_ = timestamps;
+    records_.reset();
+}
+
+bool RecordColumns::read(DataChunk& out) {
+    choose_records();
+    if (chosen_.empty()) return false;
+    out.Reset();
+    fill_record_parts(out);
+    fill_fields(out);
+    out.SetCardinality(chosen_.size());
+    return true;
+}
+
+void RecordColumns::choose_records() {
+    chosen_.clear();
+    held_.clear();
+    std::size_t bytes = 0;
+    const auto has_room = [&] {
+        return chosen_.size() < STANDARD_VECTOR_SIZE && bytes < kChunkBytes;
+    };
+    while (cursor_ && has_room()) {
+        if (!records_) {
+            records_ = value_or_raise(cursor_->next());
+            next_record_ = 0;
+            if (!records_) cursor_.reset();
+            continue;
+        }
+        const auto all = records_->all();
+        const std::size_t count_before = chosen_.size();
+        while (next_record_ < all.size() && has_room()) {
+            const contract::Record& record = all[next_record_++];
+            if (!timestamps_.has(microseconds(record.timestamp_ms))) continue;
+            chosen_.push_back(record);
+            bytes += record.key.size() + record.value.size();
+        }
+        if (chosen_.size() > count_before) held_.push_back(records_);
+        if (next_record_ == all.size()) records_.reset();
+    }
+}
+
+void RecordColumns::fill_record_parts(DataChunk& out) {
+    const auto holder = duckdb::make_buffer<Holder>(held_);
+    for (duckdb::idx_t i = 0; i < sources_.size(); ++i) {
+        Vector& vector = out.data[i];
+        switch (sources_[i]) {
+            case Source::kPartition:
+                std::fill_n(FlatVector::GetData<std::int32_t>(vector), chosen_.size(), partition_);
+                break;
+            case Source::kOffset:
+                fill_numbers(vector, chosen_, &contract::Record::offset);
+                break;
+            case Source::kTimestamp:
+                fill_numbers(vector, chosen_,
+                             [](const auto& record) { return microseconds(record.timestamp_ms); });
+                break;
+            case Source::kKey:
+                fill_text(vector, chosen_, &contract::Record::key);
+                StringVector::AddBuffer(vector, holder);
+                break;
+            case Source::kValue:
+                fill_text(vector, chosen_, &contract::Record::value);
+                StringVector::AddBuffer(vector, holder);
+                break;
+            case Source::kHeaders:
+                fill_headers(vector, chosen_);
+                break;
+            case Source::kRow:
+                // count(*) asks for a column without a name, which is of one byte and never read.
+                if (vector.GetType() == duckdb::LogicalType::ROW_TYPE)
+                    fill_numbers(vector, chosen_, [&](const auto& record) {
+                        return (std::int64_t{partition_} << 48) + record.offset;
+                    });
+                break;
+            default:
+                break;
+        }
+    }
+}
+
+Vector* RecordColumns::find(Source source, DataChunk& out) const {
+    const auto found = std::ranges::find(sources_, source);
+    if (found == sources_.end()) return nullptr;
+    return &out.data[static_cast<std::size_t>(found - sources_.begin())];
+}
+
+std::vector<JsonFields::Target> RecordColumns::targets_in(DataChunk& out) {
+    // `_error` names the first column that does not fit, whichever of them the statement reads.
+    const bool needs_all = find(Source::kError, out) != nullptr;
+    if (needs_all && unseen_.ColumnCount() == 0 && !declared_.empty()) {
+        duckdb::vector<duckdb::LogicalType> types;
+        for (const DeclaredColumn& column : declared_) types.push_back(column.type);
+        unseen_.Initialize(duckdb::Allocator::DefaultAllocator(), types);
+    }
+    unseen_.Reset();
+    std::vector<JsonFields::Target> targets;
+    for (std::size_t i = 0; i < declared_.size(); ++i) {
+        const auto& [source, type] = declared_[i];
+        const std::string& name = topic_->fields[field_index(source)].name;
+        const std::size_t count_before = targets.size();
+        for (std::size_t place = 0; place < sources_.size(); ++place)
+            if (sources_[place] == source)
+                targets.push_back({name, type, &out.data[place], JsonFields::InRest::kIfMisfit});
+        if (needs_all && targets.size() == count_before)
+            targets.push_back({name, type, &unseen_.data[i], JsonFields::InRest::kAlways});
+        for (JsonFields::Target& target : std::span(targets).subspan(count_before))
+            target.is_padded = ddl::is_padded(topic_->fields[field_index(source)].type);
+    }
+    return targets;
+}
+
+void RecordColumns::fill_fields(DataChunk& out) {
+    std::vector<JsonFields::Target> targets = targets_in(out);
+    Vector* const errors = find(Source::kError, out);
+    Vector* const rests = find(Source::kRest, out);
+    if (targets.empty() && errors == nullptr) return;
+    std::string error;
+    std::string rest;
+    for (std::size_t row = 0; row < chosen_.size(); ++row) {
+        error.clear();
+        json_.read(chosen_[row].value, targets, row, errors == nullptr ? nullptr : &error,
+                   rests == nullptr ? nullptr : &rest);
+        set_text_if_selected(errors, row, error);
+        set_text_if_selected(rests, row, rest);
+    }
+    for (const JsonFields::Target& target : targets)
+        drop_empty_signs(*target.vector, chosen_.size());
+}
+
+}  // namespace dlog::duck

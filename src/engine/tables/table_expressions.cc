@@ -1,0 +1,322 @@
+#include "tables/table_expressions.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <string>
+#include <vector>
+
+#include <duckdb/catalog/catalog_entry/scalar_function_catalog_entry.hpp>
+#include <duckdb/catalog/catalog_entry/scalar_macro_catalog_entry.hpp>
+#include <duckdb/function/scalar_macro_function.hpp>
+#include <duckdb/parser/expression/cast_expression.hpp>
+#include <duckdb/parser/expression/constant_expression.hpp>
+#include <duckdb/parser/expression/function_expression.hpp>
+#include <duckdb/parser/expression/subquery_expression.hpp>
+#include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/planner/binder.hpp>
+
+#include "base/ascii.h"
+#include "cypher/translator/translator.h"
+#include "ddl/syntax.h"
+#include "tables/authors.h"
+#include "functions/builtin.h"
+#include "duck/errors.h"
+#include "duck/plain_select.h"
+#include "session/postgres_names.h"
+#include "translate/postgres_sql.h"
+#include "duck/sql_trees.h"
+#include "tables/table.h"
+#include "schema/foreign_sql.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ExpressionClass;
+using duckdb::ParsedExpression;
+
+/// Functions that tell the time, or who writes.
+constexpr std::array kCircumstances = {"now",
+                                       "today",
+                                       "current_date",
+                                       "get_current_time",
+                                       "get_current_timestamp",
+                                       "transaction_timestamp",
+                                       "statement_timestamp",
+                                       "clock_timestamp",
+                                       "current_user"};
+/// Functions that give each row another value.
+constexpr std::array kGenerators = {"nextval", "random", "gen_random_uuid", "uuid_generate_v4",
+                                    "uuid",    "uuidv4", "uuidv7"};
+/// The names of functions that read the catalog or the session begin so.
+constexpr std::array kCatalogReaders = {
+    "pg_",         "dlog_",         "has_",        "to_reg",          "current_",
+    "format_type", "inet_",         "getvariable", "obj_description", "col_description",
+    "shobj_",      "in_search_path"};
+/// Macros call macros no deeper than this.
+constexpr int kMacrosMost = 16;
+
+/// Whether one of PostgreSQL's functions that DLog has built in does more than compute.
+bool acts(const std::string& name) {
+    const Builtin* const builtin = find_builtin(name);
+    return builtin != nullptr && (builtin->traits & Builtin::kVolatile) != 0;
+}
+
+duckdb::optional_ptr<duckdb::CatalogEntry> find_system_function(duckdb::ClientContext& context,
+                                                                const std::string& name) {
+    const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, name);
+    auto& system = duckdb::Catalog::GetSystemCatalog(context);
+    const auto entry =
+        system.GetEntry(context, DEFAULT_SCHEMA, lookup, duckdb::OnEntryNotFound::RETURN_NULL);
+    return entry ? entry
+                 : system.GetEntry(context, "pg_catalog", lookup,
+                                   duckdb::OnEntryNotFound::RETURN_NULL);
+}
+
+class Judge {
+  public:
+    Judge(duckdb::ClientContext& context, bool is_default)
+        : context_(context), is_default_(is_default) {}
+
+    /// `macros` counts the macros of the server that the expression stands in.
+    void check(const ParsedExpression& expression, int macros = 0) {
+        switch (expression.GetExpressionClass()) {
+            case ExpressionClass::FUNCTION:
+                check_function(expression.Cast<duckdb::FunctionExpression>(), macros);
+                break;
+            case ExpressionClass::CAST:
+                // Such a cast looks a name up.
+                if (lower_ascii(expression.Cast<duckdb::CastExpression>().cast_type.ToString())
+                        .contains("reg"))
+                    refuse_part("a cast to a name of the catalog");
+                break;
+            case ExpressionClass::BETWEEN:
+            case ExpressionClass::CASE:
+            case ExpressionClass::COLLATE:
+            case ExpressionClass::COLUMN_REF:
+            case ExpressionClass::COMPARISON:
+            case ExpressionClass::CONJUNCTION:
+            case ExpressionClass::CONSTANT:
+            case ExpressionClass::LAMBDA:
+            case ExpressionClass::OPERATOR:
+                break;
+            case ExpressionClass::SUBQUERY:
+                return check_list_search(expression.Cast<duckdb::SubqueryExpression>(), macros);
+            default:
+                refuse_part(expression.ToString());
+        }
+        duckdb::ParsedExpressionIterator::EnumerateChildren(
+            expression, [&](const ParsedExpression& child) { check(child, macros); });
+    }
+
+    [[nodiscard]] const std::vector<std::string>& sequences() const { return sequences_; }
+
+    [[noreturn]] void refuse_part(const std::string& part) const {
+        refuse(std::string(is_default_ ? "a default" : "a constraint") + " cannot have " + part,
+               "Other users compute it with their rights, so it may read nothing but its row.");
+    }
+
+  private:
+    /// DuckDB reads `x = ANY (list)` as `x = ANY (SELECT unnest(list))`. No other query is allowed.
+    void check_list_search(const duckdb::SubqueryExpression& search, int macros) {
+        const duckdb::SelectNode* const select = as_plain_select(*search.subquery->node);
+        const bool is_one_value =
+            select != nullptr && search.child && select->select_list.size() == 1 &&
+            select->from_table->type == duckdb::TableReferenceType::EMPTY_FROM &&
+            !select->where_clause && select->modifiers.empty() &&
+            select->select_list[0]->GetExpressionClass() == ExpressionClass::FUNCTION;
+        if (!is_one_value) refuse_part("a subquery");
+        const auto& call = select->select_list[0]->Cast<duckdb::FunctionExpression>();
+        if (!equal_ignoring_case(call.function_name, "unnest")) refuse_part("a subquery");
+        check(*search.child, macros);
+        duckdb::ParsedExpressionIterator::EnumerateChildren(
+            call, [&](const ParsedExpression& child) { check(child, macros); });
+    }
+
+    void add_sequence(const duckdb::FunctionExpression& call) {
+        const ParsedExpression* name = call.children.size() == 1 ? call.children[0].get() : nullptr;
+        if (name == nullptr || !is_constant(*name)) refuse_part("nextval of a computed name");
+        const std::string text = name->Cast<duckdb::ConstantExpression>().value.ToString();
+        SqlReader reader(text);
+        sequences_.push_back(value_or_raise(ddl::read_relation(reader)));
+    }
+
+    void check_function(const duckdb::FunctionExpression& call, int macros) {
+        const std::string& written = call.function_name;
+        const std::string name = lower_ascii(plain_name(written));
+        const auto is_name = [&](const char* other) { return name == other; };
+        if (std::ranges::any_of(kCircumstances, is_name)) return;
+        if (is_default_ && name == "nextval") add_sequence(call);
+        if (is_default_ && std::ranges::any_of(kGenerators, is_name)) return;
+        const bool reads_catalog = std::ranges::any_of(
+            kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
+        if (reads_catalog || acts(name) || macros > kMacrosMost)
+            refuse_part("the function " + name);
+        const auto entry = find_system_function(context_, written);
+        if (!entry) raise({.sqlstate = "42883", .message = "function " + name + " does not exist"});
+        if (entry->type == duckdb::CatalogType::MACRO_ENTRY) {
+            for (const auto& macro : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros)
+                check(*macro->Cast<duckdb::ScalarMacroFunction>().expression, macros + 1);
+            return;
+        }
+        const auto is_pure = [](const duckdb::ScalarFunction& function) {
+            return function.GetStability() == duckdb::FunctionStability::CONSISTENT;
+        };
+        if (entry->type != duckdb::CatalogType::SCALAR_FUNCTION_ENTRY ||
+            !std::ranges::all_of(
+                entry->Cast<duckdb::ScalarFunctionCatalogEntry>().functions.functions, is_pure))
+            refuse_part("the function " + name);
+    }
+
+    duckdb::ClientContext& context_;
+    const bool is_default_;
+    std::vector<std::string> sequences_;
+};
+
+duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context,
+                                                  std::string_view sql, Judge& judge) {
+    check_parse_cost(sql);
+    // The text later stands within statements, so it must not close a bracket that it finds open.
+    // The parser sees to that, since it gets the text without any.
+    duckdb::Parser parser(context.GetParserOptions());
+    const std::string query = "SELECT " + std::string(sql) + "\nAS checked";
+    const PostgresSql written(query);
+    parse_with_free_words(parser, written.for_parser());
+    auto* const statement = parser.statements.size() == 1 ? parser.statements[0].get() : nullptr;
+    const bool is_select = statement && statement->type == duckdb::StatementType::SELECT_STATEMENT;
+    const duckdb::SelectNode* const select =
+        is_select ? as_plain_select(*statement->Cast<duckdb::SelectStatement>().node) : nullptr;
+    if (select == nullptr || select->select_list.size() != 1 || select->where_clause ||
+        !select->modifiers.empty() ||
+        select->from_table->type != duckdb::TableReferenceType::EMPTY_FROM ||
+        select->select_list[0]->GetAlias() != "checked")
+        raise({.sqlstate = "42601", .message = "this is not one expression: " + std::string(sql)});
+    auto expression = select->select_list[0]->Copy();
+    expression->ClearAlias();
+    PostgresSql(written.located_text(*statement)).translate(expression);
+    judge.check(*expression);
+    return expression;
+}
+
+/// Macros need no check: the binder resolves each function in their bodies.
+bool has_side_effects(const duckdb::CatalogEntry& entry, const std::string& name) {
+    // Its SQL may be computed, so the tables that it reads are unknown.
+    if (entry.type == duckdb::CatalogType::TABLE_FUNCTION_ENTRY) return name == "query";
+    if (entry.type != duckdb::CatalogType::SCALAR_FUNCTION_ENTRY) return false;
+    const auto is_name = [&](const char* other) { return name == other; };
+    const bool is_harmless = std::ranges::any_of(kCircumstances, is_name) ||
+                             (std::ranges::any_of(kGenerators, is_name) && name != "nextval") ||
+                             name == "error" || name == "sparql_random_value" ||
+                             name == cypher::kBudgetFunction;
+    const auto is_volatile = [](const duckdb::ScalarFunction& function) {
+        return function.GetStability() == duckdb::FunctionStability::VOLATILE;
+    };
+    const auto& overloads = entry.Cast<duckdb::ScalarFunctionCatalogEntry>().functions.functions;
+    return !is_harmless && (acts(name) || std::ranges::any_of(overloads, is_volatile));
+}
+
+/// A row of NULL with the table's columns. Unlike the table, it needs no privilege.
+TableTree null_row(duckdb::ClientContext& context, const contract::Topic& table) {
+    SelectTree row = select_of("SELECT 1");
+    for (const contract::Field& field : table.fields) {
+        row->select_list.push_back(
+            duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value(type_of(context, field))));
+        row->select_list.back()->SetAlias(field.name);
+    }
+    return as_table(std::move(row), table.name);
+}
+
+/// `row` is null for a default.
+void bind_checked(duckdb::ClientContext& context, std::string_view sql, Judge& judge,
+                  TableTree row) {
+    SelectTree select = select_of("SELECT 1", std::move(row));
+    select->select_list[0] = read_checked(context, sql, judge);
+    const auto binder = duckdb::Binder::CreateBinder(context);
+    binder->SetCatalogLookupCallback([&](duckdb::CatalogEntry& entry) {
+        using enum duckdb::CatalogType;
+        const std::string name = lower_ascii(plain_name(entry.name));
+        const bool is_relation = entry.type == TABLE_ENTRY || entry.type == VIEW_ENTRY;
+        if (is_relation || (entry.temporary && !entry.internal))
+            judge.refuse_part("a reference to " + name);
+        if (name == "nextval" ? judge.sequences().empty() : has_side_effects(entry, name))
+            judge.refuse_part("the function " + name);
+    });
+    const duckdb::unique_ptr<duckdb::SQLStatement> statement = statement_of(std::move(select));
+    binder->Bind(*statement);
+}
+
+/// Saves a session from checking an expression at each write. The log returns a new `Topic` after
+/// each change of settings or access rules.
+class PassedChecks : public duckdb::ClientContextState {
+  public:
+    static void run_once(duckdb::ClientContext& context, const contract::TopicPtr& table,
+                         const std::string& expression, const std::function<void()>& check) {
+        constexpr std::size_t kPassedMax = 256;
+        auto& passed = context.registered_state->GetOrCreate<PassedChecks>("dlog_passed")->passed_;
+        if (passed.size() >= kPassedMax) passed.clear();
+        auto& checked = passed[table->name + ' ' + expression];
+        if (checked.lock() == table) return;
+        check();
+        checked = table;
+    }
+
+  private:
+    std::map<std::string, std::weak_ptr<const contract::Topic>> passed_;
+};
+
+}  // namespace
+
+void check_parse_cost(std::string_view sql) {
+    if (!schema::is_quick_to_parse(sql))
+        raise({.sqlstate = "54001", .message = "the expression is nested too deeply"});
+}
+
+void forbid_side_effects(duckdb::Binder& binder, const std::string& subject) {
+    binder.SetCatalogLookupCallback(
+        [subject, outer = binder.EntryRetriever().GetCallback()](duckdb::CatalogEntry& entry) {
+            const std::string name = lower_ascii(plain_name(entry.name));
+            if (has_side_effects(entry, name))
+                raise({.sqlstate = "42501",
+                       .message = subject + " may not call " + name,
+                       .hint = "It runs with the privileges of its reader, so it may only read."});
+            if (outer) outer(entry);
+        });
+}
+
+void check_row_expression(duckdb::ClientContext& context, const contract::TopicPtr& table,
+                          const std::string& sql) {
+    PassedChecks::run_once(context, table, "CHECK " + sql, [&] {
+        Judge judge(context, false);
+        bind_checked(context, sql, judge, null_row(context, *table));
+    });
+}
+
+void check_default(duckdb::ClientContext& context, const contract::TopicPtr& table,
+                   const contract::Field& column) {
+    if (column.default_value.empty()) return;
+    try {
+        PassedChecks::run_once(context, table, "DEFAULT " + column.default_value, [&] {
+            Judge judge(context, true);
+            bind_checked(context, column.default_value, judge, nullptr);
+            for (const std::string& sequence : judge.sequences())
+                check_sequence_use(context, *table, column, sequence);
+        });
+    } catch (const std::exception& thrown) {
+        contract::Error error = error_from(duckdb::ErrorData(thrown), {});
+        error.detail = "Change or drop the default of column " + ddl::quoted(column.name) + '.';
+        raise(error);
+    }
+}
+
+duckdb::unique_ptr<ParsedExpression> default_of(duckdb::ClientContext& context,
+                                                const contract::Field& field) {
+    if (field.default_value.empty()) return nullptr;
+    try {
+        Judge judge(context, true);
+        return read_checked(context, field.default_value, judge);
+    } catch (const std::exception&) {
+        return expression_of("NULL");
+    }
+}
+
+}  // namespace dlog::duck

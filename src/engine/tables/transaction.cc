@@ -1,0 +1,406 @@
+#include "tables/transaction.h"
+
+#include <algorithm>
+#include <iterator>
+#include <new>
+#include <set>
+#include <tuple>
+
+#include "base/assert.h"
+#include "tables/catalog.h"
+#include "duck/errors.h"
+#include "tables/read_validation.h"
+#include "tables/table.h"
+#include "session/transaction_block.h"
+#include "contract/staged_log.h"
+
+namespace dlog::duck {
+
+using contract::TopicPtr;
+
+namespace {
+
+/// The author of a fact is in the record's value. A record that removes a fact has no value.
+void name_author(std::vector<contract::NewRecord>& records, duckdb::ClientContext& context) {
+    const std::string& user = SessionState::of(context)->user;
+    for (contract::NewRecord& record : records)
+        if (!record.value) record.headers.emplace_back("author", user);
+}
+
+/// Takes one snapshot of both lists. Tables that are dropped meanwhile are removed from `others`.
+contract::Result<void> take_common_snapshot(contract::StagedLog& log, contract::Log& shared_log,
+                                          const std::vector<TopicPtr>& wanted,
+                                          std::vector<TopicPtr>& others) {
+    while (true) {
+        std::vector<TopicPtr> all = others;
+        std::ranges::copy(wanted, std::back_inserter(all));
+        auto taken = log.take_snapshot(all);
+        if (taken || others.empty()) return taken;
+        std::set<std::string> existing;
+        for (const TopicPtr& topic : value_or_raise(shared_log.topics()))
+            existing.insert(topic->id);
+        const auto is_dropped = [&](const TopicPtr& topic) {
+            return !existing.contains(topic->id);
+        };
+        if (std::erase_if(others, is_dropped) == 0) return taken;
+    }
+}
+
+}  // namespace
+
+KeyedTable& bound_table(duckdb::ClientContext& context, const char* function) {
+    const auto session = SessionState::of(context);
+    if (!session || session->bound_table == nullptr)
+        raise({.sqlstate = "42883",
+               .message = std::string("function ") + function + "() does not exist"});
+    return *session->bound_table;
+}
+
+contract::Log& log_of(duckdb::ClientContext& context) {
+    if (context.transaction.IsAutoCommit()) return *SessionState::of(context)->log;
+    return LogTransaction::of(context).log();
+}
+
+struct LogTransaction::State {
+    /// A topic's id and the number of a partition.
+    using Partition = std::pair<std::string, std::int32_t>;
+
+    explicit State(const std::shared_ptr<contract::Log>& from) : shared_log(*from), log(from) {}
+
+    void discard_views() {
+        for (const auto& [partition, own] : std::exchange(own_views, {})) own.second->discard();
+    }
+
+    /// Records that these tables are not in the snapshot.
+    void exclude(const std::vector<TopicPtr>& topics, contract::Error cause) {
+        for (const TopicPtr& topic : topics) excluded.insert(topic->id);
+        exclusion_cause = std::move(cause);
+    }
+
+    /// A later snapshot of an excluded table could show half of another transaction.
+    void check_included(const contract::Topic& topic) const {
+        if (!excluded.contains(topic.id)) return;
+        raise({.sqlstate = exclusion_cause.sqlstate == "42P01" ? "40001" : exclusion_cause.sqlstate,
+               .message = "could not include table \"" + topic.name +
+                          "\" in the transaction's snapshot: " + exclusion_cause.message,
+               .hint = "Retry the transaction, or read all its tables in its first statement."});
+    }
+
+    contract::Log& shared_log;
+    contract::StagedLog log;
+    ReadChecks checks;
+    std::mutex mutex;
+    /// The topics that statements are going to read, and that may have no snapshot yet.
+    std::vector<TopicPtr> unread;
+    bool has_read = false;
+    /// Topic ids. Not empty only if the snapshot of all tables has failed.
+    std::set<std::string> excluded;
+    contract::Error exclusion_cause;
+    /// By the topic, the time and the log's version.
+    std::map<std::tuple<TopicPtr, std::int64_t, std::uint64_t>, std::vector<std::int64_t>> first_at;
+    std::set<std::shared_ptr<LogTable>> tables;
+    /// By the topic's id and its SELECT.
+    std::map<std::pair<std::string, std::string>, std::unique_ptr<duckdb::CatalogEntry>> views;
+    // Used while statements are bound and where their writes end: by one thread at a time.
+    // A table that is altered has a view for each set of columns.
+    std::multimap<Partition, std::pair<TopicPtr, std::shared_ptr<TableView>>> own_views;
+    std::multimap<Partition, std::pair<TopicPtr, ViewState>> seen;
+    std::map<Partition, contract::OffsetRange> lone_ranges;
+    /// By the topic's id.
+    std::map<std::string, std::pair<TopicPtr, Changes>> changes;
+    std::mutex changes_mutex;
+    bool has_committed = false;
+};
+
+LogTransaction::LogTransaction(duckdb::TransactionManager& manager, duckdb::ClientContext& context)
+    : Transaction(manager, context), state_([&] {
+          const auto session = SessionState::of(context);
+          return session && session->log ? std::make_unique<State>(session->log) : nullptr;
+      }()) {}
+
+LogTransaction::~LogTransaction() = default;
+
+LogTransaction& LogTransaction::of(duckdb::ClientContext& context) {
+    return of(context, duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase));
+}
+
+LogTransaction* LogTransaction::if_begun(duckdb::ClientContext& context) {
+    if (!context.transaction.HasActiveTransaction()) return nullptr;
+    auto& meta = context.ActiveTransaction();
+    const auto database = meta.GetReferencedDatabase(LogCatalog::kDatabase);
+    auto begun = database ? meta.TryGetTransaction(*database.get_mutable()) : nullptr;
+    return begun ? &begun->Cast<LogTransaction>() : nullptr;
+}
+
+contract::Log& LogTransaction::log() const {
+    return staged();
+}
+
+contract::StagedLog& LogTransaction::staged() const {
+    // Connections that DuckDB opens for itself have no log, and `find` returns them no topics.
+    DLOG_ASSERT(state_ != nullptr);
+    return state_->log;
+}
+
+bool LogTransaction::is_staged(const contract::Topic& topic) const {
+    return contract::StagedTopic::is_new(topic);
+}
+
+ReadChecks& LogTransaction::checks() const {
+    return state_->checks;
+}
+
+TopicPtr LogTransaction::find(const std::string& name) {
+    return state_ ? value_or_raise(state_->log.find(name)) : nullptr;
+}
+
+void LogTransaction::forget(const std::string& name) {
+    staged().forget(name);
+}
+
+void LogTransaction::will_read(const TopicPtr& topic) {
+    if (staged().has_snapshot(*topic)) return;
+    const std::lock_guard lock(state_->mutex);
+    if (state_->excluded.contains(topic->id)) return;
+    const auto is_same = [&](const TopicPtr& other) { return other->id == topic->id; };
+    if (std::ranges::none_of(state_->unread, is_same)) state_->unread.push_back(topic);
+}
+
+/// Between BEGIN and COMMIT: nobody knows yet which of them later statements will name.
+std::vector<TopicPtr> LogTransaction::other_tables() const {
+    const auto client = context.lock();
+    if (!client || client->transaction.IsAutoCommit()) return {};
+    auto topics = value_or_raise(state_->shared_log.topics());
+    std::erase_if(topics, [&](const TopicPtr& topic) {
+        const auto is_same = [&](const TopicPtr& other) { return other->name == topic->name; };
+        return !topic->is_keyed() || !topic->is_readable ||
+               std::ranges::any_of(state_->unread, is_same);
+    });
+    return topics;
+}
+
+const std::vector<contract::OffsetRange>& LogTransaction::snapshot(const TopicPtr& topic) {
+    contract::StagedLog& log = staged();
+    if (!log.has_snapshot(*topic)) {
+        will_read(topic);
+        const std::lock_guard lock(state_->mutex);
+        state_->check_included(*topic);
+        std::vector<TopicPtr> others = state_->has_read ? std::vector<TopicPtr>() : other_tables();
+        // A topic that the user may not read must not fail the statements after a savepoint.
+        const std::vector<TopicPtr> wanted = std::exchange(state_->unread, {});
+        if (auto taken = take_common_snapshot(log, state_->shared_log, wanted, others); !taken) {
+            if (others.empty()) raise(taken.error());
+            // One unavailable table must not stop transactions that need no further table.
+            value_or_raise(log.take_snapshot(wanted));
+            state_->exclude(others, std::move(taken).error());
+        }
+        state_->has_read = true;
+    }
+    return *value_or_raise(log.ranges_of(topic));
+}
+
+const std::vector<contract::OffsetRange>& LogTransaction::ranges(const TopicPtr& topic) {
+    const std::vector<contract::OffsetRange>& found = snapshot(topic);
+    state_->checks.note_read(topic);
+    return found;
+}
+
+void LogTransaction::ask_alone(const TopicPtr& topic, std::int32_t partition) {
+    State::Partition place(topic->id, partition);
+    if (staged().has_snapshot(*topic) || is_staged(*topic) || state_->lone_ranges.contains(place))
+        return;
+    const auto range = value_or_raise(state_->shared_log.range_of(topic, partition));
+    state_->lone_ranges.emplace(std::move(place), range);
+}
+
+contract::OffsetRange LogTransaction::range_of(const TopicPtr& topic, std::int32_t partition) {
+    const auto lone = state_->lone_ranges.find({topic->id, partition});
+    if (lone != state_->lone_ranges.end()) return lone->second;
+    return snapshot(topic).at(static_cast<std::size_t>(partition));
+}
+
+std::vector<std::int64_t> LogTransaction::first_at(const TopicPtr& topic,
+                                                   std::int64_t timestamp_ms) {
+    const std::lock_guard lock(state_->mutex);
+    auto& found = state_->first_at[{topic, timestamp_ms, state_->log.version()}];
+    if (found.empty()) found = value_or_raise(state_->log.first_at(topic, timestamp_ms));
+    return found;
+}
+
+LogTable& LogTransaction::keep(std::shared_ptr<LogTable> table) {
+    const std::lock_guard lock(state_->mutex);
+    return **state_->tables.insert(std::move(table)).first;
+}
+
+duckdb::CatalogEntry* LogTransaction::view(
+    const contract::Topic& topic,
+    const std::function<std::unique_ptr<duckdb::CatalogEntry>()>& make) {
+    const std::lock_guard lock(state_->mutex);
+    const auto [known, is_new] = state_->views.try_emplace({topic.id, topic.view});
+    if (is_new) known->second = make();
+    return known->second.get();
+}
+
+std::shared_ptr<TableView> LogTransaction::rows_of(duckdb::ClientContext& client,
+                                                   const KeyedTable& table,
+                                                   std::int32_t partition) {
+    const TopicPtr& topic = table.topic();
+    TableViews& views = *SessionState::of(client)->views;
+    const TopicPtr committed = staged().committed(topic);
+    if (committed && have_same_rows(*committed, *topic)) return views.of(client, table, partition);
+    const State::Partition place(topic->id, partition);
+    for (auto [at, end] = state_->own_views.equal_range(place); at != end; ++at) {
+        const auto& [known, view] = at->second;
+        if (have_same_rows(*known, *topic) && !view->is_broken()) return view;
+    }
+    auto view = views.make_unshared(client, table, partition);
+    state_->own_views.emplace(place, std::pair(topic, view));
+    return view;
+}
+
+const ViewState* LogTransaction::seen(const contract::Topic& topic, std::int32_t partition) const {
+    for (auto [at, end] = state_->seen.equal_range({topic.id, partition}); at != end; ++at)
+        if (have_same_rows(*at->second.first, topic)) return &at->second.second;
+    return nullptr;
+}
+
+void LogTransaction::remember(const TopicPtr& topic, const ViewState& state) {
+    DLOG_ASSERT(seen(*topic, state.partition) == nullptr, topic->name);
+    state_->seen.emplace(State::Partition(topic->id, state.partition), std::pair(topic, state));
+}
+
+Changes& LogTransaction::changes(const TopicPtr& topic) {
+    // `nextval` asks from any thread of a statement.
+    const std::lock_guard lock(state_->changes_mutex);
+    auto& [known, changes] = state_->changes[topic->id];
+    known = topic;
+    changes.set_step(state_->log.step());
+    return changes;
+}
+
+void LogTransaction::write(std::vector<contract::NewRecord> records) {
+    value_or_raise(staged().add(std::move(records), !context.lock()->transaction.IsAutoCommit()));
+    staged().show_added();
+}
+
+std::uint64_t LogTransaction::set_savepoint() {
+    return staged().set_savepoint();
+}
+
+void LogTransaction::roll_back_to(std::uint64_t step) {
+    value_or_raise(staged().roll_back_to(step));
+    for (auto& [id, changed] : state_->changes) changed.second.roll_back_to(step);
+    state_->checks.roll_back_to(step);
+    state_->unread.clear();
+}
+
+void LogTransaction::release_savepoints() {
+    staged().release_savepoints();
+}
+
+void LogTransaction::commit() {
+    if (!state_ || std::exchange(state_->has_committed, true)) return;
+    const auto client = context.lock();
+    const bool has_changes =
+        state_->log.has_changes() || std::ranges::any_of(state_->changes, [](const auto& changed) {
+            return !changed.second.second.all().empty();
+        });
+    if (has_changes) {
+        write_changes(*client);
+    } else if (const TransactionBlock* const block = SessionState::of(*client)->block;
+               block != nullptr && block->is_open()) {
+        state_->checks.check_reader(state_->log, state_->shared_log, block->is_serializable());
+    }
+    try {
+        state_->discard_views();
+        if (has_changes) update_views(*SessionState::of(*client)->views);
+    } catch (const std::bad_alloc&) {
+        // The commit stands, and the views will read its records from the log.
+        return;
+    }
+}
+
+void LogTransaction::write_changes(duckdb::ClientContext& client) {
+    const TransactionBlock* const block = SessionState::of(client)->block;
+    ReadChecks& checks = state_->checks;
+    const auto is_written = [&](const contract::Topic& topic, const std::string& key) {
+        const auto changed = state_->changes.find(topic.id);
+        const RowChange* const change =
+            changed == state_->changes.end() ? nullptr : changed->second.second.find(key);
+        return change != nullptr && (change->value || change->expected != contract::kNoRecord);
+    };
+    auto locked = checks.rewrite_locked_rows(state_->log, is_written);
+    auto next = state_->changes.begin();
+    const auto more = [&] {
+        for (; next != state_->changes.end(); ++next) {
+            auto& [topic, changes] = next->second;
+            auto records = changes.take(topic);
+            if (topic->model == "facts") name_author(records, client);
+            if (!records.empty()) return records;
+        }
+        if (locked.empty()) return std::vector<contract::NewRecord>();
+        auto records = std::move(locked.back());
+        locked.pop_back();
+        return records;
+    };
+    const bool is_serializable = block != nullptr && checks.has_reads() && block->is_serializable();
+    value_or_raise(state_->log.commit(
+        {.more = std::ref(more),
+         .unchanged = checks.unchanged_topics(is_serializable, is_written),
+         .was_read = [&](const contract::Topic& topic) { return checks.was_read(topic); },
+         .checks_constraints = block != nullptr && block->is_open()}));
+}
+
+void LogTransaction::update_views(TableViews& views) {
+    for (const TopicPtr& topic : state_->log.dropped()) views.forget(*topic);
+    for (const contract::Appended& place : state_->log.appended()) {
+        const auto changed = state_->changes.find(place.topic_id);
+        if (changed == state_->changes.end()) continue;
+        auto& [topic, changes] = changed->second;
+        if (const auto view = views.find(*topic, place.partition))
+            view->add_written({.place = place, .records = changes.take_written()});
+    }
+}
+
+void LogTransaction::roll_back() {
+    if (!state_) return;
+    state_->log.roll_back();
+    state_->discard_views();
+}
+
+duckdb::Transaction& LogTransactionManager::StartTransaction(duckdb::ClientContext& context) {
+    auto transaction = std::make_unique<LogTransaction>(*this, context);
+    auto& started = *transaction;
+    std::lock_guard lock(mutex_);
+    open_.emplace(&started, std::move(transaction));
+    return started;
+}
+
+duckdb::ErrorData LogTransactionManager::CommitTransaction(duckdb::ClientContext& context,
+                                                           duckdb::Transaction& transaction) {
+    const auto own = take(transaction);
+    try {
+        own->commit();
+    } catch (const std::exception& error) {
+        own->roll_back();
+        const duckdb::ErrorData reason(error);
+        // DuckDB tells the statement its words only.
+        if (const auto session = SessionState::of(context)) session->commit_error = reason;
+        return reason;
+    }
+    return {};
+}
+
+void LogTransactionManager::RollbackTransaction(duckdb::Transaction& transaction) {
+    take(transaction)->roll_back();
+}
+
+std::unique_ptr<LogTransaction> LogTransactionManager::take(duckdb::Transaction& transaction) {
+    std::lock_guard lock(mutex_);
+    auto found = open_.extract(&transaction);
+    // DuckDB ends each transaction once.
+    DLOG_ASSERT(!found.empty());
+    return std::move(found.mapped());
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,252 @@
+#include "translate/column_names.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include <duckdb/parser/expression/case_expression.hpp>
+#include <duckdb/parser/expression/cast_expression.hpp>
+#include <duckdb/parser/expression/collate_expression.hpp>
+#include <duckdb/parser/expression/columnref_expression.hpp>
+#include <duckdb/parser/expression/function_expression.hpp>
+#include <duckdb/parser/expression/operator_expression.hpp>
+#include <duckdb/parser/expression/subquery_expression.hpp>
+#include <duckdb/parser/expression/type_expression.hpp>
+#include <duckdb/parser/expression/window_expression.hpp>
+#include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/parser/query_node/select_node.hpp>
+#include <duckdb/parser/query_node/set_operation_node.hpp>
+
+#include "functions/builtin.h"
+#include "tables/declared_types.h"
+#include "translate/type_modifiers.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ExpressionClass;
+using duckdb::ExpressionType;
+using duckdb::LogicalTypeId;
+using duckdb::ParsedExpression;
+
+constexpr const char* kNameless = "?column?";
+
+/// A type names a column only where nothing in the expression does (FigureColname in PostgreSQL's
+/// parse_target.c).
+struct Name {
+    std::string text;
+    bool is_weak = false;
+};
+using OptionalName = std::optional<Name>;
+
+/// Functions whose name here is not the one that the client wrote or that PostgreSQL gives.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kFunctionColumnNames = {{
+    {"count_star", "count"},
+    {"list_value", "array"},
+    {"trim", "btrim"},
+}};
+
+constexpr std::array<std::pair<LogicalTypeId, std::string_view>, 15> kTypeColumnNames = {{
+    {LogicalTypeId::BOOLEAN, "bool"},
+    {LogicalTypeId::SMALLINT, "int2"},
+    {LogicalTypeId::INTEGER, "int4"},
+    {LogicalTypeId::BIGINT, "int8"},
+    {LogicalTypeId::FLOAT, "float4"},
+    {LogicalTypeId::DOUBLE, "float8"},
+    {LogicalTypeId::DECIMAL, "numeric"},
+    {LogicalTypeId::VARCHAR, "text"},
+    {LogicalTypeId::BLOB, "bytea"},
+    {LogicalTypeId::DATE, "date"},
+    {LogicalTypeId::TIME, "time"},
+    {LogicalTypeId::TIMESTAMP, "timestamp"},
+    {LogicalTypeId::TIMESTAMP_TZ, "timestamptz"},
+    {LogicalTypeId::INTERVAL, "interval"},
+    {LogicalTypeId::UUID, "uuid"},
+}};
+
+template <class Table, class Key>
+std::optional<std::string> look_up(const Table& table, const Key& key) {
+    const auto found = std::ranges::find(table, key, [](const auto& row) { return row.first; });
+    return found == table.end() ? std::nullopt : std::optional(std::string(found->second));
+}
+
+OptionalName column_name_of(const ParsedExpression& expression);
+
+OptionalName name_of_function(const duckdb::FunctionExpression& function) {
+    if (function.is_operator) return std::nullopt;
+    const std::string name(plain_name(function.function_name));
+    if (is_part_of_cast(name) && !function.children.empty())
+        return column_name_of(*function.children[0]);
+    // The parser names the schema of what has a syntax of its own.
+    if (name == "date_part" && !function.schema.empty()) return Name{"extract"};
+    return Name{look_up(kFunctionColumnNames, name).value_or(name)};
+}
+
+OptionalName name_of_operator(const duckdb::OperatorExpression& expression) {
+    switch (expression.GetExpressionType()) {
+        case ExpressionType::OPERATOR_COALESCE:
+            return Name{"coalesce"};
+        case ExpressionType::OPERATOR_NULLIF:
+            return Name{"nullif"};
+        case ExpressionType::ARRAY_CONSTRUCTOR:
+            return Name{"array"};
+        case ExpressionType::ARRAY_EXTRACT:
+        case ExpressionType::ARRAY_SLICE:
+            return column_name_of(*expression.children.at(0));
+        case ExpressionType::STRUCT_EXTRACT:
+            return Name{expression.children.at(1)->ToString()};
+        default:
+            return std::nullopt;
+    }
+}
+
+OptionalName name_of_cast(const duckdb::CastExpression& expression) {
+    if (auto name = column_name_of(*expression.child); name && !name->is_weak) return name;
+    // Not bound yet, many types are only a name, in quotes.
+    std::string name = duckdb::StringUtil::Lower(expression.cast_type.ToString());
+    std::erase(name, '"');
+    name.resize(std::min(name.find('('), name.size()));  // DECIMAL(9, 2)
+    auto type = expression.cast_type.id();
+    if (type == LogicalTypeId::UNBOUND) type = duckdb::DefaultTypeGenerator::GetDefaultType(name);
+    return Name{look_up(kTypeColumnNames, type).value_or(name), true};
+}
+
+const duckdb::SelectNode* leftmost_select(const duckdb::QueryNode& node) {
+    if (node.type == duckdb::QueryNodeType::SELECT_NODE) return &node.Cast<duckdb::SelectNode>();
+    if (node.type != duckdb::QueryNodeType::SET_OPERATION_NODE) return nullptr;
+    const auto& operation = node.Cast<duckdb::SetOperationNode>();
+    return operation.children.empty() ? nullptr : leftmost_select(*operation.children[0]);
+}
+
+OptionalName name_of_subquery(const duckdb::SubqueryExpression& expression) {
+    if (expression.subquery_type == duckdb::SubqueryType::EXISTS) return Name{"exists"};
+    const auto* const select = leftmost_select(*expression.subquery->node);
+    const bool is_scalar = expression.subquery_type == duckdb::SubqueryType::SCALAR;
+    if (!is_scalar || select == nullptr || select->select_list.empty()) return std::nullopt;
+    return column_name_of(*select->select_list[0]);
+}
+
+OptionalName column_name_of(const ParsedExpression& expression) {
+    if (expression.HasAlias()) return Name{expression.GetAlias()};
+    switch (expression.GetExpressionClass()) {
+        case ExpressionClass::COLUMN_REF:
+            return Name{expression.Cast<duckdb::ColumnRefExpression>().GetColumnName()};
+        case ExpressionClass::FUNCTION:
+            return name_of_function(expression.Cast<duckdb::FunctionExpression>());
+        case ExpressionClass::WINDOW: {
+            const auto& name = expression.Cast<duckdb::WindowExpression>().function_name;
+            return Name{look_up(kFunctionColumnNames, name).value_or(name)};
+        }
+        case ExpressionClass::OPERATOR:
+            return name_of_operator(expression.Cast<duckdb::OperatorExpression>());
+        case ExpressionClass::CAST:
+            return name_of_cast(expression.Cast<duckdb::CastExpression>());
+        case ExpressionClass::COLLATE:
+            return column_name_of(*expression.Cast<duckdb::CollateExpression>().child);
+        case ExpressionClass::CASE: {
+            const auto& last = expression.Cast<duckdb::CaseExpression>().else_expr;
+            auto name = last ? column_name_of(*last) : std::nullopt;
+            return name && !name->is_weak ? name : Name{"case", true};
+        }
+        case ExpressionClass::SUBQUERY:
+            return name_of_subquery(expression.Cast<duckdb::SubqueryExpression>());
+        default:
+            return std::nullopt;
+    }
+}
+
+/// It may stand for several columns: *, COLUMNS('a.*'), unnest(...) of a struct.
+bool is_open(const ParsedExpression& expression) {
+    if (expression.GetExpressionClass() == ExpressionClass::STAR) return true;
+    bool found = false;
+    duckdb::ParsedExpressionIterator::EnumerateChildren(
+        expression, [&](const ParsedExpression& child) { found = found || is_open(child); });
+    return found;
+}
+
+/// `CAST($1 AS ...)` is how a parameter gets the type that its client has declared.
+bool is_typed_parameter(const duckdb::SQLStatement& statement, const ParsedExpression& expression) {
+    const duckdb::optional_idx at = expression.GetQueryLocation();
+    return at.IsValid() && at.GetIndex() < statement.query.size() &&
+           std::string_view(statement.query).substr(at.GetIndex()).starts_with("CAST($");
+}
+
+/// An alias without quotes has small letters in PostgreSQL. DuckDB's parser forgets the quotes, so
+/// an alias keeps its capitals if the statement has it in quotes anywhere.
+bool is_bare_alias(std::string_view text, const std::string& alias) {
+    return text.contains(alias) && !text.contains('"' + alias + '"') &&
+           !text.contains('\'' + alias + '\'');
+}
+
+}  // namespace
+
+std::string column_name(const ParsedExpression& expression) {
+    return is_open(expression) ? "" : column_name_of(expression).value_or(Name()).text;
+}
+
+std::vector<const ParsedExpression*> column_expressions(const duckdb::SQLStatement& statement,
+                                                        std::size_t count) {
+    std::vector<const ParsedExpression*> result(count);
+    if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return result;
+    const auto* const select = leftmost_select(*statement.Cast<duckdb::SelectStatement>().node);
+    if (select == nullptr) return result;
+    const auto& list = select->select_list;
+    const bool has_open =
+        std::ranges::any_of(list, [](const auto& expression) { return is_open(*expression); });
+    if (!has_open && list.size() != count) return result;
+    // From both ends up to what stands for an unknown number of columns.
+    std::size_t first = 0;
+    for (; first < list.size() && first < count && !is_open(*list[first]); ++first)
+        result[first] = list[first].get();
+    for (std::size_t back = 1; first + back <= list.size() && back <= count; ++back) {
+        if (is_open(*list[list.size() - back])) break;
+        result[count - back] = list[list.size() - back].get();
+    }
+    return result;
+}
+
+std::string_view cast_type_text(const duckdb::SQLStatement& statement,
+                                const ParsedExpression* expression) {
+    if (expression == nullptr || expression->GetExpressionClass() != ExpressionClass::CAST)
+        return {};
+    const duckdb::LogicalType& type = expression->Cast<duckdb::CastExpression>().cast_type;
+    if (type.id() != LogicalTypeId::UNBOUND) return {};
+    const ParsedExpression* named = duckdb::UnboundType::GetTypeExpression(type).get();
+    // The type of a list has that of its elements as its first argument.
+    while (named->GetExpressionClass() == ExpressionClass::TYPE) {
+        const auto& each = named->Cast<duckdb::TypeExpression>();
+        if (each.GetChildren().empty() || !duckdb::StringUtil::CIEquals(each.GetTypeName(), "list"))
+            break;
+        named = each.GetChildren()[0].get();
+    }
+    const duckdb::optional_idx at = named->GetQueryLocation();
+    if (!at.IsValid() || at.GetIndex() >= statement.query.size()) return {};
+    return std::string_view(statement.query).substr(at.GetIndex());
+}
+
+std::vector<std::string> column_names(const duckdb::SQLStatement& statement,
+                                      const duckdb::vector<std::string>& names) {
+    std::vector<std::string> result(names.begin(), names.end());
+    const auto expressions = column_expressions(statement, names.size());
+    for (std::size_t i = 0; i < result.size(); ++i) {
+        const ParsedExpression* const expression = expressions[i];
+        if (expression == nullptr) continue;
+        if (expression->HasAlias()) {
+            if (is_bare_alias(statement.query, result[i]))
+                result[i] = duckdb::StringUtil::Lower(result[i]);
+            continue;
+        }
+        // DuckDB's name of a column is as the table spells it.
+        if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF) continue;
+        const auto name = column_name_of(*expression);
+        result[i] = name && !is_typed_parameter(statement, *expression) ? name->text : kNameless;
+        if (!name || !name->is_weak || result[i] == kNameless) continue;
+        if (const auto type = postgres_name(cast_type_text(statement, expression)); !type.empty())
+            result[i] = type;
+    }
+    return result;
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,406 @@
+#include "translate/postgres_sql.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include <duckdb/function/scalar_macro_function.hpp>
+#include <duckdb/function/table_macro_function.hpp>
+#include <duckdb/parser/expression/list.hpp>
+#include <duckdb/parser/parsed_data/create_macro_info.hpp>
+#include <duckdb/parser/parsed_data/create_view_info.hpp>
+#include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/parser/query_node/list.hpp>
+#include <duckdb/parser/statement/list.hpp>
+#include <duckdb/parser/tableref/list.hpp>
+
+#include "builtins/spelling.h"
+#include "functions/builtin.h"
+#include "translate/column_names.h"
+#include "types/decimals.h"
+#include "types/literals.h"
+#include "translate/postgres_calls.h"
+#include "translate/row_constructors.h"
+#include "translate/set_functions.h"
+#include "duck/sql_trees.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ExpressionClass;
+using duckdb::QueryNodeType;
+using duckdb::StatementType;
+using duckdb::TableReferenceType;
+
+/// Visits all expressions of a statement, the inner ones first.
+class Translator {
+  public:
+    explicit Translator(std::string_view text) : text_(text) {}
+
+    void visit(duckdb::SQLStatement& statement) {
+        switch (statement.type) {
+            case StatementType::SELECT_STATEMENT:
+                return visit(*statement.Cast<duckdb::SelectStatement>().node);
+            case StatementType::INSERT_STATEMENT:
+                return visit_insert(statement.Cast<duckdb::InsertStatement>());
+            case StatementType::UPDATE_STATEMENT: {
+                auto& update = statement.Cast<duckdb::UpdateStatement>();
+                visit(update.cte_map);
+                visit(update.from_table);
+                visit(update.set_info.get());
+                return visit_outputs(update.returning_list);
+            }
+            case StatementType::DELETE_STATEMENT: {
+                auto& remove = statement.Cast<duckdb::DeleteStatement>();
+                visit(remove.cte_map);
+                for (auto& table : remove.using_clauses) visit(table);
+                visit(remove.condition, Place::kFilter);
+                return visit_outputs(remove.returning_list);
+            }
+            case StatementType::MERGE_INTO_STATEMENT:
+                return visit_merge(statement.Cast<duckdb::MergeIntoStatement>());
+            case StatementType::CREATE_STATEMENT:
+                return visit_created(*statement.Cast<duckdb::CreateStatement>().info);
+            case StatementType::EXPLAIN_STATEMENT:
+                return visit(*statement.Cast<duckdb::ExplainStatement>().stmt);
+            case StatementType::PREPARE_STATEMENT:
+                return visit(*statement.Cast<duckdb::PrepareStatement>().statement);
+            case StatementType::EXECUTE_STATEMENT:
+                for (auto& [name, value] : statement.Cast<duckdb::ExecuteStatement>().named_values)
+                    visit(value);
+                return;
+            case StatementType::SET_STATEMENT:
+                if (statement.Cast<duckdb::SetStatement>().set_type == duckdb::SetType::SET)
+                    visit(statement.Cast<duckdb::SetVariableStatement>().value);
+                return;
+            default:
+                return;
+        }
+    }
+
+    void visit(ParsedPtr& expression, Place place = Place::kElsewhere) {
+        if (!expression) return;
+        if (expression->GetExpressionClass() == ExpressionClass::CONSTANT) {
+            auto& literal = expression->Cast<duckdb::ConstantExpression>();
+            make_literal_exact(literal.value);
+            return translate_bit_string(literal, text_);
+        }
+        if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF)
+            return name_value(expression->Cast<duckdb::ColumnRefExpression>());
+        const std::size_t beside = std::exchange(growth_, 1);
+        if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
+            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
+        const Place inner = place_within(*expression, place);
+        const ParsedPtr* const filter =
+            expression->GetExpressionClass() == ExpressionClass::FUNCTION
+                ? &expression->Cast<duckdb::FunctionExpression>().filter
+                : nullptr;
+        duckdb::ParsedExpressionIterator::EnumerateChildren(*expression, [&](ParsedPtr& child) {
+            visit(child, &child == filter ? Place::kElsewhere : inner);
+        });
+        const std::string alias = expression->GetAlias();
+        std::size_t growth = translate_row_comparison(expression, place == Place::kFilter);
+        if (growth == 0)
+            growth =
+                spread_set(expression, place, text_) ? 1 : translate_expression(expression, text_);
+        if (growth > 0) ++change_count_;
+        if (growth > 0 && !alias.empty()) expression->SetAlias(alias);
+        growth_ = std::max(beside, growth_ * std::max<std::size_t>(growth, 1));
+        expect_growth(growth_);
+    }
+
+  private:
+    /// The column aliases of a derived table, as in `(SELECT ...) AS t(a, b)`.
+    using ColumnAliases = duckdb::vector<std::string>;
+
+    void visit(ParsedArguments& expressions) {
+        for (ParsedPtr& expression : expressions) visit(expression);
+    }
+
+    /// A column keeps the name of the function that the user wrote.
+    void visit_outputs(ParsedArguments& outputs, ColumnAliases* aliases = nullptr) {
+        for (ParsedPtr& output : outputs) {
+            const bool is_plain = output->HasAlias() ||
+                                  output->GetExpressionClass() == ExpressionClass::COLUMN_REF ||
+                                  output->GetExpressionClass() == ExpressionClass::CONSTANT;
+            const std::string name = is_plain ? "" : column_name(*output);
+            const std::size_t before = change_count_;
+            visit(output, Place::kOutput);
+            if (change_count_ > before && !name.empty() && name != "regexp_full_match") {
+                call_keyword(output, name);
+                if (!may_hide_outer_column(*output, name) ||
+                    (aliases != nullptr &&
+                     !name_last({outputs.data(), &output + 1}, name, *aliases)))
+                    output->SetAlias(name);
+            }
+        }
+    }
+
+    /// In ORDER BY and DISTINCT ON, the name of an output hides an input column (PostgreSQL 15
+    /// §7.5), as in `SELECT a::INT ... ORDER BY a`. DuckDB knows only explicit aliases.
+    void name_sorted_outputs(duckdb::SelectNode& select) {
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(select, [&](ParsedPtr& key) {
+            if (key->GetExpressionClass() != ExpressionClass::COLUMN_REF) return;
+            const auto& names = key->Cast<duckdb::ColumnRefExpression>().column_names;
+            if (names.size() != 1) return;
+            const auto has_name = [&](const ParsedPtr& output) {
+                return duckdb::StringUtil::CIEquals(column_name(*output), names[0]);
+            };
+            if (std::ranges::count_if(select.select_list, has_name) != 1) return;
+            const auto output = std::ranges::find_if(select.select_list, has_name);
+            if ((*output)->HasAlias() ||
+                (*output)->GetExpressionClass() == ExpressionClass::COLUMN_REF)
+                return;
+            ++change_count_;
+            const auto is_open = [](const ParsedPtr& one) { return may_expand(*one); };
+            if (std::any_of(select.select_list.begin(), output, is_open))
+                return (*output)->SetAlias(column_name(**output));
+            key = duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value::INTEGER(
+                static_cast<std::int32_t>(output - select.select_list.begin() + 1)));
+        });
+    }
+
+    /// Whether an output may stand for several columns.
+    static bool may_expand(const duckdb::ParsedExpression& output) {
+        return has_part(output, [](const duckdb::ParsedExpression& part) {
+            return part.GetExpressionClass() == ExpressionClass::STAR ||
+                   (part.GetExpressionClass() == ExpressionClass::FUNCTION &&
+                    part.Cast<duckdb::FunctionExpression>().function_name == "unnest");
+        });
+    }
+
+    /// Names the last of these outputs by its position. Returns false if that is unknown, because
+    /// an earlier one may stand for several columns.
+    static bool name_last(std::span<const ParsedPtr> outputs, const std::string& name,
+                          ColumnAliases& aliases) {
+        for (const ParsedPtr& output : outputs)
+            if (may_expand(*output)) return false;
+        for (std::size_t i = aliases.size(); i < outputs.size(); ++i)
+            aliases.push_back(i + 1 == outputs.size() ? name : outputs[i]->GetName());
+        return true;
+    }
+
+    /// DuckDB rejects `(SELECT a::TEXT AS a)` if `a` is a column of an outer query.
+    bool may_hide_outer_column(const duckdb::ParsedExpression& output,
+                               const std::string& alias) const {
+        const duckdb::ColumnRefExpression column(alias);
+        return may_be_correlated_ &&
+               has_part(output, [&](const auto& part) { return part.Equals(column); });
+    }
+
+    template <class Part>
+    void visit_correlated(Part& part) {
+        const bool outer = std::exchange(may_be_correlated_, true);
+        visit(part);
+        may_be_correlated_ = outer;
+    }
+
+    /// DuckDB parses CURRENT_DATE as a column, which an alias of that name would hide.
+    void call_keyword(ParsedPtr& output, const std::string& alias) const {
+        static const duckdb::case_insensitive_map_t<const char*> functions = {
+            {"current_catalog", "current_catalog"},
+            {"current_date", "current_date"},
+            {"current_role", "current_role"},
+            {"current_schema", "current_schema"},
+            {"current_time", "get_current_time"},
+            {"current_timestamp", "get_current_timestamp"},
+            {"current_user", "current_user"},
+            {"localtime", "current_localtime"},
+            {"localtimestamp", "current_localtimestamp"},
+            {"session_user", "session_user"},
+            {"user", "user"}};
+        const auto function = functions.find(alias);
+        if (function == functions.end()) return;
+        replace_parts(output, [&](const duckdb::ParsedExpression& part) -> ParsedPtr {
+            if (part.GetExpressionClass() != ExpressionClass::COLUMN_REF) return nullptr;
+            const auto& names = part.Cast<duckdb::ColumnRefExpression>().column_names;
+            const duckdb::optional_idx at = part.GetQueryLocation();
+            const bool is_quoted =
+                at.IsValid() && at.GetIndex() < text_.size() && text_[at.GetIndex()] == '"';
+            if (is_quoted || names.size() != 1 || !duckdb::StringUtil::CIEquals(names[0], alias))
+                return nullptr;
+            return call_of(function->second);
+        });
+    }
+
+    /// In `FROM jsonb_array_elements(x) AS e`, `e` stands for `e.value`.
+    void name_value(duckdb::ColumnRefExpression& column) const {
+        const auto is_it = [&](const std::string& table) {
+            return duckdb::StringUtil::CIEquals(table, column.column_names[0]);
+        };
+        if (column.IsQualified() || std::ranges::none_of(value_tables_, is_it)) return;
+        if (!column.HasAlias()) column.SetAlias(column.column_names[0]);
+        column.column_names.emplace_back("value");
+    }
+
+    void visit(duckdb::CommonTableExpressionMap& tables) {
+        for (const auto& [name, table] : tables.map)
+            if (table->query) visit(*table->query->node, &table->aliases);
+    }
+
+    void visit(duckdb::QueryNode& query, ColumnAliases* aliases = nullptr) {
+        const std::size_t outer_count = value_tables_.size();
+        visit(query.cte_map);
+        if (query.type == QueryNodeType::SELECT_NODE) {
+            auto& select = query.Cast<duckdb::SelectNode>();
+            visit(select.from_table);
+            name_sorted_outputs(select);
+            visit_outputs(select.select_list, aliases);
+            visit(select.groups.group_expressions);
+            for (ParsedPtr* const condition :
+                 {&select.where_clause, &select.having, &select.qualify})
+                visit(*condition, Place::kFilter);
+        } else if (query.type == QueryNodeType::SET_OPERATION_NODE) {
+            for (const auto& part : query.Cast<duckdb::SetOperationNode>().children)
+                visit(*part, std::exchange(aliases, nullptr));
+        } else if (query.type == QueryNodeType::RECURSIVE_CTE_NODE) {
+            auto& recursive = query.Cast<duckdb::RecursiveCTENode>();
+            visit(*recursive.left, &recursive.aliases);
+            visit(*recursive.right);
+        }
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
+            query, [this](ParsedPtr& expression) { visit(expression); });
+        value_tables_.resize(outer_count);
+    }
+
+    void visit(duckdb::unique_ptr<duckdb::TableRef>& table) {
+        if (!table) return;
+        switch (table->type) {
+            case TableReferenceType::JOIN: {
+                auto& join = table->Cast<duckdb::JoinRef>();
+                visit(join.left);
+                visit_correlated(join.right);
+                return visit(join.condition, Place::kFilter);
+            }
+            case TableReferenceType::SUBQUERY:
+                return visit(*table->Cast<duckdb::SubqueryRef>().subquery->node,
+                             &table->column_name_alias);
+            case TableReferenceType::EXPRESSION_LIST:
+                for (auto& row : table->Cast<duckdb::ExpressionListRef>().values) visit(row);
+                return;
+            case TableReferenceType::PIVOT:
+                visit(table->Cast<duckdb::PivotRef>().source);
+                return visit(table->Cast<duckdb::PivotRef>().aggregates);
+            case TableReferenceType::SHOW_REF:
+                if (const auto& query = table->Cast<duckdb::ShowRef>().query) visit(*query);
+                return;
+            case TableReferenceType::BASE_TABLE:
+                if (const auto& at = table->Cast<duckdb::BaseTableRef>().at_clause)
+                    visit(at->ExpressionMutable());
+                return;
+            case TableReferenceType::TABLE_FUNCTION:
+                duckdb::ParsedExpressionIterator::EnumerateChildren(
+                    *table->Cast<duckdb::TableFunctionRef>().function,
+                    [this](ParsedPtr& argument) { visit(argument); });
+                if (translate_table_function(table, text_)) value_tables_.push_back(table->alias);
+                return;
+            default:
+                return;
+        }
+    }
+
+    void visit(duckdb::UpdateSetInfo* assigned) {
+        if (assigned == nullptr) return;
+        visit(assigned->expressions);
+        visit(assigned->condition, Place::kFilter);
+    }
+
+    void visit_insert(duckdb::InsertStatement& insert) {
+        visit(insert.cte_map);
+        if (insert.select_statement) visit(*insert.select_statement->node);
+        if (insert.on_conflict_info) {
+            visit(insert.on_conflict_info->set_info.get());
+            visit(insert.on_conflict_info->condition);
+        }
+        visit_outputs(insert.returning_list);
+    }
+
+    void visit_merge(duckdb::MergeIntoStatement& merge) {
+        visit(merge.cte_map);
+        visit(merge.source);
+        visit(merge.join_condition);
+        for (const auto& [when, actions] : merge.actions) {
+            for (const auto& action : actions) {
+                visit(action->condition);
+                visit(action->update_info.get());
+                visit(action->expressions);
+            }
+        }
+        visit_outputs(merge.returning_list);
+    }
+
+    void visit_created(duckdb::CreateInfo& info) {
+        using duckdb::CatalogType;
+        if (info.type == CatalogType::VIEW_ENTRY)
+            return visit(*info.Cast<duckdb::CreateViewInfo>().query->node);
+        if (info.type == CatalogType::TABLE_ENTRY) {
+            if (const auto& query = info.Cast<duckdb::CreateTableInfo>().query) visit(*query->node);
+            return;
+        }
+        if (info.type != CatalogType::MACRO_ENTRY && info.type != CatalogType::TABLE_MACRO_ENTRY)
+            return;
+        for (const auto& macro : info.Cast<duckdb::CreateMacroInfo>().macros) {
+            if (macro->type == duckdb::MacroType::SCALAR_MACRO)
+                visit(macro->Cast<duckdb::ScalarMacroFunction>().expression);
+            else
+                visit(*macro->Cast<duckdb::TableMacroFunction>().query_node);
+        }
+    }
+
+    std::string_view text_;
+    /// The aliases in sight that stand for their column `value`.
+    std::vector<std::string> value_tables_;
+    std::size_t change_count_ = 0;
+    bool may_be_correlated_ = false;
+    /// How many times as large the expressions visited so far at this level have become, at most.
+    std::size_t growth_ = 1;
+};
+
+/// If the parser has refused a name, it may have got it again in quotes. Returns the user's text
+/// with the same quotes, so that positions fit.
+std::string with_quotes_of(std::string_view parsed, std::string_view text) {
+    std::string quoted;
+    for (const char c : parsed) {
+        const bool is_added = text.empty() || (c == '"' && text[0] != '"');
+        quoted += is_added ? c : text[0];
+        if (!is_added) text.remove_prefix(1);
+    }
+    return quoted;
+}
+
+}  // namespace
+
+PostgresSql::PostgresSql(const std::string& text)
+    : text_(normalized(text)), spelt_(builtins::with_stand_ins(text_)) {}
+
+std::string PostgresSql::located_text(const duckdb::SQLStatement& statement) const {
+    return statement.query.size() > text_.size() ? with_quotes_of(statement.query, text_) : text_;
+}
+
+void PostgresSql::translate(duckdb::SQLStatement& statement) const {
+    statement.query = located_text(statement);
+    Translator(statement.query).visit(statement);
+}
+
+std::vector<std::string> PostgresSql::texts_of(
+    const duckdb::vector<duckdb::unique_ptr<duckdb::SQLStatement>>& statements) const {
+    std::vector<std::string> texts;
+    std::size_t end = 0;
+    for (const auto& statement : statements) {
+        const std::size_t start = for_parser().find(statement->query, end);
+        const bool is_found = start != std::string::npos;
+        if (is_found) end = start + statement->query.size();
+        texts.push_back(is_found ? text_.substr(start, end - start) : statement->query);
+    }
+    return texts;
+}
+
+void PostgresSql::translate(ParsedPtr& expression) const {
+    Translator(text_).visit(expression);
+}
+
+bool is_postgres_function(const std::string& name) {
+    return find_builtin(name) != nullptr || has_formula(name) || builtins::makes_records(name);
+}
+
+}  // namespace dlog::duck

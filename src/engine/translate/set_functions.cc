@@ -1,0 +1,245 @@
+#include "translate/set_functions.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+
+#include <duckdb/catalog/catalog_entry/table_function_catalog_entry.hpp>
+#include <duckdb/parser/expression/cast_expression.hpp>
+#include <duckdb/parser/expression/columnref_expression.hpp>
+#include <duckdb/parser/query_node/select_node.hpp>
+#include <duckdb/parser/tableref/subqueryref.hpp>
+#include <duckdb/parser/tableref/table_function_ref.hpp>
+#include <duckdb/planner/expression/bound_cast_expression.hpp>
+
+#include "builtins/spelling.h"
+#include "functions/builtin.h"
+#include "functions/builtin_operators.h"
+#include "duck/plan_expressions.h"
+#include "duck/sql_trees.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ExpressionClass;
+using duckdb::FunctionExpression;
+using duckdb::LogicalType;
+using duckdb::TableFunctionRef;
+
+constexpr const char* kSeries = "generate_series";
+constexpr const char* kRow = "dlog_row";
+constexpr const char* kOrdinality = "ordinality";
+
+const Builtin* find_set(const std::string& name) {
+    const Builtin* const builtin = find_builtin(name);
+    return builtin != nullptr && (builtin->traits & Builtin::kSet) != 0 ? builtin : nullptr;
+}
+
+/// DuckDB's json_each() also takes a path, and then has other columns.
+bool is_set(const FunctionExpression& call) {
+    return find_set(call.function_name) != nullptr &&
+           (call.function_name != "json_each" || call.children.size() == 1);
+}
+
+ParsedPtr unnested(ParsedPtr list) {
+    list->ClearAlias();
+    return make_call("unnest", std::move(list));
+}
+
+void rename(FunctionExpression& call, const std::string& name) {
+    call.function_name = name;
+    call.schema.clear();
+}
+
+ParsedPtr column_reference(const char* name) {
+    return duckdb::make_uniq<duckdb::ColumnRefExpression>(name);
+}
+
+ParsedPtr with_alias(ParsedPtr expression, const std::string& name) {
+    expression->SetAlias(name);
+    return expression;
+}
+
+/// Puts `(SELECT outputs FROM source)` in the place of the table, under its names.
+void replace_by_select(TableTree& table, ParsedArguments outputs, TableTree source) {
+    auto select = duckdb::make_uniq<duckdb::SelectNode>();
+    select->select_list = std::move(outputs);
+    select->from_table = std::move(source);
+    auto statement = duckdb::make_uniq<duckdb::SelectStatement>();
+    statement->node = std::move(select);
+    auto subquery = duckdb::make_uniq<duckdb::SubqueryRef>(std::move(statement), table->alias);
+    subquery->column_name_alias = table->column_name_alias;
+    subquery->sample = std::move(table->sample);
+    table = std::move(subquery);
+}
+
+/// The table's function returns a list. `outputs` make columns of each element, named `kRow`.
+void select_from_list(TableTree& table, ParsedArguments outputs) {
+    auto& given = table->Cast<TableFunctionRef>();
+    auto rows = duckdb::make_uniq<TableFunctionRef>();
+    rows->function = unnested(std::move(given.function));
+    rows->alias = "dlog_set";
+    rows->column_name_alias = {kRow};
+    rows->with_ordinality = given.with_ordinality;
+    if (given.with_ordinality == duckdb::OrdinalityType::WITH_ORDINALITY)
+        outputs.push_back(column_reference(kOrdinality));
+    replace_by_select(table, std::move(outputs), std::move(rows));
+}
+
+void select_from_list(TableTree& table, ParsedPtr output) {
+    ParsedArguments outputs;
+    outputs.push_back(std::move(output));
+    select_from_list(table, std::move(outputs));
+}
+
+/// jsonb_to_record(x) AS t(a int, b text), and its like.
+void select_records(TableTree& table, std::string_view text) {
+    ParsedPtr& function = table->Cast<TableFunctionRef>().function;
+    auto& call = function->Cast<FunctionExpression>();
+    const auto at = call.GetQueryLocation();
+    const auto types =
+        builtins::declared_types_at(text, at.IsValid() ? at.GetIndex() : text.size());
+    if (types.empty() || types.size() != table->column_name_alias.size() ||
+        std::ranges::any_of(types, &std::string_view::empty))
+        raise({.sqlstate = "42601",
+               .message = "a column definition list is required for functions returning \"record\"",
+               .hint = "Write " + call.function_name + "(...) AS t(a int, b text)."},
+              at);
+    ParsedArguments outputs;
+    for (std::size_t i = 0; i < types.size(); ++i) {
+        auto parsed = duckdb::Parser::ParseExpressionList("NULL::" + std::string(types[i]));
+        if (parsed.size() != 1 || parsed[0]->GetExpressionClass() != ExpressionClass::CAST)
+            raise({.sqlstate = "42601", .message = std::string(types[i]) + " is no type"}, at);
+        ParsedPtr model = parsed[0]->Copy();
+        parsed[0]->Cast<duckdb::CastExpression>().child = make_call(
+            builtin_name("json_record_field"), column_reference(kRow),
+            ParsedPtr(duckdb::make_uniq<duckdb::ConstantExpression>(table->column_name_alias[i])),
+            std::move(model));
+        outputs.push_back(std::move(parsed[0]));
+    }
+    const std::string type = call.function_name.substr(0, call.function_name.find('_'));
+    rename(call, call.function_name.ends_with("set") ? builtin_name(type + "_array_elements")
+                                                     : "list_value");
+    select_from_list(table, std::move(outputs));
+}
+
+// ---- Series of INTEGER. DuckDB has only BIGINT, whose sum would divide as a `numeric`.
+
+duckdb::TableFunctionSet& series_table_functions(duckdb::ClientContext& context) {
+    return duckdb::Catalog::GetSystemCatalog(context)
+        .GetEntry<duckdb::TableFunctionCatalogEntry>(context, DEFAULT_SCHEMA, kSeries)
+        .functions;
+}
+
+/// DuckDB's function reads BIGINT arguments, but writes a sequence vector of any integer type.
+duckdb::unique_ptr<duckdb::FunctionData> bind_integer_rows(duckdb::ClientContext& context,
+                                                           duckdb::TableFunctionBindInput& input,
+                                                           duckdb::vector<LogicalType>& types,
+                                                           duckdb::vector<std::string>& names) {
+    for (duckdb::Value& bound : input.inputs) bound = bound.DefaultCastAs(LogicalType::BIGINT);
+    std::ranges::fill(input.input_table_types, LogicalType(LogicalType::BIGINT));
+    auto data = series_table_functions(context)
+                    .GetFunctionByArguments(context, {LogicalType::BIGINT})
+                    .bind(context, input, types, names);
+    types.at(0) = LogicalType::INTEGER;
+    return data;
+}
+
+BoundPtr bind_integer_list(duckdb::FunctionBindExpressionInput& input) {
+    using duckdb::BoundCastExpression;
+    for (BoundPtr& bound : input.children)
+        bound = BoundCastExpression::AddCastToType(input.context, std::move(bound),
+                                                   LogicalType::BIGINT);
+    return BoundCastExpression::AddCastToType(
+        input.context, bind_function(input.context, kSeries, std::move(input.children)),
+        LogicalType::LIST(LogicalType::INTEGER));
+}
+
+/// Adds a copy of each BIGINT overload that takes INTEGER, and is changed by `adapt`.
+template <class Overloads, class Adapt>
+void add_integer_overloads(Overloads& overloads, const Adapt& adapt) {
+    for (auto function : Overloads(overloads).functions) {
+        if (function.arguments.at(0) != LogicalType::BIGINT) continue;
+        std::ranges::fill(function.arguments, LogicalType(LogicalType::INTEGER));
+        adapt(function);
+        overloads.AddFunction(std::move(function));
+    }
+}
+
+}  // namespace
+
+void add_integer_series(duckdb::ClientContext& context) {
+    add_integer_overloads(series_table_functions(context),
+                          [](duckdb::TableFunction& rows) { rows.bind = bind_integer_rows; });
+    add_integer_overloads(functions_named(context, kSeries), [](duckdb::ScalarFunction& list) {
+        list.SetBindExpressionCallback(bind_integer_list);
+    });
+}
+
+Place place_within(const duckdb::ParsedExpression& expression, Place place) {
+    const ExpressionClass kind = expression.GetExpressionClass();
+    if (place == Place::kFilter)
+        return kind == ExpressionClass::CONJUNCTION ? place : Place::kElsewhere;
+    if (kind == ExpressionClass::CAST || kind == ExpressionClass::COMPARISON) return place;
+    if (kind == ExpressionClass::OPERATOR)
+        return expression.GetExpressionType() == duckdb::ExpressionType::OPERATOR_NOT
+                   ? Place::kElsewhere
+                   : place;
+    if (kind != ExpressionClass::FUNCTION) return Place::kElsewhere;
+    // DuckDB's functions for lists take a series as one.
+    constexpr std::array kOfLists = {"len",   "length", "unnest", "flatten",  "contains",
+                                     "apply", "filter", "reduce", "aggregate"};
+    const std::string& name = expression.Cast<FunctionExpression>().function_name;
+    const bool takes_list =
+        name.starts_with("list") || std::ranges::any_of(kOfLists, [&](const char* each) {
+            return duckdb::StringUtil::CIEquals(name, each);
+        });
+    return takes_list ? Place::kElsewhere : place;
+}
+
+bool spread_set(ParsedPtr& expression, Place place, std::string_view text) {
+    FunctionExpression* const call = as_postgres_call(*expression, text);
+    if (call == nullptr) return false;
+    const std::string name = call->function_name;
+    const bool has_other_meaning = name == kSeries || name == "regexp_matches";
+    if (has_other_meaning ? place != Place::kOutput : !is_set(*call)) return false;
+    if (name != kSeries) rename(*call, builtin_name(name));
+    expression = unnested(std::move(expression));
+    return true;
+}
+
+bool translate_table_function(TableTree& table, std::string_view text) {
+    ParsedPtr& function = table->Cast<TableFunctionRef>().function;
+    FunctionExpression* const call = as_postgres_call(*function, text);
+    if (call == nullptr) return false;
+    const std::string name = call->function_name;
+    const bool is_unnamed = table->column_name_alias.empty();
+    if (name == "unnest") translate_unnest(*call);
+    if (name == kSeries || name == "unnest") {
+        if (is_unnamed && !table->alias.empty()) table->column_name_alias.push_back(table->alias);
+        return false;
+    }
+    const bool is_scalar =
+        find_set(name) == nullptr && (find_builtin(name) != nullptr || has_formula(name));
+    if (!is_scalar && !is_set(*call) && !builtins::makes_records(name)) return false;
+    if (table->alias.empty()) table->alias = name;
+    if (builtins::makes_records(name)) {
+        select_records(table, text);
+    } else if (is_scalar) {
+        translate_expression(function, text);
+        function = make_call("list_value", std::move(function));
+        select_from_list(table, with_alias(column_reference(kRow), table->alias));
+    } else {
+        const bool has_value = name.contains("array_elements");
+        rename(*call, builtin_name(name));
+        select_from_list(
+            table, find_set(name)->signature.ends_with("{}")
+                       ? unnested(column_reference(kRow))
+                       : with_alias(column_reference(kRow), has_value ? "value" : table->alias));
+        return has_value && is_unnamed;
+    }
+    return false;
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,486 @@
+#include "types/json_fields.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <optional>
+#include <utility>
+
+#include <duckdb/common/operator/cast_operators.hpp>
+#include <duckdb/common/type_visitor.hpp>
+#include <duckdb/common/types/uuid.hpp>
+
+#include "base/ascii.h"
+#include "base/json_text.h"
+#include "builtins/characters.h"
+#include "ddl/column_types.h"
+#include "types/decimals.h"
+#include "types/json_values.h"
+#include "types/jsonb_type.h"
+#include "types/literals.h"
+#include "types/numeric.h"
+#include "translate/type_modifiers.h"
+#include "duck/scaled_integers.h"
+#include "schema/text_cast.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::FlatVector;
+using duckdb::LogicalType;
+using duckdb::LogicalTypeId;
+using duckdb::Vector;
+using Fit = JsonFields::Fit;
+using namespace duckdb_yyjson;  // NOLINT(google-build-using-namespace): a C library, wrapped
+
+std::string written(yyjson_val* value) {
+    return std::string(JsonText(value).view());
+}
+
+/// "100" for "1e2" and "100.0"; nothing if the number has a fraction.
+std::optional<std::string> whole_number(std::string_view text) {
+    std::string number = without_exponent(text);
+    const std::size_t point = std::min(number.find('.'), number.size());
+    if (number.find_first_not_of(".0", point) != std::string::npos) return std::nullopt;
+    number.resize(point);
+    // Types without a sign have a zero all the same.
+    if (number == "-0") number = "0";
+    return number;
+}
+
+/// False if the text is no number of this type, or one that the type has no room for.
+template <class T>
+bool parse_exact_number(std::string_view text, T& number) {
+    const char* const end = text.data() + text.size();
+    const auto read = std::from_chars(text.data(), end, number);
+    return read.ec == std::errc() && read.ptr == end;
+}
+
+template <class T>
+bool store_json_integer(std::string_view text, Vector& vector, std::size_t row) {
+    T& to = FlatVector::GetData<T>(vector)[row];
+    if (parse_exact_number(text, to)) return true;
+    const auto whole = whole_number(text);
+    return whole && parse_exact_number(*whole, to);
+}
+
+template <class T>
+bool store_float(std::string_view text, Vector& vector, std::size_t row) {
+    T& to = FlatVector::GetData<T>(vector)[row];
+    return parse_exact_number(text, to) && std::isfinite(to);
+}
+
+/// From 10^0 to 10^38, which is the first number that no DECIMAL has room for.
+constexpr auto kPowers = [] {
+    std::array<Units, 39> powers{1};
+    for (std::size_t i = 1; i < powers.size(); ++i) powers[i] = powers[i - 1] * 10;
+    return powers;
+}();
+
+/// Digits of a plain decimal number as a whole number of 10^-scale; nothing for more digits than
+/// are certain to fit, and for what would have to be rounded.
+std::optional<Units> scaled(std::string_view text, std::uint8_t scale) {
+    const bool is_negative = text.starts_with('-');
+    if (is_negative) text.remove_prefix(1);
+    const std::size_t point = std::min(text.find('.'), text.size());
+    const std::size_t decimals = text.size() - std::min(point + 1, text.size());
+    if (decimals > scale || point + scale >= kPowers.size()) return std::nullopt;
+    Units number = 0;
+    for (const char c : text) {
+        if (c == '.') continue;
+        if (c < '0' || c > '9') return std::nullopt;
+        number = number * 10 + (c - '0');
+    }
+    number *= kPowers[scale - decimals];
+    return is_negative ? -number : number;
+}
+
+/// Most decimals, a hundred times as fast as by a cast. False for the others.
+bool store_plain_decimal(std::string_view text, const LogicalType& type, Vector& vector,
+                         std::size_t row) {
+    const auto number = scaled(text, duckdb::DecimalType::GetScale(type));
+    const Units end = kPowers[duckdb::DecimalType::GetWidth(type)];
+    if (!number || *number >= end || *number <= -end) return false;
+    switch (type.InternalType()) {
+        case duckdb::PhysicalType::INT16:
+            FlatVector::GetData<std::int16_t>(vector)[row] = static_cast<std::int16_t>(*number);
+            return true;
+        case duckdb::PhysicalType::INT32:
+            FlatVector::GetData<std::int32_t>(vector)[row] = static_cast<std::int32_t>(*number);
+            return true;
+        case duckdb::PhysicalType::INT64:
+            FlatVector::GetData<std::int64_t>(vector)[row] = static_cast<std::int64_t>(*number);
+            return true;
+        default:
+            FlatVector::GetData<duckdb::hugeint_t>(vector)[row] = hugeint_of(*number);
+            return true;
+    }
+}
+
+void store_text(std::string_view text, Vector& vector, std::size_t row) {
+    FlatVector::GetData<duckdb::string_t>(vector)[row] =
+        duckdb::StringVector::AddString(vector, text.data(), text.size());
+}
+
+/// As SQL casts a text to the type, but never rounds what PostgreSQL would refuse.
+bool store_cast(std::string text, const LogicalType& type, Vector& vector, std::size_t row) {
+    if (type.IsIntegral() && has_fraction(text)) return false;
+    if (type.id() == LogicalTypeId::DECIMAL) text = without_exponent(text);
+    if (is_numeric(type) && has_too_many_decimals(text)) return false;
+    duckdb::Value value;
+    std::string reason;
+    const bool fits = duckdb::Value(std::move(text)).DefaultTryCastAs(type, value, &reason, false);
+    if (fits) vector.SetValue(row, value);
+    return fits;
+}
+
+bool starts_with_iso_date(std::string_view text) {
+    constexpr std::string_view kShape = "0000-00-00";
+    if (text.size() < kShape.size()) return false;
+    for (std::size_t i = 0; i < kShape.size(); ++i)
+        if (kShape[i] == '-' ? text[i] != '-' : !builtins::is_digit(text[i])) return false;
+    return true;
+}
+
+/// Whether DuckDB's cast would ignore a part of the text, or take 24-01-02 for a date in the year
+/// 24. The usual ISO forms are left to that cast, so that they are parsed only once.
+bool is_inexact_time(std::string_view text, const LogicalType& type) {
+    constexpr std::size_t kDateBytes = 10;
+    switch (type.id()) {
+        case LogicalTypeId::DATE:
+            return !(text.size() == kDateBytes && starts_with_iso_date(text)) &&
+                   !schema::is_date(text);
+        case LogicalTypeId::TIMESTAMP_TZ:
+            return !starts_with_iso_date(text) && !schema::is_timestamp(text, true);
+        case LogicalTypeId::TIMESTAMP:
+        case LogicalTypeId::TIMESTAMP_SEC:
+        case LogicalTypeId::TIMESTAMP_MS:
+        case LogicalTypeId::TIMESTAMP_NS:
+            if (starts_with_iso_date(text) && !text.contains('+') &&
+                !text.substr(kDateBytes).contains('-'))
+                return false;
+            return !schema::is_timestamp(text, false);
+        case LogicalTypeId::TIME:
+        case LogicalTypeId::TIME_NS:
+        case LogicalTypeId::TIME_TZ:
+            return !schema::is_time(text, type.id() == LogicalTypeId::TIME_TZ);
+        default:
+            return false;
+    }
+}
+
+template <class T>
+bool store_time(duckdb::string_t text, Vector& vector, std::size_t row) {
+    return duckdb::TryCast::Operation(text, FlatVector::GetData<T>(vector)[row], false);
+}
+
+/// Does for times and UUIDs what `store_cast` does, but without a `duckdb::Value` before and after
+/// the cast, which costs more than the cast itself. Returns false for all else.
+bool store_directly(std::string_view text, const LogicalType& type, Vector& vector,
+                    std::size_t row) {
+    const duckdb::string_t view(text.data(), static_cast<std::uint32_t>(text.size()));
+    switch (type.id()) {
+        case LogicalTypeId::TIMESTAMP:
+            return store_time<duckdb::timestamp_t>(view, vector, row);
+        case LogicalTypeId::TIMESTAMP_TZ:
+            return store_time<duckdb::timestamp_tz_t>(view, vector, row);
+        case LogicalTypeId::DATE:
+            return store_time<duckdb::date_t>(view, vector, row);
+        case LogicalTypeId::UUID:
+            return duckdb::UUID::FromString(std::string(text),
+                                            FlatVector::GetData<duckdb::hugeint_t>(vector)[row]);
+        default:
+            return false;
+    }
+}
+
+/// Types take numbers as PostgreSQL reads them from the record's text.
+bool store_number(std::string_view text, const LogicalType& type, Vector& vector, std::size_t row) {
+    switch (type.id()) {
+        case LogicalTypeId::TINYINT:
+            return store_json_integer<std::int8_t>(text, vector, row);
+        case LogicalTypeId::SMALLINT:
+            return store_json_integer<std::int16_t>(text, vector, row);
+        case LogicalTypeId::INTEGER:
+            return store_json_integer<std::int32_t>(text, vector, row);
+        case LogicalTypeId::BIGINT:
+            return store_json_integer<std::int64_t>(text, vector, row);
+        case LogicalTypeId::UTINYINT:
+            return store_json_integer<std::uint8_t>(text, vector, row);
+        case LogicalTypeId::USMALLINT:
+            return store_json_integer<std::uint16_t>(text, vector, row);
+        case LogicalTypeId::UINTEGER:
+            return store_json_integer<std::uint32_t>(text, vector, row);
+        case LogicalTypeId::UBIGINT:
+            return store_json_integer<std::uint64_t>(text, vector, row);
+        case LogicalTypeId::HUGEINT:
+        case LogicalTypeId::UHUGEINT: {
+            auto whole = whole_number(text);
+            return whole && store_cast(*std::move(whole), type, vector, row);
+        }
+        case LogicalTypeId::FLOAT:
+            return store_float<float>(text, vector, row);
+        case LogicalTypeId::DOUBLE:
+            return store_float<double>(text, vector, row);
+        case LogicalTypeId::DECIMAL:
+            return store_plain_decimal(text, type, vector, row) ||
+                   store_cast(std::string(text), type, vector, row);
+        default:
+            // JSON has a zero with a sign, and BOOLEAN has none.
+            return store_cast(text == "-0" ? "0" : std::string(text), type, vector, row);
+    }
+}
+
+/// Returns the type of a container's elements or values, and null for other types.
+const LogicalType* contained_type(const LogicalType& type) {
+    if (type.id() == LogicalTypeId::LIST) return &duckdb::ListType::GetChildType(type);
+    if (type.id() == LogicalTypeId::ARRAY) return &duckdb::ArrayType::GetChildType(type);
+    return type.id() == LogicalTypeId::MAP ? &duckdb::MapType::ValueType(type) : nullptr;
+}
+
+/// Returns the type of an object's member, or null if `type` does not declare it.
+const LogicalType* member_type(const LogicalType& type, std::string_view name) {
+    if (type.InternalType() != duckdb::PhysicalType::STRUCT) return contained_type(type);
+    for (const auto& [declared, child] : duckdb::StructType::GetChildTypes(type))
+        if (declared == name) return &child;
+    return nullptr;
+}
+
+/// Returns the text of a JSON or JSONB value within an array or a STRUCT. SQL writes JSONB there as
+/// a string that contains the document.
+std::string nested_json_text(yyjson_val* value, const LogicalType& type) {
+    const bool is_wrapped = is_jsonb(type) && yyjson_is_str(value) && is_valid_json(text_of(value));
+    return is_wrapped ? std::string(text_of(value)) : written(value);
+}
+
+/// Rewrites a JSON value for DuckDB's strict cast to a nested type. The cast rejects an object
+/// unless it has exactly the members of its STRUCT, and the lenient cast hides invalid values.
+/// Recursion is limited by the depth of the type.
+struct CastInput {
+    std::string json;
+    bool has_undeclared_members = false;
+    bool has_inexact_time = false;
+    bool is_padded = false;
+
+    void append(yyjson_val* value, const LogicalType& type) {
+        const bool is_object = yyjson_is_obj(value);
+        if (yyjson_is_str(value) && is_inexact_time(text_of(value), type)) has_inexact_time = true;
+        if (value == nullptr || yyjson_is_null(value))
+            json += "null";
+        else if (is_padded && yyjson_is_str(value))
+            append_json_string(json, without_padding(text_of(value)));
+        else if (holds_json(type))
+            append_json_string(json, nested_json_text(value, type));
+        else if (yyjson_is_raw(value))
+            append_digits(text_of(value), type);
+        else if (is_object && type.id() == LogicalTypeId::STRUCT &&
+                 !duckdb::StructType::IsUnnamed(type))
+            append_struct(value, type);
+        else if (is_object &&
+                 (type.id() == LogicalTypeId::MAP || type.id() == LogicalTypeId::UNION))
+            append_members(value, type);
+        else if (yyjson_is_arr(value) && contained_type(type) != nullptr)
+            append_elements(value, *contained_type(type));
+        else
+            json += JsonText(value).view();
+    }
+
+    /// DuckDB reads a nested number as a DOUBLE, which loses digits and is rounded to an integer.
+    /// From a string it keeps all digits, and rejects a fraction.
+    void append_digits(std::string_view number, const LogicalType& type) {
+        const bool is_text = type.id() == LogicalTypeId::VARCHAR;
+        if (is_text || type.id() == LogicalTypeId::DECIMAL ||
+            (type.IsIntegral() && !whole_number(number)))
+            append_json_string(json, number);
+        else
+            json += number;
+    }
+
+    void append_struct(yyjson_val* object, const LogicalType& type) {
+        std::size_t found_count = 0;
+        json += '{';
+        for (const auto& [name, child] : duckdb::StructType::GetChildTypes(type)) {
+            yyjson_val* const member = yyjson_obj_getn(object, name.data(), name.size());
+            if (member != nullptr) ++found_count;
+            append_name(name);
+            append(member, child);
+        }
+        json += '}';
+        has_undeclared_members |= found_count < yyjson_obj_size(object);
+    }
+
+    void append_members(yyjson_val* object, const LogicalType& type) {
+        json += '{';
+        yyjson_obj_iter members = yyjson_obj_iter_with(object);
+        while (yyjson_val* const name = yyjson_obj_iter_next(&members)) {
+            append_name(text_of(name));
+            if (type.id() == LogicalTypeId::MAP)
+                has_inexact_time |= is_inexact_time(text_of(name), duckdb::MapType::KeyType(type));
+            const LogicalType* const child = member_type(type, text_of(name));
+            append(yyjson_obj_iter_get_val(name), child != nullptr ? *child : LogicalType::JSON());
+        }
+        json += '}';
+    }
+
+    void append_elements(yyjson_val* array, const LogicalType& element_type) {
+        json += '[';
+        for_each_child(array, [&](yyjson_val* element) {
+            if (json.back() != '[') json += ',';
+            append(element, element_type);
+            return true;
+        });
+        json += ']';
+    }
+
+    void append_name(std::string_view name) {
+        if (json.back() != '{') json += ',';
+        append_json_string(json, name);
+        json += ':';
+    }
+};
+
+/// Lists and structs as DuckDB reads them from JSON.
+Fit store_nested(duckdb::ClientContext& context, yyjson_val* value,
+                 const JsonFields::Target& target, std::size_t row) {
+    if (yyjson_is_str(value)) return Fit::kMisfit;
+    const LogicalType& type = target.type;
+    CastInput input{.json = {}, .is_padded = target.is_padded};
+    input.append(value, type);
+    if (input.has_inexact_time) return Fit::kMisfit;
+    duckdb::Value from(std::move(input.json));
+    from.Reinterpret(LogicalType::JSON());
+    duckdb::Value to;
+    std::string reason;
+    // From JSON, DuckDB would take the escapes in the text of a BLOB for its bytes, and round the
+    // numbers of nested documents. It cannot read a BIT.
+    const auto is_read_as_text = [](const LogicalType& part) {
+        return part.id() == LogicalTypeId::BLOB || part.id() == LogicalTypeId::BIT ||
+               holds_json(part);
+    };
+    if (duckdb::TypeVisitor::Contains(type, is_read_as_text)) {
+        const LogicalType texts = duckdb::TypeVisitor::VisitReplace(type, [&](const auto& part) {
+            return is_read_as_text(part) ? LogicalType(LogicalType::VARCHAR) : part;
+        });
+        if (!from.TryCastAs(context, texts, to, &reason, true)) return Fit::kMisfit;
+        from = std::move(to);
+    }
+    if (!from.TryCastAs(context, type, to, &reason, true)) return Fit::kMisfit;
+    target.vector->SetValue(row, to);
+    return input.has_undeclared_members ? Fit::kPartial : Fit::kComplete;
+}
+
+bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t row) {
+    Vector& vector = *to.vector;
+    const bool is_text = to.type.id() == LogicalTypeId::VARCHAR;
+    if (is_text && is_jsonb(to.type)) return store_jsonb(written(value), vector, row);
+    if (is_text && (to.type.IsJSONType() || !yyjson_is_str(value))) {
+        store_text(written(value), vector, row);
+        return true;
+    }
+    if (is_text) {
+        store_text(to.is_padded ? without_padding(text_of(value)) : text_of(value), vector, row);
+        return true;
+    }
+    if (yyjson_is_raw(value)) return store_number(text_of(value), to.type, vector, row);
+    if (to.type.id() == LogicalTypeId::BOOLEAN && yyjson_is_bool(value)) {
+        FlatVector::GetData<bool>(vector)[row] = yyjson_get_bool(value);
+        return true;
+    }
+    if (!yyjson_is_str(value)) return store_cast(written(value), to.type, vector, row);
+    if (is_inexact_time(text_of(value), to.type)) return false;
+    return store_directly(text_of(value), to.type, vector, row) ||
+           store_cast(std::string(text_of(value)), to.type, vector, row);
+}
+
+/// Some of DuckDB's casts throw although they were asked to try, such as those of a MAP's keys.
+Fit try_store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::Target& to,
+              std::size_t row) {
+    try {
+        if (to.type.IsNested()) return store_nested(context, value, to, row);
+        return store_scalar(value, to, row) ? Fit::kComplete : Fit::kMisfit;
+    } catch (const std::exception& thrown) {
+        const auto type = duckdb::ErrorData(thrown).Type();
+        if (type != duckdb::ExceptionType::CONVERSION &&
+            type != duckdb::ExceptionType::INVALID_INPUT)
+            throw;
+        return Fit::kMisfit;
+    }
+}
+
+std::string misfit(const JsonFields::Target& to, yyjson_val* value) {
+    return to.name + ": " + shortened(written(value)) + " is no " + to.type.ToString();
+}
+
+/// The members of an object that have none of these names, as an object.
+std::string other_members(yyjson_val* object, const std::vector<std::string_view>& names) {
+    std::string others;
+    yyjson_obj_iter members = yyjson_obj_iter_with(object);
+    while (yyjson_val* const name = yyjson_obj_iter_next(&members)) {
+        if (std::ranges::find(names, text_of(name)) != names.end()) continue;
+        others += others.empty() ? '{' : ',';
+        others += written(name) + ':' + written(yyjson_obj_iter_get_val(name));
+    }
+    if (!others.empty()) others += '}';
+    return others;
+}
+
+}  // namespace
+
+bool has_undeclared_members(yyjson_val* value, const LogicalType& type) {
+    CastInput input;
+    input.append(value, type);
+    return input.has_undeclared_members;
+}
+
+std::string decoding_revision(std::string_view type) {
+    const std::string lower = lower_ascii(type);
+    if (lower.contains("date") || lower.contains("time") || ddl::is_padded(type)) return "\t4";
+    if (lower.contains("jsonb")) return "\t5";
+    if (lower.contains("json")) return "\t3";
+    return lower.contains("struct") || lower.contains("row") || lower.contains("union") ? "\t2"
+                                                                                        : "";
+}
+
+std::string shortened(std::string text) {
+    std::size_t shown = 100;
+    if (text.size() <= shown) return text;
+    while ((static_cast<unsigned char>(text[shown]) & 0xC0U) == 0x80U) --shown;
+    text.resize(shown);
+    return text + "...";
+}
+
+void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::size_t row,
+                      std::string* error, std::string* rest) {
+    JsonDocument document(nullptr, &yyjson_doc_free);
+    yyjson_read_err reason{};
+    const bool has_value = json.data() != nullptr;
+    if (has_value) document = reader_.read(json, reason, YYJSON_READ_NUMBER_AS_RAW);
+    yyjson_val* const root = yyjson_doc_get_root(document.get());
+    if (error != nullptr && has_value && !yyjson_is_obj(root))
+        *error = root == nullptr ? std::string("the value is no JSON: ") + reason.msg
+                                 : "the value is no JSON object";
+    taken_.clear();
+    for (Target& target : targets) {
+        yyjson_val* const value = yyjson_obj_getn(root, target.name.data(), target.name.size());
+        const Fit fit = fill(target, value, row, error);
+        if (rest == nullptr || value == nullptr || target.in_rest == InRest::kAlways) continue;
+        if (fit == Fit::kComplete || (fit == Fit::kMisfit && target.in_rest == InRest::kIfPartial))
+            taken_.push_back(target.name);
+    }
+    if (rest == nullptr) return;
+    rest->clear();
+    if (yyjson_obj_size(root) > taken_.size()) *rest = other_members(root, taken_);
+}
+
+Fit JsonFields::fill(const Target& target, yyjson_val* value, std::size_t row, std::string* error) {
+    // In a JSON column, null is a value. Only an absent member is NULL.
+    const bool is_null = value == nullptr || (yyjson_is_null(value) && !holds_json(target.type));
+    const Fit fit = is_null ? Fit::kComplete : try_store(context_, value, target, row);
+    if (!is_null && fit != Fit::kMisfit) return fit;
+    if (!is_null && error != nullptr && error->empty()) *error = misfit(target, value);
+    FlatVector::SetNull(*target.vector, row, true);
+    return fit;
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,342 @@
+#include "types/values.h"
+
+#include <algorithm>
+#include <charconv>
+#include <system_error>
+
+#include "syscatalog/catalog_types.h"
+#include "types/decimals.h"
+#include "duck/errors.h"
+#include "types/json_values.h"
+#include "types/literals.h"
+#include "types/numeric.h"
+#include "types/postgres_text.h"
+#include "pgtypes/arrays.h"
+#include "pgtypes/binary.h"
+#include "pgtypes/types.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::LogicalType;
+using duckdb::LogicalTypeId;
+using contract::Type;
+
+/// Where a value of the door's type lies, and what DuckDB casts to for it.
+struct Shape {
+    Type type = Type::kText;
+    LogicalType stored = LogicalType::VARCHAR;
+};
+
+/// Returns null unless it is a text with the name of one of PostgreSQL's types.
+const pgtypes::PgType* named_type(const LogicalType& type) {
+    if (type.id() != LogicalTypeId::VARCHAR || !type.HasAlias()) return nullptr;
+    const pgtypes::PgType* const named = pgtypes::find_type(type.GetAlias());
+    const bool is_text =
+        named != nullptr && (named->stored == Type::kText || named->stored == Type::kJson);
+    return is_text ? named : nullptr;
+}
+
+/// As `Column::oid`.
+std::int32_t oid_of(const LogicalType& type) {
+    if (type.id() == LogicalTypeId::TIME_TZ) return pgtypes::find_type("timetz")->oid;
+    if (type.id() == LogicalTypeId::BIGINT && type.GetAlias() == "oid") return pgcatalog::kOid;
+    if (type.id() == LogicalTypeId::BIT) return pgtypes::find_type("varbit")->oid;
+    const pgtypes::PgType* const named = type.IsJSONType() ? nullptr : named_type(type);
+    return named == nullptr ? 0 : named->oid;
+}
+
+Shape shape_of(const LogicalType& type) {
+    if (type.IsJSONType()) return {Type::kJson, type};
+    if (is_shown_as_text(type)) return {};
+    if (const pgtypes::PgType* const named = named_type(type)) return {named->stored, type};
+    switch (type.id()) {
+        case LogicalTypeId::BOOLEAN:
+            return {Type::kBool, type};
+        case LogicalTypeId::TINYINT:
+        case LogicalTypeId::UTINYINT:
+        case LogicalTypeId::SMALLINT:
+            return {Type::kInt16, LogicalType::SMALLINT};
+        case LogicalTypeId::USMALLINT:
+        case LogicalTypeId::INTEGER:
+            return {Type::kInt32, LogicalType::INTEGER};
+        case LogicalTypeId::UINTEGER:
+        case LogicalTypeId::BIGINT:
+            return {Type::kInt64, LogicalType::BIGINT};
+        case LogicalTypeId::UBIGINT:
+        case LogicalTypeId::HUGEINT:
+        case LogicalTypeId::UHUGEINT:
+        case LogicalTypeId::DECIMAL:
+            return {Type::kNumeric, LogicalType::VARCHAR};
+        case LogicalTypeId::FLOAT:
+            return {Type::kFloat, type};
+        case LogicalTypeId::DOUBLE:
+            return {Type::kDouble, type};
+        case LogicalTypeId::DATE:
+            return {Type::kDate, type};
+        case LogicalTypeId::TIME:
+            return {Type::kTime, type};
+        case LogicalTypeId::TIMESTAMP:
+        case LogicalTypeId::TIMESTAMP_SEC:
+        case LogicalTypeId::TIMESTAMP_MS:
+        case LogicalTypeId::TIMESTAMP_NS:
+            return {Type::kTimestamp, LogicalType::TIMESTAMP};
+        case LogicalTypeId::TIMESTAMP_TZ:
+            return {Type::kTimestampTz, type};
+        case LogicalTypeId::INTERVAL:
+            return {Type::kInterval, type};
+        case LogicalTypeId::UUID:
+            return {Type::kUuid, LogicalType::VARCHAR};
+        case LogicalTypeId::BLOB:
+            return {Type::kBytes, type};
+        case LogicalTypeId::STRUCT:
+            // As JSON, all fields of a row would have the same empty name.
+            if (duckdb::StructType::IsUnnamed(type)) return {Type::kText, type};
+            [[fallthrough]];
+        case LogicalTypeId::MAP:
+        case LogicalTypeId::UNION:
+        case LogicalTypeId::LIST:
+        case LogicalTypeId::ARRAY:
+        case LogicalTypeId::VARIANT:
+            return {Type::kJson, LogicalType::JSON()};
+        default:
+            return {};
+    }
+}
+
+/// The type of the elements, if the type is shown as an array. Other lists are shown as JSON.
+const LogicalType* shown_element_type(const LogicalType& type, DeepLists deep_lists) {
+    if (is_shown_as_text(type)) return nullptr;
+    const LogicalType* element = &type;
+    std::size_t depth = 0;
+    for (; element->id() == LogicalTypeId::LIST; ++depth)
+        element = &duckdb::ListType::GetChildType(*element);
+    if (depth == 0 || depth > pgtypes::kDimensionsMax || element->IsNested()) return nullptr;
+    const bool is_deep = depth > 1 || shape_of(*element).type == Type::kJson;
+    return is_deep && deep_lists == DeepLists::kJson ? nullptr : element;
+}
+
+bool is_json_list(const LogicalType& type) {
+    return type.id() == LogicalTypeId::LIST && duckdb::ListType::GetChildType(type).IsJSONType();
+}
+
+/// DuckDB's cast of such a list writes NULL in capitals, which is no JSON.
+std::string array_as_json(const duckdb::Value& list) {
+    std::string text = "[";
+    for (const duckdb::Value& element : duckdb::ListValue::GetChildren(list)) {
+        if (text.size() > 1) text += ',';
+        text += element.IsNull() ? "null" : duckdb::StringValue::Get(element);
+    }
+    return text + ']';
+}
+
+[[noreturn]] void raise_malformed(std::string_view what, const std::string& text) {
+    raise(
+        {.sqlstate = "22P02",
+         .message = "malformed " + std::string(what) + " literal: \"" + text.substr(0, 100) + '"'});
+}
+
+/// Binds the cast only once.
+/// False if one of them does not fit.
+bool cast_together(duckdb::ClientContext& context,
+                   const std::vector<std::optional<std::string>>& texts, const LogicalType& type,
+                   duckdb::vector<duckdb::Value>& values) {
+    duckdb::Vector from(LogicalType::VARCHAR, texts.size());
+    duckdb::Vector to(type, texts.size());
+    for (std::size_t i = 0; i < texts.size(); ++i) {
+        if (texts[i])
+            duckdb::FlatVector::GetData<duckdb::string_t>(from)[i] =
+                duckdb::StringVector::AddString(from, *texts[i]);
+        else
+            duckdb::FlatVector::SetNull(from, i, true);
+    }
+    std::string reason;
+    if (!duckdb::VectorOperations::TryCast(context, from, to, texts.size(), &reason, true))
+        return false;
+    for (std::size_t i = 0; i < texts.size(); ++i) {
+        values.push_back(to.GetValue(i));
+        if (texts[i] && values.back().IsNull()) return false;
+    }
+    return true;
+}
+
+duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text,
+                         const LogicalType& type) {
+    const LogicalType* element = &duckdb::ListType::GetChildType(type);
+    const auto array = pgtypes::parse_array(text, element->GetAlias() == "BOX" ? ';' : ',');
+    if (!array) raise_malformed("array", text);
+    const std::string_view bounds = std::string_view(text).substr(0, text.find('{'));
+    for (std::size_t at = bounds.find(':'); at != bounds.npos; at = bounds.find(':', at + 1))
+        if (!bounds.substr(0, at).ends_with("[1"))
+            refuse("the lower bound of an array must be 1", "Remove the bounds before the braces.");
+    // The types of the elements in each dimension.
+    std::vector<const LogicalType*> levels = {element};
+    while (levels.size() < array->sizes.size()) {
+        if (element->id() != LogicalTypeId::LIST)
+            raise({.sqlstate = "22P02",
+                   .message = "the array has more dimensions than the type " + type.ToString(),
+                   .hint = "Write [] for each dimension, as in integer[][]."});
+        element = levels.emplace_back(&duckdb::ListType::GetChildType(*element));
+    }
+    duckdb::vector<duckdb::Value> values;
+    // The strict cast to BLOB reads the format of records, and that to JSON accepts NaN.
+    if (element->id() == LogicalTypeId::BLOB || element->IsJSONType() || array->elements.empty() ||
+        !cast_together(context, array->elements, *element, values)) {
+        // Casting one by one shows which value does not fit.
+        values.clear();
+        for (const auto& each : array->elements)
+            values.push_back(parameter_of(context, each, *element));
+    }
+    for (std::size_t depth = levels.size() - 1; depth > 0; --depth) {
+        duckdb::vector<duckdb::Value> lists;
+        for (auto first = values.begin(); first != values.end(); first += array->sizes[depth])
+            lists.push_back(
+                duckdb::Value::LIST(*levels[depth], {first, first + array->sizes[depth]}));
+        values = std::move(lists);
+    }
+    return duckdb::Value::LIST(*levels[0], std::move(values));
+}
+
+/// 70000 is no SMALLINT because it is too large, x because it is no number.
+bool is_number(const std::string& text, const LogicalType& type) {
+    const LogicalType widest = type.IsIntegral() ? LogicalType::HUGEINT : LogicalType::DOUBLE;
+    duckdb::Value number;
+    std::string reason;
+    return type.IsNumeric() && duckdb::Value(text).DefaultTryCastAs(widest, number, &reason, true);
+}
+
+/// Returns nothing unless the text is plain digits, perhaps after a minus, and fits.
+template <class T>
+std::optional<duckdb::Value> integer_in(const std::string& text) {
+    T number = 0;
+    const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
+    if (failed != std::errc() || end != text.data() + text.size()) return std::nullopt;
+    return duckdb::Value::CreateValue(number);
+}
+
+/// Reads the most common parameters without a cast, which takes a tenth of a short statement.
+std::optional<duckdb::Value> plain_integer(const std::string& text, const LogicalType& type) {
+    if (type == LogicalType::BIGINT) return integer_in<std::int64_t>(text);
+    if (type == LogicalType::INTEGER) return integer_in<std::int32_t>(text);
+    if (type == LogicalType::SMALLINT) return integer_in<std::int16_t>(text);
+    return std::nullopt;
+}
+
+/// Returns the text of a decimal number or of JSON as clients have to get it. It may lie in `room`.
+std::string_view corrected(std::string_view text, const LogicalType& type, std::string& room) {
+    if (is_numeric(type)) text = without_zeros(text);
+    if (type.id() == LogicalTypeId::DECIMAL && lacks_zero(text)) return room = with_zero(text);
+    if (type.id() == LogicalTypeId::DECIMAL) return text;
+    auto quoted = quote_infinite(text);
+    if (!quoted) return text;
+    return room = *std::move(quoted);
+}
+
+}  // namespace
+
+contract::Column column_of(const std::string& name, const LogicalType& type, DeepLists deep_lists) {
+    const LogicalType* const element = shown_element_type(type, deep_lists);
+    const LogicalType& shown = element != nullptr ? *element : type;
+    return {name, shape_of(shown).type, element != nullptr, oid_of(shown)};
+}
+
+duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<std::string>& text,
+                           const LogicalType& type) {
+    if (!text) return duckdb::Value(type);
+    if (auto number = plain_integer(*text, type)) return *std::move(number);
+    if (type.id() == LogicalTypeId::BLOB) {
+        const auto bytes = pgtypes::parse_bytes(*text);
+        if (!bytes) raise_malformed("bytea", *text);
+        return duckdb::Value::BLOB_RAW(*bytes);
+    }
+    if (type.id() == LogicalTypeId::DECIMAL)
+        if (auto number = decimal_of(*text)) return *std::move(number);
+    if (type.id() == LogicalTypeId::LIST && is_array_text(*text))
+        return parse_list(context, *text, type);
+    duckdb::Value value;
+    std::string reason;
+    const bool fits = literal_of(context, duckdb::Value(*text), type)
+                          .TryCastAs(context, type, value, &reason, true);
+    if (!fits || (value.IsNull() && type.id() != LogicalTypeId::SQLNULL))
+        raise({.sqlstate = is_number(*text, type) ? "22003" : "22P02",
+               .message = "invalid value for a parameter of type " + type.ToString() + ": \"" +
+                          text->substr(0, 100) + '"',
+               .detail = reason});
+    return value;
+}
+
+void check_value_count(std::size_t parameters, std::size_t values) {
+    if (values != parameters)
+        raise({.sqlstate = "08P01",
+               .message = "the statement takes " + std::to_string(parameters) +
+                          " parameters, not " + std::to_string(values)});
+}
+
+ChunkView::ChunkView(duckdb::vector<LogicalType> types, DeepLists deep_lists)
+    : types_(std::move(types)) {
+    for (const LogicalType& type : types_) {
+        auto column = std::make_unique<Column>();
+        column->is_list = shown_element_type(type, deep_lists) != nullptr;
+        const Shape shape = shape_of(type);
+        column->stored = column->is_list || is_json_list(type) ? type : shape.stored;
+        column->is_text = shape.type >= Type::kNumeric;
+        columns_.push_back(std::move(column));
+    }
+    chunk_.columns.resize(types_.size());
+}
+
+const contract::Chunk& ChunkView::show(duckdb::ClientContext& context,
+                                     duckdb::unique_ptr<duckdb::DataChunk> rows) {
+    rows_ = std::move(rows);
+    chunk_.row_count = rows_->size();
+    for (std::size_t i = 0; i < columns_.size(); ++i)
+        show(context, *columns_[i], rows_->data[i], chunk_.columns[i]);
+    return chunk_;
+}
+
+void ChunkView::show(duckdb::ClientContext& context, Column& column, duckdb::Vector& vector,
+                     contract::Values& to) {
+    const std::size_t count = chunk_.row_count;
+    duckdb::Vector* source = &vector;
+    if (vector.GetType() != column.stored) {
+        column.cast = std::make_unique<duckdb::Vector>(column.stored, count);
+        duckdb::VectorOperations::Cast(context, vector, *column.cast, count);
+        source = column.cast.get();
+    }
+    source->Flatten(count);
+    const auto& validity = duckdb::FlatVector::Validity(*source);
+    to.is_null = nullptr;
+    if (!validity.CheckAllValid(count)) {
+        for (std::size_t row = 0; row < count; ++row)
+            column.is_null[row] = !validity.RowIsValid(row);
+        to.is_null = column.is_null.data();
+    }
+    if (!column.is_text) {
+        to.data = duckdb::FlatVector::GetData(*source);
+        return;
+    }
+    column.texts.assign(count, {});
+    const bool is_written =
+        column.stored.IsNested() || column.stored.id() == LogicalTypeId::INTERVAL;
+    const bool is_corrected =
+        vector.GetType().id() == LogicalTypeId::DECIMAL || column.stored.IsJSONType();
+    if (is_written || is_corrected) column.written.resize(count);
+    for (std::size_t row = 0; row < count; ++row) {
+        if (to.is_null_at(row)) continue;
+        if (is_written) {
+            const duckdb::Value value = source->GetValue(row);
+            const bool is_json = !column.is_list && is_json_list(column.stored);
+            column.written[row] = is_json ? array_as_json(value) : postgres_text(context, value);
+            column.texts[row] = column.written[row];
+        } else {
+            const auto& text = duckdb::FlatVector::GetData<duckdb::string_t>(*source)[row];
+            column.texts[row] = {text.GetData(), text.GetSize()};
+            if (is_corrected)
+                column.texts[row] =
+                    corrected(column.texts[row], vector.GetType(), column.written[row]);
+        }
+    }
+    to.data = column.texts.data();
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,463 @@
+#include "cypher/interpreter/matcher.h"
+
+#include <algorithm>
+#include <unordered_map>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "cypher/interpreter/lookup.h"
+
+namespace dlog::cypher {
+
+namespace {
+
+const NodePtr& other_end(const Relationship& relationship, const Node& node) {
+    return relationship.from->id == node.id ? relationship.to : relationship.from;
+}
+
+List as_list(const std::vector<RelationshipPtr>& relationships, bool is_reversed) {
+    List list;
+    for (const RelationshipPtr& each : relationships) list.emplace_back(each);
+    if (is_reversed) std::ranges::reverse(list);
+    return list;
+}
+
+/// A way on which a breadth-first search came to a node.
+struct Way {
+    RelationshipPtr last;
+    NodePtr from;
+};
+
+struct Reached {
+    NodePtr node;
+    std::size_t distance = 0;
+    std::vector<Way> ways = {};
+};
+using AllReached = std::unordered_map<std::int64_t, Reached>;
+
+/// The source is asked for the ways to each end of a shortest path if there are no more than these.
+constexpr std::size_t kEndsMost = 100;
+
+/// Calls `use` with each shortest way to `end`, until it returns false. A way may be as long as the
+/// graph is large, so this does not recurse.
+Result<bool> each_way(const AllReached& all, const Reached& end,
+                      const std::function<Result<bool>(std::vector<RelationshipPtr>)>& use) {
+    struct Place {
+        const Reached* at = nullptr;
+        std::size_t next = 0;  ///< of its ways
+    };
+    std::vector<Place> places = {{.at = &end}};
+    // The relationships from the end back to the last place.
+    std::vector<RelationshipPtr> back;
+    while (!places.empty()) {
+        Place& place = places.back();
+        if (place.at->distance == 0) {
+            DLOG_TRY_ASSIGN(const bool goes_on, use({back.rbegin(), back.rend()}));
+            if (!goes_on) return false;
+        }
+        if (place.next == place.at->ways.size()) {
+            places.pop_back();
+            if (!back.empty()) back.pop_back();
+            continue;
+        }
+        const Way& way = place.at->ways[place.next++];
+        back.push_back(way.last);
+        places.push_back({.at = &all.at(way.from->id)});
+    }
+    return true;
+}
+
+}  // namespace
+
+void Matcher::bind(const std::string& name, Value value) {
+    names_.push_back(name);
+    values_.push_back(std::move(value));
+}
+
+void Matcher::unbind() {
+    names_.pop_back();
+    values_.pop_back();
+}
+
+const Value* Matcher::bound(const std::string& name) const {
+    return scope().find(name);
+}
+
+Result<void> Matcher::spend(std::size_t steps) {
+    evaluator_.look();
+    steps_left_ -= static_cast<std::int64_t>(steps);
+    if (steps_left_ >= 0) return {};
+    return fail(Reason::kLimitExceeded, match_->paths.front().at,
+                "the query looks at more than " + std::to_string(kStepsMost) +
+                    " elements; a bound as in *1..5, or a label, makes it smaller");
+}
+
+Result<void> Matcher::find(const Match& match, const Scope& scope, const Found& found) {
+    match_ = &match;
+    found_ = &found;
+    outer_ = &scope;
+    DLOG_TRY(find_path(0));
+    // Each step of the search has taken back what it added.
+    DLOG_ASSERT(names_.empty() && used_.empty(), names_.size(), used_.size());
+    return {};
+}
+
+Result<bool> Matcher::find_path(std::size_t index) {
+    if (index == match_->paths.size()) {
+        const Scope all = scope();
+        if (match_->where) {
+            DLOG_TRY_ASSIGN(const bool holds, evaluator_.holds(*match_->where, all));
+            if (!holds) return true;
+        }
+        return (*found_)(all);
+    }
+    const auto knows = [&](const ExpressionPtr& properties) {
+        return !properties || knows_variables_of(*properties);
+    };
+    Walk walk{.path = &match_->paths[index]};
+    walk.found.resize(walk.path->relationships.size());
+    const auto& nodes = walk.path->nodes;
+    DLOG_ASSERT(nodes.size() == walk.path->relationships.size() + 1, nodes.size());
+    // Properties may refer to what stands before them in the path: (a)-->(b {x: a.x}).
+    walk.is_reversed =
+        begins_at_end(*walk.path, bound(nodes.front().variable) != nullptr,
+                      bound(nodes.back().variable) != nullptr) &&
+        std::ranges::all_of(nodes, knows, &NodePattern::properties) &&
+        std::ranges::all_of(walk.path->relationships, knows, &RelationshipPattern::properties);
+    return begin(walk);
+}
+
+bool Matcher::knows_variables_of(const Expression& expression) const {
+    if (expression.form == Form::kVariable) return bound(expression.name) != nullptr;
+    return expression.subquery == nullptr &&
+           std::ranges::all_of(expression.parts, [&](const ExpressionPtr& part) {
+               return part == nullptr || knows_variables_of(*part);
+           });
+}
+
+/// The properties that an element must have; nothing if one is null, which none has.
+Result<std::optional<Map>> Matcher::wanted_properties(const ExpressionPtr& properties) {
+    if (!properties) return Map();
+    DLOG_TRY_ASSIGN(const Value value, evaluator_.evaluate(*properties, scope()));
+    if (value.kind() != Kind::kMap)
+        return fail(Reason::kInvalidArgumentType, properties->at, "properties are a map");
+    for (const auto& [name, each] : value.map())
+        if (each.is_null()) return std::nullopt;
+    return value.map();
+}
+
+bool Matcher::has_properties(const Map& properties, const Map& wanted) {
+    return std::ranges::all_of(wanted, [&](const auto& each) {
+        const auto found = properties.find(each.first);
+        return found != properties.end() && equals(found->second, each.second) == true;
+    });
+}
+
+Result<bool> Matcher::begin(Walk& walk) {
+    const NodePattern& first = walk.path->nodes[walk.node_index(0)];
+    if (const Value* const known = bound(first.variable)) {
+        // The variable is null: nothing matches.
+        if (known->kind() != Kind::kNode) return true;
+        return visit(walk, 0, NodePtr(known->node()));
+    }
+    DLOG_TRY_ASSIGN(const std::optional<Map> wanted, wanted_properties(first.properties));
+    if (!wanted) return true;
+    bool goes_on = true;
+    DLOG_TRY(find_nodes(first, *wanted, [&](const NodePtr& node) -> Result<bool> {
+        DLOG_TRY_ASSIGN(goes_on, visit(walk, 0, node));
+        return goes_on;
+    }));
+    return goes_on;
+}
+
+Result<void> Matcher::find_nodes(const NodePattern& pattern, const Map& wanted,
+                                 const Candidate& use) {
+    const std::string label = pattern.labels.empty() ? "" : pattern.labels.front();
+    if (wanted.empty()) return graph_.find_nodes(label, "", Value(), use);
+    const std::string key = lookup_key(wanted);
+    return graph_.find_nodes(label, key, wanted.at(key), use);
+}
+
+/// The walk has come to a node. If it fits there, it goes on.
+Result<bool> Matcher::visit(Walk& walk, std::size_t step, const NodePtr& node) {
+    DLOG_TRY(spend());
+    const NodePattern& pattern = walk.path->nodes[walk.node_index(step)];
+    const Value* const known = bound(pattern.variable);
+    if (known != nullptr && (known->kind() != Kind::kNode || known->node()->id != node->id))
+        return true;
+    if (node->is_deleted) return true;
+    for (const std::string& label : pattern.labels)
+        if (!node->has_label(label)) return true;
+    DLOG_TRY_ASSIGN(const std::optional<Map> wanted, wanted_properties(pattern.properties));
+    if (!wanted || !has_properties(node->properties, *wanted)) return true;
+    if (known != nullptr) return go_on(walk, step, node);
+    bind(pattern.variable, Value(node));
+    auto goes_on = go_on(walk, step, node);
+    unbind();
+    return goes_on;
+}
+
+Result<bool> Matcher::go_on(Walk& walk, std::size_t step, const NodePtr& node) {
+    if (step == walk.path->relationships.size()) return end(walk);
+    const RelationshipPattern& pattern = walk.path->relationships[walk.relationship_index(step)];
+    DLOG_TRY_ASSIGN(std::optional<Map> properties, wanted_properties(pattern.properties));
+    if (!properties) return true;
+    const std::string& next = walk.path->nodes[walk.node_index(step + 1)].variable;
+    const Wanted wanted{
+        .pattern = pattern,
+        .hop = {.direction = walk.is_reversed ? flipped(pattern.direction) : pattern.direction,
+                .types = pattern.types,
+                .has_properties = graph_.needs().of(pattern.variable).properties,
+                .ends = graph_.needs().of(next)},
+        .properties = *std::move(properties)};
+    if (walk.path->shortest != PathPattern::Shortest::kNo)
+        return follow_shortest(walk, step, node, wanted);
+    return pattern.hops ? follow_many(walk, step, node, wanted)
+                        : follow_one(walk, step, node, wanted);
+}
+
+bool Matcher::is_used(const RelationshipPtr& relationship) const {
+    return std::ranges::find(used_, relationship.get()) != used_.end();
+}
+
+bool Matcher::fits(const Wanted& wanted, const NodePtr& from,
+                   const RelationshipPtr& relationship) const {
+    const bool is_out = relationship->from->id == from->id;
+    const bool is_in = relationship->to->id == from->id;
+    if (wanted.hop.direction == Direction::kRight && !is_out) return false;
+    if (wanted.hop.direction == Direction::kLeft && !is_in) return false;
+    const auto& types = wanted.pattern.types;
+    if (!types.empty() && std::ranges::find(types, relationship->type) == types.end()) return false;
+    return !relationship->is_deleted && has_properties(relationship->properties, wanted.properties);
+}
+
+Result<bool> Matcher::follow_one(Walk& walk, std::size_t step, const NodePtr& node,
+                                 const Wanted& wanted) {
+    DLOG_TRY_ASSIGN(const auto relationships, graph_.relationships_of(*node, wanted.hop));
+    for (const RelationshipPtr& each : relationships) {
+        DLOG_TRY(spend());
+        if (!fits(wanted, node, each) || is_used(each)) continue;
+        used_.push_back(each.get());
+        auto goes_on = arrive(walk, step, {each}, other_end(*each, *node));
+        used_.pop_back();
+        if (!goes_on || !*goes_on) return goes_on;
+    }
+    return true;
+}
+
+/// Binds the relationships, and goes on with the node to which they lead.
+Result<bool> Matcher::arrive(Walk& walk, std::size_t step, std::vector<RelationshipPtr> way,
+                             const NodePtr& node) {
+    const std::size_t index = walk.relationship_index(step);
+    const RelationshipPattern& pattern = walk.path->relationships[index];
+    Value value = pattern.hops ? Value(as_list(way, walk.is_reversed)) : Value(way.front());
+    const Value* const known = bound(pattern.variable);
+    if (known != nullptr && order(*known, value) != 0) return true;
+    const bool is_new = known == nullptr;
+    walk.found[index] = std::move(way);
+    if (is_new) bind(pattern.variable, std::move(value));
+    auto goes_on = visit(walk, step + 1, node);
+    if (is_new) unbind();
+    return goes_on;
+}
+
+/// All ways of different relationships, depth first. The stack is its own, since ways are long.
+Result<bool> Matcher::follow_many(Walk& walk, std::size_t step, const NodePtr& node,
+                                  const Wanted& wanted) {
+    struct Place {
+        NodePtr node;
+        std::vector<RelationshipPtr> relationships = {};
+        std::size_t next = 0;
+    };
+    const Hops& hops = *wanted.pattern.hops;
+    if (hops.least == 0) {
+        DLOG_TRY_ASSIGN(const bool goes_on, arrive(walk, step, {}, node));
+        if (!goes_on) return false;
+    }
+    std::vector<RelationshipPtr> way;
+    std::vector<Place> places;
+    const std::size_t used_before = used_.size();
+    const auto enter = [&](const NodePtr& next) -> Result<void> {
+        Place place{.node = next};
+        // If the way can go no further, nothing behind the node needs to be loaded.
+        if (!hops.most || static_cast<std::int64_t>(way.size()) < *hops.most) {
+            DLOG_TRY_ASSIGN(place.relationships, graph_.relationships_of(*next, wanted.hop));
+        }
+        places.push_back(std::move(place));
+        return {};
+    };
+    DLOG_TRY(enter(node));
+    while (!places.empty()) {
+        Place& at = places.back();
+        if (at.next == at.relationships.size()) {
+            places.pop_back();
+            if (!way.empty()) way.pop_back();
+            if (used_.size() > used_before) used_.pop_back();
+            continue;
+        }
+        const RelationshipPtr& each = at.relationships[at.next++];
+        DLOG_TRY(spend());
+        if (!fits(wanted, at.node, each) || is_used(each)) continue;
+        const NodePtr to = other_end(*each, *at.node);
+        way.push_back(each);
+        used_.push_back(each.get());
+        if (static_cast<std::int64_t>(way.size()) >= hops.least) {
+            DLOG_TRY(spend(way.size()));  // since all of it is copied
+            DLOG_TRY_ASSIGN(const bool goes_on, arrive(walk, step, way, to));
+            if (!goes_on) {
+                used_.resize(used_before);
+                return false;
+            }
+        }
+        DLOG_TRY(enter(to));
+    }
+    return true;
+}
+
+Result<bool> Matcher::follow_shortest(Walk& walk, std::size_t step, const NodePtr& node,
+                                      const Wanted& wanted) {
+    const bool finds_all = walk.path->shortest == PathPattern::Shortest::kAll;
+    DLOG_TRY_ASSIGN(const auto areas, find_areas(walk.path->nodes[walk.node_index(step + 1)], node,
+                                                 wanted, finds_all));
+    if (!areas) return search(walk, step, node, wanted, nullptr);
+    for (const Area& area : *areas) {
+        DLOG_TRY_ASSIGN(const bool goes_on, search(walk, step, node, wanted, &area));
+        if (!goes_on) return false;
+    }
+    return true;
+}
+
+/// If few nodes can be at the end, the graph finds the ways to them by ids, and little else is
+/// loaded. The nearest ends come first.
+Result<std::optional<std::vector<Matcher::Area>>> Matcher::find_areas(const NodePattern& end,
+                                                                      const NodePtr& node,
+                                                                      const Wanted& wanted,
+                                                                      bool finds_all) {
+    if (!graph_.knows_ways() || !wanted.properties.empty()) return std::nullopt;
+    DLOG_TRY_ASSIGN(const auto ends, find_ends(end));
+    if (!ends) return std::nullopt;
+    WayQuery query{.from = node->id,
+                   .direction = wanted.hop.direction,
+                   .types = wanted.pattern.types,
+                   .most = wanted.hops().most.value_or(INT64_MAX),
+                   .finds_all = finds_all};
+    for (const Relationship* const each : used_) query.without.push_back(each->id);
+    std::vector<Area> areas;
+    for (const std::int64_t id : *ends) {
+        query.to = id;
+        query.steps_most = static_cast<std::size_t>(std::max<std::int64_t>(steps_left_, 0));
+        DLOG_TRY_ASSIGN(const auto ways, graph_.find_ways(query));
+        if (!ways) return std::nullopt;
+        DLOG_TRY(spend(ways->steps));
+        if (ways->length == 0) continue;
+        Area& area = areas.emplace_back(Area{.end = id, .length = ways->length});
+        for (const std::int64_t each : ways->relationships) {
+            const RelationshipPtr& relationship = graph_.relationship(each);
+            area.relationships[relationship->from->id].push_back(relationship);
+            area.relationships[relationship->to->id].push_back(relationship);
+        }
+    }
+    std::ranges::sort(areas, {}, [](const Area& area) { return std::pair(area.length, area.end); });
+    return areas;
+}
+
+/// The nodes that may be at the end of a path, if they are few, and known before the path is.
+Result<std::optional<std::vector<std::int64_t>>> Matcher::find_ends(const NodePattern& end) {
+    std::vector<std::int64_t> ends;
+    if (const Value* const known = bound(end.variable)) {
+        if (known->kind() == Kind::kNode) ends.push_back(known->node()->id);
+        return ends;
+    }
+    // This fails if the properties use a variable of the path that has no value yet.
+    const auto wanted = wanted_properties(end.properties);
+    if (!wanted || (*wanted && (*wanted)->empty())) return std::nullopt;
+    if (!*wanted) return ends;
+    DLOG_TRY(find_nodes(end, **wanted, [&](const NodePtr& node) -> Result<bool> {
+        ends.push_back(node->id);
+        return ends.size() <= kEndsMost;
+    }));
+    if (ends.size() > kEndsMost) return std::nullopt;
+    return ends;
+}
+
+/// Breadth first, within the area if there is one.
+Result<bool> Matcher::search(Walk& walk, std::size_t step, const NodePtr& node,
+                             const Wanted& wanted, const Area* area) {
+    const Hops hops = wanted.hops();
+    const bool finds_all = walk.path->shortest == PathPattern::Shortest::kAll;
+    // If the other end is known, ways to other nodes are of no use.
+    std::optional<std::int64_t> only;
+    if (area != nullptr) {
+        only = area->end;
+    } else if (const Value* const end =
+                   bound(walk.path->nodes[walk.node_index(step + 1)].variable)) {
+        if (end->kind() != Kind::kNode) return true;
+        only = end->node()->id;
+    }
+    AllReached all;
+    std::vector<std::int64_t> border = {node->id};
+    all[node->id] = {.node = node};
+    for (std::size_t distance = 1; !border.empty(); ++distance) {
+        if (hops.most && static_cast<std::int64_t>(distance) > *hops.most) break;
+        std::vector<std::int64_t> next;
+        for (const std::int64_t id : border) {
+            const NodePtr from = all.at(id).node;
+            std::vector<RelationshipPtr> relationships;
+            if (area != nullptr) {
+                relationships = area->relationships.at(id);
+            } else {
+                DLOG_TRY_ASSIGN(relationships, graph_.relationships_of(*from, wanted.hop));
+            }
+            for (const RelationshipPtr& each : relationships) {
+                DLOG_TRY(spend());
+                if (!fits(wanted, from, each) || is_used(each)) continue;
+                const NodePtr& to = other_end(*each, *from);
+                const auto [place, is_new] = all.try_emplace(to->id);
+                Reached& reached = place->second;
+                if (is_new) {
+                    reached = {.node = to, .distance = distance};
+                    next.push_back(to->id);
+                }
+                if (reached.distance == distance && (is_new || finds_all))
+                    reached.ways.push_back({each, from});
+            }
+        }
+        // The nearest ends come first.
+        for (const std::int64_t id : next) {
+            if (static_cast<std::int64_t>(distance) < hops.least) break;
+            if (only && *only != id) continue;
+            const Reached& end = all.at(id);
+            const auto use = [&](std::vector<RelationshipPtr> way) -> Result<bool> {
+                DLOG_TRY(spend(way.size()));
+                return arrive(walk, step, std::move(way), end.node);
+            };
+            DLOG_TRY_ASSIGN(const bool goes_on, each_way(all, end, use));
+            if (!goes_on) return false;
+            if (only) return true;
+        }
+        border = std::move(next);
+    }
+    return true;
+}
+
+Result<bool> Matcher::end(const Walk& walk) {
+    const auto index = static_cast<std::size_t>(walk.path - match_->paths.data());
+    if (walk.path->variable.empty()) return find_path(index + 1);
+    Path path;
+    path.nodes.push_back(bound(walk.path->nodes.front().variable)->node());
+    for (const auto& found : walk.found) {
+        std::vector<RelationshipPtr> way = found;
+        if (walk.is_reversed) std::ranges::reverse(way);
+        for (RelationshipPtr& each : way) {
+            path.nodes.push_back(other_end(*each, *path.nodes.back()));
+            path.relationships.push_back(std::move(each));
+        }
+    }
+    bind(walk.path->variable, Value(std::move(path)));
+    auto goes_on = find_path(index + 1);
+    unbind();
+    return goes_on;
+}
+
+}  // namespace dlog::cypher

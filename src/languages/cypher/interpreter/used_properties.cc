@@ -1,0 +1,139 @@
+#include "cypher/interpreter/used_properties.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/assert.h"
+
+namespace dlog::cypher {
+
+namespace {
+
+/// The parts that an expression looks at if its operands are elements. Nothing if it may pass the
+/// elements on.
+std::optional<Parts> parts_read_by(const Expression& expression) {
+    const std::string& name = expression.name;
+    switch (expression.form) {
+        case Form::kProperty:
+            return Parts{.properties = true};
+        case Form::kHasLabels:
+            return Parts{.labels = true};
+        case Form::kOperator:
+            if (expression.op == Operator::kEqual || expression.op == Operator::kNotEqual ||
+                expression.op == Operator::kIsNull || expression.op == Operator::kIsNotNull)
+                return Parts();
+            return std::nullopt;
+        case Form::kCall:
+            if (name == "labels") return Parts{.labels = true};
+            if (name == "keys" || name == "properties") return Parts{.properties = true};
+            if (name == "count" || name == "id" || name == "length" || name == "size" ||
+                name == "type")
+                return Parts();
+            return std::nullopt;
+        default:
+            return std::nullopt;
+    }
+}
+
+/// Visits a query that only reads.
+class NeedsGatherer {
+  public:
+    void add(const Query& query) {
+        for (const Part& part : query.parts)
+            for (const Clause& clause : part) add(clause);
+    }
+
+    /// Returns the parts that the query reads, by variable. Returns nothing if the query can also
+    /// reach an element in another way, such as through a path.
+    std::optional<std::map<std::string, Parts>> take() && {
+        // A path that is passed on has its elements in it, and a relationship its ends.
+        const auto is_passed_on = [&](const std::string& name) { return passed_.contains(name); };
+        if (has_empty_hop_ || std::ranges::any_of(with_nodes_, is_passed_on)) return std::nullopt;
+        for (const std::string& name : passed_) need(name, kAllParts);
+        return std::move(parts_);
+    }
+
+  private:
+    void need(const std::string& variable, Parts more) {
+        Parts& parts = parts_[variable];
+        parts = parts.with(more);
+    }
+
+    void add(const Clause& clause) {
+        if (const auto* const match = std::get_if<Match>(&clause.what)) {
+            for (const PathPattern& path : match->paths) add(path);
+            return add(match->where);
+        }
+        if (const auto* const unwind = std::get_if<Unwind>(&clause.what)) return add(unwind->list);
+        if (const auto* const call = std::get_if<Call>(&clause.what)) return add(*call->query);
+        DLOG_ASSERT(std::holds_alternative<Projection>(clause.what), clause.at);
+        add(std::get<Projection>(clause.what));
+    }
+
+    void add(const PathPattern& path) {
+        with_nodes_.insert(path.variable);
+        for (const NodePattern& node : path.nodes) {
+            need(node.variable,
+                 {.labels = !node.labels.empty(), .properties = node.properties != nullptr});
+            add(node.properties);
+        }
+        for (const RelationshipPattern& each : path.relationships) {
+            with_nodes_.insert(each.variable);
+            need(each.variable, {.properties = each.properties != nullptr});
+            add(each.properties);
+            has_empty_hop_ = has_empty_hop_ || (each.hops && each.hops->least == 0);
+        }
+    }
+
+    void add(const Projection& projection) {
+        for (const Item& item : projection.items) {
+            const bool is_kept =
+                item.value->form == Form::kVariable && item.value->name == item.name;
+            if (projection.is_return || !is_kept) add(item.value);
+        }
+        for (const Item& item : projection.groups) add(item.value);
+        for (const Item& item : projection.aggregates) add(item.value);
+        for (const SortKey& key : projection.order) add(key.value);
+        add(projection.where);
+    }
+
+    void add(const ExpressionPtr& expression) {
+        if (!expression) return;
+        if (expression->form == Form::kVariable) passed_.insert(expression->name);
+        if (expression->subquery) add(*expression->subquery);
+        const std::optional<Parts> read = parts_read_by(*expression);
+        for (const ExpressionPtr& part : expression->parts) {
+            if (read && part && part->form == Form::kVariable)
+                need(part->name, *read);
+            else
+                add(part);
+        }
+    }
+
+    std::map<std::string, Parts> parts_;
+    /// The variables whose values go elsewhere.
+    std::set<std::string> passed_;
+    /// The variables of paths and relationships.
+    std::set<std::string> with_nodes_;
+    /// `*0..` gives a node a second variable, and no hop reads it for that one.
+    bool has_empty_hop_ = false;
+};
+
+}  // namespace
+
+Needs::Needs(const Query& query) {
+    // An element that changes is written whole, and so are the ends of a new relationship.
+    if (query.is_writing()) return;
+    NeedsGatherer gatherer;
+    gatherer.add(query);
+    by_variable_ = std::move(gatherer).take();
+}
+
+Parts Needs::of(const std::string& variable) const {
+    if (!by_variable_) return kAllParts;
+    const auto found = by_variable_->find(variable);
+    return found == by_variable_->end() ? kAllParts : found->second;
+}
+
+}  // namespace dlog::cypher

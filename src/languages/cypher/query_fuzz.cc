@@ -1,0 +1,25 @@
+// Reads, binds and translates any bytes as a query. An error must name a place within them. Queries
+// do not run here, since a short one may use up its millions of rows.
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <string_view>
+
+#include "cypher/binder/binder.h"
+#include "cypher/parser/parser.h"
+#include "cypher/translator/translator.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+    using namespace dlog::cypher;
+    const std::string_view text(reinterpret_cast<const char*>(data), size);
+    auto query = parse(text);
+    if (!query && (query.error().at > size || query.error().message.empty())) std::abort();
+    if (!query) return 0;
+    const Map parameters;
+    const Environment environment{.parameters = &parameters};
+    const auto bound = bind(*std::move(query), environment);
+    if (!bound && bound.error().message.empty()) std::abort();
+    if (!bound) return 0;
+    (void)translate(*bound, stored_graph("graph"), environment);
+    return 0;
+}

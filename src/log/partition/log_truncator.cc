@@ -1,0 +1,172 @@
+#include "partition/log_truncator.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "partition/log_cleaner.h"
+#include "partition/log_writer.h"
+#include "partition/partition_state.h"
+#include "partition/segment_reader.h"
+#include "partition/services.h"
+#include "port/clock.h"
+#include "storage/checkpoint.h"
+#include "storage/truncation_scan.h"
+#include "storage/log.h"
+
+namespace dlog::partition {
+
+using port::DiskError;
+using port::Task;
+
+LogCutter::LogCutter(PartitionState& state, LogWriter& writer, SegmentReader& segments,
+                     LogCleaner& cleaner)
+    : state_(state),
+      services_(state.services),
+      log_(*state.log),
+      writer_(writer),
+      segments_(segments),
+      cleaner_(cleaner) {}
+
+Task<Result<void>> LogCutter::truncate_to(Offset end) {
+    if (state_.is_closed) co_return unexpected(Error::kClosed);
+    const PartitionState::Work work = state_.begin_work();
+    co_await writer_.take_over();
+    const Result<void> done = co_await cut_off(end);
+    writer_.hand_back();
+    co_return done;
+}
+
+Task<Result<void>> LogCutter::reset_to(Offset start) {
+    if (state_.is_closed) co_return unexpected(Error::kClosed);
+    const PartitionState::Work work = state_.begin_work();
+    co_await cleaner_.suspend();
+    co_await writer_.take_over();
+    const Result<void> done = co_await begin_anew(start);
+    writer_.hand_back();
+    cleaner_.resume();
+    co_return done;
+}
+
+Task<Result<void>> LogCutter::cut_off(Offset end) {
+    DLOG_ASSERT(end >= state_.high_watermark || state_.config().write_caching, end,
+                state_.high_watermark);
+    if (end < log_.log_start_offset() || end > log_.log_end_offset()) {
+        co_return unexpected(Error::kOffsetOutOfRange);
+    }
+    state_.high_watermark = std::min(state_.high_watermark, end);
+    if (end < log_.log_end_offset()) {
+        DLOG_CO_TRY(co_await store(end));
+        DLOG_CO_TRY_ASSIGN(storage::LogCut cut, co_await find_cut(end));
+        const std::size_t held_before = log_.tail_bytes_held();
+        services_.indexes.erase(
+            state_.folder.file_path(cut.active.base_offset, storage::FileKind::kLog));
+        const storage::LostRange lost = log_.truncate(std::move(cut));
+        services_.tail_bytes_held -= held_before - log_.tail_bytes_held();
+        lose_history(lost);
+    }
+    co_return co_await make_cuts_last();
+}
+
+Task<Result<void>> LogCutter::begin_anew(Offset start) {
+    DLOG_ASSERT(start >= state_.high_watermark || state_.config().write_caching, start,
+                state_.high_watermark);
+    if (start < log_.log_start_offset() || start > storage::kOffsetMax) {
+        co_return unexpected(Error::kOffsetOutOfRange);
+    }
+    // A file of the name that the first segment will have would be taken for it after a crash. Its
+    // records are not needed: the leader's records there are others, and committed.
+    const auto& segments = log_.segments();
+    const auto same = std::ranges::find(segments, start, &storage::Segment::base_offset);
+    if (same != segments.end() && !same->is_empty()) DLOG_CO_TRY(co_await cut_off(start));
+
+    const auto swapping = log_.swapping();
+    const std::size_t held_before = log_.tail_bytes_held();
+    const storage::LostRange lost = log_.reset(start);
+    services_.tail_bytes_held -= held_before - log_.tail_bytes_held();
+    state_.folder.read_by_names();
+    state_.high_watermark = start;
+    lose_history(lost);
+    DLOG_CO_TRY(co_await make_cuts_last());
+    if (swapping) {
+        co_await state_.folder.remove_rewritten({swapping->base_offset, swapping->end_offset});
+    }
+    co_return {};
+}
+
+/// Brings everything to the files and what is before `end` to stable storage.
+Task<Result<void>> LogCutter::store(Offset end) {
+    while (log_.has_unwritten()) {
+        const auto written = co_await writer_.write_pending();
+        if (!written) co_return unexpected(error_of(written.error()));
+    }
+    while (log_.persisted_offset() < end) {
+        if (log_.written_offset() < end) co_return unexpected(Error::kStorageFailed);
+        writer_.start_syncing();
+        co_await state_.progress.wait();
+        if (state_.is_closed) co_return unexpected(Error::kClosed);
+    }
+    co_return {};
+}
+
+Task<Result<storage::LogCut>> LogCutter::find_cut(Offset end) {
+    while (true) {
+        const std::uint64_t replacements = log_.replacements();
+        const auto file = co_await state_.folder.read_checkpoint();
+        std::optional<storage::LogImage> checkpoint;
+        // While files are swapped it may speak of those that were.
+        if (file && *file && !log_.swapping()) {
+            auto decoded = storage::decode_checkpoint((*file)->view());
+            if (decoded) checkpoint = *std::move(decoded);
+        }
+        storage::CutScan scan(log_.segments(), checkpoint ? &*checkpoint : nullptr, end,
+                              state_.config(), services_.ports.clock.wall_now());
+        while (const auto need = scan.need()) {
+            const auto bytes = co_await state_.folder.read_segment(need->segment, need->position,
+                                                                   need->size_bytes);
+            if (state_.is_closed) co_return unexpected(Error::kClosed);
+            if (log_.replacements() != replacements) break;
+            if (bytes) {
+                scan.feed(bytes->view());
+            } else {
+                scan.feed_unreadable(bytes.error() == DiskError::kNotFound
+                                         ? storage::DamageReason::kMissingFile
+                                         : storage::DamageReason::kUnreadable);
+            }
+        }
+        if (log_.replacements() != replacements) continue;
+        if (!scan.damage()) co_return scan.finish();
+        segments_.report(*scan.damage());
+        co_return unexpected(Error::kCorrupt);
+    }
+}
+
+void LogCutter::lose_history(const storage::LostRange& lost) {
+    is_cutting_ = true;
+    state_.lost_appends.note(log_.generation(), lost.begin_offset, Error::kNotLeader);
+    services_.ports.log.info("the end of a log is cut off: the leader's goes on otherwise",
+                             {{"folder", state_.folder.path()},
+                              {"from_offset", lost.begin_offset},
+                              {"to_offset", lost.end_offset}});
+    state_.notify_readers();
+}
+
+/// Brings the cuts to stable storage.
+Task<Result<void>> LogCutter::make_cuts_last() {
+    while (log_.has_unwritten()) {
+        const auto written = co_await writer_.write_pending();
+        if (!written) co_return unexpected(error_of(written.error()));
+    }
+    // Names that are gone count too: of those the folder knows whether they are synced.
+    const storage::SyncTarget target = log_.cut_target();
+    const auto synced = co_await state_.folder.sync(target.segments);
+    if (!synced) co_return unexpected(error_of(synced.error()));
+    log_.persisted(target);
+    is_cutting_ = false;
+    co_return {};
+}
+
+}  // namespace dlog::partition

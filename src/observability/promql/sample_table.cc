@@ -1,0 +1,184 @@
+#include "promql/sample_table.h"
+
+#include <algorithm>
+#include <cmath>
+#include <unordered_map>
+
+#include "api/sql_text.h"
+#include "api/times.h"
+#include "base/joined.h"
+#include "base/result.h"
+
+namespace dlog::promql {
+namespace {
+
+// Anybody may have made the topic with other types. The casts in our statements decide how values
+// lie in memory.
+constexpr std::string_view kSeriesColumns = "name::TEXT, labels::TEXT";
+/// Other rows have only exemplars.
+constexpr std::string_view kIsSample = "(value IS NOT NULL OR is_stale)";
+
+/// Longer lists cost a statement more than they save.
+constexpr std::size_t kListedNamesMax = 500;
+constexpr std::size_t kListedValuesMax = 8;
+constexpr std::size_t kLabelConditionsMax = 8;
+/// For the texts of the series that one statement has met.
+constexpr std::size_t kKnownBytesMax = 16 << 20;
+
+std::string statement(std::string_view columns, std::string_view condition) {
+    return "SELECT " + std::string(columns) + " FROM " + std::string(kSampleTopic) + " WHERE " +
+           std::string(condition);
+}
+
+std::string time_condition(std::int64_t first_ms, std::int64_t last_ms) {
+    const auto us_of = [](std::int64_t ms) {
+        return std::clamp(ms, api::kEarliestUs / 1000, api::kLatestUs / 1000) * 1000;
+    };
+    return api::time_condition(us_of(first_ms), us_of(last_ms) + 999);
+}
+
+/// No writer of JSON escapes any of its characters.
+bool is_plain(std::string_view value) {
+    constexpr std::string_view kPlain =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/ ";
+    return !value.empty() && value.find_first_not_of(kPlain) == std::string_view::npos;
+}
+
+/// Searches the text of `labels` for values, which is much cheaper than to parse it.
+std::string label_conditions(const Filter& filter) {
+    const auto search = [](const std::string& value) {
+        return "contains(labels::TEXT, " + api::text_literal('"' + value + '"') + ')';
+    };
+    std::string all;
+    std::size_t count = 0;
+    for (const LabelTest& test : filter.tests()) {
+        const std::vector<std::string>* values = test.values();
+        if (test.name() == kNameLabel || values == nullptr || values->size() > kListedValuesMax ||
+            !std::ranges::all_of(*values, is_plain) || ++count > kLabelConditionsMax)
+            continue;
+        all += " AND (" + joined(*values, " OR ", search) + ')';
+    }
+    return all;
+}
+
+template <class Names>
+std::string name_condition(const Names& names) {
+    if (names.empty()) return " AND false";
+    if (names.size() > kListedNamesMax) return "";
+    return " AND name IN (" + joined(names, ", ", api::text_literal) + ')';
+}
+
+Point point_at(const contract::Chunk& chunk, std::size_t row) {
+    const auto us = api::number_at<std::int64_t>(chunk, 2, row);
+    const std::int64_t ms = us / 1000 - (us % 1000 < 0 ? 1 : 0);
+    if (api::number_at<bool>(chunk, 4, row)) return {ms, kAbsent};
+    const auto value = api::number_at<double>(chunk, 3, row);
+    return {ms, std::isnan(value) ? std::nan("") : value};
+}
+
+}  // namespace
+
+std::optional<Labels> labels_of(std::string_view name, std::string_view json) {
+    if (name.empty()) return std::nullopt;
+    return Labels::from_json(name, json.empty() ? "{}" : json);
+}
+
+Result<std::string> SampleTable::condition(const Selection& selection) {
+    const Filter& filter = selection.filter;
+    std::string all = time_condition(selection.first_ms, selection.last_ms);
+    if (const std::vector<std::string>* listed = filter.names()) {
+        all += name_condition(*listed);
+    } else if (std::ranges::count(filter.tests(), kNameLabel, &LabelTest::name) > 0) {
+        // To read the names first is cheap, and saves the rows of all other metrics.
+        DLOG_TRY_ASSIGN(const std::set<std::string> found, names(selection));
+        all += name_condition(found);
+    }
+    if (selection.step_ms > 0) {
+        all += " AND (" + std::to_string(selection.window_end_ms) +
+               " - epoch_ms(\"timestamp\")) % " + std::to_string(selection.step_ms) + " < " +
+               std::to_string(selection.window_ms);
+    }
+    return all + label_conditions(filter);
+}
+
+Result<std::set<std::string>> SampleTable::names(const Selection& selection) {
+    std::set<std::string> found;
+    const auto take = [&](const contract::Chunk& chunk) -> Result<void> {
+        for (std::size_t row = 0; row < chunk.row_count; ++row) {
+            const std::string_view name = api::text_at(chunk, 0, row);
+            if (!name.empty() && selection.filter.passes_name(name)) found.emplace(name);
+        }
+        if (found.size() > kSeriesMax) return std::unexpected(too_many_series());
+        return {};
+    };
+    const std::string times = time_condition(selection.first_ms, selection.last_ms);
+    DLOG_TRY(api::read_rows(source_, statement("DISTINCT name::TEXT", times), take));
+    return found;
+}
+
+Result<void> SampleTable::read(const std::string& condition, const TakeSample& take) {
+    const std::string columns = std::string(kSeriesColumns) +
+                                ", \"timestamp\"::TIMESTAMPTZ, value::FLOAT8, is_stale::BOOLEAN";
+    const auto take_rows = [&](const contract::Chunk& chunk) -> Result<void> {
+        for (std::size_t row = 0; row < chunk.row_count; ++row) {
+            const Point point = point_at(chunk, row);
+            if (chunk.columns[3].is_null_at(row) && !is_absent(point.value)) continue;
+            DLOG_TRY(take({api::text_at(chunk, 0, row), api::text_at(chunk, 1, row), point}));
+        }
+        return {};
+    };
+    return api::read_rows(source_, statement(columns, condition), take_rows);
+}
+
+Result<std::size_t> SampleTable::select(const Selection& selection, SeriesSet& into) {
+    DLOG_TRY_ASSIGN(const std::string where, condition(selection));
+    std::unordered_map<std::string, Series*> known;  // null for a series that does not match
+    std::size_t known_bytes = 0;
+    std::size_t count = 0;
+    std::string key;
+    const auto take = [&](const SampleRow& row) -> Result<void> {
+        if (known_bytes > kKnownBytesMax) {
+            known.clear();
+            known_bytes = 0;
+        }
+        row.write_key(key);
+        const auto [found, is_new] = known.try_emplace(key);
+        if (is_new) {
+            known_bytes += key.size() + sizeof *found;
+            DLOG_TRY(api::check_cancelled(source_));
+            const std::optional<Labels> labels = labels_of(row.name, row.labels);
+            if (!labels || !selection.filter.passes(*labels)) return {};
+            DLOG_TRY_ASSIGN(found->second, into.find(*labels));
+        }
+        if (found->second == nullptr) return {};
+        ++count;
+        return into.add(*found->second, {&row.point, 1});
+    };
+    DLOG_TRY(read(where, take));
+    return count;
+}
+
+Result<void> SampleTable::each_series(const Selection& selection, const TakeLabels& take) {
+    DLOG_TRY_ASSIGN(const std::string where, condition(selection));
+    const auto take_rows = [&](const contract::Chunk& chunk) -> Result<void> {
+        for (std::size_t row = 0; row < chunk.row_count; ++row) {
+            DLOG_TRY(api::check_cancelled(source_));
+            const auto labels = labels_of(api::text_at(chunk, 0, row), api::text_at(chunk, 1, row));
+            if (labels && selection.filter.passes(*labels)) DLOG_TRY(take(*labels));
+        }
+        return {};
+    };
+    const std::string sql = statement("DISTINCT " + std::string(kSeriesColumns),
+                                      where + " AND " + std::string(kIsSample));
+    return api::read_rows(source_, sql, take_rows);
+}
+
+Result<void> SampleTable::read_offsets(std::int32_t partition, std::int64_t first, std::int64_t end,
+                                       std::int64_t first_ms, const TakeSample& take) {
+    return read("_partition = " + std::to_string(partition) +
+                    " AND _offset >= " + std::to_string(first) + " AND _offset < " +
+                    std::to_string(end) + " AND " + time_condition(first_ms, INT64_MAX),
+                take);
+}
+
+}  // namespace dlog::promql

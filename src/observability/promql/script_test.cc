@@ -1,0 +1,351 @@
+// Runs scripts in the language of Prometheus' promqltest: ours in testdata/, and Prometheus' own.
+// https://github.com/prometheus/prometheus/blob/main/promql/promqltest/README.md
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <map>
+#include <set>
+
+#include <string>
+#include <vector>
+
+#include "base/testing_files.h"
+#include "base/trim.h"
+#include "promql/evaluator.h"
+#include "promql/parser.h"
+#include "promql/testing_storage.h"
+#include "promql/text.h"
+
+namespace dlog::promql {
+namespace {
+
+const std::string kNative = "native histograms";
+
+std::string take_word(std::string_view& rest) {
+    const std::string word(rest.substr(0, rest.find_first_of(" \t")));
+    rest = trim(rest.substr(word.size()));
+    return word;
+}
+
+std::int64_t ms_of(std::string_view text) {
+    if (const auto seconds = parse_value(text)) return std::llround(*seconds * 1000);
+    if (text.starts_with('-')) return -ms_of(text.substr(1));
+    return parse_duration(text).value();
+}
+
+/// Takes `name{a="b"}` off a line. Returns nothing if it is no series.
+std::optional<Labels> take_labels(std::string_view& rest) {
+    std::size_t end = std::min(rest.find_first_of("{@ \t"), rest.size());
+    const std::string_view after_name = trim(rest.substr(end));
+    if (after_name.starts_with('{') && !after_name.starts_with("{{")) {
+        for (bool is_quoted = false; is_quoted || rest.at(end) != '}'; ++end) {
+            if (rest.at(end) == '"') is_quoted = !is_quoted;
+            if (rest[end] == '\\') ++end;
+        }
+        ++end;
+    }
+    const auto matchers = parse_selector(rest.substr(0, end));
+    rest = trim(rest.substr(end));
+    if (!matchers) return std::nullopt;
+    std::vector<Label> labels;
+    for (const Matcher& matcher : *matchers) labels.push_back({matcher.name, matcher.value});
+    return Labels(labels);
+}
+
+/// Reads "1 _ 2+3x4 stale". The times of native histograms go to `native`.
+std::vector<Point> points_of(std::string_view written, Grid grid, std::vector<Point>& native) {
+    std::string text(written);
+    for (std::size_t open = text.find("{{"); open != std::string::npos; open = text.find("{{"))
+        text.replace(open, text.find("}}", open) + 2 - open, "H");
+    std::vector<Point> points;
+    std::size_t step = 0;
+    for (std::string_view rest = text; !rest.empty() && rest[0] != '#';) {
+        std::string word = take_word(rest);
+        std::size_t count = 1;
+        if (const std::size_t x = word.rfind('x'); x != std::string::npos) {
+            count = std::stoul(word.substr(x + 1)) + (word[0] == '_' ? 0 : 1);
+            word.resize(x);
+        }
+        char* end = nullptr;
+        double value = word == "stale" ? kAbsent : std::strtod(word.c_str(), &end);
+        const double increment = end == nullptr ? 0 : std::strtod(end, nullptr);
+        for (; count > 0; --count, ++step) {
+            if (word[0] != '_')
+                (word[0] == 'H' ? native : points).push_back({grid.at(step), value});
+            if (increment != 0) value += increment;
+        }
+    }
+    return points;
+}
+
+/// Notes when a query reads a series that needs what we do not have.
+class ScriptStorage final : public TestingStorage {
+  public:
+    struct Missing {
+        Labels labels;
+        std::vector<Point> points;
+        std::string reason;
+    };
+    std::vector<Missing> missing;
+    std::string lacks;
+
+    Result<void> select(const Selection& wanted, SeriesSet& into) override {
+        for (const Missing& one : missing) {
+            if (wanted.filter.passes(one.labels) &&
+                !points_between(one.points, wanted.first_ms, wanted.last_ms).empty())
+                lacks = one.reason;
+        }
+        return TestingStorage::select(wanted, into);
+    }
+
+    void load(std::span<const std::string> lines, std::int64_t step_ms, bool adds_native) {
+        // A later line of a command replaces an earlier one of the same series.
+        std::map<Labels, std::vector<Point>> loaded;
+        for (const std::string& line : lines) read(line, step_ms, adds_native, loaded);
+        for (const auto& [labels, points] : loaded)
+            series[labels].insert(series[labels].end(), points.begin(), points.end());
+    }
+
+  private:
+    void read(std::string_view line, std::int64_t step_ms, bool adds_native,
+              std::map<Labels, std::vector<Point>>& loaded) {
+        const std::optional<Labels> labels = take_labels(line);
+        if (!labels) return;  // A case that needs it fails.
+        if (line.starts_with("@st")) {
+            has_start_times_.insert(*labels);
+            return;
+        }
+        std::vector<Point> native;
+        const std::vector<Point> points = points_of(line, {0, step_ms}, native);
+        loaded[*labels] = points;
+        if (has_start_times_.erase(*labels) > 0)
+            missing.push_back({*labels, points, "feature flag: start timestamps"});
+        missing.push_back({*labels, native, kNative});
+        const std::string_view name = labels->get(kNameLabel);
+        if (adds_native && name.ends_with("_bucket")) {
+            const Labels whole = labels->with(kNameLabel, name.substr(0, name.rfind('_')));
+            missing.push_back({whole.with("le", ""), points, kNative});
+        }
+    }
+
+    std::set<Labels> has_start_times_;
+};
+
+struct Case {
+    Query query;
+    std::string text;
+    std::vector<Series> series;
+    bool has_native = false;
+    /// The lines that begin with "expect": the next word, and the rest.
+    std::multimap<std::string, std::string> expectations;
+};
+
+Case read_case(const std::vector<std::string>& lines) {
+    Case read;
+    std::string_view rest = lines[0];
+    const std::string command = take_word(rest);
+    if (command != "eval") read.expectations.emplace(command.substr(5), "");
+    const auto take_time = [](std::string_view& from) {
+        take_word(from);
+        return ms_of(take_word(from));
+    };
+    const bool is_instant = take_word(rest) == "instant";
+    if (!is_instant || rest.starts_with("at ")) read.query.start_ms = take_time(rest);
+    read.query.end_ms = is_instant ? read.query.start_ms : take_time(rest);
+    read.query.step_ms = is_instant ? 0 : take_time(rest);
+    read.text = rest;
+    Grid grid{read.query.start_ms, read.query.step_ms};
+    for (std::string_view line : std::span(lines).subspan(1)) {
+        if (line.starts_with("expect range vector ")) {
+            line = line.substr(line.find("from"));
+            grid.start_ms = take_time(line);
+            take_time(line);
+            grid.step_ms = take_time(line);
+        } else if (line.starts_with("expect ")) {
+            take_word(line);
+            const std::string kind = take_word(line);
+            read.expectations.emplace(kind, line);
+        } else {
+            const Labels labels =
+                parse_value(line) ? Labels() : take_labels(line).value_or(Labels());
+            std::vector<Point> native;
+            read.series.push_back({labels, points_of(line, grid, native)});
+            read.has_native = read.has_native || !native.empty();
+        }
+    }
+    return read;
+}
+
+bool fits(std::string_view expectation, const std::string& message) {
+    if (expectation.starts_with("msg:")) return trim(expectation.substr(4)) == message;
+    if (!expectation.starts_with("regex:")) return true;
+    return pattern::Search::make(trim(expectation.substr(6)), false)->find(message, 0, {});
+}
+
+/// Each expectation of the kind has its message, and each message its expectation.
+bool has_messages(const Case& wanted, const std::string& kind, const std::set<std::string>& got) {
+    if (wanted.expectations.contains("no_" + kind)) return got.empty();
+    std::set<std::string> expected;
+    const auto [first, end] = wanted.expectations.equal_range(kind);
+    for (auto one = first; one != end; ++one) {
+        const auto is_meant = [&](const std::string& text) { return fits(one->second, text); };
+        if (std::ranges::none_of(got, is_meant)) return false;
+        std::ranges::copy_if(got, std::inserter(expected, expected.end()), is_meant);
+    }
+    return first == end || expected == got;
+}
+
+/// With the tolerance of Prometheus' runner.
+bool is_near(const Point& a, const Point& b) {
+    if (a.ms != b.ms) return false;
+    if (a.value == b.value || (std::isnan(a.value) && std::isnan(b.value))) return true;
+    return std::fabs(a.value - b.value) < 2e-6 * (std::fabs(a.value) / 2 + std::fabs(b.value) / 2);
+}
+
+std::string difference(std::vector<Series> wanted, std::vector<Series> got, bool is_ordered) {
+    std::erase_if(wanted, [](const Series& series) { return series.points.empty(); });
+    std::erase_if(got, [](const Series& series) { return series.points.empty(); });
+    if (!is_ordered) std::ranges::sort(wanted, std::less(), &Series::labels);
+    if (!is_ordered) std::ranges::sort(got, std::less(), &Series::labels);
+    const auto is_same = [](const Series& a, const Series& b) {
+        return a.labels == b.labels && std::ranges::equal(a.points, b.points, is_near);
+    };
+    if (std::ranges::equal(wanted, got, is_same)) return "";
+    std::string text = "got";
+    for (const Series& series : got) {
+        text += "\n  " + series.labels.text();
+        for (const Point& point : series.points)
+            text += ' ' + value_text(point.value) + '@' + std::to_string(point.ms);
+    }
+    return text;
+}
+
+/// Like Prometheus' runner, this asks an instant query also as the middle step of a range query.
+std::string problem_in_range(const Case& wanted, const Expr& expr, ScriptStorage& storage) {
+    const std::int64_t ms = wanted.query.start_ms;
+    const auto answer = evaluate(expr, {wanted.text, ms - 60'000, ms + 60'000, 60'000}, storage);
+    if (!answer) return "as a range query: " + answer.error().message;
+    std::vector<Series> middle = answer->series;
+    for (Series& series : middle)
+        std::erase_if(series.points, [&](const Point& point) { return point.ms != ms; });
+    const std::string problem = difference(wanted.series, middle, false);
+    return problem.empty() ? "" : "as a range query: " + problem;
+}
+
+/// Returns what is wrong with the answer, or nothing.
+std::string problem_of(Case wanted, ScriptStorage& storage) {
+    wanted.query.text = wanted.text;
+    const auto expr = parse(wanted.text);
+    if (!expr && expr.error().contains("not enabled"))
+        storage.lacks = "feature flag: functions and fill";
+    if (!expr && expr.error().contains(kNative)) storage.lacks = kNative;
+    const Result<Answer> answer =
+        expr ? evaluate(*expr, wanted.query, storage) : execution_error(expr.error());
+    if (wanted.expectations.contains("fail")) {
+        if (answer) return "it did not fail";
+        return has_messages(wanted, "fail", {answer.error().message}) ? "" : answer.error().message;
+    }
+    if (!answer) return answer.error().message;
+    if (!has_messages(wanted, "warn", answer->notes.warnings)) return "other warnings";
+    if (!has_messages(wanted, "info", answer->notes.infos)) return "other infos";
+    if (const auto text = wanted.expectations.find("string"); text != wanted.expectations.end())
+        return parse(text->second)->text == answer->text ? "" : "got " + answer->text;
+    const std::string problem =
+        difference(wanted.series, answer->series, wanted.expectations.contains("ordered"));
+    const bool is_timeless =
+        std::ranges::none_of(std::array{"start()", "end()", "range()", "step()"},
+                             [&](const char* call) { return wanted.text.contains(call); });
+    if (!problem.empty() || answer->type == Type::kMatrix || !is_timeless) return problem;
+    // The steps beside it may read more, which does not change the middle one.
+    const std::string lacked = storage.lacks;
+    const std::string in_range = problem_in_range(wanted, *expr, storage);
+    storage.lacks = lacked;
+    return in_range;
+}
+
+/// Prometheus runs its scripts with all feature flags. These cases need one, and only their answers
+/// show it.
+std::string needed_flag(const std::string& place) {
+    if (place.starts_with("unquoted_utf8_names.test:")) return "feature flag: unquoted UTF-8 names";
+    static const std::set<std::string> kDelayedNameRemoval = {
+        "name_label_dropping.test:59",  "name_label_dropping.test:64",
+        "name_label_dropping.test:69",  "name_label_dropping.test:74",
+        "name_label_dropping.test:89",  "name_label_dropping.test:115",
+        "name_label_dropping.test:119", "name_label_dropping.test:123",
+    };
+    return kDelayedNameRemoval.contains(place) ? "feature flag: delayed name removal" : "";
+}
+
+using Counts = std::map<std::string, int>;
+
+void run_command(const std::vector<std::string>& lines, const std::string& place,
+                 ScriptStorage& storage, Counts& counts) {
+    std::string_view rest = lines[0];
+    const std::string command = take_word(rest);
+    if (command == "clear") {
+        storage = {};
+    } else if (command.starts_with("load")) {
+        storage.load(std::span(lines).subspan(1), ms_of(rest), command == "load_with_nhcb");
+    } else {
+        REQUIRE_MESSAGE(command.starts_with("eval"), place);
+        const Case wanted = read_case(lines);
+        storage.lacks = wanted.has_native ? kNative : "";
+        const std::string problem = problem_of(wanted, storage);
+        if (!problem.empty() && storage.lacks.empty()) storage.lacks = needed_flag(place);
+        if (!storage.lacks.empty()) {
+            ++counts["skipped, " + storage.lacks];
+            return;
+        }
+        ++counts[problem.empty() ? "passed" : "failed"];
+        if (!problem.empty()) FAIL_CHECK(place << ": " << lines[0] << ": " << problem);
+    }
+}
+
+/// A command ends at an empty line or a comment.
+Counts run_scripts(const std::filesystem::path& folder) {
+    Counts counts;
+    for (const auto& entry : std::filesystem::directory_iterator(folder)) {
+        if (entry.path().extension() != ".test") continue;
+        ScriptStorage storage;
+        std::ifstream file(entry.path());
+        std::vector<std::string> lines;
+        std::string line;
+        for (std::size_t number = 1; std::getline(file, line) || !lines.empty(); ++number) {
+            const std::string_view text = file ? trim(line) : "";
+            const bool is_gap = text.empty() || text[0] == '#';
+            if (!lines.empty() && (is_gap || lines[0] == "clear")) {
+                const std::string place =
+                    entry.path().filename().string() + ':' + std::to_string(number - lines.size());
+                run_command(lines, place, storage, counts);
+                lines.clear();
+            }
+            if (!is_gap) lines.emplace_back(text);
+        }
+    }
+    return counts;
+}
+
+TEST_CASE("our scripts pass") {
+    const Counts counts = run_scripts(source_path("src/observability/promql/testdata"));
+    CHECK(counts.size() == 1);
+    CHECK(counts.at("passed") > 50);
+}
+
+// tests/telemetry/promql_test.py gets the scripts, and checks the counts.
+TEST_CASE("Prometheus' scripts pass" * doctest::test_suite("full")) {
+    const char* const folder = std::getenv("DLOG_PROMQL_SCRIPTS");
+    REQUIRE_MESSAGE(folder != nullptr, "DLOG_PROMQL_SCRIPTS is not set");
+    const Counts counts = run_scripts(folder);
+    CHECK(counts.contains("passed"));
+    for (const auto& [outcome, count] : counts)
+        std::cout << "cases " << outcome << " = " << count << '\n';
+}
+
+}  // namespace
+}  // namespace dlog::promql

@@ -1,0 +1,406 @@
+// How clients of a node that asks for it sign in, and what becomes of those that do not.
+#include <doctest/doctest.h>
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/testing_node.h"
+#include "node/token_issuers.h"
+#include "port/clock.h"
+#include "protocol/messages/api_versions.h"
+#include "protocol/messages/create_delegation_token.h"
+#include "protocol/messages/describe_configs.h"
+#include "protocol/messages/describe_delegation_token.h"
+#include "protocol/messages/expire_delegation_token.h"
+#include "protocol/messages/metadata.h"
+#include "protocol/messages/sasl_authenticate.h"
+#include "protocol/messages/sasl_handshake.h"
+#include "protocol/messages/start_sql.h"
+#include "sasl/bearer.h"
+#include "sasl/plain.h"
+#include "sasl/scram.h"
+#include "sasl/testing_tokens.h"
+#include "supervisor/testing_service.h"
+#include "wire/testing_client.h"
+
+namespace dlog::broker {
+namespace {
+
+using port::Task;
+using protocol::ErrorCode;
+using testing::call;
+using testing::Cluster;
+using testing::Wire;
+
+const sasl::testing::Issuer& issuer() {
+    static const sasl::testing::Issuer kIssuer;
+    return kIssuer;
+}
+
+/// A node that lets in whom `issuer` names.
+node::NodeConfig asking_config(Duration session_max = {}) {
+    node::NodeConfig config;
+    config.listeners.front().protocol = protocol::SecurityProtocol::kSaslPlaintext;
+    config.sign_in = {.mechanisms = {sasl::Mechanism::kOauthBearer, sasl::Mechanism::kPlain},
+                      .session_max = session_max,
+                      .tokens = std::make_shared<node::TokenTrust>(sasl::TokenRules{})};
+    config.sign_in.tokens->replace(*sasl::KeySet::parse(issuer().key_set()));
+    return config;
+}
+
+std::string token_of(const std::string& user) {
+    return issuer().sign(R"({"sub":")" + user + R"(","exp":99999999999})");
+}
+
+Task<ErrorCode> greet(Wire& wire, std::string mechanism) {
+    const auto reply =
+        co_await call(wire, 1, protocol::SaslHandshakeRequest{.mechanism = std::move(mechanism)});
+    co_return reply.message.error_code;
+}
+
+struct SaslResult {
+    ErrorCode error = ErrorCode::kNone;
+    std::string text;
+    std::int64_t lifetime_ms = 0;
+};
+
+Task<SaslResult> say(Wire& wire, std::string message) {
+    protocol::SaslAuthenticateRequest request;
+    request.auth_bytes = as_bytes(message);
+    const auto reply = co_await call(wire, 2, request);
+    co_return SaslResult{.error = reply.message.error_code,
+                         .text = reply.message.error_message.value_or(
+                             std::string(as_text(reply.message.auth_bytes))),
+                         .lifetime_ms = reply.message.session_lifetime_ms};
+}
+
+Task<SaslResult> sign_in(Wire& wire, std::string user) {
+    const ErrorCode greeted = co_await greet(wire, "OAUTHBEARER");
+    if (greeted != ErrorCode::kNone) co_return SaslResult{.error = greeted};
+    co_return co_await say(wire, sasl::BearerClient(token_of(user)).begin());
+}
+
+/// Whether the node answers it; otherwise the connection has ended.
+Task<bool> is_metadata_served(Wire& wire) {
+    protocol::MetadataRequest request;
+    co_await testing::send(wire, 12, std::move(request));
+    const auto reply =
+        co_await testing::receive<protocol::MetadataResponse>(wire, 12, wire.correlation_id);
+    co_return reply.has_value();
+}
+
+TEST_CASE("a client is served once it has signed in, and not before") {
+    Cluster cluster(1, asking_config());
+    cluster.run([](Wire& wire) -> Task<void> {
+        const auto versions =
+            co_await call(wire, 3,
+                          protocol::ApiVersionsRequest{.client_software_name = "test",
+                                                       .client_software_version = "1"});
+        CHECK(versions.message.error_code == ErrorCode::kNone);
+        CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
+        CHECK(co_await is_metadata_served(wire));
+    });
+    cluster.run([](Wire& wire) -> Task<void> { CHECK_FALSE(co_await is_metadata_served(wire)); });
+    CHECK(cluster.metrics().contains("dlog_sign_ins_total 1\n"));
+    CHECK(cluster.metrics().contains("dlog_connections_not_signed_in_total 1\n"));
+    cluster.stop();
+}
+
+TEST_CASE("a sign-in that fails is answered in words and ends the connection") {
+    Cluster cluster(1, asking_config());
+    cluster.run([](Wire& wire) -> Task<void> {
+        CHECK(co_await greet(wire, "PLAIN") == ErrorCode::kNone);
+        const SaslResult answer = co_await say(wire, sasl::PlainClient("ann", "sesame").begin());
+        CHECK(answer.error == ErrorCode::kSaslAuthenticationFailed);
+        CHECK(answer.text == "The user name or the password is wrong.");
+        CHECK_FALSE(co_await is_metadata_served(wire));
+    });
+    cluster.run([](Wire& wire) -> Task<void> {
+        CHECK(co_await greet(wire, "GSSAPI") == ErrorCode::kUnsupportedSaslMechanism);
+    });
+    cluster.run([](Wire& wire) -> Task<void> {
+        CHECK((co_await say(wire, "")).error == ErrorCode::kIllegalSaslState);
+    });
+    cluster.stop();
+}
+
+TEST_CASE("a client that says nothing is not waited for") {
+    Cluster cluster(1, asking_config());
+    cluster.run([](Wire& wire) -> Task<void> {
+        const Instant began = wire.ports.clock.now();
+        std::uint8_t byte[1];
+        const auto count = co_await wire.connection->read(byte);
+        CHECK((!count || *count == 0));
+        CHECK((wire.ports.clock.now() - began).ms() / 1'000 == 10);
+    });
+    cluster.stop();
+}
+
+TEST_CASE("a client signs in again before its session ends, as the same user") {
+    Cluster cluster(1, asking_config(seconds(60)));
+    cluster.run([](Wire& wire) -> Task<void> {
+        CHECK((co_await sign_in(wire, "ann")).lifetime_ms == 60'000);
+        co_await port::sleep_for(wire.ports.clock, seconds(50));
+        CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
+        co_await port::sleep_for(wire.ports.clock, seconds(50));
+        CHECK(co_await is_metadata_served(wire));
+        CHECK((co_await sign_in(wire, "bob")).error == ErrorCode::kSaslAuthenticationFailed);
+        CHECK_FALSE(co_await is_metadata_served(wire));
+    });
+    cluster.run([](Wire& wire) -> Task<void> {
+        CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
+        co_await port::sleep_for(wire.ports.clock, seconds(61));
+        CHECK_FALSE(co_await is_metadata_served(wire));
+    });
+    cluster.stop();
+}
+
+TEST_CASE("an address whose sign-ins fail is slowed down") {
+    Cluster cluster(1, asking_config());
+    const Instant began = cluster.world.now();
+    for (int tries = 0; tries < 60; ++tries) {
+        cluster.run([](Wire& wire) -> Task<void> {
+            CHECK(co_await greet(wire, "PLAIN") == ErrorCode::kNone);
+            CHECK((co_await say(wire, std::string("\0a\0b", 4))).error ==
+                  ErrorCode::kSaslAuthenticationFailed);
+        });
+    }
+    CHECK((cluster.world.now() - began).ms() > 5'000);
+    cluster.stop();
+}
+
+/// Says `bytes` on a connection that has gone over to SQL, and returns all that the node answers
+/// until it is ready for more, or ends the connection.
+Task<std::vector<std::string>> talk_sql(Wire& wire, Buffer bytes) {
+    CHECK(co_await testing::send_bytes(wire, std::move(bytes)));
+    std::vector<std::uint8_t> heard;
+    std::uint8_t room[4096];
+    while (true) {
+        ByteView view(heard);
+        const auto lines = wire::testing::lines_of(view);
+        if (!lines.empty() && lines.back().starts_with('Z')) co_return lines;
+        const auto count = co_await wire.connection->read(room);
+        if (!count || *count == 0) co_return lines;
+        heard.insert(heard.end(), room, room + *count);
+    }
+}
+
+Task<void> serve_sql(Broker* node, supervisor::Service* service, bool* is_served) {
+    (void)co_await node->serve_sql(service, std::nullopt);
+    *is_served = true;
+}
+
+TEST_CASE("a session of SQL on Kafka's port ends with the sign-in before it") {
+    Cluster cluster(1, asking_config(seconds(60)));
+    supervisor::testing::TestService service;
+    bool has_sql = false;
+    cluster.host.ports().spawn.spawn(serve_sql(cluster.program().node.get(), &service, &has_sql));
+    REQUIRE(cluster.world.run_until([&] { return has_sql; }, seconds(5)));
+    cluster.run([](Wire& wire) -> Task<void> {
+        using wire::testing::Says;
+        CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
+        const auto begun = co_await call(wire, 0, protocol::StartSqlRequest());
+        CHECK(begun.message.error_code == ErrorCode::kNone);
+        wire::Output startup;
+        startup.begin_length();
+        startup.number(std::int32_t{3 << 16});
+        for (const char* const text : {"user", "ann", ""}) startup.c_string(text);
+        startup.end_length();
+        CHECK((co_await talk_sql(wire, startup.take())).back() == "Z I");
+        co_await port::sleep_for(wire.ports.clock, seconds(50));
+        CHECK((co_await talk_sql(wire, Says().query("SELECT series 1").take())).back() == "Z I");
+        co_await port::sleep_for(wire.ports.clock, seconds(11));
+        CHECK((co_await talk_sql(wire, Says().query("SELECT series 1").take())) ==
+              std::vector<std::string>{"E 28000"});
+    });
+    CHECK(service.last_caller.principal.name == "ann");
+    cluster.stop();
+}
+
+/// With a password, or with a delegation token.
+Task<SaslResult> sign_in_by_scram(Wire& wire, std::string name, std::string password,
+                                  bool is_token) {
+    sasl::ScramClient client(sasl::ScramMechanism::kSha256, std::move(name), std::move(password),
+                             "0123456789abcdef", is_token);
+    const ErrorCode greeted = co_await greet(wire, "SCRAM-SHA-256");
+    if (greeted != ErrorCode::kNone) co_return SaslResult{.error = greeted};
+    std::optional<std::string> message = client.begin();
+    SaslResult answer;
+    while (message) {
+        answer = co_await say(wire, *message);
+        if (answer.error != ErrorCode::kNone) break;
+        message = client.step(as_bytes(answer.text)).value_or(std::nullopt);
+    }
+    co_return answer;
+}
+
+/// Returns the identity of the client as the node sees it, by the names of
+/// access/caller_settings.h, or the node's answer to the question.
+Task<std::map<std::string, std::string>> ask_who(Wire& wire, std::string question = {}) {
+    protocol::DescribeConfigsRequest request;
+    request.resources.push_back({.resource_type = 101,
+                                 .resource_name = std::move(question),
+                                 .configuration_keys = std::nullopt});
+    const auto reply = co_await call(wire, 4, std::move(request));
+    std::map<std::string, std::string> settings;
+    for (const auto& setting : reply.message.results.at(0).configs) {
+        settings[setting.name] = setting.value.value_or("");
+    }
+    co_return settings;
+}
+
+struct Made {
+    ErrorCode error = ErrorCode::kNone;
+    std::string id;
+    std::string password;
+    digest::Bytes hmac = {};
+};
+
+Task<Made> make_token(Wire& wire, std::string owner = {}) {
+    protocol::CreateDelegationTokenRequest request;
+    request.max_lifetime_ms = -1;
+    if (!owner.empty()) {
+        request.owner_principal_type = "User";
+        request.owner_principal_name = owner;
+    }
+    const auto reply = co_await call(wire, 3, std::move(request));
+    const ByteView hmac = reply.message.hmac;
+    co_return Made{.error = reply.message.error_code,
+                   .id = reply.message.token_id,
+                   .password = digest::to_base64(hmac),
+                   .hmac = {hmac.begin(), hmac.end()}};
+}
+
+Task<ErrorCode> end_token(Wire& wire, digest::Bytes hmac) {
+    protocol::ExpireDelegationTokenRequest request;
+    request.hmac = ByteView(hmac);
+    request.expiry_time_period_ms = -1;
+    const auto reply = co_await call(wire, 2, std::move(request));
+    co_return reply.message.error_code;
+}
+
+Task<void> ask_what_is_none(Wire& wire) {
+    static constexpr const char* kTexts[] = {"write",       "write topic", "write topic ", " ",
+                                             "any topic t", "write any t", "fly topic t"};
+    for (const char* text : kTexts) CHECK((co_await ask_who(wire, text)).empty());
+}
+
+TEST_CASE("a client that may not see the rules is told what they allow it") {
+    node::NodeConfig config = asking_config();
+    config.access.is_open_without_rules = false;
+    config.access.super_users.push_back({.name = "ann"});
+    Cluster cluster(1, config);
+    for (const bool is_super : {true, false}) {
+        cluster.run([is_super](Wire& wire) -> Task<void> {
+            CHECK((co_await sign_in(wire, is_super ? "ann" : "bob")).error == ErrorCode::kNone);
+            const auto answer = co_await ask_who(wire, "write topic orders");
+            CHECK(answer.at("may") == (is_super ? "true" : "false"));
+            co_await ask_what_is_none(wire);
+        });
+    }
+    cluster.stop();
+}
+
+TEST_CASE("a program that was given a delegation token acts for its owner, and makes no others") {
+    node::NodeConfig config = asking_config();
+    config.sign_in.mechanisms.push_back(sasl::Mechanism::kScramSha256);
+    config.access.is_open_without_rules = false;
+    Cluster cluster(1, config);
+    Made token;
+    cluster.run([&token](Wire& wire) -> Task<void> {
+        CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
+        const auto self = co_await ask_who(wire);
+        CHECK(self.at("principal") == "User:ann");
+        CHECK(self.at("signed.in.by") == "OAUTHBEARER");
+        token = co_await make_token(wire);
+        CHECK(token.error == ErrorCode::kNone);
+        CHECK(token.hmac.size() == 64);
+        // KIP-373: only who has the right to it makes tokens of others.
+        CHECK((co_await make_token(wire, "bob")).error ==
+              ErrorCode::kDelegationTokenAuthorizationFailed);
+    });
+    cluster.run([&token](Wire& wire) -> Task<void> {
+        const SaslResult answer = co_await sign_in_by_scram(wire, token.id, token.password, true);
+        CHECK(answer.error == ErrorCode::kNone);
+        CHECK(answer.lifetime_ms > 0);
+        const auto self = co_await ask_who(wire);
+        CHECK(self.at("principal") == "User:ann");
+        CHECK(self.at("signed.in.by") == "delegation token");
+        CHECK((co_await make_token(wire)).error == ErrorCode::kDelegationTokenRequestNotAllowed);
+        CHECK(co_await end_token(wire, token.hmac) == ErrorCode::kDelegationTokenRequestNotAllowed);
+    });
+    cluster.run([&token](Wire& wire) -> Task<void> {
+        CHECK((co_await sign_in_by_scram(wire, token.id, token.password, false)).error ==
+              ErrorCode::kSaslAuthenticationFailed);
+    });
+    cluster.run([&token](Wire& wire) -> Task<void> {
+        CHECK((co_await sign_in(wire, "bob")).error == ErrorCode::kNone);
+        CHECK(co_await end_token(wire, token.hmac) == ErrorCode::kDelegationTokenOwnerMismatch);
+        const auto seen = co_await call(
+            wire, 3, protocol::DescribeDelegationTokenRequest{.owners = std::nullopt});
+        CHECK(seen.message.tokens.empty());
+    });
+    cluster.run([&token](Wire& wire) -> Task<void> {
+        CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
+        const auto seen = co_await call(
+            wire, 3, protocol::DescribeDelegationTokenRequest{.owners = std::nullopt});
+        REQUIRE(seen.message.tokens.size() == 1);
+        CHECK(seen.message.tokens.at(0).token_id == token.id);
+        CHECK(digest::to_base64(seen.message.tokens.at(0).hmac) == token.password);
+        CHECK(co_await end_token(wire, token.hmac) == ErrorCode::kNone);
+    });
+    cluster.run([&token](Wire& wire) -> Task<void> {
+        CHECK((co_await sign_in_by_scram(wire, token.id, token.password, true)).error ==
+              ErrorCode::kSaslAuthenticationFailed);
+    });
+    cluster.stop();
+}
+
+TEST_CASE("what an unknown user is shown cannot be told by who knows the cluster's id") {
+    node::NodeConfig config = asking_config();
+    config.sign_in.mechanisms.push_back(sasl::Mechanism::kScramSha256);
+    Cluster cluster(1, config);
+    std::string salt;
+    for (int round = 0; round < 2; ++round) {
+        cluster.run([&salt, round](Wire& wire) -> Task<void> {
+            CHECK(co_await greet(wire, "SCRAM-SHA-256") == ErrorCode::kNone);
+            const SaslResult first = co_await say(wire, "n,,n=nobody,r=abc");
+            const std::size_t at = first.text.find(",s=");
+            REQUIRE(at != first.text.npos);
+            const std::string shown = first.text.substr(at + 3, first.text.find(",i=") - at - 3);
+            // It stays as it is, also when the node has been restarted.
+            if (round > 0) CHECK(shown == salt);
+            salt = shown;
+        });
+        if (round == 0) cluster.restart(testing::Ending::kCleanStop);
+    }
+    std::string id;
+    cluster.run([&id](Wire& wire) -> Task<void> {
+        CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
+        const auto reply = co_await call(wire, 12, protocol::MetadataRequest{});
+        id = reply.message.cluster_id.value_or("");
+    });
+    REQUIRE_FALSE(id.empty());
+    digest::Bytes guess =
+        digest::hmac(digest::Hash::kSha256, as_bytes(id), as_bytes("SCRAM-SHA-256 salt nobody"));
+    guess.resize(16);
+    CHECK(digest::to_base64(guess) != salt);
+    cluster.stop();
+}
+
+TEST_CASE("a node that asks for no sign-in says so") {
+    Cluster cluster;
+    cluster.run([](Wire& wire) -> Task<void> {
+        CHECK(co_await greet(wire, "PLAIN") == ErrorCode::kIllegalSaslState);
+        CHECK((co_await say(wire, "")).error == ErrorCode::kIllegalSaslState);
+        CHECK(co_await is_metadata_served(wire));
+    });
+    cluster.stop();
+}
+
+}  // namespace
+}  // namespace dlog::broker

@@ -1,0 +1,192 @@
+/// Damaged replicas get back from others what they lack.
+#include "control/replica_repair.h"
+
+#include "broker/testing_nodes.h"
+#include "sim/run_task.h"
+#include "storage/checkpoint.h"
+
+namespace dlog::broker::testing {
+
+/// Batches that no other node needs to have.
+Task<void> append_alone(Wire& wire, int batches) {
+    for (int i = 0; i < batches; ++i) {
+        const Buffer batch = batch_of({std::string(3000, 'x')});
+        auto request = produce_request("t", 0, batch);
+        request.acks = 1;
+        const auto reply = co_await call(wire, 9, std::move(request));
+        const auto& answer = reply.message.responses.at(0).partition_responses.at(0);
+        CHECK(answer.error_code == ErrorCode::kNone);
+    }
+}
+
+/// Something happens to the first segment of a follower's, which has others; returns the follower.
+std::int32_t damage_follower(Nodes& nodes, bool (*damage)(sim::HostDisk&, const std::string&)) {
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
+    const std::int32_t leader = leader_of(nodes, 1, "t");
+    for (int i = 0; i < 3; ++i) {
+        nodes.run(leader,
+                  [](Wire& wire) { return append_values(wire, "t", {std::string(600'000, 'a')}); });
+    }
+    const std::int32_t follower = leader % 3 + 1;
+    nodes.world.run_for(seconds(1));
+    nodes.world.crash(nodes.host(follower));
+    std::string damaged;
+    for (const std::string& path : nodes.host(follower).disk().image.files_under("data/topics/t")) {
+        if (path.ends_with("/00000000000000000000.log")) damaged = path;
+    }
+    REQUIRE(damage(nodes.host(follower).disk(), damaged));
+    nodes.world.restart(nodes.host(follower));
+    nodes.wait_for_all();
+    return follower;
+}
+
+bool flip_bit(sim::HostDisk& disk, const std::string& path) {
+    return disk.flip_bit(path, 1000, 3);
+}
+bool spoil_page(sim::HostDisk& disk, const std::string& path) {
+    return disk.spoil_page(path, 1000);
+}
+
+TEST_CASE("damage that nobody reads is found and mended within log.scrub.interval.ms") {
+    Nodes nodes(3, 1, {{"log.segment.bytes", "1048576"}, {"log.scrub.interval.ms", "20000"}});
+    const std::int32_t follower = damage_follower(nodes, flip_bit);
+    nodes.world.run_for(seconds(45));
+    CHECK(nodes.world.last_lines(20).contains("damaged records were written anew"));
+    RackAnswer answer;
+    nodes.run(follower, [&](Wire& wire) {
+        return fetch_from_rack(wire, "r" + std::to_string(follower), answer);
+    });
+    CHECK(answer.error == ErrorCode::kNone);
+    CHECK(!answer.values.empty());
+}
+
+void check_mended_when_read(bool (*damage)(sim::HostDisk&, const std::string&)) {
+    Nodes nodes(3, 1, {{"log.segment.bytes", "1048576"}});
+    const std::int32_t follower = damage_follower(nodes, damage);
+    nodes.world.run_for(seconds(2));
+    RackAnswer answer;
+    const auto read = [&](Wire& wire) {
+        return fetch_from_rack(wire, "r" + std::to_string(follower), answer);
+    };
+    for (int i = 0; i < 2; ++i) {
+        answer = {};
+        // The first time another node has what is damaged here.
+        nodes.run(follower, read);
+        CHECK_MESSAGE(answer.error == ErrorCode::kNone, nodes.world.last_lines(20));
+        CHECK(!answer.values.empty());
+        nodes.world.run_for(seconds(3));
+    }
+    CHECK(nodes.world.last_lines(20).contains("damaged records were written anew"));
+}
+
+TEST_CASE("a follower's damaged records are written anew from another node") {
+    check_mended_when_read(flip_bit);
+}
+
+TEST_CASE("so is what a follower's device cannot read any more") {
+    check_mended_when_read(spoil_page);
+}
+
+/// Stops a follower of a new topic, and removes its only segment of 9 MB. Returns the follower.
+std::int32_t remove_segment_of_follower(Nodes& nodes) {
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
+    const std::int32_t leader = leader_of(nodes, 1, "t");
+    for (int i = 0; i < 10; ++i) {
+        nodes.run(leader,
+                  [](Wire& wire) { return append_values(wire, "t", {std::string(900'000, 'a')}); });
+    }
+    const std::int32_t follower = leader % 3 + 1;
+    nodes.world.run_for(seconds(1));
+    nodes.program(follower).stop_soon();
+    REQUIRE(
+        nodes.world.run_until([&] { return nodes.program(follower).has_stopped; }, seconds(60)));
+    nodes.world.crash(nodes.host(follower));
+    auto& image = nodes.host(follower).disk().image;
+    for (const std::string& path : image.files_under("data/topics/t")) {
+        if (path.ends_with(".log")) REQUIRE(image.remove(path).has_value());
+    }
+    return follower;
+}
+
+TEST_CASE("a segment that other replicas store differently is fetched once, and stays missing") {
+    Nodes nodes(3, 1, {});
+    sim::Host& host = nodes.host(remove_segment_of_follower(nodes));
+    // As if only this replica had not compacted the segment.
+    sim::Host& tool = nodes.world.add_host("tool");
+    tool.disk().image = host.disk().image;
+    const auto enlarge = [&](std::string path) -> Task<void> {
+        auto image = storage::decode_checkpoint(tool.disk().contents(path)).value();
+        image.segments.front().size_bytes += 100;
+        CHECK((co_await port::replace_file(tool.ports().disk, path,
+                                           storage::encode_checkpoint(image)))
+                  .has_value());
+    };
+    for (const std::string& path : host.disk().image.files_under("data/topics/t")) {
+        if (path.ends_with("/log.checkpoint"))
+            REQUIRE(sim::run_task(nodes.world, tool.ports(), enlarge(path)));
+    }
+    nodes.world.crash(tool);
+    host.disk().image = tool.disk().image;
+    const auto has_partial_file = [&] {
+        return std::ranges::any_of(
+            host.disk().image.files_under("data/topics/t"), [](const std::string& path) {
+                return path.ends_with("/repair.tmp") || path.ends_with("/00000000000000000000.log");
+            });
+    };
+    nodes.world.restart(host);
+    REQUIRE(nodes.world.run_until(has_partial_file, seconds(60)));
+    nodes.world.kill(host);
+    nodes.world.restart(host);
+    nodes.world.run_for(seconds(40));
+    CHECK(host.log().has("stores them differently"));
+    CHECK(!nodes.world.run_until(has_partial_file, seconds(35)));
+}
+
+TEST_CASE("a segment that is missing at the start is reported, and fetched in several pieces") {
+    Nodes nodes(3, 1, {});
+    const std::int32_t follower = remove_segment_of_follower(nodes);
+    nodes.world.restart(nodes.host(follower));
+    nodes.wait_for_all();
+    nodes.world.run_for(seconds(40));
+    CHECK(nodes.world.last_lines(50).contains("damaged records were written anew"));
+}
+
+TEST_CASE("a leader whose log is damaged where nothing is committed gives way to others") {
+    Nodes nodes(3, 1,
+                {{"log.segment.bytes", "1048576"}, {"auto.leader.rebalance.enable", "false"}});
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
+    const std::int32_t leader = leader_of(nodes, 1, "t");
+    const std::int32_t first = leader % 3 + 1;
+    const std::int32_t second = first % 3 + 1;
+    nodes.run(leader, [](Wire& wire) { return append_values(wire, "t", {"committed"}); });
+    nodes.world.run_for(seconds(1));
+
+    nodes.world.crash(nodes.host(first));
+    nodes.world.crash(nodes.host(second));
+    nodes.run(leader, [](Wire& wire) { return append_alone(wire, 3); });
+    nodes.program(leader).stop_soon();
+    REQUIRE(nodes.world.run_until([&] { return nodes.program(leader).has_stopped; }, seconds(60)));
+    nodes.world.crash(nodes.host(leader));
+    int flipped = 0;
+    for (const std::string& path : nodes.host(leader).disk().image.files_under("data/topics/t")) {
+        if (!path.ends_with("/00000000000000000000.log")) continue;
+        flipped += nodes.host(leader).disk().flip_bit(path, 1000, 3) ? 1 : 0;
+    }
+    REQUIRE(flipped == 1);
+
+    // Of two nodes only the one with the longer log can lead.
+    nodes.world.restart(nodes.host(leader));
+    nodes.world.restart(nodes.host(first));
+    nodes.world.run_for(seconds(5));
+    nodes.world.restart(nodes.host(second));
+    nodes.wait_for_all();
+    nodes.world.run_for(seconds(5));
+    const std::int32_t next = leader_of(nodes, first, "t");
+    CHECK(next != leader);
+    nodes.run(next, [](Wire& wire) { return append_values(wire, "t", {"later"}); });
+}
+
+}  // namespace dlog::broker::testing

@@ -1,0 +1,218 @@
+#include "cli/administration/acl_arguments.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "access/host.h"
+#include "access/principal.h"
+#include "access/rules.h"
+#include "base/result.h"
+#include "cli/parse.h"
+
+namespace dlog::cli {
+
+namespace {
+
+using access::Operation;
+using access::PatternType;
+using access::Permission;
+using access::ResourceType;
+
+struct ResourceOption {
+    std::string_view name;
+    ResourceType type;
+};
+constexpr ResourceOption kResourceOptions[] = {
+    {"topic", ResourceType::kTopic},
+    {"group", ResourceType::kGroup},
+    {"transactional-id", ResourceType::kTransactionalId},
+    {"delegation-token", ResourceType::kDelegationToken},
+    {"token-owner", ResourceType::kUser},
+};
+
+Action resource_of(ResourceType type, std::string name) {
+    if (type == ResourceType::kUser) name = principal_text(name);
+    Action action{.type = type, .name = std::move(name), .operation = Operation::kAny};
+    if (action.name.size() > 1 && action.name.ends_with(access::kWildcard)) {
+        action.pattern = PatternType::kPrefixed;
+        action.name.pop_back();
+    }
+    return action;
+}
+
+std::string described(const Action& action) {
+    return std::string(name_of(action.type)) + " " + action.name;
+}
+
+std::expected<std::vector<Operation>, std::string> named_operations(const Invocation& invocation) {
+    std::vector<Operation> operations;
+    for (const std::string& name : invocation.all("operation")) {
+        const std::optional<Operation> operation = access::parse_operation(name);
+        if (!operation) {
+            return unexpected("\"" + name + "\" is no operation; `dlog help acl add` lists them");
+        }
+        operations.push_back(*operation);
+    }
+    return operations;
+}
+
+/// Returns the operations that --produce and --consume stand for, for a resource type.
+std::vector<Operation> switched(const Invocation& invocation, ResourceType type) {
+    const bool is_written = type == ResourceType::kTopic || type == ResourceType::kTransactionalId;
+    const bool is_read = type == ResourceType::kTopic || type == ResourceType::kGroup;
+    std::vector<Operation> operations;
+    if (invocation.is_on("produce") && is_written) operations.push_back(Operation::kWrite);
+    if (invocation.is_on("consume") && is_read) operations.push_back(Operation::kRead);
+    return operations;
+}
+
+std::expected<void, std::string> check_operation(const Action& action) {
+    const std::span<const Operation> possible = access::operations_on(action.type);
+    const bool is_possible = std::ranges::find(possible, action.operation) != possible.end();
+    if (action.operation == Operation::kAll || is_possible) return {};
+    std::string text = "there is nothing to " + std::string(name_of(action.operation)) + " in a " +
+                       std::string(name_of(action.type)) + "; possible are all";
+    for (const Operation operation : possible) text.append(", ").append(name_of(operation));
+    return unexpected(std::move(text));
+}
+
+/// The names behind --allow and --deny.
+std::vector<std::pair<std::string, Permission>> named_principals(const Invocation& invocation) {
+    std::vector<std::pair<std::string, Permission>> principals;
+    for (const std::string& name : invocation.all("allow")) {
+        principals.emplace_back(principal_text(name), Permission::kAllow);
+    }
+    for (const std::string& name : invocation.all("deny")) {
+        principals.emplace_back(principal_text(name), Permission::kDeny);
+    }
+    return principals;
+}
+
+std::expected<std::vector<std::string>, std::string> named_hosts(const Invocation& invocation) {
+    std::vector<std::string> hosts = invocation.all("host");
+    for (std::string& host : hosts) {
+        host = access::normal_host(host);
+        if (host == access::kWildcard || access::is_normal_address(host)) continue;
+        return unexpected("--host " + host +
+                          ": rules compare addresses, such as 192.0.2.10 or 2001:db8::1");
+    }
+    return hosts;
+}
+
+}  // namespace
+
+std::string principal_text(std::string_view name) {
+    for (const std::string_view type : {access::kUserType, access::kRoleType, access::kGroupType}) {
+        if (name.starts_with(type) && name.substr(type.size()).starts_with(':')) {
+            return std::string(name);
+        }
+    }
+    return std::string(access::kUserType) + ":" + std::string(name);
+}
+
+std::vector<Action> named_resources(const Invocation& invocation) {
+    std::vector<Action> resources;
+    for (const ResourceOption& option : kResourceOptions) {
+        for (std::string& name : invocation.all(option.name)) {
+            resources.push_back(resource_of(option.type, std::move(name)));
+        }
+    }
+    if (invocation.is_on("cluster")) {
+        resources.push_back(resource_of(ResourceType::kCluster, std::string(access::kClusterName)));
+    }
+    return resources;
+}
+
+std::expected<std::vector<Action>, std::string> named_actions(const Invocation& invocation) {
+    DLOG_TRY_ASSIGN(const std::vector<Operation> operations, named_operations(invocation));
+    const std::vector<Action> resources = named_resources(invocation);
+    if (resources.empty()) {
+        return unexpected("say what it is about: --topic, --group, --cluster, --transactional-id");
+    }
+    std::vector<Action> actions;
+    for (const Action& resource : resources) {
+        std::vector<Operation> done = switched(invocation, resource.type);
+        done.insert(done.begin(), operations.begin(), operations.end());
+        if (done.empty()) {
+            return unexpected("say what is done to " + described(resource) +
+                              ": --operation, --produce (topics, transactional ids) or --consume "
+                              "(topics, groups)");
+        }
+        for (const Operation operation : done) {
+            Action& action = actions.emplace_back(resource);
+            action.operation = operation;
+            DLOG_TRY(check_operation(action));
+        }
+    }
+    return actions;
+}
+
+std::expected<std::vector<access::Rule>, std::string> named_rules(const Invocation& invocation) {
+    const auto principals = named_principals(invocation);
+    if (principals.empty()) return unexpected("say who: --allow NAME or --deny NAME");
+    DLOG_TRY_ASSIGN(const std::vector<Action> actions, named_actions(invocation));
+    DLOG_TRY_ASSIGN(std::vector<std::string> hosts, named_hosts(invocation));
+    if (hosts.empty()) hosts.emplace_back(access::kWildcard);
+    std::vector<access::Rule> rules;
+    for (const auto& [principal, permission] : principals) {
+        if (principal.starts_with(std::string(access::kGroupType) + ":")) {
+            return unexpected(
+                "rules are for users and roles; a group gets a role: dlog role grant "
+                "ROLE " +
+                principal);
+        }
+        for (const Action& action : actions) {
+            for (const std::string& host : hosts) {
+                rules.push_back({.resource_type = action.type,
+                                 .pattern_type = action.pattern,
+                                 .resource_name = action.name,
+                                 .principal = principal,
+                                 .host = host,
+                                 .operation = action.operation,
+                                 .permission = permission});
+            }
+        }
+    }
+    return rules;
+}
+
+std::expected<std::vector<access::RuleFilter>, std::string> named_filters(
+    const Invocation& invocation) {
+    const bool names_operations = invocation.is_given("operation") || invocation.is_on("produce") ||
+                                  invocation.is_on("consume");
+    std::vector<Action> actions = named_resources(invocation);
+    if (names_operations) {
+        DLOG_TRY_ASSIGN(actions, named_actions(invocation));
+    }
+    DLOG_TRY_ASSIGN(const std::vector<std::string> hosts, named_hosts(invocation));
+    const auto principals = named_principals(invocation);
+    if (actions.empty() && hosts.empty() && principals.empty()) {
+        return unexpected("say which: in the words of `dlog acl add`, or some of them");
+    }
+    // Each dimension that is left open is one filter that matches all.
+    std::vector<access::RuleFilter> filters(1);
+    const auto cross = [&filters](const auto& values, auto set) {
+        if (values.empty()) return;
+        std::vector<access::RuleFilter> crossed;
+        for (const access::RuleFilter& filter : filters) {
+            for (const auto& value : values) set(crossed.emplace_back(filter), value);
+        }
+        filters = std::move(crossed);
+    };
+    cross(principals, [](access::RuleFilter& filter, const auto& principal) {
+        filter.principal = principal.first;
+        filter.permission = principal.second;
+    });
+    cross(actions, [](access::RuleFilter& filter, const Action& action) {
+        filter.resource_type = action.type;
+        filter.pattern_type = action.pattern;
+        filter.resource_name = action.name;
+        filter.operation = action.operation;
+    });
+    cross(hosts, [](access::RuleFilter& filter, const std::string& host) { filter.host = host; });
+    return filters;
+}
+
+}  // namespace dlog::cli

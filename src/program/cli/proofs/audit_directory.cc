@@ -1,0 +1,339 @@
+#include "cli/proofs/audit_directory.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <optional>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "base/json.h"
+#include "base/result.h"
+#include "base/text.h"
+#include "cli/exit_code.h"
+#include "cli/parse.h"
+#include "cli/progress.h"
+#include "cli/proofs/file_audit.h"
+#include "cli/proofs/state_files.h"
+#include "cli/proofs/trust.h"
+#include "cli/read_text.h"
+#include "cli/session.h"
+#include "ledger/signed_file.h"
+#include "proof/key_chain.h"
+#include "proof/lines.h"
+#include "proof/receipt.h"
+
+namespace dlog::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+/// The last parts of a log's origin, "TOPIC/PARTITION/ID", which are also those of its folder,
+/// "TOPIC/PARTITION-ID".
+std::string end_of_origin(const std::string& folder) {
+    const fs::path path = fs::absolute(folder).lexically_normal();
+    const fs::path last = path.has_filename() ? path : path.parent_path();
+    std::string name = last.filename();
+    const std::size_t dash = name.find('-');
+    const bool is_one = dash != std::string::npos && proof::number_in(name.substr(0, dash)) &&
+                        name.size() == dash + 9;
+    if (!is_one) return {};
+    name[dash] = '/';
+    return "/" + last.parent_path().filename().string() + "/" + name;
+}
+
+/// The folders of verified partitions at and below `folder`.
+AuditInput<std::vector<std::string>> partitions_in(const std::string& folder) {
+    std::vector<std::string> found;
+    const auto look = [&](const fs::path& path) {
+        std::error_code error;
+        const bool has_tree = fs::exists(path / "leaves.tree", error) ||
+                              fs::exists(path / ledger::kSignedFile, error);
+        if (has_tree) found.push_back(path.string());
+    };
+    look(folder);
+    std::error_code error;
+    fs::recursive_directory_iterator entry(folder, fs::directory_options::skip_permission_denied,
+                                           error);
+    while (!error && entry != fs::recursive_directory_iterator()) {
+        std::error_code ignored;
+        if (entry->is_directory(ignored)) look(entry->path());
+        entry.increment(error);
+    }
+    if (error) {
+        return unexpected("cannot read all of " + printable(folder) + ": " + error.message());
+    }
+    std::ranges::sort(found);
+    return found;
+}
+
+/// A receipt that was checked.
+struct GivenReceipt {
+    std::string path;
+    std::string origin;
+    KnownTree tree;
+    KnownRecord record;
+    bool is_used = false;
+};
+
+AuditInput<GivenReceipt> read_receipt(const std::string& path, const proof::Trust& trust) {
+    const auto refused = [&](const std::string& reason) {
+        return unexpected("the receipt " + printable(path) + ": " + reason);
+    };
+    DLOG_TRY_ASSIGN(const std::string text, read_text(path));
+    const auto receipt = proof::parse_receipt(text);
+    if (!receipt) return refused(receipt.error().reason);
+    const auto proven = proof::verify_receipt(*receipt, trust);
+    if (!proven) return refused(proven.error().reason);
+    const proof::Checkpoint& checkpoint = proven->log.checkpoint;
+    const std::string source = "the receipt " + printable(path);
+    return GivenReceipt{
+        .path = path,
+        .origin = checkpoint.origin,
+        .tree = {.head = checkpoint.tree, .source = source, .note = receipt->checkpoint},
+        .record = {.index = receipt->index,
+                   .leaf = proof::leaf_of(proven->content.record),
+                   .source = source}};
+}
+
+/// The signed evidence that one partition is compared with.
+struct Known {
+    std::string origin;
+    /// Leads from a trusted key of the log to later ones.
+    std::optional<proof::KeyChain> chain;
+    Evidence evidence;
+};
+
+Audited<void> add_checkpoint(Known& known, const std::string& note, const proof::Trust& trust,
+                             const std::string& source) {
+    const auto opened = proof::open_checkpoint(note, trust);
+    if (!opened) {
+        return std::unexpected(
+            AuditFailure{.is_proven = opened.error().fault == proof::Fault::kForged,
+                         .text = source + ": " + opened.error().reason,
+                         .evidence = {note}});
+    }
+    const std::string& origin = opened->checkpoint.origin;
+    if (!known.origin.empty() && known.origin != origin) {
+        return lied(source + " is of another log, " + printable(origin) + ", and not of " +
+                        printable(known.origin) + ": other files were put in their place",
+                    {note});
+    }
+    known.origin = origin;
+    known.evidence.hashing = opened->checkpoint.hashing;
+    known.evidence.trees.push_back(
+        {.head = opened->checkpoint.tree, .source = source, .note = note});
+    return {};
+}
+
+/// The path below which nodes serve the log's proofs, which names the auditor's files.
+std::string path_of(std::string_view end_of_origin) {
+    return "/v1/proofs" + std::string(end_of_origin.substr(0, end_of_origin.rfind('/') + 1));
+}
+
+std::unexpected<AuditFailure> unclear(std::string text) {
+    return std::unexpected(AuditFailure{.text = std::move(text)});
+}
+
+class FolderAudit {
+  public:
+    explicit FolderAudit(const Invocation& invocation)
+        : is_json_(invocation.is_on("json")), state_(invocation.option("state")) {}
+
+    AuditInput<void> prepare(const Invocation& invocation) {
+        DLOG_TRY_ASSIGN(trust_, trust_of(invocation));
+        for (const std::string& path : invocation.all("receipt")) {
+            DLOG_TRY_ASSIGN(GivenReceipt receipt, read_receipt(path, trust_));
+            receipts_.push_back(std::move(receipt));
+        }
+        return {};
+    }
+
+    int run(const std::string& folder) {
+        const Audited<FileReport> report = audit(folder);
+        if (!report) {
+            AuditFailure failure = report.error();
+            failure.text = printable(folder) + ": " + failure.text;
+            return print_failure(failure, is_json_);
+        }
+        return print(folder, *report);
+    }
+
+    /// Reports the receipts whose logs were in none of the folders.
+    int finish(int exit_code) const {
+        for (const GivenReceipt& receipt : receipts_) {
+            if (receipt.is_used) continue;
+            exit_code = tell(kFailed, "the receipt " + printable(receipt.path) + " is of the log " +
+                                          printable(receipt.origin) + ", which is not here");
+        }
+        return exit_code;
+    }
+
+  private:
+    Audited<FileReport> audit(const std::string& folder) {
+        Known known;
+        const std::string end = end_of_origin(folder);
+        DLOG_TRY(add_signed_file(known, folder));
+        if (!known.origin.empty() && !end.empty() && !known.origin.ends_with(end)) {
+            return lied("these are the files of another log, " + printable(known.origin));
+        }
+        // An origin begins with the cluster's id, which is in no folder's name.
+        const std::size_t slash = std::min(known.origin.find('/'), known.origin.size());
+        DLOG_TRY(add_state(known, known.origin.empty() ? end : known.origin.substr(slash)));
+        for (GivenReceipt& receipt : receipts_) {
+            const bool is_its = known.origin.empty() ? !end.empty() && receipt.origin.ends_with(end)
+                                                     : receipt.origin == known.origin;
+            if (!is_its) continue;
+            receipt.is_used = true;
+            known.origin = receipt.origin;
+            known.evidence.trees.push_back(receipt.tree);
+            known.evidence.records.push_back(receipt.record);
+        }
+        if (known.evidence.trees.empty()) {
+            return unclear(
+                "nothing that the log has signed is there to compare it with; --receipt names a "
+                "receipt, and --state an auditor's folder");
+        }
+        origin_ = known.origin;
+        auto leaves = StoredLeaves::open(folder, known.evidence.hashing);
+        if (!leaves) return unclear(std::move(leaves).error());
+        const auto now = [] {
+            return Instant{std::chrono::steady_clock::now().time_since_epoch().count()};
+        };
+        Progress progress(isatty(STDERR_FILENO) != 0, now(), leaves->total_bytes());
+        std::uint64_t records = 0;
+        std::uint64_t bytes = 0;
+        auto report = audit_files(folder, *std::move(leaves), std::move(known.evidence),
+                                  [&](std::uint64_t records_so_far, std::uint64_t bytes_so_far) {
+                                      records = records_so_far;
+                                      bytes = bytes_so_far;
+                                      progress.update(now(), records, bytes);
+                                  });
+        // This ends the line of the progress, also after a failure.
+        progress.finish(now(), records, bytes);
+        return report;
+    }
+
+    Audited<void> add_signed_file(Known& known, const std::string& folder) {
+        const std::string path = folder + "/" + ledger::kSignedFile;
+        std::error_code error;
+        if (!fs::exists(path, error) && !error) return {};
+        const auto text = read_text(path);
+        if (!text) return unclear(text.error());
+        if (text->empty()) return {};
+        const auto file = ledger::parse_signed_file(*text);
+        if (!file) return lied(printable(path) + " is damaged: " + file.error());
+        proof::Trust trust = trust_;
+        if (trust.logs.empty()) {
+            for (const proof::VerifierKey& key : file->keys) {
+                if (key.kind() == proof::KeyKind::kLog) trust.logs.push_back(key);
+            }
+        }
+        known.chain = file->chain;
+        if (known.chain) proof::trust_successors(trust, *known.chain);
+        return add_checkpoint(known, file->checkpoint, trust, ledger::kSignedFile);
+    }
+
+    Audited<void> add_state(Known& known, const std::string& end_of_origin) {
+        if (end_of_origin.size() < 2) return {};
+        const StateFiles files(state_, path_of(end_of_origin));
+        const auto state = files.load();
+        if (!state) return unclear(state.error());
+        if (state->checkpoint.empty()) return {};
+        proof::Trust trust = trust_;
+        if (trust.logs.empty()) {
+            const auto key = files.key();
+            if (!key) return unclear(key.error());
+            if (*key) trust.logs.push_back(**key);
+        }
+        if (known.chain) proof::trust_successors(trust, *known.chain);
+        return add_checkpoint(known, state->checkpoint, trust, "the last audit in " + state_);
+    }
+
+    int print(const std::string& folder, const FileReport& report) const {
+        std::string text;
+        if (is_json_) {
+            std::vector<std::string> damaged;
+            for (const std::string& file : report.damaged_hashes) {
+                damaged.push_back(json_string(file));
+            }
+            text = json_object({{"ok", "true"},
+                                {"folder", json_string(folder)},
+                                {"log", json_string(origin_)},
+                                {"records", std::to_string(report.size)},
+                                {"signed", std::to_string(report.signed_size)},
+                                {"hashed", std::to_string(report.hashed)},
+                                {"deleted", std::to_string(report.deleted)},
+                                {"root", json_string(proof::text_of(report.root))},
+                                {"damaged_hashes", json_array(damaged)}});
+        } else {
+            text = printable(origin_) + " has " + std::to_string(report.size) + " records here. " +
+                   std::to_string(report.signed_size) +
+                   " are covered by a signature, and are as signed";
+            if (report.deleted > 0) {
+                text += "; of " + std::to_string(report.deleted) + " only the hashes are left";
+            }
+            text += ".";
+            for (const std::string& file : report.damaged_hashes) {
+                text += "\n  " + file + " is damaged; a node makes it anew when it starts";
+            }
+        }
+        return write_out(text + "\n") ? kOk : kFailed;
+    }
+
+    bool is_json_;
+    std::string state_;
+    proof::Trust trust_;
+    std::vector<GivenReceipt> receipts_;
+    std::string origin_;
+};
+
+}  // namespace
+
+bool are_folders(const Invocation& invocation) {
+    std::error_code error;
+    return fs::is_directory(invocation.arguments.front(), error);
+}
+
+int audit_folders(const Invocation& invocation) {
+    FolderAudit audit(invocation);
+    if (const auto prepared = audit.prepare(invocation); !prepared) {
+        return tell(kFailed, prepared.error());
+    }
+    int exit_code = kOk;
+    for (const std::string& argument : invocation.arguments) {
+        const auto folders = partitions_in(argument);
+        if (!folders) {
+            exit_code = tell(kFailed, folders.error());
+            continue;
+        }
+        if (folders->empty()) {
+            exit_code = tell(kFailed,
+                             "there is no partition of a verified topic in " + printable(argument));
+        }
+        for (const std::string& folder : *folders) {
+            const int result = audit.run(folder);
+            // A proven fault decides the exit code, even if other folders could not be checked.
+            if (result == kFailed || exit_code == kOk) exit_code = result;
+        }
+    }
+    return audit.finish(exit_code);
+}
+
+int print_failure(const AuditFailure& failure, bool is_json) {
+    if (is_json) {
+        static_cast<void>(write_out(json_object({{"ok", "false"},
+                                                 {"is_proven", json_bool(failure.is_proven)},
+                                                 {"reason", json_string(failure.text)}}) +
+                                    "\n"));
+    }
+    const std::string_view what = failure.is_proven ? "THE LOG IS NOT TO BE TRUSTED: " : "";
+    return tell(failure.is_proven ? kFailed : kUnreachable, std::string(what) + failure.text);
+}
+
+}  // namespace dlog::cli

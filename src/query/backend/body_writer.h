@@ -1,0 +1,35 @@
+/// Writes the rows of a statement as the body of an HTTP response.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string_view>
+
+#include "contract/engine.h"
+#include "wire/frames.h"
+#include "wire/output.h"
+
+namespace dlog::backend {
+
+/// For one answer, and one thread at a time.
+class BodyWriter {
+  public:
+    BodyWriter() = default;
+    BodyWriter(const BodyWriter&) = delete;
+    BodyWriter& operator=(const BodyWriter&) = delete;
+    virtual ~BodyWriter() = default;
+
+    /// Writes what comes before the first row. `columns` live until the answer ends.
+    virtual void begin(std::span<const contract::Column> columns, wire::Output& output) = 0;
+    /// Writes some rows, or the end of the answer if `rows` is null. False if nothing follows.
+    [[nodiscard]] virtual bool add(const contract::Chunk* rows, wire::Output& output) = 0;
+    /// The statement has succeeded. The arguments are as in `contract::Statement` and `contract::Rows`.
+    virtual void end(std::string_view /*tag*/, std::uint64_t /*affected*/,
+                     wire::Output& /*output*/) {}
+};
+
+[[nodiscard]] std::unique_ptr<BodyWriter> make_row_writer(wire::RowFormat format);
+[[nodiscard]] std::unique_ptr<BodyWriter> make_sparql_writer(wire::SparqlFormat format);
+
+}  // namespace dlog::backend

@@ -1,0 +1,173 @@
+#include "backend/conversation.h"
+
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "backend/api_conversation.h"
+#include "backend/apis.h"
+#include "backend/backend.h"
+#include "backend/body_writer.h"
+#include "backend/dialect.h"
+#include "backend/node_statements.h"
+#include "base/assert.h"
+#include "base/result.h"
+#include "base/time_text.h"
+#include "wire/output.h"
+
+namespace dlog::backend {
+
+namespace {
+
+class PostgresConversation final : public Conversation {
+  public:
+    explicit PostgresConversation(wire::PostgresClient client) : client_(std::move(client)) {}
+
+    wire::Answer advance(contract::Session& session, Buffer input) override {
+        backend_.set_timed_out(false);
+        if (!input.empty()) {
+            DLOG_ASSERT(is_greeted_ && unread_.empty(), unread_.size());
+            input_ = std::move(input);
+            unread_ = input_.view();
+        }
+        wire::Output output;
+        const wire::Next next = std::exchange(is_greeted_, true)
+                                    ? backend_.advance(session, unread_, output)
+                                    : backend_.greet(session, client_, output);
+        // A large message does not take memory while its session rests.
+        if (unread_.empty()) input_ = {};
+        return {.bytes = output.take(),
+                .next = next,
+                .is_in_transaction = session.transaction() != contract::TransactionState::kNone,
+                .statement_timeout = backend_.next_time_limit(),
+                .pause = next == wire::Next::kOutput ? backend_.take_pause() : std::nullopt};
+    }
+    void interrupted(wire::Interrupt reason) override {
+        if (reason == wire::Interrupt::kTimedOut) backend_.set_timed_out(true);
+        if (reason == wire::Interrupt::kUnwanted) backend_.stop();
+    }
+    void close(contract::Session& session) override { backend_.close(session); }
+
+  private:
+    const wire::PostgresClient client_;
+    Backend backend_;
+    bool is_greeted_ = false;
+    Buffer input_;
+    ByteView unread_;  ///< the end of `input_`
+};
+
+/// Returns nothing for rows that are written here, and not by the engine.
+std::optional<contract::FileFormat> file_format_of(const wire::HttpStatement& statement) {
+    const auto* const format = std::get_if<wire::RowFormat>(&statement.format);
+    if (format == nullptr) return std::nullopt;
+    if (*format == wire::RowFormat::kParquet) return contract::FileFormat::kParquet;
+    if (*format == wire::RowFormat::kArrow) return contract::FileFormat::kArrow;
+    return std::nullopt;
+}
+
+std::unique_ptr<BodyWriter> writer_for(const wire::HttpStatement& statement) {
+    if (const auto* const format = std::get_if<wire::RowFormat>(&statement.format)) {
+        return make_row_writer(*format);
+    }
+    if (const auto* const format = std::get_if<wire::SparqlFormat>(&statement.format)) {
+        return make_sparql_writer(*format);
+    }
+    return nullptr;
+}
+
+/// From now on the session reads all tables as they were at that time.
+contract::Result<void> look_back(contract::Session& session, Timestamp time) {
+    DLOG_TRY_ASSIGN(const auto statement, session.prepare("SET as_of = '" + utc_text(time) + "'"));
+    DLOG_TRY_ASSIGN(const auto rows, statement->run({}));
+    DLOG_TRY(rows->next());
+    return {};
+}
+
+class HttpConversation final : public Conversation {
+  public:
+    explicit HttpConversation(wire::HttpStatement statement)
+        : request_(std::move(statement)), writer_(writer_for(request_)) {}
+
+    wire::Answer advance(contract::Session& session, Buffer input) override {
+        DLOG_ASSERT(input.empty() && !has_ended_, input.size());
+        contract::Result<wire::Answer> answer = next_piece(session);
+        if (!answer) answer = wire::Answer{.error = std::move(answer).error()};
+        has_ended_ = answer->next == wire::Next::kEnd;
+        if (has_ended_) close(session);
+        return *std::move(answer);
+    }
+    void interrupted(wire::Interrupt reason) override {
+        if (reason == wire::Interrupt::kUnwanted) is_unwanted_ = true;
+    }
+    void close(contract::Session& /*session*/) override {
+        rows_.reset();
+        statement_.reset();
+    }
+
+  private:
+    contract::Result<void> run(contract::Session& session) {
+        // The statement may have waited for its turn.
+        if (is_unwanted_)
+            return unexpected(contract::Error{.sqlstate = "57014", .message = "the client has gone"});
+        if (request_.at != kNoTimestamp) DLOG_TRY(look_back(session, request_.at));
+        NodeStatements::begin_statement(session, request_.text);
+        DLOG_TRY_ASSIGN(statement_, prepare_client_sql(session, std::exchange(request_.text, {})));
+        const auto file = file_format_of(request_);
+        DLOG_TRY_ASSIGN(rows_, file ? statement_->run_as_file(*file, {}) : statement_->run({}));
+        return {};
+    }
+
+    /// Most statements that fail do so before their first rows, when the status of the response can
+    /// still say it.
+    contract::Result<wire::Answer> next_piece(contract::Session& session) {
+        wire::Output output;
+        const bool is_first = rows_ == nullptr;
+        if (is_first) DLOG_TRY(run(session));
+        if (writer_ == nullptr) return count_changes();
+        if (is_first) writer_->begin(statement_->columns(), output);
+        bool has_more = false;
+        do {
+            DLOG_TRY_ASSIGN(const contract::Chunk* const rows, rows_->next());
+            has_more = writer_->add(rows, output);
+            if (has_more && rows->row_count == 0 && rows_->pause() != nullptr) {
+                return wire::Answer{
+                    .bytes = output.take(), .next = wire::Next::kOutput, .pause = *rows_->pause()};
+            }
+        } while (has_more && output.empty());
+        if (!has_more) writer_->end(statement_->tag(), rows_->affected(), output);
+        return wire::Answer{.bytes = output.take(),
+                            .next = has_more ? wire::Next::kOutput : wire::Next::kEnd};
+    }
+
+    contract::Result<wire::Answer> count_changes() {
+        DLOG_TRY(rows_->next());
+        if (!statement_->columns().empty()) return wire::Answer();
+        return wire::Answer{.changed_rows = rows_->affected()};
+    }
+
+    wire::HttpStatement request_;
+    const std::unique_ptr<BodyWriter> writer_;  ///< null for `wire::NoRows`
+    std::unique_ptr<contract::Statement> statement_;
+    std::unique_ptr<contract::Rows> rows_;
+    bool has_ended_ = false;
+    std::atomic<bool> is_unwanted_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Conversation> make_conversation(wire::SessionKind kind, Apis* apis,
+                                                contract::Log* log) {
+    if (auto* const asked = std::get_if<wire::ApiRequest>(&kind)) {
+        DLOG_ASSERT(apis != nullptr && log != nullptr);
+        return make_api_conversation(std::move(asked->request),
+                                     std::bind_front(&Apis::answer, apis, std::ref(*log)));
+    }
+    if (auto* const client = std::get_if<wire::PostgresClient>(&kind)) {
+        return std::make_unique<PostgresConversation>(std::move(*client));
+    }
+    return std::make_unique<HttpConversation>(std::move(std::get<wire::HttpStatement>(kind)));
+}
+
+}  // namespace dlog::backend

@@ -1,0 +1,263 @@
+#include "backend/copy_text.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "backend/values.h"
+#include "base/hex.h"
+#include "base/result.h"
+
+namespace dlog::backend {
+
+namespace {
+
+/// Characters that the text format writes as a backslash and a letter.
+constexpr std::array<std::pair<char, char>, 6> kEscapes = {
+    {{'\b', 'b'}, {'\f', 'f'}, {'\n', 'n'}, {'\r', 'r'}, {'\t', 't'}, {'\v', 'v'}}};
+constexpr std::string_view kEndMark = "\\.";
+constexpr std::size_t kLineBytesMax = std::size_t{64} << 20;
+
+void write_escaped(wire::Output& output, std::string_view text, char delimiter) {
+    for (const char c : text) {
+        const auto* const escape = std::ranges::find(kEscapes, c, &std::pair<char, char>::first);
+        const bool is_named = escape != kEscapes.end();
+        if (is_named || c == '\\' || c == delimiter) output.byte('\\');
+        output.byte(static_cast<std::uint8_t>(is_named ? escape->second : c));
+    }
+}
+
+void write_csv(wire::Output& output, std::string_view text, const CopyFormat& format) {
+    const char special[] = {format.delimiter, format.quote, '\n', '\r'};
+    const bool needs_quotes =
+        text == format.null || text == kEndMark ||
+        text.find_first_of(std::string_view(special, sizeof(special))) != std::string_view::npos;
+    if (!needs_quotes) {
+        output.text(text);
+        return;
+    }
+    output.byte(static_cast<std::uint8_t>(format.quote));
+    for (const char c : text) {
+        if (c == format.quote || c == format.escape) {
+            output.byte(static_cast<std::uint8_t>(format.escape));
+        }
+        output.byte(static_cast<std::uint8_t>(c));
+    }
+    output.byte(static_cast<std::uint8_t>(format.quote));
+}
+
+void write_value(wire::Output& output, std::string_view text, const CopyFormat& format) {
+    if (format.is_csv) {
+        write_csv(output, text, format);
+    } else {
+        write_escaped(output, text, format.delimiter);
+    }
+}
+
+std::optional<int> digit_of(char c, int base) {
+    const int value = hex_value(c);
+    if (value < 0 || value >= base) return std::nullopt;
+    return value;
+}
+
+/// The character that the escape at `at`, behind its backslash, stands for. Goes to its last sign.
+char unescaped(std::string_view text, std::size_t& at) {
+    const char c = text[at];
+    const auto* const escape = std::ranges::find(kEscapes, c, &std::pair<char, char>::second);
+    if (escape != kEscapes.end()) return escape->first;
+    const bool is_hex = c == 'x' && at + 1 < text.size() && digit_of(text[at + 1], 16);
+    if (!is_hex && !digit_of(c, 8)) return c;
+    const int base = is_hex ? 16 : 8;
+    const std::size_t end = std::min(at + 3, text.size());
+    if (is_hex) ++at;
+    int value = *digit_of(text[at], base);
+    while (at + 1 < end && digit_of(text[at + 1], base)) {
+        value = value * base + *digit_of(text[++at], base);
+    }
+    return static_cast<char>(value);
+}
+
+}  // namespace
+
+void write_copy_header(wire::Output& output, std::span<const contract::Column> columns,
+                       const CopyFormat& format, const pgtypes::Style& style) {
+    const pgtypes::Encoding encoding = format.encoding.value_or(style.encoding);
+    output.begin('d');
+    for (std::size_t at = 0; at < columns.size(); ++at) {
+        if (at > 0) output.byte(static_cast<std::uint8_t>(format.delimiter));
+        write_value(output, readable_in(encoding, columns[at].name), format);
+    }
+    output.byte('\n');
+    output.end();
+}
+
+contract::Result<void> write_copy_row(wire::Output& output, std::span<const contract::Column> columns,
+                                    CopyRow row, const CopyFormat& format,
+                                    const pgtypes::Style& style, wire::Output& scratch) {
+    const pgtypes::Encoding encoding = format.encoding.value_or(style.encoding);
+    for (std::size_t at = 0; at < columns.size(); ++at) {
+        if (at > 0) output.byte(static_cast<std::uint8_t>(format.delimiter));
+        const contract::Values& values = row.chunk.columns[at];
+        if (values.is_null_at(row.index)) {
+            output.text(format.null);
+            continue;
+        }
+        append_text(scratch, columns[at], values, row.index, style);
+        if (needs_conversion(encoding)) {
+            DLOG_TRY_ASSIGN(const std::string text,
+                            from_utf8(encoding, as_text(scratch.take().view())));
+            write_value(output, text, format);
+        } else {
+            write_value(output, as_text(scratch.view()), format);
+            scratch.cut(0);
+        }
+    }
+    output.byte('\n');
+    return {};
+}
+
+std::size_t CopyReader::find_line_end() {
+    for (; looked_ < unread_.size(); ++looked_) {
+        const char c = unread_[looked_];
+        if (!format_.is_csv) {
+            // An escaped end of line is part of a value.
+            if (c == '\\') {
+                if (looked_ + 1 == unread_.size()) break;
+                ++looked_;
+            } else if (c == '\n') {
+                return looked_;
+            }
+            continue;
+        }
+        if (is_quoted_ && c == format_.escape && format_.escape != format_.quote) {
+            if (looked_ + 1 == unread_.size()) break;
+            ++looked_;
+        } else if (c == format_.quote) {
+            is_quoted_ = !is_quoted_;
+        } else if (c == '\n' && !is_quoted_) {
+            return looked_;
+        }
+    }
+    return std::string::npos;
+}
+
+contract::Result<void> CopyReader::feed(std::string_view bytes, std::vector<Value>& values) {
+    unread_ += bytes;
+    std::size_t start = 0;
+    while (true) {
+        const std::size_t end = find_line_end();
+        if (end == std::string::npos) break;
+        DLOG_TRY(take_line(std::string_view(unread_).substr(start, end - start), values));
+        start = end + 1;
+        looked_ = start;
+    }
+    unread_.erase(0, start);
+    looked_ -= start;
+    if (unread_.size() <= kLineBytesMax) return {};
+    return unexpected(contract::Error{.sqlstate = "54000",
+                                    .message = "a row is longer than 64 MiB",
+                                    .detail = "line " + std::to_string(line_ + 1)});
+}
+
+contract::Result<void> CopyReader::finish(std::vector<Value>& values) {
+    if (is_quoted_) {
+        return unexpected(contract::Error{.sqlstate = "22P04",
+                                        .message = "a quoted value has no end",
+                                        .detail = "line " + std::to_string(line_ + 1)});
+    }
+    if (unread_.empty()) return {};
+    return take_line(std::exchange(unread_, {}), values);
+}
+
+contract::Result<void> CopyReader::take_line(std::string_view line, std::vector<Value>& values) {
+    ++line_;
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (line == kEndMark) is_over_ = true;
+    if (is_over_) return {};
+    if (std::exchange(is_at_header_, false)) return check_header(line);
+    const std::size_t before = values.size();
+    split(line, values);
+    const std::size_t count = values.size() - before;
+    if (count == columns_.size()) return {};
+    return unexpected(
+        contract::Error{.sqlstate = "22P04",
+                      .message = "a row has " + std::to_string(count) + " values for " +
+                                 std::to_string(columns_.size()) + " columns",
+                      .detail = "line " + std::to_string(line_),
+                      .hint = "Name the columns that the data has: COPY topic (a, b) FROM STDIN."});
+}
+
+contract::Result<void> CopyReader::check_header(std::string_view line) const {
+    if (!format_.must_match_header) return {};
+    std::vector<Value> names;
+    split(line, names);
+    const auto wrong = [](std::string message) {
+        return unexpected(
+            contract::Error{.sqlstate = "22P04", .message = std::move(message), .detail = "line 1"});
+    };
+    if (names.size() != columns_.size()) {
+        return wrong("wrong number of fields in header line: got " + std::to_string(names.size()) +
+                     ", expected " + std::to_string(columns_.size()));
+    }
+    for (std::size_t at = 0; at < names.size(); ++at) {
+        if (names[at] == columns_[at]) continue;
+        return wrong("column name mismatch in header line field " + std::to_string(at + 1) +
+                     ": got " + (names[at] ? '"' + *names[at] + '"' : "null value") +
+                     ", expected \"" + columns_[at] + '"');
+    }
+    return {};
+}
+
+void CopyReader::split(std::string_view line, std::vector<Value>& values) const {
+    if (format_.is_csv) {
+        split_csv(line, values);
+    } else {
+        split_text(line, values);
+    }
+}
+
+void CopyReader::split_text(std::string_view line, std::vector<Value>& values) const {
+    while (true) {
+        std::string value;
+        std::size_t at = 0;
+        for (; at < line.size() && line[at] != format_.delimiter; ++at) {
+            const bool is_escape = line[at] == '\\' && at + 1 < line.size();
+            value += is_escape ? unescaped(line, ++at) : line[at];
+        }
+        // The sign for null is compared as it came.
+        const bool is_null = line.substr(0, at) == format_.null;
+        values.push_back(is_null ? std::nullopt : Value(std::move(value)));
+        if (at >= line.size()) return;
+        line.remove_prefix(at + 1);
+    }
+}
+
+void CopyReader::split_csv(std::string_view line, std::vector<Value>& values) const {
+    while (true) {
+        std::string value;
+        bool is_quoted = false;
+        bool was_quoted = false;
+        std::size_t at = 0;
+        for (; at < line.size(); ++at) {
+            const char c = line[at];
+            const char next = at + 1 < line.size() ? line[at + 1] : '\0';
+            if (!is_quoted && c == format_.delimiter) break;
+            if (is_quoted && c == format_.escape && at + 1 < line.size() &&
+                (next == format_.quote || next == format_.escape)) {
+                value += next;
+                ++at;
+            } else if (c == format_.quote) {
+                is_quoted = !is_quoted;
+                was_quoted = true;
+            } else {
+                value += c;
+            }
+        }
+        const bool is_null = !was_quoted && value == format_.null;
+        values.push_back(is_null ? std::nullopt : Value(std::move(value)));
+        if (at >= line.size()) return;
+        line.remove_prefix(at + 1);
+    }
+}
+
+}  // namespace dlog::backend

@@ -1,0 +1,85 @@
+#include "backend/dialect.h"
+
+#include <charconv>
+#include <cstddef>
+
+#include "backend/catalog_names.h"
+#include "backend/rewriter.h"
+#include "backend/values.h"
+#include "base/quotes.h"
+#include "pgtypes/arrays.h"
+#include "pgtypes/types.h"
+
+namespace dlog::backend {
+
+namespace {
+
+// ---- Parameters and lists
+
+bool type_parameter(Rewriter& words, std::span<const std::int32_t> types) {
+    if (words.at(0).kind != SqlToken::Kind::kParameter) return false;
+    const std::string_view name = words.at(0).text;
+    std::size_t number = 0;
+    std::from_chars(name.data() + 1, name.data() + name.size(), number);
+    if (number == 0 || number > types.size()) return false;
+    const auto type = type_of(types[number - 1]);
+    if (!type) return false;
+    // Only a cast tells the engine that trailing spaces count against a `char(n)`.
+    if (!type->is_list && pgtypes::find_type(type->oid)->name == "text")
+        return words.replace(1, "CAST(" + std::string(name) + " AS text)");
+    // The engine keeps all digits of a number, but not those of numbers in a list.
+    const bool is_plain_text = type->type == contract::Type::kText &&
+                               pgtypes::find_type(type->oid)->form <= pgtypes::Form::kChar;
+    if (type->is_list ? type->type == contract::Type::kNumeric : is_plain_text) return false;
+    return words.replace(1, "CAST(" + std::string(name) + " AS " + sql_name(*type) + ")");
+}
+
+/// x = ANY ('{a,b}'), with or without ::text[] behind the string. The list gets no type: the
+/// engine gives its elements that of x.
+bool read_list(Rewriter& words) {
+    if (!words.at(0).is("any") && !words.at(0).is("all")) return false;
+    if (!words.at(1).is_sign('(') || words.at(2).kind != SqlToken::Kind::kString) return false;
+    const std::size_t end = words.at(3).is_sign(':') && words.at(6).is_sign('[') ? 8 : 3;
+    if (!words.at(end).is_sign(')')) return false;
+    const auto array = pgtypes::parse_array(words.at(2).value());
+    if (!array) return false;
+    std::string list;
+    for (const auto& element : array->elements) {
+        list += list.empty() ? "" : ", ";
+        list += element ? in_quotes(*element, '\'') : "NULL";
+    }
+    return words.replace(end + 1, std::string(words.at(0).text) + " ([" + list + "])");
+}
+
+// ---- Operators
+
+/// OPERATOR(=)
+bool say_operator(Rewriter& words) {
+    if (!words.at(0).is("operator") || !words.at(1).is_sign('(')) return false;
+    std::size_t next = 2;
+    while (words.at(next).kind == SqlToken::Kind::kSign && !words.at(next).is_sign(')')) ++next;
+    if (next == 2 || !words.at(next).is_sign(')')) return false;
+    const std::string_view sign = words.text(2, next);
+    return words.replace(next + 1, " " + std::string(sign) + " ");
+}
+
+}  // namespace
+
+std::string in_engine_words(std::string_view text, std::span<const std::int32_t> parameter_types) {
+    const std::string plain = without_catalog_schema(text);
+    return Rewriter(plain).rewrite([&](Rewriter& words) {
+        return type_parameter(words, parameter_types) || read_list(words) || say_operator(words) ||
+               say_name(words);
+    });
+}
+
+contract::Result<std::unique_ptr<contract::Statement>> prepare_client_sql(
+    contract::Session& session, std::string_view text,
+    std::span<const std::int32_t> parameter_types) {
+    const std::string translated = in_engine_words(text, parameter_types);
+    auto statement = session.prepare(translated);
+    if (!statement && translated != text) statement.error().position = 0;
+    return statement;
+}
+
+}  // namespace dlog::backend

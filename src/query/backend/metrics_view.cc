@@ -1,0 +1,23 @@
+#include "backend/metrics_view.h"
+
+#include <chrono>
+
+#include "base/result.h"
+
+namespace dlog::backend {
+
+contract::Result<void> MetricsView::with_lock(
+    const api::Source& source,
+    const std::function<contract::Result<void>(promql::RecentView&)>& use) {
+    // The holder may be waiting for its user's quota. After five seconds SQL is the faster way.
+    constexpr std::chrono::milliseconds kTry(20);
+    constexpr int kTriesMax = 250;
+    std::unique_lock lock(mutex_, std::try_to_lock);
+    for (int tries = 0; !lock.owns_lock() && !lock.try_lock_for(kTry); ++tries) {
+        DLOG_TRY(api::check_cancelled(source));
+        if (tries == kTriesMax) return {};
+    }
+    return use(view_);
+}
+
+}  // namespace dlog::backend

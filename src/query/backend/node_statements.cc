@@ -1,0 +1,309 @@
+#include "backend/node_statements.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <optional>
+#include <set>
+#include <span>
+#include <variant>
+
+#include "backend/copy_writer.h"
+#include "backend/local_statement.h"
+#include "base/quotes.h"
+#include "base/result.h"
+#include "base/utf8.h"
+#include "grants/statement.h"
+
+namespace dlog::backend {
+
+using contract::Error;
+using contract::Result;
+using contract::TransactionState;
+using Done = NodeStatements::Done;
+using StatementPtr = NodeStatements::StatementPtr;
+
+namespace {
+
+constexpr std::size_t kPendingMost = 100'000;
+
+/// A statement without parameters and rows, which a transaction that has failed refuses.
+StatementPtr command(contract::Session& session, std::string_view tag, std::function<Done()> act) {
+    return std::make_shared<LocalStatement>(
+        tag, std::vector<std::string>(),
+        [&session, act = std::move(act)](auto /*values*/) -> Result<LocalStatement::Table> {
+            if (session.transaction() == TransactionState::kFailed) {
+                return std::unexpected(Error{.sqlstate = "25P02",
+                                             .message = "current transaction is aborted, commands "
+                                                        "ignored until end of transaction block"});
+            }
+            DLOG_TRY(act());
+            return LocalStatement::Table();
+        });
+}
+
+Result<contract::Node*> node_of(contract::Session& session) {
+    if (contract::Node* const node = session.node()) return node;
+    return std::unexpected(Error{.sqlstate = "0A000", .message = "this session has no node"});
+}
+
+std::unexpected<Error> wrong_syntax(std::string hint) {
+    return std::unexpected(
+        Error{.sqlstate = "42601", .message = "syntax error", .hint = std::move(hint)});
+}
+
+/// As PostgreSQL, it cuts a name that is too long.
+std::optional<std::string> take_channel(SqlReader& reader) {
+    const SqlToken token = reader.peek();
+    if (!reader.take_name()) return std::nullopt;
+    std::string name = token.value();
+    std::size_t size = std::min(name.size(), contract::kChannelBytesMost);
+    while (size > 0 && size < name.size() && !begins_character(name[size])) --size;
+    name.resize(size);
+    return name;
+}
+
+/// SET ROLE and SET SESSION AUTHORIZATION can name only the user who has signed in: the engine of a
+/// session has been chosen by its rights. Returns null for other statements.
+StatementPtr prepare_set_role(contract::Session& session, SqlReader reader, bool is_reset) {
+    const auto take_subject = [&] {
+        return reader.take({"role"}) || reader.take({"session", "authorization"});
+    };
+    if (!take_subject() &&
+        !((reader.take({"session"}) || reader.take({"local"})) && take_subject()))
+        return nullptr;
+    if (reader.peek().is_sign('.')) return nullptr;
+    (void)(reader.take({"to"}) || reader.take_sign('='));
+    const bool is_own = is_reset || reader.peek().is("default") || reader.peek().value() == "none";
+    return command(session, is_reset ? "RESET" : "SET",
+                   [&session, is_own, name = reader.peek().value()]() -> Done {
+                       if (is_own) return {};
+                       DLOG_TRY_ASSIGN(contract::Node* const node, node_of(session));
+                       DLOG_TRY_ASSIGN(const contract::SessionInfo own, node->own_session());
+                       if (own.user == name) return {};
+                       return std::unexpected(
+                           Error{.sqlstate = "0A000",
+                                 .message = "a session cannot become the role \"" + name + "\"",
+                                 .detail = "It has the rights of its user and of all its roles.",
+                                 .hint = "Connect as another user to have other rights."});
+                   });
+}
+
+/// The tables that the session's transaction sees, of those that the statement may mean.
+Result<std::vector<std::string>> find_seen_tables(contract::Session& session,
+                                                  const grants::Statement& statement) {
+    std::vector<std::string> seen;
+    const auto* const privileges = std::get_if<grants::Privileges>(&statement.action);
+    if (privileges == nullptr) return seen;
+    for (const std::string& table : privileges->tables) {
+        if (table == contract::kNotificationsTopic) continue;
+        DLOG_TRY(session.prepare("SELECT 1 FROM " + in_quotes(table, '"')));
+        seen.push_back(table);
+    }
+    if (privileges->target != grants::Target::kAllTables) return seen;
+    DLOG_TRY_ASSIGN(
+        const auto select,
+        session.prepare(
+            "SELECT table_name FROM duckdb_tables() WHERE NOT temporary AND NOT internal "
+            "UNION SELECT view_name FROM duckdb_views() WHERE NOT temporary AND NOT internal"));
+    DLOG_TRY_ASSIGN(const auto rows, select->run({}));
+    for (;;) {
+        DLOG_TRY_ASSIGN(const contract::Chunk* const chunk, rows->next());
+        if (chunk == nullptr) return seen;
+        for (std::size_t row = 0; row < chunk->row_count; ++row)
+            seen.emplace_back(chunk->columns[0].at<std::string_view>(row));
+    }
+}
+
+}  // namespace
+
+Result<StatementPtr> NodeStatements::prepare(contract::Session& session, const SqlToken& first,
+                                             std::string_view text) {
+    if (first.is("select") || first.is("insert") || first.is("update")) return nullptr;
+    SqlReader rest(text);
+    rest.skip();
+    if (first.is("listen") || first.is("unlisten"))
+        return prepare_listen(session, rest, first.is("listen"));
+    if (first.is("notify")) return prepare_notify(session, rest);
+    if (first.is("set") || first.is("reset"))
+        return prepare_set_role(session, rest, first.is("reset"));
+    DLOG_TRY_ASSIGN(std::optional<grants::Statement> statement, grants::parse_statement(text));
+    if (!statement) return nullptr;
+    const std::string_view tag = statement->tag;
+    return command(session, tag,
+                   [this, &session, statement = *std::move(statement), text = std::string(text)] {
+                       return change_access(session, statement, text);
+                   });
+}
+
+Result<StatementPtr> NodeStatements::prepare_listen(contract::Session& session, SqlReader reader,
+                                                    bool is_on) {
+    const bool is_all = !is_on && reader.take_sign('*');
+    const std::optional<std::string> channel = is_all ? std::string() : take_channel(reader);
+    if (!channel || !reader.is_at_end()) return wrong_syntax("LISTEN channel, or UNLISTEN channel");
+    if (!is_on) {
+        return command(session, "UNLISTEN", [this, &session, is_all, channel]() -> Done {
+            if (session.node() == nullptr) return {};
+            return add({is_all ? Pending::Kind::kUnlistenAll : Pending::Kind::kUnlisten, *channel});
+        });
+    }
+    return command(session, "LISTEN", [this, &session, channel]() -> Done {
+        DLOG_TRY_ASSIGN(contract::Node* const node, node_of(session));
+        const bool is_new = !node->is_listening(*channel);
+        DLOG_TRY(add({is_new ? Pending::Kind::kListen : Pending::Kind::kListenAgain, *channel}));
+        return is_new ? node->set_listening(*channel, true) : Done();
+    });
+}
+
+Result<StatementPtr> NodeStatements::prepare_notify(contract::Session& session, SqlReader reader) {
+    std::array<std::optional<std::string>, 2> values = {take_channel(reader), std::string()};
+    if (reader.take_sign(',')) {
+        if (reader.peek().kind != SqlToken::Kind::kString) values[1].reset();
+        if (values[1]) values[1] = reader.peek().value();
+        reader.skip();
+    }
+    if (!values[0] || !values[1] || !reader.is_at_end()) {
+        return wrong_syntax(
+            "NOTIFY channel, 'payload'. The function pg_notify takes any expressions.");
+    }
+    return command(session, "NOTIFY", [&session, values]() -> Done {
+        DLOG_TRY_ASSIGN(const auto select, session.prepare("SELECT pg_notify($1, $2)"));
+        DLOG_TRY(run_to_end(*select, values));
+        return {};
+    });
+}
+
+Done NodeStatements::change_access(contract::Session& session, const grants::Statement& statement,
+                                   const std::string& text) {
+    DLOG_TRY_ASSIGN(contract::Node* const node, node_of(session));
+    const bool is_alone = session.transaction() == TransactionState::kNone;
+    if (client_.setting(is_alone ? "default_transaction_read_only" : "transaction_read_only") ==
+        "on") {
+        return std::unexpected(Error{.sqlstate = "25006",
+                                     .message = "cannot execute " + std::string(statement.tag) +
+                                                " in a read-only transaction"});
+    }
+    contract::AccessChange change{.text = text, .earlier_count = access_count()};
+    if (!is_alone) {
+        DLOG_TRY_ASSIGN(change.seen_tables, find_seen_tables(session, statement));
+    }
+    DLOG_TRY_ASSIGN(std::vector<Error> warnings, node->stage_access(change));
+    has_staged_access_ = true;
+    for (Error& warning : warnings) client_.notice(std::move(warning));
+    return add({Pending::Kind::kAccess});
+}
+
+Done NodeStatements::add(Pending pending) {
+    if (pending_.size() == kPendingMost) {
+        return std::unexpected(
+            Error{.sqlstate = "54000",
+                  .message = "the transaction has too many LISTEN, UNLISTEN and GRANT"});
+    }
+    pending_.push_back(std::move(pending));
+    return {};
+}
+
+std::int32_t NodeStatements::access_count() const {
+    return static_cast<std::int32_t>(
+        std::ranges::count(pending_, Pending::Kind::kAccess, &Pending::kind));
+}
+
+void NodeStatements::begin_statement(contract::Session& session, std::string_view text) {
+    if (contract::Node* const node = session.node()) node->note_statement(text);
+}
+
+Done NodeStatements::end_statement(contract::Session& session, std::string_view tag,
+                                   std::string_view text) {
+    contract::Node* const node = session.node();
+    if (node == nullptr) return {};
+    has_failed_ = false;
+    if (tag == "DISCARD ALL") {
+        DLOG_TRY(add({Pending::Kind::kUnlistenAll}));
+        DLOG_TRY(node->unlock_all(false));
+    }
+    const bool is_rollback = tag == "ROLLBACK";
+    if (session.transaction() == TransactionState::kNone)
+        return end_transaction(*node, !is_rollback);
+    bool is_to_savepoint = false;
+    for (SqlReader reader(is_rollback ? text : ""); !reader.is_at_end(); reader.skip()) {
+        is_to_savepoint = is_to_savepoint || reader.peek().is("to");
+    }
+    // AND CHAIN has begun the next transaction.
+    if (tag == "COMMIT" || (is_rollback && !is_to_savepoint))
+        return end_transaction(*node, !is_rollback);
+    if (!pending_.empty()) follow_savepoints(*node, tag, text);
+    return {};
+}
+
+void NodeStatements::follow_savepoints(contract::Node& node, std::string_view tag,
+                                       std::string_view text) {
+    if (tag != "SAVEPOINT" && tag != "RELEASE" && tag != "ROLLBACK") return;
+    std::string name;
+    for (SqlReader reader(text); !reader.is_at_end(); reader.skip()) name = reader.peek().value();
+    if (tag == "SAVEPOINT") return void(savepoints_.emplace_back(name, pending_.size()));
+    // A savepoint that is not here was set before anything was pending.
+    while (!savepoints_.empty() && savepoints_.back().first != name) savepoints_.pop_back();
+    if (tag == "ROLLBACK")
+        return take_back(node, savepoints_.empty() ? 0 : savepoints_.back().second);
+    if (!savepoints_.empty()) savepoints_.pop_back();
+}
+
+void NodeStatements::take_back(contract::Node& node, std::size_t count) {
+    for (; pending_.size() > count; pending_.pop_back()) {
+        // It fails only if the session has ended.
+        if (pending_.back().kind == Pending::Kind::kListen)
+            (void)node.set_listening(pending_.back().channel, false);
+    }
+}
+
+Done NodeStatements::end_transaction(contract::Node& node, bool is_committed) {
+    if (pending_.empty() && !has_staged_access_) return node.unlock_all(true);
+    if (!is_committed) take_back(node, 0);
+    const Done changed =
+        std::exchange(has_staged_access_, false) ? node.commit_access(access_count()) : Done();
+    savepoints_.clear();
+    std::set<std::string> left;
+    std::optional<std::set<std::string>> kept;  // after UNLISTEN *
+    for (const Pending& pending : std::exchange(pending_, {})) {
+        if (pending.kind == Pending::Kind::kUnlistenAll) {
+            kept.emplace();
+        } else if (pending.kind == Pending::Kind::kUnlisten) {
+            left.insert(pending.channel);
+        } else if (pending.kind != Pending::Kind::kAccess) {
+            left.erase(pending.channel);
+            if (kept) kept->insert(pending.channel);
+        }
+    }
+    for (const std::string& channel : kept ? node.channels() : std::vector<std::string>()) {
+        if (!kept->contains(channel)) left.insert(channel);
+    }
+    for (const std::string& channel : left) (void)node.set_listening(channel, false);
+    const Done unlocked = node.unlock_all(true);
+    return changed ? unlocked : changed;
+}
+
+void NodeStatements::fail(contract::Session& session) {
+    has_failed_ = true;
+    contract::Node* const node = session.node();
+    if (node != nullptr && session.transaction() == TransactionState::kNone)
+        (void)end_transaction(*node, false);
+}
+
+Done NodeStatements::rest(contract::Session& session) {
+    using contract::SessionPhase;
+    contract::Node* const node = session.node();
+    if (node == nullptr) return {};
+    const std::string application = client_.setting("application_name").value_or("");
+    const TransactionState state = session.transaction();
+    if (state != TransactionState::kNone) {
+        node->note_rest(state == TransactionState::kOpen ? SessionPhase::kInTransaction
+                                                         : SessionPhase::kInFailedTransaction,
+                        application);
+        return {};
+    }
+    const Done ended = end_transaction(*node, !std::exchange(has_failed_, false));
+    node->note_rest(SessionPhase::kIdle, application);
+    return ended;
+}
+
+}  // namespace dlog::backend

@@ -1,0 +1,331 @@
+// Which statements the engine is asked, and how the others are answered: those about the
+// connection, its parameters, its prepared statements and its cursors.
+#include <charconv>
+#include <chrono>
+#include <utility>
+
+#include "backend/backend.h"
+#include "backend/dialect.h"
+#include "backend/local_statement.h"
+#include "backend/values.h"
+#include "base/result.h"
+#include "base/sql_lexer.h"
+#include "base/sql_normal_form.h"
+#include "base/utf8.h"
+
+namespace dlog::backend {
+
+using Table = LocalStatement::Table;
+
+namespace {
+
+using Values = std::span<const std::optional<std::string>>;
+
+constexpr std::string_view kReadOnlyDefault = "default_transaction_read_only";
+
+contract::Error no_syntax(std::string message, std::string hint) {
+    return {.sqlstate = "42601", .message = std::move(message), .hint = std::move(hint)};
+}
+
+/// Types up to the parenthesis that ends them. DECIMAL(18, 2) has parentheses of its own.
+std::vector<std::string_view> read_types(SqlLexer& lexer) {
+    std::vector<std::string_view> types;
+    const char* start = nullptr;
+    for (int depth = 0; depth >= 0;) {
+        const SqlToken token = lexer.next();
+        if (token.kind == SqlToken::Kind::kEnd) break;
+        if (start == nullptr) start = token.text.data();
+        depth += token.is_sign('(') ? 1 : token.is_sign(')') ? -1 : 0;
+        if (depth < 0 || (depth == 0 && token.is_sign(','))) {
+            types.emplace_back(start, token.text.data());
+            start = nullptr;
+        }
+    }
+    return types;
+}
+
+/// `query` with a cast at each parameter that has a type.
+std::string with_types(std::string_view query, const std::vector<std::string_view>& types) {
+    std::string said;
+    const char* done = query.data();
+    SqlLexer lexer(query);
+    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
+        if (token.kind != SqlToken::Kind::kParameter) continue;
+        const char* const end = token.text.data() + token.text.size();
+        std::size_t number = 0;
+        std::from_chars(token.text.data() + 1, end, number);
+        if (number == 0 || number > types.size()) continue;
+        said.append(done, token.text.data()).append("CAST(").append(token.text).append(" AS ");
+        said.append(types[number - 1]).append(")");
+        done = end;
+    }
+    return said.append(done, query.data() + query.size());
+}
+
+/// Runs a prepared statement with values that another statement selects.
+class ExecuteStatement final : public contract::Statement {
+  public:
+    /// `values` is null if the statement has no parameters.
+    ExecuteStatement(std::shared_ptr<contract::Statement> statement,
+                     std::unique_ptr<contract::Statement> values)
+        : statement_(std::move(statement)), values_(std::move(values)) {}
+
+    [[nodiscard]] std::string_view tag() const override { return statement_->tag(); }
+    [[nodiscard]] std::span<const contract::Column> parameters() const override {
+        return values_ == nullptr ? std::span<const contract::Column>() : values_->parameters();
+    }
+    [[nodiscard]] std::span<const contract::Column> columns() const override {
+        return statement_->columns();
+    }
+    [[nodiscard]] contract::Result<std::unique_ptr<contract::Rows>> run(Values outer) override {
+        if (values_ == nullptr) return statement_->run({});
+        DLOG_TRY_ASSIGN(const auto values, select_values(outer));
+        return statement_->run(values);
+    }
+
+  private:
+    contract::Result<std::vector<std::optional<std::string>>> select_values(Values outer) {
+        DLOG_TRY_ASSIGN(auto selected, values_->run(outer));
+        const std::span columns = values_->columns();
+        ResultRows rows(std::move(selected), columns);
+        std::vector<std::optional<std::string>> values;
+        // Reads to the end, so that the SELECT is over when the statement runs.
+        for (int count = 0;; ++count, rows.step()) {
+            DLOG_TRY_ASSIGN(const bool has_row, rows.has_row());
+            if (!has_row && count == 1) return values;
+            if (!has_row || count == 1) {
+                return unexpected(no_syntax("EXECUTE takes one value for each parameter",
+                                            "EXECUTE name (1, 'text')"));
+            }
+            for (std::size_t at = 0; at < columns.size(); ++at) {
+                values.emplace_back();
+                const contract::Values& column = rows.chunk().columns[at];
+                if (column.is_null_at(rows.row())) continue;
+                wire::Output output;
+                append_text(output, columns[at], column, rows.row());
+                values.back() = as_text(output.view());
+            }
+        }
+    }
+
+    const std::shared_ptr<contract::Statement> statement_;
+    const std::unique_ptr<contract::Statement> values_;
+};
+
+/// CREATE [OR REPLACE] [LOCAL | GLOBAL] TEMP
+bool creates_temporary(SqlLexer lexer) {
+    if (!lexer.next().is("create")) return false;
+    SqlToken token = lexer.next();
+    while (token.is("or") || token.is("replace") || token.is("local") || token.is("global")) {
+        token = lexer.next();
+    }
+    return token.is("temp") || token.is("temporary");
+}
+
+}  // namespace
+
+Backend::Done Backend::follow_settings() {
+    const bool has_failed = session_->transaction() == contract::TransactionState::kFailed;
+    if (has_failed || !client_.has_changed()) return {};
+    detach_rows();
+    client_.follow();
+    const bool is_read_only = client_.setting(kReadOnlyDefault) == "on";
+    if (std::exchange(is_read_only_by_default_, is_read_only) == is_read_only) return {};
+    DLOG_TRY(run_text(*session_, "SET " + std::string(kReadOnlyDefault) +
+                                     (is_read_only ? " = true" : " = false")));
+    return {};
+}
+
+contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_view text,
+                                                      std::span<const std::int32_t> types) {
+    auto prepared = std::make_shared<Prepared>();
+    prepared->text = text;
+    text = prepared->text;
+    prepared->made_us =
+        std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
+    may_have_temporary_ = may_have_temporary_ || creates_temporary(SqlLexer(text));
+    const SqlToken first = SqlLexer(text).next();
+    if (first.kind == SqlToken::Kind::kEnd) return prepared;
+    // Statements that never reach the engine need valid literals too.
+    if (auto normal = normalize_sql(text); !normal)
+        return unexpected(contract::Error{.sqlstate = "42601", .message = std::move(normal).error()});
+    if (first.is("copy")) {
+        DLOG_TRY_ASSIGN(prepared->copy, parse_copy(text));
+        if (prepared->copy && prepared->copy->is_from_client) return prepared;
+    }
+    if (prepared->copy) {
+        DLOG_TRY(prepare_copy(turn, *prepared, types));
+    } else {
+        DLOG_TRY_ASSIGN(prepared->is_local, prepare_locally(turn, *prepared));
+    }
+    if (prepared->statement == nullptr) {
+        detach_rows();
+        DLOG_TRY_ASSIGN(prepared->statement, prepare_client_sql(turn.session, text, types));
+    }
+    // A cursor got its values when it was declared.
+    if (prepared->fetch) return prepared;
+    const std::span used = prepared->statement->parameters();
+    for (std::size_t at = 0; at < std::max(used.size(), types.size()); ++at) {
+        const bool is_said = at < types.size() && types[at] != kUnspecifiedOid;
+        prepared->parameters.push_back(
+            is_said ? types[at] : oid_of(at < used.size() ? used[at] : contract::Column()));
+    }
+    return prepared;
+}
+
+/// Prepares the query of a copy to the client.
+Backend::Done Backend::prepare_copy(Turn& turn, Prepared& prepared,
+                                    std::span<const std::int32_t> types) {
+    detach_rows();
+    const std::string selected = prepared.copy->select();
+    auto statement = prepare_client_sql(turn.session, selected, types);
+    if (!statement) {
+        contract::Error& error = statement.error();
+        const std::string_view query = prepared.copy->query;
+        if (selected != query) error.position = 0;
+        if (error.position > 0) {
+            const std::string_view text = prepared.text;
+            error.position += count_characters({text.data(), query.data()});
+        }
+        return unexpected(std::move(error));
+    }
+    prepared.statement = *std::move(statement);
+    return {};
+}
+
+/// Returns false for a statement of the engine's.
+contract::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
+    const std::string_view text = prepared.text;
+    SqlLexer lexer(text);
+    const SqlToken first = lexer.next();
+    DLOG_TRY_ASSIGN(prepared.statement, transaction_statement(text));
+    if (prepared.statement != nullptr) return true;
+    DLOG_TRY_ASSIGN(prepared.statement, node_.prepare(turn.session, first, text));
+    // These belong to transactions, and may run statements of the engine's.
+    if (prepared.statement != nullptr) return false;
+    if (first.is("declare")) {
+        DLOG_TRY_ASSIGN(prepared.statement, declare_statement(turn, text));
+    } else if (first.is("fetch") || first.is("move")) {
+        DLOG_TRY(prepare_fetch(prepared));
+    } else if (first.is("prepare")) {
+        DLOG_TRY_ASSIGN(prepared.statement, prepare_statement(turn, text));
+    } else if (first.is("execute")) {
+        DLOG_TRY_ASSIGN(prepared.statement, execute_statement(turn, text));
+        return false;
+    } else if (first.is("set") || first.is("reset")) {
+        prepared.statement = set_statement(text);
+    } else if (first.is("discard")) {
+        prepared.statement = discard_statement(text);
+    } else if (first.is("show")) {
+        prepared.statement = show_statement(text);
+    } else if (first.is("deallocate") || first.is("close")) {
+        prepared.statement = forget_statement(text);
+    }
+    return prepared.statement != nullptr;
+}
+
+/// DEALLOCATE and CLOSE.
+std::shared_ptr<contract::Statement> Backend::forget_statement(std::string_view text) {
+    SqlLexer lexer(text);
+    const SqlToken verb = lexer.next();
+    SqlToken token = lexer.next();
+    if (token.is("prepare")) token = lexer.next();
+    const bool is_all = token.is("all");
+    const bool is_close = verb.is("close");
+    const std::string_view tag = is_close ? (is_all ? "CLOSE CURSOR ALL" : "CLOSE CURSOR")
+                                          : (is_all ? "DEALLOCATE ALL" : "DEALLOCATE");
+    return quiet(tag, [this, is_close, is_all, name = token.value()]() -> Done {
+        if (is_all && is_close) {
+            portals_.clear();
+        } else if (is_all) {
+            statements_.clear();
+        } else if ((is_close ? portals_.erase(name) : statements_.erase(name)) == 0) {
+            return unexpected(
+                contract::Error{.sqlstate = is_close ? "34000" : "26000",
+                              .message = (is_close ? "cursor \"" : "prepared statement \"") + name +
+                                         "\" does not exist"});
+        }
+        return {};
+    });
+}
+
+/// PREPARE name [(type, ...)] AS statement
+contract::Result<std::shared_ptr<contract::Statement>> Backend::prepare_statement(
+    Turn& turn, std::string_view text) {
+    SqlLexer lexer(text);
+    (void)lexer.next();
+    const std::string name = lexer.next().value();
+    SqlToken token = lexer.next();
+    std::vector<std::string_view> types;
+    if (token.is_sign('(')) {
+        types = read_types(lexer);
+        token = lexer.next();
+    }
+    const SqlToken start = lexer.next();
+    const bool is_other = start.is("declare") || start.is("fetch") || start.is("prepare");
+    if (!token.is("as") || start.kind == SqlToken::Kind::kEnd || is_other) {
+        return unexpected(
+            no_syntax("PREPARE has no statement that it can keep", "PREPARE name AS SELECT ..."));
+    }
+    const std::string_view query(start.text.data(), text.data() + text.size());
+    auto prepared = prepare(turn, with_types(query, types), {});
+    if (!prepared) {
+        std::uint32_t& position = prepared.error().position;
+        if (!types.empty()) position = 0;
+        if (position > 0) position += count_characters({text.data(), query.data()});
+        return unexpected(std::move(prepared).error());
+    }
+    if ((*prepared)->copy || (*prepared)->is_local) {
+        return unexpected(no_syntax("only statements that read or write rows can be prepared", ""));
+    }
+    return quiet("PREPARE", [this, name, kept = *std::move(prepared)]() -> Done {
+        DLOG_TRY(check_new_statement(name, kept->text.size()));
+        auto copy = std::make_shared<Prepared>(*kept);
+        copy->is_from_sql = true;
+        statements_.emplace(name, std::move(copy));
+        return {};
+    });
+}
+
+/// EXECUTE name [(value, ...)]
+contract::Result<std::shared_ptr<contract::Statement>> Backend::execute_statement(
+    Turn& turn, std::string_view text) {
+    SqlLexer lexer(text);
+    (void)lexer.next();
+    const std::string name = lexer.next().value();
+    const SqlToken open = lexer.next();
+    SqlToken last = open;
+    for (SqlToken next = open; next.kind != SqlToken::Kind::kEnd; next = lexer.next()) last = next;
+    const bool has_values = open.kind != SqlToken::Kind::kEnd;
+    if (has_values && (!open.is_sign('(') || !last.is_sign(')'))) {
+        return unexpected(no_syntax("EXECUTE takes a name, and values between parentheses",
+                                    "EXECUTE name (1, 'text')"));
+    }
+    const auto found = statements_.find(name);
+    if (found == statements_.end()) {
+        return unexpected(contract::Error{
+            .sqlstate = "26000", .message = "prepared statement \"" + name + "\" does not exist"});
+    }
+    const Prepared& prepared = *found->second;
+    // An EXECUTE of an EXECUTE could go on without end.
+    const bool is_execute = dynamic_cast<ExecuteStatement*>(prepared.statement.get()) != nullptr;
+    if (prepared.statement == nullptr || prepared.copy || prepared.fetch || is_execute) {
+        return unexpected(
+            no_syntax("prepared statement \"" + name + "\" cannot be run by EXECUTE", ""));
+    }
+    std::unique_ptr<contract::Statement> values;
+    if (has_values) {
+        const std::string_view list(open.text.data() + 1, last.text.data());
+        detach_rows();
+        auto selection = prepare_client_sql(turn.session, "SELECT " + std::string(list));
+        if (!selection) {
+            // The position is one in a text that the client has not seen.
+            selection.error().position = 0;
+            return unexpected(std::move(selection).error());
+        }
+        values = *std::move(selection);
+    }
+    return std::make_shared<ExecuteStatement>(prepared.statement, std::move(values));
+}
+
+}  // namespace dlog::backend

@@ -1,0 +1,148 @@
+#include "ipc/log_messages.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "schema/authors.h"
+#include "schema/columns.h"
+
+namespace dlog::ipc {
+
+namespace {
+
+std::string text_in(ByteView bytes) {
+    return std::string(as_text(bytes));
+}
+
+std::optional<protocol::Bytes> bytes_of(const std::optional<std::string>& text) {
+    if (!text) return std::nullopt;
+    return protocol::Bytes(as_bytes(*text));
+}
+
+}  // namespace
+
+Failed to_message(const contract::Error& error) {
+    Failed message;
+    message.sqlstate = error.sqlstate;
+    message.message = as_bytes(error.message);
+    message.detail = as_bytes(error.detail);
+    message.hint = as_bytes(error.hint);
+    message.position = static_cast<std::int32_t>(error.position);
+    return message;
+}
+
+contract::Error error_in(const Failed& message) {
+    // Clients compare five characters.
+    const bool is_state = message.sqlstate.size() == 5;
+    return {.sqlstate = is_state ? message.sqlstate : "XX000",
+            .message = text_in(message.message),
+            .detail = text_in(message.detail),
+            .hint = text_in(message.hint),
+            .position = static_cast<std::uint32_t>(std::max(message.position, 0))};
+}
+
+RangeList to_message(const TopicRanges& ranges) {
+    RangeList message;
+    for (const auto& partitions : ranges) {
+        auto& topic = message.topics.emplace_back();
+        for (const contract::OffsetRange& range : partitions) {
+            topic.partitions.push_back({.first = range.first,
+                                        .end = range.end,
+                                        .record_count = range.record_count.value_or(-1),
+                                        .epoch = range.epoch,
+                                        .is_remote = range.is_remote});
+        }
+    }
+    return message;
+}
+
+TopicRanges ranges_in(const RangeList& message) {
+    TopicRanges ranges;
+    for (const auto& topic : message.topics) {
+        auto& partitions = ranges.emplace_back();
+        for (const auto& range : topic.partitions) {
+            partitions.push_back({.first = range.first,
+                                  .end = range.end,
+                                  .epoch = range.epoch,
+                                  .is_remote = range.is_remote});
+            if (range.record_count >= 0) partitions.back().record_count = range.record_count;
+        }
+    }
+    return ranges;
+}
+
+contract::TopicPtr topic_in(const TopicList::TopicData& message) {
+    auto topic = std::make_shared<contract::Topic>();
+    topic->name = message.name;
+    topic->partition_count = message.partition_count;
+    topic->is_internal = message.is_internal;
+    topic->id = message.id;
+    topic->origin_id = message.origin_id;
+    topic->cleanup_generation = message.cleanup_generation;
+    topic->model = message.model;
+    topic->is_readable = message.is_readable;
+    topic->history_ms = message.history_ms;
+    topic->deletions_ms = message.deletions_ms;
+    topic->strategy = {.kind = static_cast<CompactionStrategy::Kind>(message.strategy),
+                       .source = text_in(message.strategy_source)};
+    topic->secrecy = message.secrecy;
+    topic->view = text_in(message.view);
+    topic->indexes = text_in(message.indexes);
+    topic->columns = static_cast<contract::ColumnPolicy>(message.columns);
+    topic->clustering = text_in(message.clustering);
+    topic->constraints = text_in(message.constraints);
+    topic->comments = text_in(message.comments);
+    topic->sequence = text_in(message.sequence);
+    topic->live = {.query = text_in(message.live_query),
+                   .inputs = text_in(message.live_inputs),
+                   .error = text_in(message.live_error),
+                   .is_own = message.is_own,
+                   .owner = text_in(message.live_owner)};
+    topic->authors = text_in(message.authors);
+    topic->needs_hashed_claims = message.needs_hashed_claims;
+    if (const auto columns = schema::parse_columns(as_text(message.schema))) {
+        for (const auto& [name, type, is_key, is_required, default_value] : *columns) {
+            topic->fields.push_back({name, type, is_key, is_required, default_value});
+        }
+    }
+    if (message.requires_authors) {
+        schema::AuthorList authors(topic->authors);
+        authors.complete(topic->view);
+        for (const contract::Field& field : topic->fields) authors.complete(field.default_value);
+        topic->authors = authors.text();
+    }
+    return topic;
+}
+
+std::string schema_text(const std::vector<contract::Field>& fields) {
+    std::vector<schema::Column> columns;
+    for (const auto& [name, type, is_key, is_required, default_value] : fields)
+        columns.push_back({name, type, is_key, is_required, default_value});
+    return schema::columns_text(columns);
+}
+
+WriteRecords to_message(std::span<const contract::NewRecord> records) {
+    WriteRecords message;
+    const contract::Topic* last = nullptr;
+    for (const contract::NewRecord& record : records) {
+        if (record.topic.get() != last) {
+            last = record.topic.get();
+            message.topics.push_back({.name = last->name, .id = last->id});
+        }
+        auto& written = message.records.emplace_back();
+        written.topic = static_cast<std::int32_t>(message.topics.size()) - 1;
+        written.partition = record.partition.value_or(-1);
+        written.timestamp_ms = record.timestamp_ms.value_or(-1);
+        written.key = bytes_of(record.key);
+        written.value = bytes_of(record.value);
+        for (const auto& [name, value] : record.headers) {
+            written.headers.push_back({.name = as_bytes(name), .value = bytes_of(value)});
+        }
+        written.expected = record.expected.value_or(kNoExpectation);
+    }
+    return message;
+}
+
+}  // namespace dlog::ipc

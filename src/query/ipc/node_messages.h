@@ -1,0 +1,44 @@
+/// The types of contract/node.h as messages, and back.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "ipc/messages/node.h"
+#include "contract/node.h"
+
+namespace dlog::ipc {
+
+/// `Data` is any message with the three fields of a lock.
+template <class Data>
+[[nodiscard]] contract::Lock lock_in(const Data& data) {
+    return {.key = data.key, .is_pair = data.is_pair, .is_shared = data.is_shared};
+}
+template <class Data>
+[[nodiscard]] Data lock_as(const contract::Lock& lock) {
+    Data data;
+    data.key = lock.key;
+    data.is_pair = lock.is_pair;
+    data.is_shared = lock.is_shared;
+    return data;
+}
+
+[[nodiscard]] LockList to_message(std::span<const contract::SessionLock> locks);
+[[nodiscard]] std::vector<contract::SessionLock> locks_in(const LockList& message);
+
+[[nodiscard]] SessionList to_message(std::span<const contract::SessionInfo> sessions);
+[[nodiscard]] std::vector<contract::SessionInfo> sessions_in(const SessionList& message);
+
+[[nodiscard]] ActivityList::ActivityData to_message(std::int64_t session,
+                                                    const contract::Activity& activity);
+/// Cuts texts that are too long, and drops a phase and times that cannot be.
+[[nodiscard]] contract::Activity activity_in(const ActivityList::ActivityData& message);
+
+[[nodiscard]] RoleList to_message(std::span<const contract::Role> roles);
+[[nodiscard]] std::vector<contract::Role> roles_in(const RoleList& message);
+
+[[nodiscard]] RightList to_message(const contract::UserRights& rights);
+[[nodiscard]] contract::UserRights rights_in(const RightList& message);
+
+}  // namespace dlog::ipc

@@ -1,0 +1,42 @@
+#include "supervisor/column_policy.h"
+
+#include <string_view>
+
+#include "base/trim.h"
+#include "metadata/column_settings.h"
+#include "metadata/topic_config.h"
+#include "schema/indexes.h"
+#include "supervisor/topic_settings.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+bool is_table(const node::TopicView& view) {
+    return metadata::model_of(view.topic->configs) != "log";
+}
+
+}  // namespace
+
+contract::ColumnPolicy column_policy_of(const node::TopicView& view) {
+    const std::string_view setting = trim(setting_of(view, metadata::kColumnsSetting));
+    // The files of a table have its rows, and are replaced when these change.
+    const bool may_have = !view.config.encrypts_values && !view.is_internal &&
+                          (is_table(view) || !view.config.cleanup_compact);
+    if (!may_have || setting == "never") return contract::ColumnPolicy::kNever;
+    return setting == "always" ? contract::ColumnPolicy::kAlways : contract::ColumnPolicy::kAuto;
+}
+
+bool always_has_columns(const node::TopicView& view) {
+    const contract::ColumnPolicy policy = column_policy_of(view);
+    if (policy != contract::ColumnPolicy::kAuto) return policy == contract::ColumnPolicy::kAlways;
+    return !is_table(view) && (!trim(setting_of(view, schema::kIndexesSetting)).empty() ||
+                               !trim(setting_of(view, metadata::kClusteringSetting)).empty());
+}
+
+bool is_iceberg_table(const node::TopicView& view) {
+    return column_policy_of(view) == contract::ColumnPolicy::kAlways &&
+           setting_of(view, kViewSetting).empty();
+}
+
+}  // namespace dlog::supervisor

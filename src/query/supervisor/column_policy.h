@@ -1,0 +1,17 @@
+/// Decides from a topic's settings whether it gets column files.
+#pragma once
+
+#include "contract/log.h"
+#include "node/metadata_snapshot.h"
+
+namespace dlog::supervisor {
+
+[[nodiscard]] contract::ColumnPolicy column_policy_of(const node::TopicView& view);
+
+/// Whether the topic gets files although no statement reads it.
+[[nodiscard]] bool always_has_columns(const node::TopicView& view);
+
+/// Whether the engine publishes the topic as an Iceberg table.
+[[nodiscard]] bool is_iceberg_table(const node::TopicView& view);
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,251 @@
+#include "supervisor/engine_host.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "columnar/build_request.h"
+#include "port/spawn.h"
+#include "supervisor/privileges.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// An engine that is told to end writes its tables to their files first.
+constexpr Duration kGoodbyeMost = seconds(10);
+/// After so many starts within a minute that came to nothing, the next one waits, longer each time.
+constexpr std::size_t kFailuresMost = 3;
+constexpr Duration kFailureMemory = seconds(60);
+constexpr Duration kRestartPauseMax = seconds(30);
+/// The node checks an engine for sessions so many times within `idle_most`.
+constexpr std::int64_t kIdleChecks = 30;
+
+wire::Error unavailable(std::string message, std::string detail, std::string hint) {
+    return {.sqlstate = "57P03",  // cannot_connect_now
+            .message = std::move(message),
+            .detail = std::move(detail),
+            .hint = std::move(hint)};
+}
+
+}  // namespace
+
+EngineHost::EngineHost(const EngineSettings& settings)
+    : settings_(settings),
+      lanes_(settings.cores.size()),
+      home_{.access = settings.access,
+            .names = settings.names,
+            .services = settings.services,
+            .process = process_,
+            .lanes = lanes_,
+            .is_stopping = is_stopping_,
+            .is_ready = is_ready_,
+            .is_standing = is_standing_,
+            .first_user = first_user_} {}
+
+EngineHost::~EngineHost() {
+    DLOG_ASSERT(work_.held() == 0 && !process_.is_there(), work_.held());
+}
+
+port::Task<void> EngineHost::settle() {
+    const port::Gate::Hold hold = work_.enter();
+    const auto is_ending = [&] {
+        return process_.is_there() && (ended_ > 0 || process_.is_killed());
+    };
+    while (!is_stopping_ && (is_changing_ || is_ending())) (void)co_await changed_.wait();
+}
+
+port::Task<wire::Result<void>> EngineHost::start(std::string rights, std::string user) {
+    DLOG_ASSERT(!has_process() && !is_stopping_);
+    const port::Gate::Hold hold = work_.enter();
+    // An engine for other rights has other files, and may well start.
+    if (rights != rights_) failures_.clear();
+    rights_ = std::move(rights);
+    first_user_ = std::move(user);
+    if (const Duration pause = pause_before_start(); pause > Duration{}) {
+        co_return std::unexpected(
+            unavailable("the SQL engine does not start",
+                        "It starts again in " + std::to_string(pause.ms() / 1000 + 1) + " s.",
+                        "The node's log says why."));
+    }
+    is_changing_ = true;
+    is_ready_ = false;
+    const EngineRunner& runner = settings_.runner;
+    auto started =
+        runner.start(rights_, std::min(count_sets_of_rights(first()), runner.engines_most));
+    wire::Result<void> result;
+    if (started) {
+        co_await open_lanes(*std::move(started));
+    } else {
+        first().ports.log.error("the SQL engine cannot start", {{"reason", started.error()}});
+        result = std::unexpected(
+            unavailable("the SQL engine cannot start", started.error(),
+                        "Put dlog-engine and libduckdb.so in the same directory as dlog. "
+                        "In a source tree, ./run builds them."));
+    }
+    is_changing_ = false;
+    changed_.notify_all();
+    // It may have ended already.
+    if (ended_ > 0) co_await reap();
+    co_return result;
+}
+
+port::Task<void> EngineHost::open_lanes(port::StartedProcess started) {
+    const std::size_t core_count = settings_.cores.size();
+    DLOG_ASSERT(started.streams.size() == kStreamsOfCore * core_count, started.streams.size());
+    process_.set(std::move(started.process));
+    started.lenders.resize(core_count);
+    opened_ = 0;
+    ended_ = 0;
+    for (std::size_t i = 0; i < core_count; ++i) {
+        LaneParts parts{.sessions = std::move(started.streams[kStreamsOfCore * i]),
+                        .questions = std::move(started.streams[kStreamsOfCore * i + 1]),
+                        .lender = std::move(started.lenders[i]),
+                        .memory = started.memory,
+                        .notes = started.notes};
+        first().ports.spawn.spawn(run_lane(this, settings_.cores[i], std::move(parts)));
+    }
+    while (opened_ < core_count) (void)co_await changed_.wait();
+    used_at_ = first().ports.clock.now();
+    if (!idle_watch_.is_armed()) idle_watch_.fired();
+}
+
+Duration EngineHost::pause_before_start() {
+    const Instant now = first().ports.clock.now();
+    while (!failures_.empty() && now - failures_.front() > kFailureMemory) failures_.pop_front();
+    if (failures_.size() < kFailuresMost) return {};
+    const auto doubled = std::min<std::size_t>(failures_.size() - kFailuresMost, 5);
+    const Duration pause = std::min(seconds(std::int64_t{1} << doubled), kRestartPauseMax);
+    return std::max(failures_.back() + pause - now, Duration{});
+}
+
+port::Task<void> EngineHost::run_lane(EngineHost* self, node::Core* core, LaneParts parts) {
+    const port::Gate::Hold hold = self->work_.enter();
+    node::Core& first = self->first();
+    if (core != &first) {
+        parts.sessions->leave();
+        parts.questions->leave();
+        co_await port::hop(first.ports.spawn, core->id());
+        // A core that is stopping closes the streams, and the engine with them.
+        if (!core->ports.net.adopt(*parts.sessions)) parts.sessions->close();
+        if (!core->ports.net.adopt(*parts.questions)) parts.questions->close();
+    }
+    LanePtr lane =
+        std::make_shared<EngineLane>(*core, std::move(parts), self->home_, self->rights_);
+    self->lanes_[core->id().value] = lane;
+    co_await port::hop(core->ports.spawn, first.id());
+    ++self->opened_;
+    self->changed_.notify_all();
+    co_await port::hop(first.ports.spawn, core->id());
+    co_await lane->run();
+    self->lanes_[core->id().value] = nullptr;
+    if (core == &first) self->settings_.ended_counts.add_ended(lane->column_usage());
+    co_await port::hop(core->ports.spawn, first.id());
+    ++self->ended_;
+    self->changed_.notify_all();
+    co_await self->reap();
+    co_await port::hop(first.ports.spawn, core->id());
+    co_await lane->finish();
+    lane.reset();
+    co_await port::hop(core->ports.spawn, first.id());
+}
+
+port::Task<void> EngineHost::reap() {
+    if (is_changing_ || !process_.is_there()) co_return;
+    is_changing_ = true;
+    // Without one of its streams it is of no use.
+    process_.kill({});
+    co_await end_process({});
+    is_changing_ = false;
+    changed_.notify_all();
+}
+
+port::Task<void> EngineHost::end_process(Duration patience) {
+    const std::string how = co_await process_.ended(patience);
+    while (ended_ < settings_.cores.size()) (void)co_await changed_.wait();
+    const std::string reason = process_.reset();
+    if (is_stopping_) co_return;
+    const std::string_view rights = shown_rights(rights_);
+    const bool is_lost = patience == Duration{};
+    if (is_lost && !is_ready_) failures_.push_back(first().ports.clock.now());
+    if (rights_ == columnar::kBuilderName) {
+        if (is_lost) {
+            first().ports.log.warn("the column builder has ended: the next job starts it again",
+                                   {{"reason", reason}, {"end", how}});
+        }
+    } else if (is_lost) {
+        ++loss_count_;
+        first().ports.log.warn(
+            "the SQL engine has ended, and its sessions with it: the next one starts it again",
+            {{"rights", rights},
+             {"reason", reason.empty() ? "the node has not ended it" : reason},
+             {"end", how}});
+    } else {
+        first().ports.log.info("the SQL engine has no sessions, and ends", {{"rights", rights}});
+    }
+    co_await first().ports.spawn.offload([this] { settings_.runner.clean_up(rights_); });
+    settings_.on_end();
+}
+
+void EngineHost::IdleWatch::fired() {
+    if (host_.is_stopping_ || !host_.process_.is_there()) return;
+    const port::Ports& ports = host_.first().ports;
+    ports.clock.arm(
+        *this, ports.clock.now() + Duration{host_.settings_.runner.idle_most.ns / kIdleChecks});
+    ports.spawn.spawn(watch(&host_));
+}
+
+port::Task<void> EngineHost::watch(EngineHost* self) {
+    if (self->is_standing_ && self->rights_.empty()) co_return;
+    (void)co_await self->end_if_idle(self->settings_.runner.idle_most);
+}
+
+port::Task<bool> EngineHost::end_if_idle(Duration idle_least) {
+    const port::Gate::Hold hold = work_.enter();
+    while (is_changing_) (void)co_await changed_.wait();
+    if (!process_.is_there()) co_return true;
+    // New sessions wait until this check has ended the process or kept it.
+    is_changing_ = true;
+    bool is_used = false;
+    for (node::Core* const core : settings_.cores) {
+        co_await port::hop(first().ports.spawn, core->id());
+        EngineLane* const lane = lanes_[core->id().value].get();
+        const Instant used_at = lane == nullptr ? Instant{} : lane->used_at();
+        is_used = is_used || (lane != nullptr && lane->session_count() > 0);
+        if (lane != nullptr) lane->set_paused(true);
+        co_await port::hop(core->ports.spawn, first().id());
+        used_at_ = std::max(used_at_, used_at);
+    }
+    const Instant now = first().ports.clock.now();
+    if (is_used) used_at_ = now;
+    // The clocks of two cores differ a little.
+    const bool is_to_end = !is_used && std::max(now - used_at_, Duration{}) >= idle_least;
+    for (node::Core* const core : settings_.cores) {
+        co_await port::hop(first().ports.spawn, core->id());
+        if (EngineLane* const lane = lanes_[core->id().value].get()) {
+            is_to_end ? lane->close() : lane->set_paused(false);
+        }
+        co_await port::hop(core->ports.spawn, first().id());
+    }
+    if (is_to_end) co_await end_process(kGoodbyeMost);
+    is_changing_ = false;
+    changed_.notify_all();
+    if (ended_ > 0) co_await reap();
+    co_return !process_.is_there();
+}
+
+void EngineHost::interrupt() {
+    is_stopping_ = true;
+    process_.kill({});
+    changed_.notify_all();
+}
+
+port::Task<void> EngineHost::stop() {
+    interrupt();
+    while (work_.held() > 0) co_await work_.left().wait();
+    if (idle_watch_.is_armed()) first().ports.clock.disarm(idle_watch_);
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,250 @@
+#include "supervisor/engine_lane.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/log.h"
+#include "ipc/log_messages.h"
+#include "keyrings/keyrings.h"
+#include "node/cross_core.h"
+#include "ipc/shm/layout.h"
+#include "port/clock.h"
+#include "supervisor/column_counts.h"
+#include "supervisor/engine_session.h"
+#include "supervisor/privileges.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// The engine answers for copies within a fraction of a second.
+constexpr Duration kCopyAnswerMost = seconds(10);
+/// How soon an engine ends that has read what was forgotten.
+constexpr Duration kSecretInterval = milliseconds(500);
+/// Questions that are being answered, and answers that the engine has not read. A scan has 2 MiB.
+constexpr std::size_t kQuestionBytesMost = std::size_t{512} << 20;
+
+}  // namespace
+
+EngineLane::EngineLane(node::Core& core, LaneParts parts, const EngineHome& home,
+                       std::string rights)
+    : core_(core),
+      home_(home),
+      link_(core.ports.spawn, std::move(parts.sessions)),
+      questions_(core.ports.spawn, std::move(parts.questions)),
+      memory_(std::move(parts.memory)),
+      notes_(std::move(parts.notes)),
+      records_(shm::slots_in(memory_->bytes(), core.id().value)),
+      page_(core, shm::page_in(memory_->bytes(), core.id().value)),
+      loans_(std::move(parts.lender), shm::notes_in(notes_->bytes(), core.id().value)),
+      rights_(std::move(rights)),
+      used_at_(core.ports.clock.now()) {}
+
+port::Task<void> EngineLane::run_questions(EngineLane* self) {
+    const port::Gate::Hold hold = self->work_.enter();
+    const bool is_honest = co_await self->questions_.run(
+        [self](FromEngine frame) { return self->receive_question(std::move(frame)); },
+        kQuestionBytesMost);
+    if (!is_honest) self->kill("it has asked what makes no sense");
+    self->link_.close();
+}
+
+port::Task<void> EngineLane::run() {
+    core_.ports.spawn.spawn(run_questions(this));
+    const bool is_honest =
+        co_await link_.run([this](FromEngine frame) { return receive(std::move(frame)); });
+    if (!is_honest) kill("it has sent what makes no sense");
+    questions_.close();
+    keeper_.close();
+    if (secret_watch_.is_armed()) core_.ports.clock.disarm(secret_watch_);
+    // A session that hears of it may end, and leave the list.
+    const auto sessions = sessions_;
+    for (const auto& [number, session] : sessions) session->lose_engine();
+    changed_.notify_all();
+}
+
+port::Task<void> EngineLane::finish() {
+    while (work_.held() > 0) co_await work_.left().wait();
+}
+
+wire::Error EngineLane::end_error() const {
+    if (is_stopping()) {
+        return {.sqlstate = "57P01",
+                .message = "terminating connection due to administrator command"};
+    }
+    const std::string reason = home_.process.reason();
+    if (reason.empty() && !home_.is_ready) {
+        return {.sqlstate = "57P03",  // cannot_connect_now
+                .message = "the SQL engine has ended while it started",
+                .hint = "The node's log says why."};
+    }
+    return {.sqlstate = "57P02",  // crash_shutdown
+            .message = "the SQL engine has ended, and with it all of its sessions",
+            .detail = reason.empty() ? "It has run out of memory, has failed, or was killed."
+                                     : "The node has ended it: " + reason + ".",
+            .hint = "Connect again, and repeat what was not committed."};
+}
+
+bool EngineLane::receive_start(const ipc::Started& started) {
+    if (home_.is_ready.exchange(true)) return false;
+    const std::string_view rights = shown_rights(rights_);
+    if (is_builder()) {
+        core_.ports.log.info("the column builder has started");
+    } else if (started.has_landlock) {
+        core_.ports.log.info("the SQL engine has started",
+                             {{"user", home_.first_user},
+                              {"rights", rights},
+                              {"sandbox", "seccomp, Landlock, RLIMIT_DATA"}});
+    } else {
+        core_.ports.log.warn(
+            "the SQL engine has started on a kernel without Landlock, so it opens no file: tables "
+            "stay in memory, and large statements have to fit there",
+            {{"user", home_.first_user}, {"rights", rights}, {"sandbox", "seccomp, RLIMIT_DATA"}});
+    }
+    return true;
+}
+
+bool EngineLane::receive(FromEngine frame) {
+    const std::int64_t number = frame.address.session;
+    if (const auto* const started = std::get_if<ipc::Started>(&frame.message)) {
+        return number == 0 && receive_start(*started);
+    }
+    if (const auto* const usage = std::get_if<ipc::TableUsage>(&frame.message)) {
+        table_usage_ = *usage;
+        return number == 0 && usage->index_bytes >= 0 && usage->tail_bytes >= 0;
+    }
+    if (const auto* const usage = std::get_if<ipc::ColumnUsage>(&frame.message)) {
+        if (number != 0 || !is_possible(*usage)) return false;
+        column_usage_ = *usage;
+        return true;
+    }
+    if (number <= 0 || number > last_number_) return false;
+    if (std::holds_alternative<ipc::Copies>(frame.message) ||
+        std::holds_alternative<ipc::ActivityList>(frame.message)) {
+        const auto asked = calls_.find(number);
+        if (asked == calls_.end()) return true;
+        asked->second = std::move(frame);
+        changed_.notify_all();
+        return true;
+    }
+    const auto found = sessions_.find(number);
+    if (found == sessions_.end()) return true;  // It has just ended.
+    const std::shared_ptr<EngineSession> session = found->second;
+    return session->receive(std::move(frame));
+}
+
+bool EngineLane::receive_question(FromEngine frame) {
+    const std::int64_t number = frame.address.session;
+    const bool is_keeper = number == ipc::kKeeperSession;
+    if (!is_keeper && (number <= 0 || number > last_number_)) return false;
+    if (const auto* const free = std::get_if<ipc::FreeSlot>(&frame.message)) {
+        return records_.give_back(free->slot);
+    }
+    if (const auto* const read = std::get_if<ipc::ReadOn>(&frame.message)) {
+        note_secret(read->topic);
+    }
+    if (is_keeper) return keeper_.ask(std::move(frame));
+    if (const auto found = sessions_.find(number); found != sessions_.end()) {
+        const std::shared_ptr<EngineSession> session = found->second;
+        return session->ask(std::move(frame));
+    }
+    // The session has just ended. Nobody in the engine may wait for an answer.
+    if (frame.address.call != 0) {
+        const contract::Error error{.sqlstate = "57P01", .message = "the session has ended"};
+        (void)questions_.send(frame.address, ipc::to_message(error));
+    }
+    return true;
+}
+
+void EngineLane::note_secret(const std::string& topic) {
+    const node::TopicView* const known =
+        core_.view == nullptr ? nullptr : core_.view->find(std::string_view(topic));
+    if (known == nullptr || !known->config.encrypts_values) return;
+    const TopicId id = known->topic->id;
+    secrets_.try_emplace(id, core_.part<keyrings::Keyrings>().version_of(id));
+    if (!secret_watch_.is_armed()) secret_watch_.fired();
+}
+
+void EngineLane::SecretWatch::fired() {
+    const auto& keyrings = lane_.core_.part<keyrings::Keyrings>();
+    for (const auto& [topic, version] : lane_.secrets_) {
+        if (keyrings.version_of(topic) == version) continue;
+        // Their memory goes with the process.
+        return lane_.kill("values that it has read were forgotten");
+    }
+    port::Clock& clock = lane_.core_.ports.clock;
+    clock.arm(*this, clock.now() + kSecretInterval);
+}
+
+void EngineLane::view_changed() {
+    page_.show_version();
+    // Many sessions have the same caller.
+    std::vector<Rights> known;
+    const auto sessions = sessions_;
+    for (const auto& [number, session] : sessions) {
+        const access::Caller& caller = session->caller();
+        auto now = std::ranges::find(known, caller, &Rights::caller);
+        if (now == known.end()) now = known.emplace(now, core_, caller);
+        session->check_rights(*now);
+    }
+}
+
+void EngineLane::show_range(const std::string& topic, std::int32_t partition) {
+    const node::TopicView* const known = core_.view->find(std::string_view(topic));
+    // The page cannot tell whether several partitions are as of one moment.
+    if (known == nullptr || (partition < 0 && known->partition_count() != 1)) return;
+    partition = std::max(partition, 0);
+    if (partition >= std::min<std::int32_t>(known->partition_count(), INT16_MAX) ||
+        !known->is_held(partition))
+        return;
+    core_.ports.spawn.spawn(show_range_at(this, &core_.other(known->owner(partition)),
+                                          known->topic->id, static_cast<std::int16_t>(partition)));
+}
+
+port::Task<void> EngineLane::show_range_at(EngineLane* self, node::Core* owner, TopicId topic,
+                                           std::int16_t partition) {
+    const port::Gate::Hold hold = self->work_.enter();
+    co_await node::on(&self->core_, owner, [self, topic, partition](node::Core& there) {
+        const std::shared_ptr<EngineLane>& lane = self->home_.lanes[there.id().value];
+        // The next process may be for other rights.
+        if (lane != nullptr && lane->memory_ == self->memory_)
+            lane->page_.show_range(topic, partition);
+    });
+}
+
+port::Task<std::optional<FromEngine>> EngineLane::ask_engine(ipc::ToEngine question,
+                                                             Buffer payload, Duration patience) {
+    const port::Gate::Hold hold = work_.enter();
+    const std::int64_t number = next_number();
+    calls_[number] = {};
+    std::vector<Buffer> pieces;
+    if (!payload.empty()) pieces.push_back(std::move(payload));
+    (void)link_.send({.session = number}, question, std::move(pieces));
+    const Instant deadline = core_.ports.clock.now() + patience;
+    while (!has_ended() && !calls_.at(number) &&
+           co_await changed_.wait_until(core_.ports.clock, deadline)) {
+    }
+    co_return std::move(calls_.extract(number).mapped());
+}
+
+port::Task<std::optional<Buffer>> EngineLane::ask_copies(Buffer question) {
+    if (is_builder()) used_at_ = core_.ports.clock.now();
+    auto answer = co_await ask_engine(ipc::AskCopies(), std::move(question), kCopyAnswerMost);
+    const auto* const copies = answer ? std::get_if<ipc::Copies>(&answer->message) : nullptr;
+    if (copies == nullptr || copies->is_refused) co_return std::nullopt;
+    co_return std::move(answer->payload);
+}
+
+void EngineLane::add(std::int64_t number, std::shared_ptr<EngineSession> session) {
+    sessions_.emplace(number, std::move(session));
+}
+
+void EngineLane::forget(std::int64_t number) {
+    sessions_.erase(number);
+    used_at_ = core_.ports.clock.now();
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,336 @@
+#include "supervisor/engine_service.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "base/assert.h"
+#include "ipc/messages/copies.h"
+#include "columnar/build_request.h"
+#include "node/cross_core.h"
+#include "port/clock.h"
+#include "port/spawn.h"
+#include "replicas/call_body.h"
+#include "supervisor/client_session.h"
+#include "supervisor/column_policy.h"
+#include "supervisor/privileges.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// A new session waits so long for others to leave an engine.
+constexpr Duration kRoomMost = seconds(3);
+constexpr Duration kRoomInterval = milliseconds(50);
+/// While topics need the engine for all rights, the node checks so often that it runs.
+constexpr Duration kStandingInterval = seconds(1);
+/// The pause between two of its starts doubles while it ends soon after them.
+constexpr Duration kRestartPauseLeast = milliseconds(500);
+constexpr Duration kRestartPauseMost = seconds(60);
+
+wire::Error no_room() {
+    return {.sqlstate = "53300",  // too_many_connections
+            .message = "all SQL engines of this node are in use by users with other rights",
+            .hint = "Try again later, or raise sql.engines.max."};
+}
+
+}  // namespace
+
+EngineService::EngineService(std::vector<node::Core*> cores, InnerAccess access,
+                             EngineRunner runner)
+    : names_(cores.front()->config.node_id),
+      settings_{.cores = std::move(cores),
+                .access = with_own_engines(std::move(access)),
+                .names = names_,
+                .services = services_,
+                .runner = std::move(runner),
+                .ended_counts = ended_counts_,
+                .on_end = [this] { sweeper_.wake(); }},
+      services_(settings_.cores, settings_.access, [this](CoreId core) { return lanes_of(core); }),
+      sweeper_(
+          first(), settings_.access,
+          {.is_running = [this](const std::string& rights) { return find_host(rights) != nullptr; },
+           .cleaning = cleaning_folders_,
+           .have_columns = settings_.runner.has_columns}),
+      views_(first(), settings_.access, *this) {
+    for (std::size_t i = 0; i <= settings_.runner.engines_most; ++i) {
+        hosts_.push_back(std::make_unique<EngineHost>(settings_));
+    }
+}
+
+InnerAccess EngineService::with_own_engines(InnerAccess access) {
+    access.ask_here = [this](CoreId core, Buffer question) {
+        return answer(settings_.cores.at(core.value)->ports.spawn, std::move(question));
+    };
+    return access;
+}
+
+port::Task<wire::Result<std::unique_ptr<Session>>> EngineService::connect(port::Spawn& home,
+                                                                          access::Caller caller,
+                                                                          wire::SessionKind kind) {
+    node::Core& core = *settings_.cores.at(home.core().value);
+    Rights rights(core, std::move(caller));
+    ClientSession::FindLane find = [this, core = &core, name = rights.name(),
+                                    user = rights.caller().principal.text()] {
+        return lane_of(core, name, user);
+    };
+    auto lane = co_await find();
+    if (!lane) co_return std::unexpected(std::move(lane).error());
+    co_return std::make_unique<ClientSession>(core.ports.spawn, std::move(find), *std::move(lane),
+                                              std::move(rights), std::move(kind));
+}
+
+EngineService::LanePtr EngineService::find_lane(CoreId core, const std::string& rights) const {
+    for (const auto& host : hosts_) {
+        const LanePtr& lane = host->lane(core);
+        if (lane != nullptr && lane->rights() == rights && lane->takes_sessions()) return lane;
+    }
+    return nullptr;
+}
+
+std::vector<EngineService::LanePtr> EngineService::lanes_of(CoreId core) const {
+    std::vector<LanePtr> lanes;
+    for (const auto& host : hosts_) {
+        if (host->lane(core) != nullptr) lanes.push_back(host->lane(core));
+    }
+    return lanes;
+}
+
+port::Task<wire::Result<EngineService::LanePtr>> EngineService::lane_of(node::Core* core,
+                                                                        std::string rights,
+                                                                        std::string user) {
+    const Instant deadline = core->ports.clock.now() + kRoomMost;
+    for (;;) {
+        if (LanePtr lane = find_lane(core->id(), rights)) co_return lane;
+        co_await port::hop(core->ports.spawn, first().id());
+        // The end of a lane may still be on its way there.
+        co_await port::yield(first().ports.spawn);
+        auto provided = co_await provide(rights, user, deadline);
+        co_await port::hop(first().ports.spawn, core->id());
+        if (!provided) co_return std::unexpected(std::move(provided).error());
+    }
+}
+
+port::Task<wire::Result<void>> EngineService::provide(std::string rights, std::string user,
+                                                      Instant deadline) {
+    const port::Gate::Hold hold = work_.enter();
+    for (;;) {
+        co_await clean_folders();
+        if (is_stopping_) {
+            co_return std::unexpected(
+                wire::Error{.sqlstate = "57P01", .message = "the node is stopping"});
+        }
+        // Two processes with the same rights would have the same files.
+        if (EngineHost* const same = find_host(rights)) {
+            co_await same->settle();
+            co_return wire::Result<void>();
+        }
+        if (is_compiling()) {
+            co_return std::unexpected(wire::Error{
+                .sqlstate = "57P03",  // cannot_connect_now
+                .message = "the SQL engine is still compiling; try again in a few minutes"});
+        }
+        const std::vector<EngineHost*> hosts = hosts_for(rights);
+        const auto free = std::ranges::find(hosts, false, &EngineHost::has_process);
+        if (free != hosts.end()) co_return co_await (*free)->start(rights, user);
+        if (co_await make_room(hosts)) continue;
+        if (first().ports.clock.now() >= deadline) co_return std::unexpected(no_room());
+        co_await port::sleep_for(first().ports.clock, kRoomInterval);
+    }
+}
+
+EngineHost* EngineService::find_host(const std::string& rights) const {
+    for (const auto& host : hosts_) {
+        if (host->has_process() && host->rights() == rights) return host.get();
+    }
+    return nullptr;
+}
+
+std::vector<EngineHost*> EngineService::hosts_for(const std::string& rights) const {
+    if (rights == columnar::kBuilderName) return {hosts_.back().get()};
+    const std::size_t count = settings_.runner.engines_most;
+    // The first is kept for those who may do everything, so that nobody can lock the owner out.
+    if (rights.empty() || count == 1) return {hosts_.front().get()};
+    std::vector<EngineHost*> hosts;
+    for (std::size_t i = 1; i < count; ++i) hosts.push_back(hosts_[i].get());
+    return hosts;
+}
+
+port::Task<bool> EngineService::make_room(std::vector<EngineHost*> hosts) {
+    std::ranges::sort(hosts, {}, &EngineHost::used_at);
+    for (EngineHost* const host : hosts) {
+        // A process that has only just started is about to get its first session.
+        if (co_await host->end_if_idle(kRoomInterval)) co_return true;
+    }
+    co_return false;
+}
+
+port::Task<std::optional<Buffer>> EngineService::answer(port::Spawn& home, Buffer question) {
+    if (const auto claims = replicas::decode_body<ipc::LockClaims>(question.view())) {
+        co_return co_await node::on(
+            settings_.cores.at(home.core().value), &first(),
+            [&](node::Core& /*first*/) { return services_.locks().answer(*claims); });
+    }
+    const auto wrapped = replicas::decode_body<ipc::EngineCall>(question.view());
+    if (!wrapped) co_return std::nullopt;
+    if (wrapped->rights == columnar::kBuilderName) {
+        co_return co_await call_builder(settings_.cores.at(home.core().value),
+                                        question.slice_of(wrapped->call));
+    }
+    LanePtr lane = find_lane(home.core(), wrapped->rights);
+    // Users who may do everything could change the topic itself, so their engine can be trusted.
+    if (lane == nullptr) lane = find_lane(home.core(), {});
+    if (lane == nullptr) co_return std::nullopt;
+    co_return co_await lane->ask_copies(question.slice_of(wrapped->call));
+}
+
+port::Task<std::optional<Buffer>> EngineService::call_builder(node::Core* core, Buffer call) {
+    LanePtr lane = hosts_.back()->lane(core->id());
+    // Later calls start nothing, so a job that crashes the builder fails and its topic backs off.
+    if (replicas::decode_body<ipc::TablePositionCall>(call.view())) {
+        lane =
+            (co_await lane_of(core, columnar::kBuilderName, "the node itself")).value_or(nullptr);
+    }
+    if (lane == nullptr) co_return std::nullopt;
+    co_return co_await lane->ask_copies(std::move(call));
+}
+
+void EngineService::view_changed(CoreId core) {
+    for (const auto& host : hosts_) {
+        if (const LanePtr lane = host->lane(core); lane != nullptr) lane->view_changed();
+    }
+    if (core == first().id() && seen_ != nullptr) follow_topics();
+}
+
+void EngineService::keep_topics() {
+    if (is_stopping_) return;
+    follow_topics();
+    first().ports.spawn.spawn(keep_standing());
+    first().ports.spawn.spawn(sweep_columns());
+    first().ports.spawn.spawn(keep_views());
+}
+
+void EngineService::follow_topics() {
+    const node::ViewPtr view = first().view;
+    if (view == nullptr || is_stopping_) return;
+    const node::ViewPtr previous = std::exchange(seen_, view);
+    view->visit_changes(previous.get(),
+                        [this](const node::TopicView* before, const node::TopicView* after) {
+                            if (before != nullptr && always_has_columns(*before)) --always_count_;
+                            if (after != nullptr && always_has_columns(*after)) ++always_count_;
+                            sweeper_.note_change(before, after);
+                            views_.note_change(before, after);
+                        });
+    DLOG_ASSERT(always_count_ >= 0, always_count_);
+    hosts_.front()->set_standing(always_count_ > 0 && settings_.runner.has_columns);
+    views_.wake();
+    changed_.notify_all();
+}
+
+port::Task<void> EngineService::keep_standing() {
+    const port::Gate::Hold hold = work_.enter();
+    port::Clock& clock = first().ports.clock;
+    EngineHost& host = *hosts_.front();
+    Duration pause = kRestartPauseLeast;
+    Instant next_start = clock.now();
+    while (!is_stopping_) {
+        if (!host.is_standing()) {
+            co_await changed_.wait();
+            continue;
+        }
+        co_await clean_folders();
+        if (is_stopping_) break;
+        // If the one place is taken by an engine for other rights, that engine ends when it is
+        // idle.
+        if (!host.has_process() && clock.now() >= next_start && !is_compiling()) {
+            const bool has_lived = clock.now() - next_start > kRestartPauseMost;
+            pause = has_lived ? kRestartPauseLeast : std::min(pause + pause, kRestartPauseMost);
+            next_start = clock.now() + pause;
+            // The host logs why it fails.
+            (void)co_await host.start({}, "the node itself");
+        } else {
+            (void)co_await changed_.wait_until(clock, clock.now() + kStandingInterval);
+        }
+    }
+}
+
+port::Task<void> EngineService::sweep_columns() {
+    const port::Gate::Hold hold = work_.enter();
+    co_await sweeper_.run();
+}
+
+port::Task<void> EngineService::keep_views() {
+    const port::Gate::Hold hold = work_.enter();
+    co_await views_.run();
+}
+
+void EngineService::measure(CoreId core, node::MetricSums& sums) const {
+    const bool is_first = core == first().id();
+    std::uint64_t engines = 0;
+    std::uint64_t losses = 0;
+    std::uint64_t sessions = 0;
+    std::uint64_t lent = 0;
+    std::uint64_t index_bytes = 0;
+    std::uint64_t tail_bytes = 0;
+    ColumnCounts columns = is_first ? ended_counts_ : ColumnCounts();
+    for (const auto& host : hosts_) {
+        if (is_first && host->has_process() && host != hosts_.back()) ++engines;
+        if (is_first) losses += host->loss_count();
+        if (const LanePtr& lane = host->lane(core); lane != nullptr) {
+            columns.add_running(lane->column_usage());
+            sessions += lane->session_count();
+            lent += lane->loans().count();
+            index_bytes += static_cast<std::uint64_t>(lane->table_usage().index_bytes);
+            tail_bytes += static_cast<std::uint64_t>(lane->table_usage().tail_bytes);
+        }
+    }
+    sums.gauge("dlog_sql_engines", "Processes that run SQL statements.", engines);
+    sums.counter("dlog_sql_engines_lost_total",
+                 "Processes of SQL that were killed or ended by themselves.", losses);
+    sums.gauge("dlog_sql_sessions", "Sessions of SQL that are open.", sessions);
+    sums.gauge("dlog_sql_connections_lent", "Connections on which an engine answers directly.",
+               lent);
+    sums.gauge("dlog_sql_index_bytes", "Memory of indexes, which statements take if they need it.",
+               index_bytes);
+    sums.gauge("dlog_sql_tail_bytes", "Memory of records that are not in their table's file yet.",
+               tail_bytes);
+    columns.measure(sums);
+    if (is_first) views_.measure(sums);
+}
+
+port::Task<void> EngineService::clean_folders() {
+    if (!std::exchange(has_cleaned_folders_, true)) {
+        const port::Gate::Hold hold = cleaning_folders_.enter();
+        co_await first().ports.spawn.offload([this] { settings_.runner.clean_up(std::nullopt); });
+    }
+    while (cleaning_folders_.held() > 0) co_await cleaning_folders_.left().wait();
+}
+
+port::Task<void> EngineService::clean_up() {
+    const port::Gate::Hold hold = work_.enter();
+    co_await clean_folders();
+    if (is_stopping_) co_return;
+    cleaner_ =
+        std::make_unique<InnerClient>(first(), settings_.access, access::Caller{.is_owner = true});
+    co_await end_left_transactions(cleaner_.get(), &names_);
+    co_await cleaner_->close();
+    cleaner_.reset();
+}
+
+void EngineService::interrupt() {
+    is_stopping_ = true;
+    if (cleaner_ != nullptr) cleaner_->cluster().close();
+    views_.interrupt();
+    for (const auto& host : hosts_) host->interrupt();
+    sweeper_.interrupt();
+    changed_.notify_all();
+}
+
+port::Task<void> EngineService::stop() {
+    interrupt();
+    while (work_.held() > 0) co_await work_.left().wait();
+    for (const auto& host : hosts_) co_await host->stop();
+    co_await services_.locks().stop();
+}
+
+}  // namespace dlog::supervisor

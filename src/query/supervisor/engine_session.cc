@@ -1,0 +1,347 @@
+#include "supervisor/engine_session.h"
+
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "ipc/log_messages.h"
+#include "ipc/session_messages.h"
+#include "grants/roles.h"
+#include "port/clock.h"
+#include "port/spawn.h"
+#include "supervisor/pauses.h"
+#include "supervisor/shared_services.h"
+#include "wire/messages.h"
+#include "wire/output.h"
+#include "wire/report.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// An interrupt is sent again after this time: a statement that begins forgets what came before.
+constexpr Duration kInterruptAgain = milliseconds(100);
+/// An engine reads less of a client at a time.
+constexpr std::size_t kUnreadBytesMost = 64 << 10;
+
+std::vector<Buffer> payload_of(Buffer bytes) {
+    std::vector<Buffer> payload;
+    if (!bytes.empty()) payload.push_back(std::move(bytes));
+    return payload;
+}
+
+template <class Change>
+bool is_made(const ipc::ToNode& question) {
+    const auto* const change = std::get_if<Change>(&question);
+    return change != nullptr && !change->is_check;
+}
+
+/// Whether the question changes something that the end of its session does not take back.
+bool is_lasting(const ipc::ToNode& question) {
+    const auto* const write = std::get_if<ipc::WriteRecords>(&question);
+    const auto* const access = std::get_if<ipc::CommitAccess>(&question);
+    if (access != nullptr) return access->count > 0;
+    return (write != nullptr && write->is_commit) || is_made<ipc::CreateTopic>(question) ||
+           is_made<ipc::DropTopic>(question) || is_made<ipc::AlterTopic>(question) ||
+           std::holds_alternative<ipc::TruncateTopic>(question);
+}
+
+wire::Error unknown_commit() {
+    return {.sqlstate = "08007",  // transaction_resolution_unknown
+            .message = "the SQL engine has ended before it could say whether a change was made",
+            .hint = "Look whether the rows or tables are there before you run it again."};
+}
+
+}  // namespace
+
+EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, Rights rights,
+                             const wire::PostgresClient* client)
+    : lane_(std::move(lane)),
+      hold_(lane_->enter()),
+      number_(number),
+      is_postgres_(client != nullptr),
+      log_(lane_->core(), lane_->access(), std::move(rights), lane_->names(), lane_->questions(),
+           lane_->records(), number),
+      info_{.process =
+                is_postgres_ ? client->cancel_key.process : lane_->services().take_process_number(),
+            .user = caller().principal.name,
+            .user_oid = grants::role_oid(caller().principal.name),
+            .addresses = {.client_host = caller().host},
+            .start_ms = lane_->core().ports.clock.wall_now().ms},
+      node_(*lane_, log_.log(), info_,
+            is_postgres_ ? [this] { notifications_changed(); } : std::function<void()>()) {
+    log_.on_ranges([this](const std::string& topic, std::int32_t partition) {
+        lane_->show_range(topic, partition);
+    });
+}
+
+wire::Answer EngineSession::last_answer() const {
+    if (!is_postgres_) return {.error = loss_};
+    if (is_half_written_) return {};
+    wire::Output output;
+    write_report(output, wire::Severity::kFatal, *loss_);
+    return {.bytes = output.take()};
+}
+
+void EngineSession::begin(Buffer input) {
+    DLOG_ASSERT(!is_advancing_ && !answer_);
+    interrupt_.reset();
+    is_advancing_ = true;
+    log_.set_interrupted(false);
+    ipc::Advance message;
+    message.topics_version = log_.topics_version();
+    message.note = loan_.value_or(-1);
+    (void)lane_->link().send({.session = number_}, message, payload_of(std::move(input)));
+}
+
+void EngineSession::limit_time(Duration limit) {
+    deadline_ = lane_->core().ports.clock.now() + limit;
+}
+
+port::Task<wire::Answer> EngineSession::advance(Buffer input) {
+    const std::shared_ptr<EngineSession> self = shared_from_this();
+    for (;;) {
+        if (pause_) {
+            const auto is_cut = [this] { return !pause_ || loss_.has_value(); };
+            co_await wait_out(*pause_, &log_.log(), &changed_, is_cut);
+        }
+        pause_.reset();
+        wire::Answer answer = co_await next_piece(std::exchange(input, {}));
+        const bool is_paused = answer.pause.has_value();
+        if (!interrupt_) pause_ = std::move(answer.pause);
+        if (!is_paused || !answer.bytes.empty()) co_return answer;
+    }
+}
+
+port::Task<wire::Answer> EngineSession::next_piece(Buffer input) {
+    DLOG_ASSERT(!loan_ && (!is_advancing_ || input.empty()), input.size());
+    // It may have been opened behind the end.
+    if (lane_->link().has_ended()) lose_engine();
+    if (!is_advancing_ && !loss_) begin(std::move(input));
+    const auto is_owed = [this] { return is_advancing_ && !answer_ && !has_lost_engine_; };
+    const Instant deadline = std::exchange(deadline_, kNever);
+    while (deadline != kNever && is_owed()) {
+        if (co_await changed_.wait_until(lane_->core().ports.clock, deadline)) continue;
+        interrupt(wire::Interrupt::kTimedOut);
+        break;
+    }
+    while (is_owed()) (void)co_await changed_.wait();
+    is_advancing_ = false;
+    if (!answer_ || (loss_ && !has_untold_commit_)) co_return last_answer();
+    // The client has to learn what became of its commit, whatever else has happened.
+    is_half_written_ = false;
+    if (wire::ends_ready(answer_->bytes.view())) has_untold_commit_ = false;
+    wire::Answer answer = *std::exchange(answer_, std::nullopt);
+    if (node_.is_listening()) co_await add_notifications(&answer);
+    co_return answer;
+}
+
+port::Task<void> EngineSession::add_notifications(wire::Answer* answer) {
+    const ByteView bytes = answer->bytes.view();
+    if (bytes.empty()) co_return;
+    is_at_rest_ = false;
+    const bool ends_idle = wire::ends_ready(bytes) && bytes.back() == 'I';
+    if (answer->next != wire::Next::kInput || !ends_idle || loss_) co_return;
+    co_await node_.catch_up();
+    is_at_rest_ = true;
+    const Buffer notifications = take_notifications();
+    if (notifications.empty()) co_return;
+    const std::size_t ready_at = bytes.size() - wire::kHeadBytes - 1;
+    wire::Output output;
+    output.bytes(bytes.first(ready_at));
+    output.bytes(notifications.view());
+    output.bytes(bytes.subspan(ready_at));
+    answer->bytes = output.take();
+}
+
+Buffer EngineSession::take_notifications() {
+    return is_at_rest_ && !is_advancing_ && !loss_ ? node_.take_notifications() : Buffer();
+}
+
+void EngineSession::notifications_changed() {
+    const std::shared_ptr<EngineSession> self = shared_from_this();
+    if (node_.has_lost_notifications()) {
+        return end(
+            {.sqlstate = "54000",
+             .message = "the session has ended, since too many notifications wait for it",
+             .hint = "Read them as they come, and keep the transactions of a listener short."});
+    }
+    if (watcher_ != nullptr) watcher_->notify_all();
+}
+
+bool EngineSession::lend(port::Connection& connection, const Buffer& input) {
+    // The node writes to a listener by itself.
+    if (loss_ || lane_->has_ended() || node_.is_listening()) return false;
+    loan_ = lane_->loans().lend(connection);
+    if (loan_) begin(input);
+    return loan_.has_value();
+}
+
+port::Task<wire::Returned> EngineSession::take_back(Instant latest) {
+    const std::shared_ptr<EngineSession> self = shared_from_this();
+    while (!returned_) {
+        if (co_await changed_.wait_until(lane_->core().ports.clock, latest)) continue;
+        (void)lane_->link().send({.session = number_}, ipc::Recall());
+        latest = kNever;
+    }
+    co_return *std::exchange(returned_, std::nullopt);
+}
+
+void EngineSession::end_loan(wire::Returned returned) {
+    const shm::Note& note = lane_->loans().note(*loan_);
+    is_half_written_ = note.is_writing();
+    if (note.answer_count() != answers_before_commit_) has_untold_commit_ = false;
+    lane_->loans().end(*std::exchange(loan_, std::nullopt));
+    is_advancing_ = returned.is_answering;
+    returned_ = std::move(returned);
+}
+
+bool EngineSession::ask(FromEngine question) {
+    has_asked_ = true;
+    if (is_lasting(question.message)) {
+        has_untold_commit_ = true;
+        if (loan_) answers_before_commit_ = lane_->loans().note(*loan_).answer_count();
+    }
+    if (NodeCalls::takes(question.message)) return node_.ask(std::move(question));
+    return log_.ask(std::move(question));
+}
+
+bool EngineSession::receive(FromEngine frame) {
+    if (const auto* const told = std::get_if<ipc::Interrupted>(&frame.message)) {
+        if (!told->is_running) interrupted_at_ = lane_->core().ports.clock.now();
+        return true;
+    }
+    if (const auto* const told = std::get_if<ipc::Returned>(&frame.message)) {
+        auto returned = ipc::returned_in(*told, std::move(frame.payload));
+        if (!loan_ || !returned || returned->unread.size() > kUnreadBytesMost) return false;
+        end_loan(*std::move(returned));
+        changed_.notify_all();
+        return true;
+    }
+    if (!is_advancing_ || answer_ || loan_) return false;
+    if (const auto* const piece = std::get_if<ipc::Piece>(&frame.message)) {
+        answer_ = ipc::answer_in(*piece, std::move(frame.payload));
+    } else if (const auto* const failed = std::get_if<ipc::Failed>(&frame.message)) {
+        // Bytes are all that a client of PostgreSQL understands.
+        if (!is_postgres_) answer_ = wire::Answer{.error = ipc::error_in(*failed)};
+    }
+    const bool is_answer = answer_.has_value();
+    // Whoever waits takes the answer at once.
+    changed_.notify_all();
+    return is_answer;
+}
+
+void EngineSession::lose_engine() {
+    has_lost_engine_ = true;
+    if (loan_) end_loan({.is_answering = true});
+    if (has_untold_commit_) loss_ = unknown_commit();
+    if (!loss_) loss_ = lane_->end_error();
+    if (lane_->is_stopping()) log_.end();
+    changed_.notify_all();
+    if (watcher_ != nullptr) watcher_->notify_all();
+}
+
+void EngineSession::check_rights(const Rights& now) {
+    if (loss_ || now.includes(log_.rights())) return;
+    end({.sqlstate = "57P01",
+         .message = "the session has ended, since its user has lost a right",
+         .hint = "Connect again to go on with the rights that are left."});
+}
+
+void EngineSession::end(wire::Error reason) {
+    if (loss_) return;
+    loss_ = std::move(reason);
+    interrupt(wire::Interrupt::kUnwanted);
+    // A client that does not read may keep its connection for long, but not its locks.
+    if (!is_advancing_ && node_.holds_locks())
+        lane_->core().ports.spawn.spawn(release(shared_from_this()));
+    if (watcher_ != nullptr) watcher_->notify_all();
+}
+
+port::Task<void> EngineSession::release(std::shared_ptr<EngineSession> self) {
+    while (self->releasing_.held() > 0) co_await self->releasing_.left().wait();
+    const port::Gate::Hold hold = self->releasing_.enter();
+    self->log_.set_interrupted(true);
+    co_await self->node_.close();
+    co_await self->log_.close();
+    // Whoever gets a lock next sees all that was committed under it.
+    co_await self->node_.release_locks();
+}
+
+void EngineSession::interrupt(wire::Interrupt reason) {
+    if (has_lost_engine_) return;
+    log_.set_interrupted(is_advancing_ || pause_.has_value());
+    ipc::Interrupt message;
+    message.reason = static_cast<std::int8_t>(reason);
+    (void)lane_->link().send({.session = number_}, message);
+    if (std::exchange(pause_, std::nullopt)) return changed_.notify_all();
+    if (!is_advancing_) return;
+    if (!std::exchange(interrupt_, reason)) {
+        interrupted_at_ = lane_->core().ports.clock.now();
+        if (!is_enforcing_) lane_->core().ports.spawn.spawn(enforce(shared_from_this()));
+    }
+}
+
+port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
+    node::Core& core = self->lane_->core();
+    self->is_enforcing_ = true;
+    const auto goes_on = [&] {
+        return self->interrupt_ && self->is_advancing_ && !self->answer_ && !self->has_lost_engine_;
+    };
+    while (goes_on()) {
+        const Instant again = core.ports.clock.now() + kInterruptAgain;
+        if (co_await self->changed_.wait_until(core.ports.clock, again)) continue;
+        if (!goes_on()) break;
+        // A commit cannot be taken back, and ends by its own deadlines.
+        if (self->log_.is_committing() || self->node_.is_committing())
+            self->interrupted_at_ = core.ports.clock.now();
+        if (core.ports.clock.now() - self->interrupted_at_ >= kInterruptMost) {
+            self->lane_->kill("a statement of " + self->caller().principal.text() +
+                              " could not be cancelled");
+            break;
+        }
+        ipc::Interrupt message;
+        message.reason = static_cast<std::int8_t>(*self->interrupt_);
+        (void)self->lane_->link().send({.session = self->number_}, message);
+    }
+    self->is_enforcing_ = false;
+}
+
+port::Task<void> EngineSession::close() {
+    const std::shared_ptr<EngineSession> self = shared_from_this();
+    lane_->forget(number_);
+    (void)lane_->link().send({.session = number_}, ipc::CloseSession());
+    co_await release(self);
+    if (!is_postgres_) lane_->services().give_back(info_.process);
+}
+
+std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& lane,
+                                            const Rights& rights, const wire::SessionKind& kind) {
+    EngineLink& link = lane->link();
+    const std::int64_t number = lane->next_number();
+    const ipc::Address address{.session = number};
+    const std::string& user = rights.caller().principal.name;
+    const auto* const client = std::get_if<wire::PostgresClient>(&kind);
+    const auto* const asked = std::get_if<wire::ApiRequest>(&kind);
+    if (client != nullptr) {
+        (void)link.send(address, ipc::to_message(user, *client));
+    } else if (asked != nullptr) {
+        (void)link.send(address, ipc::to_message(user, asked->request));
+    } else {
+        const auto& statement = std::get<wire::HttpStatement>(kind);
+        (void)link.send(address, ipc::to_message(user, statement),
+                        payload_of(Buffer::copy_of(as_bytes(statement.text))));
+    }
+    const auto session = std::make_shared<EngineSession>(lane, number, rights, client);
+    if (asked != nullptr) session->limit_time(asked->time_limit);
+    lane->add(number, session);
+    lane->keeper().offer(rights);
+    // The rules may have changed while the engine started.
+    session->check_rights(Rights(lane->core(), rights.caller()));
+    return session;
+}
+
+}  // namespace dlog::supervisor

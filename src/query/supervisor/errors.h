@@ -1,0 +1,19 @@
+/// The errors of the log's clients as errors of SQL.
+#pragma once
+
+#include <string>
+
+#include "client/error.h"
+#include "contract/error.h"
+
+namespace dlog::supervisor {
+
+[[nodiscard]] contract::Error engine_error(const client::Error& error);
+[[nodiscard]] contract::Error disk_full();
+[[nodiscard]] contract::Error no_such_topic(const std::string& name);
+/// Returns the error 40001 for a table that was dropped while a transaction used it.
+[[nodiscard]] contract::Error was_dropped(const std::string& name);
+/// `action` as in "read".
+[[nodiscard]] contract::Error not_allowed(const std::string& action, const std::string& topic);
+
+}  // namespace dlog::supervisor

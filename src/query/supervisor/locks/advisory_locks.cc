@@ -1,0 +1,224 @@
+#include "supervisor/locks/advisory_locks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/result.h"
+#include "base/sorted.h"
+#include "ipc/node_messages.h"
+#include "port/clock.h"
+#include "port/entropy.h"
+#include "port/spawn.h"
+#include "replicas/call_body.h"
+
+namespace dlog::supervisor {
+
+using Standing = LockVotes::Standing;
+
+namespace {
+
+/// A session that waits notices an interrupt, or a claim that has ended, within this time.
+constexpr Duration kLockPollInterval = milliseconds(50);
+constexpr Duration kRoundInterval = seconds(1);
+constexpr Duration kVoteMost = seconds(1);
+/// Two nodes that claim a lock at the same moment may both be refused, so each tries again.
+constexpr int kAttemptsLeast = 4;
+constexpr std::uint64_t kPauseMostMs = 30;
+
+// A lock is given up at the end of a round, and its session then needs time to end.
+static_assert(LockVotes::kValid + kRoundInterval + kVoteMost + seconds(2) < LockVotes::kLease);
+
+contract::Error too_many_locks() {
+    return {.sqlstate = "53200",  // as PostgreSQL, when its table of locks is full
+            .message = "too many advisory locks",
+            .detail = "A session may hold " + std::to_string(LockTable::kOfSessionMost) +
+                      ", and all sessions of a user " + std::to_string(LockTable::kOfUserMost) +
+                      "."};
+}
+
+contract::Error canceled() {
+    return {.sqlstate = "57014", .message = "canceling statement due to user request"};
+}
+
+contract::Error no_majority() {
+    return {.sqlstate = "57P03",
+            .message = "too few nodes of the cluster answer to give an advisory lock",
+            .hint = "A lock needs all nodes, or a majority that has run for ten seconds."};
+}
+
+}  // namespace
+
+AdvisoryLocks::AdvisoryLocks(node::Core& core, const InnerAccess& access, EndSession end_session)
+    : core_(core),
+      access_(access),
+      end_session_(std::move(end_session)),
+      votes_(table_, core.ports.clock.exact_now()),
+      run_(static_cast<std::int64_t>(core.ports.entropy.next())) {}
+
+std::vector<NodeId> AdvisoryLocks::other_nodes() const {
+    if (core_.shared.cluster == nullptr) return {};
+    // The first members of a cluster count before they have registered.
+    std::vector<NodeId> nodes;
+    for (const auto& [node, state] : core_.view->state().nodes()) nodes.push_back(node);
+    if (nodes.size() < core_.shared.controllers.size()) {
+        nodes.insert(nodes.end(), core_.shared.controllers.begin(), core_.shared.controllers.end());
+    }
+    sort_without_repeats(nodes);
+    std::erase(nodes, core_.config.node_id);
+    return nodes;
+}
+
+port::Task<contract::Result<bool>> AdvisoryLocks::await_turn(const LockRequest* request,
+                                                           Instant deadline) {
+    port::Clock& clock = core_.ports.clock;
+    const auto is_free = [&] {
+        return table_.blockers(request->process, request->lock).empty() &&
+               !votes_.is_claimed(request->lock, clock.now());
+    };
+    if (is_free()) co_return true;
+    if (clock.now() >= deadline) co_return false;
+    table_.begin_wait(request->process, request->lock, clock.wall_now().ms);
+    contract::Result<bool> outcome = true;
+    if (table_.is_deadlocked(request->process)) {
+        outcome = std::unexpected(contract::Error{
+            .sqlstate = "40P01",
+            .message = "deadlock detected",
+            .detail =
+                "The session that has this advisory lock waits for one that this session has."});
+    }
+    while (outcome.value_or(false) && !is_free()) {
+        (void)co_await freed_.wait_until(clock,
+                                         std::min(deadline, clock.now() + kLockPollInterval));
+        if (*request->is_interrupted) {
+            outcome = std::unexpected(canceled());
+        } else if (clock.now() >= deadline && !is_free()) {
+            outcome = false;
+        }
+    }
+    co_return outcome;
+}
+
+port::Task<contract::Result<bool>> AdvisoryLocks::take(LockRequest request) {
+    port::Clock& clock = core_.ports.clock;
+    const bool has_limit = request.wait.ms() < contract::Node::kNoTimeLimit;
+    const Instant deadline = has_limit ? clock.now() + request.wait : kNever;
+    for (int attempt = 1;; ++attempt) {
+        contract::Result<bool> outcome = co_await await_turn(&request, deadline);
+        if (outcome.value_or(false)) {
+            if (table_.has_room(request.process, request.user, request.lock)) {
+                table_.take(request.process, request.user, request.lock,
+                            request.is_for_transaction);
+            } else {
+                outcome = std::unexpected(too_many_locks());
+            }
+        }
+        // Only now: its place in the queue has let it go before the others.
+        table_.end_wait(request.process);
+        if (!outcome.value_or(false) || core_.shared.cluster == nullptr) co_return outcome;
+        if (votes_.standing(request.lock) != Standing::kWon) co_await await_round();
+        const Standing standing = votes_.standing(request.lock);
+        if (standing == Standing::kWon) co_return true;
+        (void)co_await release(request.process, request.lock, request.is_for_transaction);
+        if (*request.is_interrupted) co_return std::unexpected(canceled());
+        if (attempt >= kAttemptsLeast && clock.now() >= deadline) {
+            if (standing == Standing::kUndecided) co_return std::unexpected(no_majority());
+            co_return false;
+        }
+        const auto pause_ms =
+            static_cast<std::int64_t>(1 + core_.ports.entropy.next() % kPauseMostMs);
+        co_await port::sleep_for(clock, milliseconds(pause_ms * std::min(attempt, kAttemptsLeast)));
+    }
+}
+
+port::Task<bool> AdvisoryLocks::release(std::int32_t process, contract::Lock lock,
+                                        bool is_for_transaction) {
+    if (!table_.release(process, lock, is_for_transaction)) co_return false;
+    freed_.notify_all();
+    if (table_.holders(lock).empty()) co_await await_round();
+    co_return true;
+}
+
+port::Task<void> AdvisoryLocks::release_all(std::int32_t process, bool is_for_transaction) {
+    if (!table_.holds_any(process)) co_return;
+    table_.release_all(process, is_for_transaction);
+    freed_.notify_all();
+    co_await await_round();
+}
+
+port::Task<void> AdvisoryLocks::await_round() {
+    if (core_.shared.cluster == nullptr) co_return;
+    const std::int64_t wanted = rounds_begun_ + 1;
+    rounds_wanted_ = wanted;
+    if (running_.held() == 0) {
+        core_.ports.spawn.spawn(run_rounds());
+    } else {
+        rounds_changed_.notify_all();
+    }
+    while (rounds_ended_ < wanted) co_await rounds_changed_.wait();
+}
+
+port::Task<void> AdvisoryLocks::run_rounds() {
+    const port::Gate::Hold hold = running_.enter();
+    port::Clock& clock = core_.ports.clock;
+    while (rounds_wanted_ > rounds_ended_ || !table_.is_empty()) {
+        const Instant next = clock.now() + kRoundInterval;
+        co_await run_round();
+        std::vector<std::int32_t> losers;
+        for (const contract::Lock& lock : votes_.take_lost(clock.now())) {
+            for (const std::int32_t process : table_.holders(lock)) losers.push_back(process);
+        }
+        rounds_ended_ = rounds_begun_;
+        rounds_changed_.notify_all();
+        sort_without_repeats(losers);
+        for (const std::int32_t process : losers) co_await end_session_(process);
+        while (rounds_wanted_ <= rounds_ended_ && !table_.is_empty() &&
+               co_await rounds_changed_.wait_until(clock, next)) {
+        }
+    }
+}
+
+port::Task<void> AdvisoryLocks::run_round() {
+    ipc::LockClaims call;
+    call.run = run_;
+    call.round = ++rounds_begun_;
+    for (const contract::Lock& lock : votes_.begin_round(core_.ports.clock.now())) {
+        call.claims.push_back(ipc::lock_as<ipc::LockClaims::ClaimData>(lock));
+    }
+    const Buffer body = replicas::encode_body(std::move(call));
+    const std::vector<NodeId> nodes = other_nodes();
+    round_votes_.clear();
+    for (const NodeId node : nodes) {
+        if (!core_.stopping.is_raised())
+            core_.ports.spawn.spawn(ask_vote(node, body, asking_.enter()));
+    }
+    while (asking_.held() > 0) co_await asking_.left().wait();
+    votes_.end_round(round_votes_, nodes.size() + 1);
+}
+
+port::Task<void> AdvisoryLocks::ask_vote(NodeId node, Buffer call, port::Gate::Hold /*hold*/) {
+    const auto answer = co_await access_.ask(core_.id(), node, std::move(call),
+                                             core_.ports.clock.now() + kVoteMost);
+    if (!answer) co_return;
+    auto vote = replicas::decode_body<ipc::LockVote>(answer->view());
+    if (!vote) co_return;
+    std::ranges::sort(vote->refused);
+    round_votes_.push_back({.is_mature = vote->is_mature, .refused = std::move(vote->refused)});
+}
+
+std::optional<Buffer> AdvisoryLocks::answer(const ipc::LockClaims& call) {
+    std::vector<contract::Lock> claims;
+    for (const auto& claim : call.claims) claims.push_back(ipc::lock_in(claim));
+    auto vote = votes_.vote(call.run, call.round, claims, core_.ports.clock.now());
+    if (!vote) return std::nullopt;
+    ipc::LockVote message;
+    message.is_mature = vote->is_mature;
+    message.refused = std::move(vote->refused);
+    freed_.notify_all();
+    return replicas::encode_body(std::move(message));
+}
+
+port::Task<void> AdvisoryLocks::stop() {
+    while (running_.held() > 0) co_await running_.left().wait();
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,87 @@
+#include "supervisor/locks/lock_votes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+
+namespace dlog::supervisor {
+
+using contract::Lock;
+
+std::optional<Vote> LockVotes::vote(std::int64_t run, std::int64_t round,
+                                    std::span<const Lock> claims, Instant now) {
+    std::erase_if(others_, [&](const auto& other) { return other.second.end <= now; });
+    if (const auto known = others_.find(run); known != others_.end()) {
+        if (known->second.round >= round) return std::nullopt;
+        others_.erase(known);
+    }
+    Vote vote{.is_mature = now - start_ >= kLease};
+    Claims accepted{.round = round, .end = now + kLease, .locks = {}};
+    for (std::size_t i = 0; i < claims.size(); ++i) {
+        if (table_.is_in_the_way(claims[i]) || is_claimed(claims[i], now)) {
+            vote.refused.push_back(static_cast<std::int32_t>(i));
+        } else {
+            accepted.locks.push_back(claims[i]);
+        }
+    }
+    std::ranges::sort(accepted.locks);
+    others_.emplace(run, std::move(accepted));
+    return vote;
+}
+
+bool LockVotes::is_claimed(const Lock& lock, Instant now) const {
+    for (const auto& [run, claims] : others_) {
+        if (claims.end <= now) continue;
+        for (const Lock& other : conflicts_of(lock)) {
+            if (std::ranges::binary_search(claims.locks, other)) return true;
+        }
+    }
+    return false;
+}
+
+std::vector<Lock> LockVotes::begin_round(Instant now) {
+    claimed_ = table_.held();
+    round_start_ = now;
+    // The other nodes forget in this round what it does not claim.
+    std::erase_if(
+        won_, [&](const auto& won) { return !std::ranges::binary_search(claimed_, won.first); });
+    return claimed_;
+}
+
+void LockVotes::end_round(std::span<const Vote> votes, std::size_t node_count) {
+    DLOG_ASSERT(votes.size() < node_count, votes.size(), node_count);
+    refused_.clear();
+    for (std::size_t i = 0; i < claimed_.size(); ++i) {
+        std::size_t accepted = 1;
+        std::size_t by_mature = round_start_ - start_ >= kLease ? 1 : 0;
+        for (const Vote& vote : votes) {
+            if (std::ranges::binary_search(vote.refused, static_cast<std::int32_t>(i))) continue;
+            ++accepted;
+            if (vote.is_mature) ++by_mature;
+        }
+        const std::size_t counted = won_.contains(claimed_[i]) ? accepted : by_mature;
+        if (accepted == node_count || counted > node_count / 2) {
+            won_[claimed_[i]] = round_start_;
+        } else if (accepted <= votes.size()) {
+            refused_.push_back(claimed_[i]);
+        }
+    }
+}
+
+LockVotes::Standing LockVotes::standing(const Lock& lock) const {
+    if (won_.contains(lock)) return Standing::kWon;
+    return std::ranges::binary_search(refused_, lock) ? Standing::kRefused : Standing::kUndecided;
+}
+
+std::vector<Lock> LockVotes::take_lost(Instant now) {
+    std::vector<Lock> lost;
+    std::erase_if(won_, [&](const auto& won) {
+        if (now - won.second < kValid) return false;
+        lost.push_back(won.first);
+        return true;
+    });
+    return lost;
+}
+
+}  // namespace dlog::supervisor

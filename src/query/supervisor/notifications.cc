@@ -1,0 +1,266 @@
+#include "supervisor/notifications.h"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/log.h"
+#include "base/result.h"
+#include "base/utf8.h"
+#include "client/admin/admin.h"
+#include "contract/node.h"
+#include "partition/decoding.h"
+#include "port/clock.h"
+#include "port/spawn.h"
+#include "port/time_slice.h"
+#include "supervisor/errors.h"
+#include "supervisor/requests/topic_identity.h"
+#include "wire/output.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// The memory that a waiting message takes beside its bytes, roughly.
+constexpr std::size_t kMessageCost = 64;
+constexpr std::size_t kTakenBytes = 1 << 20;
+constexpr Duration kCatchUpMost = milliseconds(250);
+constexpr Duration kRetryPause = milliseconds(100);
+/// The broker holds a fetch for so long. New records end it at once.
+constexpr Duration kFetchWait = seconds(5);
+
+const std::string& topic_name() {
+    static const std::string name(contract::kNotificationsTopic);
+    return name;
+}
+
+/// Other clients may write what NOTIFY would refuse.
+bool is_payload(std::string_view text) {
+    if (text.size() > contract::kPayloadBytesMost) return false;
+    while (!text.empty()) {
+        const char32_t code = take_character(text).code;
+        if (code == 0 || code == kNoCharacter) return false;
+    }
+    return true;
+}
+
+std::int32_t sender_of(record::RecordHeaders headers) {
+    std::int32_t process = 0;
+    while (headers.count() > 0) {
+        const record::RecordHeader header = headers.next();
+        if (as_text(header.key) != contract::kSenderHeader || !header.value) continue;
+        const std::string_view digits = as_text(*header.value);
+        std::from_chars(digits.data(), digits.data() + digits.size(), process);
+    }
+    return process;
+}
+
+/// Where the committed records end.
+port::Task<client::Result<std::int64_t>> find_end(InnerClient* client, Instant deadline) {
+    const port::Gate::Hold hold = client->users().enter();
+    std::vector<std::int32_t> partitions = {0};
+    DLOG_CO_TRY_ASSIGN(const auto ends,
+                       co_await client::list_offsets(client->cluster(), topic_name(),
+                                                     std::move(partitions), client::kLatestOffset,
+                                                     deadline, client::Isolation::kReadCommitted));
+    co_return ends.at(0).offset.value;
+}
+
+}  // namespace
+
+port::Task<contract::Result<void>> provide_notifications_topic(InnerClient* client) {
+    std::vector<client::NewTopic> topics;
+    // Only Kafka's clients read old notifications.
+    topics.push_back({.name = topic_name(),
+                      .partition_count = 1,
+                      .configs = {{"retention.ms", "3600000"}, {"segment.ms", "3600000"}}});
+    const port::Gate::Hold hold = client->users().enter();
+    const auto created = co_await client::create_topics(client->cluster(), std::move(topics),
+                                                        client->cluster().default_deadline());
+    const client::Result<void> result =
+        created ? created->at(0).result : std::unexpected(created.error());
+    if (result || result.error().code == protocol::ErrorCode::kTopicAlreadyExists) co_return {};
+    co_return std::unexpected(engine_error(result.error()));
+}
+
+std::string Notifications::topic_id() const {
+    const node::TopicView* const topic = core_.view->find(contract::kNotificationsTopic);
+    return topic == nullptr ? std::string() : id_text(topic->topic->id);
+}
+
+port::Task<contract::Result<void>> Notifications::listen(ListenerPtr listener, std::string channel,
+                                                       InnerClient* client) {
+    if (listener->channels.contains(channel)) co_return {};
+    if (listener->channels.size() >= kChannelsMost) {
+        co_return std::unexpected(contract::Error{
+            .sqlstate = "54000",
+            .message =
+                "a session listens to at most " + std::to_string(kChannelsMost) + " channels"});
+    }
+    const EndAtInterrupt watch(*client);
+    const auto end = co_await find_end(client, client->cluster().default_deadline());
+    if (!end) co_return std::unexpected(client->error_of(end.error()));
+    listener->channels.emplace(channel, *end);
+    by_channel_[channel].insert(listener);
+    listeners_.insert(std::move(listener));
+    if (follower_ == nullptr) {
+        follower_ = std::make_shared<Follower>(core_, access_);
+        follower_->topic_id = topic_id();
+        follower_->position = *end;
+        core_.ports.spawn.spawn(follow(follower_));
+    }
+    co_return {};
+}
+
+void Notifications::unlisten(const ListenerPtr& listener, const std::string& channel) {
+    const auto found = by_channel_.find(channel);
+    if (found == by_channel_.end() || found->second.erase(listener) == 0) return;
+    if (found->second.empty()) by_channel_.erase(found);
+    listener->channels.erase(channel);
+    // The name of the channel follows the type, the length and the sender.
+    const std::string name = channel + '\0';
+    std::erase_if(listener->waiting, [&](const Buffer& message) {
+        if (!as_text(message.view()).substr(9).starts_with(name)) return false;
+        listener->waiting_bytes -= message.size() + kMessageCost;
+        waiting_bytes_ -= message.size() + kMessageCost;
+        return true;
+    });
+    if (listener->channels.empty()) listeners_.erase(listener);
+    if (listeners_.empty()) std::exchange(follower_, nullptr)->client.end();
+}
+
+void Notifications::remove(const ListenerPtr& listener) {
+    waiting_bytes_ -= std::exchange(listener->waiting_bytes, 0);
+    listener->waiting.clear();
+    while (!listener->channels.empty())
+        unlisten(listener, std::string(listener->channels.begin()->first));
+}
+
+port::Task<void> Notifications::catch_up(InnerClient* client) {
+    port::Clock& clock = core_.ports.clock;
+    const Instant deadline = clock.now() + kCatchUpMost;
+    if (topic_id().empty()) co_return;
+    const auto end = co_await find_end(client, deadline);
+    while (end && follower_ != nullptr && follower_->position < *end &&
+           co_await moved_.wait_until(clock, deadline)) {
+    }
+}
+
+Buffer Notifications::take(Listener& listener) {
+    wire::Output output;
+    while (!listener.waiting.empty() && output.size() < kTakenBytes) {
+        const std::size_t cost = listener.waiting.front().size() + kMessageCost;
+        output.bytes(listener.waiting.front().view());
+        listener.waiting.pop_front();
+        listener.waiting_bytes -= cost;
+        waiting_bytes_ -= cost;
+    }
+    return output.take();
+}
+
+port::Task<void> Notifications::follow(std::shared_ptr<Follower> follower) {
+    const port::Gate::Hold hold = core_.work.enter();
+    while (!follower->client.is_ended()) {
+        const std::string id = topic_id();
+        if (!id.empty() && std::exchange(follower->topic_id, id) != id) {
+            // The topic was deleted and made again, so all of its records are new.
+            follower->client.cluster().forget_topic(topic_name());
+            follower->position = 0;
+            for (const ListenerPtr& listener : listeners_) {
+                for (auto& [channel, first] : listener->channels) first = 0;
+            }
+        }
+        if (!id.empty()) co_await fetch(follower.get());
+        if (!follower->client.is_ended()) co_await port::sleep_for(core_.ports.clock, kRetryPause);
+    }
+    co_await follower->client.close();
+}
+
+port::Task<void> Notifications::fetch(Follower* follower) {
+    client::Cluster& cluster = follower->client.cluster();
+    client::Fetcher fetcher(
+        cluster, {.wait_max = kFetchWait, .isolation = client::Isolation::kReadCommitted});
+    fetcher.assign(topic_name(), 0, Offset(follower->position));
+    for (;;) {
+        const auto answers =
+            co_await fetcher.poll(core_.ports.clock.now() + kRetryPause + kFetchWait);
+        if (!answers || follower->client.is_ended() || topic_id() != follower->topic_id) break;
+        if (answers->empty()) {
+            follower->position = fetcher.position(topic_name(), 0).value;
+            moved_.notify_all();
+            continue;
+        }
+        const client::Fetched& fetched = answers->front();
+        port::TimeSlice slice;
+        for (const ByteView batch : fetched.batches) {
+            co_await slice.yield_if_due(core_.ports);
+            if (!follower->client.is_ended()) deliver(batch, fetched.from);
+        }
+        follower->position = std::max(fetched.next_offset, fetched.from).value;
+        if (fetched.error) {
+            // Retention has passed the position, or the log has lost its end.
+            if (fetched.log_start_offset > fetched.from)
+                follower->position = fetched.log_start_offset.value;
+            break;
+        }
+        moved_.notify_all();
+    }
+    co_await fetcher.close();
+}
+
+void Notifications::deliver(ByteView batch, Offset from) {
+    std::set<ListenerPtr> changed;
+    record::ReaderScratch scratch;
+    // NOTIFY writes smaller batches, but a Kafka client can write to the topic too.
+    scratch.decompressed_bytes_max = partition::kDecodedOnLoopBytes;
+    auto reader = record::BatchReader::open(batch, scratch);
+    if (!reader) {
+        core_.ports.log.warn("skipped a batch of notifications",
+                             {{"reason", record::error_text(reader.error())}});
+    }
+    for (record::Record record; reader && reader->next(record).value_or(false);) {
+        if (record.offset >= from) deliver(record, changed);
+    }
+    for (const ListenerPtr& listener : changed) {
+        // The session may end in the call, and let go of the function.
+        if (const std::function<void()> tell = listener->on_change) tell();
+    }
+}
+
+void Notifications::deliver(const record::Record& record, std::set<ListenerPtr>& changed) {
+    const auto found = record.key ? by_channel_.find(as_text(*record.key)) : by_channel_.end();
+    const std::string_view payload = as_text(record.value.value_or(ByteView()));
+    if (found == by_channel_.end() || !is_payload(payload)) return;
+    wire::Output output;
+    output.begin('A');
+    output.number(sender_of(record.headers));
+    output.c_string(found->first);
+    output.c_string(payload);
+    output.end();
+    const Buffer message = Buffer::copy_of(output.view());
+    for (const ListenerPtr& listener : found->second) {
+        if (listener->has_overflowed || record.offset.value < listener->channels.at(found->first))
+            continue;
+        listener->waiting.push_back(message);
+        listener->waiting_bytes += message.size() + kMessageCost;
+        waiting_bytes_ += message.size() + kMessageCost;
+        changed.insert(listener);
+        if (listener->waiting_bytes > kListenerBytesMost) overflow(*listener);
+    }
+    while (waiting_bytes_ > kCoreBytesMost) {
+        const ListenerPtr& slowest =
+            *std::ranges::max_element(listeners_, {}, &Listener::waiting_bytes);
+        overflow(*slowest);
+        changed.insert(slowest);
+    }
+}
+
+void Notifications::overflow(Listener& listener) {
+    waiting_bytes_ -= std::exchange(listener.waiting_bytes, 0);
+    listener.waiting.clear();
+    listener.has_overflowed = true;
+}
+
+}  // namespace dlog::supervisor

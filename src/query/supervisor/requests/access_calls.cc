@@ -1,0 +1,238 @@
+#include "supervisor/requests/access_calls.h"
+
+#include <algorithm>
+#include <iterator>
+#include <span>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/hex.h"
+#include "base/random_bytes.h"
+#include "base/result.h"
+#include "client/admin/access.h"
+#include "metadata/topic_config.h"
+#include "port/entropy.h"
+#include "schema/sequence.h"
+#include "supervisor/errors.h"
+#include "supervisor/topic_settings.h"
+
+namespace dlog::supervisor {
+
+using access::Operation;
+using contract::Result;
+using grants::Step;
+
+namespace {
+
+constexpr std::size_t kStagedMost = 10'000;
+constexpr std::size_t kStagedBytesMost = std::size_t{8} << 20;
+constexpr std::size_t kRulesOfRequest = 1000;
+/// The memory that a name takes beside its bytes, roughly.
+constexpr std::size_t kNameCost = 64;
+
+contract::Error not_administrator() {
+    return {.sqlstate = "42501",
+            .message = "permission denied to change roles and privileges",
+            .detail = "It takes the right to alter the cluster, as `dlog acl add` does.",
+            .hint = "If you have got that right since this session began, connect again."};
+}
+
+contract::Error out_of_step() {
+    return {.message = "the SQL engine has named changes of rights that it has not made"};
+}
+
+port::Task<client::Result<void>> change_rules(client::Cluster* cluster, const Step* step) {
+    for (std::span<const access::Rule> rest = step->rules; !rest.empty();) {
+        const auto some = rest.first(std::min(rest.size(), kRulesOfRequest));
+        rest = rest.subspan(some.size());
+        if (step->kind == Step::Kind::kAddRules) {
+            std::vector<access::Rule> rules(some.begin(), some.end());
+            DLOG_CO_TRY(co_await client::create_rules(*cluster, std::move(rules),
+                                                      cluster->default_deadline()));
+            continue;
+        }
+        std::vector<access::RuleFilter> filters;
+        for (const access::Rule& rule : some) {
+            filters.push_back({rule.resource_type, rule.pattern_type, rule.resource_name,
+                               rule.principal, rule.host, rule.operation, rule.permission});
+        }
+        DLOG_CO_TRY(co_await client::delete_rules(*cluster, std::move(filters),
+                                                  cluster->default_deadline()));
+    }
+    co_return {};
+}
+
+port::Task<client::Result<void>> delete_user(client::Cluster* cluster, std::string name) {
+    DLOG_CO_TRY_ASSIGN(const auto users,
+                       co_await client::describe_users(*cluster, cluster->default_deadline()));
+    const auto user = std::ranges::find(users, name, &client::User::name);
+    if (user == users.end()) co_return {};
+    co_return co_await client::delete_user(*cluster, *user, cluster->default_deadline());
+}
+
+/// `cluster` and `step` outlive the task.
+port::Task<client::Result<void>> make(client::Cluster& cluster, const Step& step) {
+    const auto alter_role = [&](client::RoleChange change) {
+        return client::alter_role(cluster, change, step.name, step.member,
+                                  cluster.default_deadline());
+    };
+    switch (step.kind) {
+        case Step::Kind::kAddRules:
+        case Step::Kind::kRemoveRules:
+            return change_rules(&cluster, &step);
+        case Step::Kind::kCreateRole:
+            return alter_role(client::RoleChange::kCreate);
+        case Step::Kind::kDeleteRole:
+            return alter_role(client::RoleChange::kDelete);
+        case Step::Kind::kAddMember:
+            return alter_role(client::RoleChange::kGrant);
+        case Step::Kind::kRemoveMember:
+            return alter_role(client::RoleChange::kRevoke);
+        case Step::Kind::kDeleteUser:
+            return delete_user(&cluster, step.name);
+        case Step::Kind::kSetPassword:
+            break;
+    }
+    std::vector<std::uint8_t> secret(32);
+    fill_random(secret, cluster.ports().entropy);
+    return client::set_password(cluster, step.name,
+                                step.password.empty() ? hex(secret) : step.password,
+                                cluster.default_deadline());
+}
+
+}  // namespace
+
+bool AccessCalls::may_at_cluster(Operation operation) const {
+    const Rights& rights = log_.rights();
+    return rights.may_at_cluster(operation) &&
+           Rights(log_.core(), rights.caller()).may_at_cluster(operation);
+}
+
+grants::Access AccessCalls::present_access() const {
+    const node::Core& core = log_.core();
+    grants::Access access{.policy = core.config.access,
+                          .caller = log_.rights().caller(),
+                          .rules = core.view->state().rules()};
+    core.view->state().scram_users().visit_all([&](std::string_view name, const auto& /*secrets*/) {
+        access.users.emplace_hint(access.users.end(), name);
+        return true;
+    });
+    return access;
+}
+
+grants::Tables AccessCalls::tables(bool is_only_known) const {
+    grants::Tables tables;
+    for (const auto& [id, view] : log_.core().view->topics()) {
+        if (is_only_known && !log_.may(Operation::kDescribe, view->topic->name)) continue;
+        grants::Table& table = tables[view->topic->name];
+        table.is_keyed = metadata::model_of(view->topic->configs) != "log";
+        const std::string_view options = setting_of(*view, schema::kSequenceSetting);
+        table.is_sequence = !options.empty();
+        if (table.is_sequence)
+            table.owner = schema::parse_sequence(options).value_or(schema::Sequence()).owner_table;
+    }
+    return tables;
+}
+
+std::vector<contract::Role> AccessCalls::roles() const {
+    return grants::list_roles(present_access(), may_at_cluster(Operation::kDescribe));
+}
+
+Result<std::vector<contract::TableRights>> AccessCalls::grants() const {
+    return grants::list_grants(present_access(), tables(true),
+                               may_at_cluster(Operation::kDescribe));
+}
+
+Result<contract::UserRights> AccessCalls::rights_of(const std::string& role) const {
+    const Rights& own = log_.rights();
+    if (!role.empty() && role != own.caller().principal.name) {
+        return grants::rights_of(present_access(), tables(true), role,
+                                 may_at_cluster(Operation::kDescribe));
+    }
+    contract::UserRights rights{.may_create = own.may_create_some()};
+    for (const auto& [name, table] : tables(true)) {
+        rights.tables.push_back(
+            {.table = name,
+             .may_read = log_.may(Operation::kRead, name),
+             .may_write = log_.may(Operation::kWrite, name),
+             .may_empty = log_.may(table.is_keyed ? Operation::kWrite : Operation::kDelete, name)});
+    }
+    return rights;
+}
+
+Result<std::vector<Step>> AccessCalls::plan_staged(grants::Access& access) const {
+    access = present_access();
+    std::vector<Step> steps;
+    if (staged_.empty()) return steps;
+    const grants::Tables all = tables(false);
+    for (const Staged& staged : staged_) {
+        DLOG_TRY_ASSIGN(grants::Plan plan,
+                        plan_statement(staged.statement, {all, staged.seen}, access));
+        std::ranges::move(plan.steps, std::back_inserter(steps));
+    }
+    return steps;
+}
+
+Result<std::vector<contract::Error>> AccessCalls::stage(const ipc::StageAccess& question) {
+    DLOG_TRY_ASSIGN(auto statement, grants::parse_statement(as_text(question.text)));
+    const auto earlier_count = static_cast<std::size_t>(question.earlier_count);
+    if (!statement || earlier_count > staged_.size()) return std::unexpected(out_of_step());
+    // Before all else, so that no error tells a stranger which roles and tables exist.
+    if (!may_at_cluster(Operation::kAlter)) {
+        access_.note_refusal(log_.core().id(), log_.rights().caller(), statement->tag);
+        return std::unexpected(not_administrator());
+    }
+    if (earlier_count < staged_.size() || !after_staged_) {
+        staged_.resize(earlier_count);
+        after_staged_.reset();
+        grants::Access access;
+        DLOG_TRY(plan_staged(access));
+        after_staged_ = std::move(access);
+    }
+    Staged next{.statement = *std::move(statement), .seen = {}, .bytes = question.text.size()};
+    std::size_t bytes = 0;
+    for (const Staged& staged : staged_) bytes += staged.bytes;
+    if (question.seen_tables) {
+        for (const std::string& name : *question.seen_tables) next.bytes += name.size() + kNameCost;
+    }
+    if (staged_.size() == kStagedMost || bytes + next.bytes > kStagedBytesMost) {
+        return std::unexpected(contract::Error{
+            .sqlstate = "54000",
+            .message = "the transaction has too many changes of roles and privileges"});
+    }
+    if (question.seen_tables)
+        next.seen.emplace(question.seen_tables->begin(), question.seen_tables->end());
+    const grants::Tables all = tables(false);
+    auto plan = plan_statement(next.statement, {all, next.seen}, *after_staged_);
+    if (!plan) {
+        // The next statement may come much later.
+        after_staged_.reset();
+        return std::unexpected(std::move(plan).error());
+    }
+    staged_.push_back(std::move(next));
+    return std::move(plan->warnings);
+}
+
+port::Task<Result<void>> AccessCalls::commit(std::int32_t count) {
+    const bool is_in_step = static_cast<std::size_t>(count) <= staged_.size();
+    staged_.resize(is_in_step ? static_cast<std::size_t>(count) : 0);
+    after_staged_.reset();
+    grants::Access access;
+    const auto steps = plan_staged(access);
+    staged_.clear();
+    if (!is_in_step) co_return std::unexpected(out_of_step());
+    if (!steps) co_return std::unexpected(steps.error());
+    // No interrupt ends this client: a change that has begun is made to its end.
+    InnerClient client(log_.core(), access_, log_.rights().caller());
+    client::Result<void> done;
+    std::size_t made = 0;
+    for (; done && made < steps->size(); ++made)
+        done = co_await make(client.cluster(), (*steps)[made]);
+    co_await client.close();
+    if (done) co_return {};
+    contract::Error error = engine_error(done.error());
+    if (made > 1) error.detail = "Some of the changes of roles and privileges were made before.";
+    co_return std::unexpected(std::move(error));
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,339 @@
+#include "supervisor/requests/log_calls.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstring>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "ipc/log_messages.h"
+#include "supervisor/errors.h"
+#include "supervisor/requests/topic_identity.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// An engine has no reason to ask for more at a time.
+constexpr std::uint64_t kCallsMost = 1000;
+constexpr std::size_t kReadersMost = 10'000;
+constexpr std::size_t kWritersMost = 100;
+constexpr std::size_t kCopiesMost = 100;
+
+/// Less than this is copied through the stream as cheaply.
+constexpr std::size_t kShownLeast = 16 << 10;
+/// Takes about 50 us.
+constexpr std::size_t kCopyStep = 256 << 10;
+
+/// What an honest engine never asks.
+contract::Error nonsense() {
+    return {.message = "the SQL engine has asked what makes no sense"};
+}
+
+std::vector<client::SettingChange> changes_in(const ipc::AlterTopic& question) {
+    std::vector<client::SettingChange> changes;
+    for (const auto& [name, value] : question.settings) {
+        changes.push_back({.name = name, .value = std::nullopt});
+        if (!value.empty()) changes.back().value = as_text(value);
+    }
+    return changes;
+}
+
+}  // namespace
+
+LogCalls::LogCalls(node::Core& core, const InnerAccess& access, Rights rights,
+                   TransactionNames& names, EngineLink& link, RecordMemory& records,
+                   std::int64_t session)
+    : core_(core),
+      access_(access),
+      names_(names),
+      link_(link),
+      records_(records),
+      session_(session),
+      log_(core, access, std::move(rights)) {}
+
+bool LogCalls::ask(FromEngine question) {
+    if (calls_.is_closed() || calls_.held() >= kCallsMost) return calls_.is_closed();
+    core_.ports.spawn.spawn(answer_alone(this, std::move(question)));
+    return true;
+}
+
+port::Task<void> LogCalls::answer_alone(LogCalls* self, FromEngine question) {
+    const port::Gate::Hold hold = self->calls_.enter();
+    const std::int64_t call = question.address.call;
+    const std::size_t size = question.bytes.size() + question.payload.size();
+    self->link_.hold(size);
+    co_await std::visit([&](auto& message) { return self->answer(call, std::move(message)); },
+                        question.message);
+    self->link_.release(size);
+}
+
+template <class Message>
+port::Task<void> LogCalls::answer(std::int64_t call, Message /*no question*/) {
+    fail(call, nonsense());
+    co_return;
+}
+
+void LogCalls::tell(std::int64_t call, const ipc::ToEngine& message,
+                    std::vector<Buffer> payload) {
+    const ipc::Address address{.session = session_, .call = call};
+    if (link_.send(address, message, std::move(payload))) return;
+    fail(call, {.sqlstate = "54000", .message = "the log's answer has too long a field"});
+}
+
+void LogCalls::fail(std::int64_t call, const contract::Error& error) {
+    (void)link_.send({.session = session_, .call = call}, ipc::to_message(error));
+}
+
+void LogCalls::tell_done(std::int64_t call, const contract::Result<void>& result) {
+    if (result) return tell(call, ipc::Done());
+    fail(call, result.error());
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::ListTopics /*question*/) {
+    tell(call, log_.list_topics());
+    co_return;
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindTopic question) {
+    tell(call, log_.find_topic(question.name));
+    co_return;
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::MayKnow question) {
+    ipc::Truth truth;
+    truth.is_true = log_.may_know(question.name);
+    tell(call, truth);
+    co_return;
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckPrivilege request) {
+    ipc::Truth truth;
+    truth.is_true = log_.is_granted(request.user, static_cast<contract::Privilege>(request.privilege),
+                                    request.topic);
+    tell(call, truth);
+    co_return;
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindRanges question) {
+    const auto ranges = co_await log_.find_ranges(question);
+    if (!ranges) co_return fail(call, ranges.error());
+    tell(call, ipc::to_message(*ranges));
+    for (const std::string& topic : question.topics) on_ranges_(topic, question.partition);
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindOffsets question) {
+    auto offsets = co_await log_.find_offsets(question.topic, question.timestamp_ms);
+    if (!offsets) co_return fail(call, offsets.error());
+    ipc::OffsetList list;
+    list.offsets = *std::move(offsets);
+    tell(call, std::move(list));
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckMark question) {
+    const auto has = co_await log_.still_has(question.topic, question.partition,
+                                             {.end = question.end, .epoch = question.epoch});
+    if (!has) co_return fail(call, has.error());
+    ipc::Truth truth;
+    truth.is_true = *has;
+    tell(call, truth);
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadOn question) {
+    if (const auto allowed = log_.check_read(question.topic); !allowed) {
+        co_return fail(call, allowed.error());
+    }
+    std::shared_ptr<RangeReader> reader;
+    if (const auto known = readers_.find(question.cursor); known != readers_.end()) {
+        reader = known->second;
+    } else if (question.partition >= 0 && question.first >= 0 && readers_.size() < kReadersMost) {
+        reader = std::make_shared<RangeReader>(log_.client(),
+                                               RecordRange{.topic = question.topic,
+                                                           .topic_id = question.topic_id,
+                                                           .partition = question.partition,
+                                                           .first = question.first,
+                                                           .end = question.end});
+        readers_.emplace(question.cursor, reader);
+    }
+    if (reader == nullptr || reader->is_reading()) co_return fail(call, nonsense());
+    auto piece = co_await reader->next();
+    if (!piece) co_return fail(call, piece.error());
+    ipc::Batches message;
+    message.is_end = piece->is_end;
+    std::vector<Buffer> rest = co_await show(std::move(piece->batches), reader.get(), &message);
+    tell(call, message, std::move(rest));
+}
+
+port::Task<std::vector<Buffer>> LogCalls::show(std::vector<Buffer> batches,
+                                               const RangeReader* reader,
+                                               ipc::Batches* message) {
+    std::size_t size = 0;
+    for (const Buffer& piece : batches) size += piece.size();
+    if (size < kShownLeast || size > shm::kSlotBytes || reader->is_secret()) co_return batches;
+    const auto slot = records_.take();
+    if (!slot) co_return batches;
+    std::uint8_t* to = records_.view(*slot).data();
+    for (const Buffer& piece : batches) {
+        for (ByteView rest = piece.view(); !rest.empty();) {
+            const std::size_t count = std::min(rest.size(), kCopyStep);
+            std::memcpy(to, rest.data(), count);
+            to += count;
+            rest = rest.subspan(count);
+            // Others on this core want to go on.
+            if (!rest.empty()) co_await port::yield(core_.ports.spawn);
+        }
+    }
+    message->slot = *slot;
+    message->size = static_cast<std::int32_t>(size);
+    co_return std::vector<Buffer>();
+}
+
+port::Task<void> LogCalls::answer(std::int64_t /*call*/, ipc::EndRead question) {
+    const auto found = readers_.extract(question.cursor);
+    if (!found.empty()) co_await found.mapped()->close();
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckWrite question) {
+    tell_done(call, log_.check_write(question.topic));
+    co_return;
+}
+
+contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) const {
+    for (const auto& topic : question.topics) {
+        DLOG_TRY(log_.check_write(topic.name));
+        // Offsets that the records expect would be those of other rows in a later topic.
+        if (!is_there(core_, topic.name, topic.id)) return std::unexpected(was_dropped(topic.name));
+    }
+    for (const auto& topic : question.unchanged) DLOG_TRY(log_.check_read(topic.name));
+    for (const auto& record : question.records) {
+        const auto topic = static_cast<std::size_t>(record.topic);
+        if (topic >= question.topics.size()) return std::unexpected(nonsense());
+    }
+    return {};
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question) {
+    if (!writers_.contains(question.writer)) {
+        if (writers_.size() >= kWritersMost) co_return fail(call, nonsense());
+        writers_.emplace(question.writer, std::make_shared<Used<TopicWriter>>(
+                                              std::make_unique<TopicWriter>(log_, names_)));
+    }
+    const std::shared_ptr<Used<TopicWriter>> used = writers_.at(question.writer);
+    if (used->is_busy) co_return fail(call, nonsense());
+    used->is_busy = true;
+    if (question.is_commit) ++commits_;
+    contract::Result<void> done = check_write(question);
+    if (done) done = co_await used->object->write(&question);
+    if (question.is_commit) --commits_;
+    if (done && used->object->appended()) {
+        tell(call, *used->object->appended());
+    } else {
+        tell_done(call, done);
+    }
+    // The engine asks no more of a writer that has committed.
+    if (question.is_commit) {
+        co_await used->object->close();
+        writers_.erase(question.writer);
+    }
+    used->is_busy = false;
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::EndWrite question) {
+    const auto found = writers_.find(question.writer);
+    if (found == writers_.end() || found->second->is_busy) co_return fail(call, nonsense());
+    const std::shared_ptr<Used<TopicWriter>> used = found->second;
+    used->is_busy = true;
+    co_await used->object->close();
+    writers_.erase(question.writer);
+    tell(call, ipc::Done());
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::CreateTopic question) {
+    tell_done(call, co_await log_.create(question));
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::DropTopic question) {
+    if (question.is_check) co_return tell_done(call, log_.check_drop(question.name));
+    tell_done(call, co_await log_.drop(question.name));
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::AlterTopic question) {
+    tell_done(call, co_await log_.alter(question.topic, changes_in(question), question.is_check));
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::TruncateTopic question) {
+    tell_done(call, co_await log_.truncate(question));
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindCopy question) {
+    const bool may_have =
+        log_.check_read(question.topic) && is_there(core_, question.topic, question.topic_id);
+    if (!may_have || copies_.size() >= kCopiesMost || copies_.contains(question.copy)) {
+        co_return fail(call, nonsense());
+    }
+    const auto used = std::make_shared<Used<TableCopy>>(
+        std::make_unique<TableCopy>(core_, access_,
+                                    WantedCopy{.rights = log_.rights().name(),
+                                               .topic = question.topic,
+                                               .topic_id = question.topic_id,
+                                               .version = question.version,
+                                               .least = question.least}),
+        true);
+    copies_.emplace(question.copy, used);
+    ipc::Truth truth;
+    truth.is_true = co_await used->object->find();
+    if (!truth.is_true) copies_.erase(question.copy);
+    used->is_busy = false;
+    tell(call, truth);
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadCopy question) {
+    const auto found = copies_.find(question.copy);
+    if (found == copies_.end() || found->second->is_busy) co_return fail(call, nonsense());
+    const std::shared_ptr<Used<TableCopy>> used = found->second;
+    used->is_busy = true;
+    auto piece = co_await used->object->next();
+    used->is_busy = false;
+    if (!piece) co_return fail(call, piece.error());
+    ipc::CopyPiece message;
+    message.is_end = !piece->has_value();
+    std::vector<Buffer> payload;
+    if (*piece) payload.push_back(**std::move(piece));
+    tell(call, message, std::move(payload));
+}
+
+port::Task<void> LogCalls::answer(std::int64_t /*call*/, ipc::EndCopy question) {
+    copies_.erase(question.copy);
+    co_return;
+}
+
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::Charge question) {
+    if (question.bytes < 0) co_return fail(call, nonsense());
+    co_await log_.charge(static_cast<std::size_t>(question.bytes));
+    tell(call, ipc::Done());
+}
+
+void LogCalls::end() {
+    log_.end();
+    for (const auto& [number, writer] : writers_) {
+        if (writer->object != nullptr) writer->object->end();
+    }
+}
+
+port::Task<void> LogCalls::close() {
+    calls_.close();
+    log_.set_interrupted(true);
+    while (calls_.held() > 0) co_await calls_.left().wait();
+    for (const auto& [number, reader] : readers_) co_await reader->close();
+    readers_.clear();
+    for (const auto& [number, writer] : writers_) co_await writer->object->close();
+    writers_.clear();
+    copies_.clear();
+    co_await log_.close();
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,255 @@
+#include "supervisor/requests/node_calls.h"
+
+#include <algorithm>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "base/result.h"
+#include "ipc/log_messages.h"
+#include "ipc/node_messages.h"
+#include "port/spawn.h"
+#include "supervisor/engine_lane.h"
+#include "supervisor/session_list.h"
+#include "supervisor/shared_services.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+constexpr std::size_t kListedLocksMost = 100'000;
+
+template <class Message, class... Allowed>
+constexpr bool kIsOneOf = (std::is_same_v<Message, Allowed> || ...);
+
+template <class Message>
+constexpr bool kIsQuestion =
+    kIsOneOf<Message, ipc::TakeLock, ipc::ReleaseLock, ipc::ReleaseLocks,
+             ipc::ListLocks, ipc::ListSessions, ipc::SignalSession,
+             ipc::PrepareToNotify, ipc::SetListening, ipc::ListRoles,
+             ipc::ListGrants, ipc::ListRights, ipc::StageAccess, ipc::CommitAccess>;
+
+ipc::Truth truth(bool is_true) {
+    ipc::Truth message;
+    message.is_true = is_true;
+    return message;
+}
+
+}  // namespace
+
+NodeCalls::NodeCalls(EngineLane& lane, NodeLog& log, const contract::SessionInfo& info,
+                     std::function<void()> on_notification)
+    : lane_(lane),
+      log_(log),
+      info_(info),
+      on_notification_(std::move(on_notification)),
+      access_(log, lane.access()) {}
+
+bool NodeCalls::takes(const ipc::ToNode& question) {
+    return std::visit([]<class Message>(const Message&) { return kIsQuestion<Message>; }, question);
+}
+
+bool NodeCalls::ask(FromEngine question) {
+    if (calls_.is_closed()) {
+        const contract::Error error{.sqlstate = "57P01", .message = "the session has ended"};
+        (void)lane_.questions().send(question.address, ipc::to_message(error));
+        return true;
+    }
+    if (std::exchange(is_answering_, true)) return false;
+    lane_.core().ports.spawn.spawn(answer_alone(this, std::move(question)));
+    return true;
+}
+
+port::Task<void> NodeCalls::answer_alone(NodeCalls* self, FromEngine question) {
+    const port::Gate::Hold hold = self->calls_.enter();
+    EngineLink& link = self->lane_.questions();
+    const std::size_t size = question.bytes.size() + question.payload.size();
+    link.hold(size);
+    const auto begin = [self]<class Message>(const Message& message) -> Answer {
+        if constexpr (kIsQuestion<Message>) return self->answer(message);
+        std::unreachable();
+    };
+    contract::Result<ipc::ToEngine> answer = co_await std::visit(begin, question.message);
+    link.release(size);
+    self->is_answering_ = false;
+    if (answer && link.send(question.address, *answer)) co_return;
+    const contract::Error error =
+        answer ? contract::Error{.sqlstate = "54000", .message = "the node's answer is too long"}
+               : std::move(answer).error();
+    (void)link.send(question.address, ipc::to_message(error));
+}
+
+port::Hop NodeCalls::go_to_locks() const {
+    return port::hop(lane_.core().ports.spawn, lane_.services().first().id());
+}
+
+port::Task<void> NodeCalls::return_from_locks() {
+    SharedServices& services = lane_.services();
+    const bool holds_locks = services.locks().table().holds_any(info_.process);
+    co_await port::hop(services.first().ports.spawn, lane_.core().id());
+    holds_locks_ = holds_locks;
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::TakeLock question) {
+    LockRequest request{.process = info_.process,
+                        .user = log_.rights().caller().principal.text(),
+                        .lock = ipc::lock_in(question),
+                        .is_for_transaction = question.is_for_transaction,
+                        .wait = milliseconds(std::max(question.wait_ms, 0)),
+                        .is_interrupted = log_.interruption()};
+    co_await go_to_locks();
+    const auto is_taken = co_await lane_.services().locks().take(std::move(request));
+    co_await return_from_locks();
+    if (!is_taken) co_return std::unexpected(is_taken.error());
+    co_return truth(*is_taken);
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::ReleaseLock question) {
+    co_await go_to_locks();
+    const bool had_lock =
+        co_await lane_.services().locks().release(info_.process, ipc::lock_in(question), false);
+    co_await return_from_locks();
+    co_return truth(had_lock);
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::ReleaseLocks question) {
+    co_await go_to_locks();
+    co_await lane_.services().locks().release_all(info_.process, question.is_for_transaction);
+    co_await return_from_locks();
+    co_return ipc::Done();
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::ListLocks /*question*/) {
+    co_await go_to_locks();
+    const auto locks = lane_.services().locks().table().list(kListedLocksMost);
+    co_await return_from_locks();
+    co_return ipc::to_message(locks);
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::ListSessions question) {
+    if (question.is_only_own) co_return ipc::to_message(std::span(&info_, 1));
+    const auto sessions = co_await list_sessions(&lane_.services(), &lane_.core(), &log_.rights());
+    co_return ipc::to_message(sessions);
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::SignalSession question) {
+    Signal signal{.process = question.process};
+    if (question.is_termination) {
+        signal.end = {.sqlstate = "57P01",
+                      .message = "terminating connection due to administrator command"};
+    }
+    DLOG_CO_TRY_ASSIGN(const bool is_there,
+                       co_await signal_session(&lane_.services(), &lane_.core(), &log_.rights(),
+                                               std::move(signal)));
+    co_return truth(is_there);
+}
+
+port::Task<contract::Result<void>> NodeCalls::provide_topic(contract::Result<void> allowed) {
+    if (!allowed) {
+        if (allowed.error().hint.empty()) {
+            allowed.error().hint = "LISTEN needs SELECT on this topic, and NOTIFY needs INSERT.";
+        }
+        co_return allowed;
+    }
+    if (lane_.core().view->find(contract::kNotificationsTopic) != nullptr) co_return {};
+    const std::unique_ptr<InnerClient> client = log_.make_writing_client();
+    contract::Result<void> provided;
+    {
+        const EndAtInterrupt watch(*client);
+        provided = co_await provide_notifications_topic(client.get());
+    }
+    co_await client->close();
+    co_return provided;
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::PrepareToNotify /*question*/) {
+    DLOG_CO_TRY(co_await provide_topic(log_.check_write(contract::kNotificationsTopic)));
+    co_return ipc::Done();
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::SetListening question) {
+    Notifications& notifications = lane_.services().notifications(lane_.core().id());
+    if (!question.is_on) {
+        if (listener_ != nullptr) notifications.unlisten(listener_, question.name);
+        co_return ipc::Done();
+    }
+    if (!on_notification_ || question.name.size() > contract::kChannelBytesMost ||
+        question.name.contains('\0')) {
+        co_return std::unexpected(contract::Error{
+            .sqlstate = "22023", .message = "this session cannot listen to such a channel"});
+    }
+    DLOG_CO_TRY(co_await provide_topic(log_.check_read(contract::kNotificationsTopic)));
+    if (listener_ == nullptr) {
+        listener_ = std::make_shared<Listener>();
+        listener_->on_change = on_notification_;
+    }
+    DLOG_CO_TRY(co_await notifications.listen(listener_, question.name, &log_.client()));
+    co_return ipc::Done();
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::ListRoles /*question*/) {
+    co_return ipc::to_message(access_.roles());
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::ListGrants /*question*/) {
+    DLOG_CO_TRY_ASSIGN(auto grants, access_.grants());
+    co_return ipc::to_message(contract::UserRights{.tables = std::move(grants)});
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::ListRights question) {
+    DLOG_CO_TRY_ASSIGN(const auto rights, access_.rights_of(question.role));
+    co_return ipc::to_message(rights);
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::StageAccess question) {
+    DLOG_CO_TRY_ASSIGN(const auto warnings, access_.stage(question));
+    ipc::WarningList message;
+    for (const contract::Error& one : warnings)
+        message.warnings.push_back({one.sqlstate, one.message, one.hint});
+    co_return message;
+}
+
+NodeCalls::Answer NodeCalls::answer(ipc::CommitAccess question) {
+    is_committing_ = true;
+    const contract::Result<void> done = co_await access_.commit(question.count);
+    is_committing_ = false;
+    if (!done) co_return std::unexpected(done.error());
+    co_return ipc::Done();
+}
+
+bool NodeCalls::is_listening() const {
+    return listener_ != nullptr && !listener_->channels.empty();
+}
+
+bool NodeCalls::has_lost_notifications() const {
+    return listener_ != nullptr && listener_->has_overflowed;
+}
+
+port::Task<void> NodeCalls::catch_up() {
+    co_await lane_.services().notifications(lane_.core().id()).catch_up(&log_.client());
+}
+
+Buffer NodeCalls::take_notifications() {
+    if (listener_ == nullptr || listener_->waiting.empty()) return {};
+    return lane_.services().notifications(lane_.core().id()).take(*listener_);
+}
+
+port::Task<void> NodeCalls::close() {
+    calls_.close();
+    while (calls_.held() > 0) co_await calls_.left().wait();
+    if (const auto listener = std::exchange(listener_, nullptr)) {
+        listener->on_change = nullptr;
+        lane_.services().notifications(lane_.core().id()).remove(listener);
+    }
+}
+
+port::Task<void> NodeCalls::release_locks() {
+    if (!holds_locks_) co_return;
+    co_await go_to_locks();
+    co_await lane_.services().locks().release_all(info_.process, true);
+    co_await lane_.services().locks().release_all(info_.process, false);
+    co_await return_from_locks();
+}
+
+}  // namespace dlog::supervisor

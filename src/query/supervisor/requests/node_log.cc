@@ -1,0 +1,464 @@
+#include "supervisor/requests/node_log.h"
+
+#include <algorithm>
+#include <limits>
+#include <map>
+#include <optional>
+#include <span>
+#include <utility>
+
+#include "access/caller_text.h"
+#include "access/rules.h"
+#include "base/ascii.h"
+#include "base/bytes.h"
+#include "base/result.h"
+#include "client/admin/admin.h"
+#include "client/admin/delete_records.h"
+#include "client/ranges.h"
+#include "client/admin/topic_check.h"
+#include "contract/node.h"
+#include "contract/topic_name.h"
+#include "keyrings/keyrings.h"
+#include "metadata/client_quotas.h"
+#include "metadata/column_settings.h"
+#include "metadata/copy_origin.h"
+#include "metadata/features.h"
+#include "metadata/topic_config.h"
+#include "port/clock.h"
+#include "schema/authors.h"
+#include "schema/columns.h"
+#include "schema/comments.h"
+#include "schema/constraints.h"
+#include "schema/indexes.h"
+#include "schema/live.h"
+#include "schema/sequence.h"
+#include "supervisor/column_policy.h"
+#include "supervisor/errors.h"
+#include "supervisor/requests/topic_identity.h"
+#include "supervisor/topic_settings.h"
+
+namespace dlog::supervisor {
+
+using access::Operation;
+using access::ResourceType;
+
+namespace {
+
+/// A statement that waits for its quota notices an interrupt within this time.
+constexpr Duration kQuotaInterval = milliseconds(50);
+
+std::vector<std::int32_t> all_partitions(const node::TopicView& view) {
+    std::vector<std::int32_t> partitions;
+    for (std::int32_t i = 0; i < view.partition_count(); ++i) partitions.push_back(i);
+    return partitions;
+}
+
+/// `action` is what the user wanted to do with the topic.
+contract::Result<void> engine_result(client::Result<void> result, const std::string& action,
+                                   const std::string& topic) {
+    if (result) return {};
+    contract::Error error = engine_error(result.error());
+    return std::unexpected(error.sqlstate == "42501" ? not_allowed(action, topic) : error);
+}
+
+std::optional<std::int32_t> take_number(std::map<std::string, std::string>& settings,
+                                        const std::string& name) {
+    const auto found = settings.extract(name);
+    if (found.empty()) return std::nullopt;
+    const auto number = metadata::parse_integer(found.mapped());
+    return static_cast<std::int32_t>(std::clamp<std::int64_t>(number.value_or(0), 0, INT32_MAX));
+}
+
+}  // namespace
+
+bool NodeLog::may(Operation operation, std::string_view topic) const {
+    const access::Rules& rules = core_.view->state().rules();
+    const access::Policy& policy = core_.config.access;
+    const access::Caller& caller = rights_.caller();
+    return rights_.may(operation, topic) &&
+           rules.may(policy, caller, operation, ResourceType::kTopic, topic);
+}
+
+bool NodeLog::is_granted(std::string_view user, contract::Privilege privilege,
+                         std::string_view topic) const {
+    if (core_.view == nullptr) return false;
+    if (user == schema::kUnknownAuthor) {
+        return core_.view->state().rules().size() == 0 && core_.config.access.is_open_without_rules;
+    }
+    const auto caller = user.empty() ? rights_.caller() : access::parse_caller(user);
+    if (!caller) return false;
+    const auto allows = [&](Operation operation) {
+        return may(Operation::kDescribe, topic) &&
+               core_.view->state().rules().may(core_.config.access, *caller, operation,
+                                               ResourceType::kTopic, topic);
+    };
+    switch (privilege) {
+        case contract::Privilege::kDescribe:
+            return allows(Operation::kDescribe);
+        case contract::Privilege::kRead:
+            return allows(Operation::kRead);
+        case contract::Privilege::kWrite:
+            return allows(Operation::kWrite);
+        case contract::Privilege::kAlter:
+            return allows(Operation::kAlterConfigs);
+        case contract::Privilege::kSession: {
+            const Rights author(core_, *caller);
+            return author.may_at_cluster(Operation::kAlter) || author.oversees(rights_);
+        }
+    }
+    return false;
+}
+
+bool NodeLog::has_fetch_quota() const {
+    const metadata::ClientQuotasPtr& quotas = core_.view->state().client_quotas();
+    return quotas != nullptr &&
+           quotas->find(metadata::kConsumerByteRate, rights_.caller().principal.name,
+                        std::string(kClientId));
+}
+
+contract::Result<void> NodeLog::check_not_new(Operation operation, const std::string& action,
+                                            std::string_view topic) const {
+    if (rights_.may(operation, topic)) return {};
+    if (!Rights(core_, rights_.caller()).may(operation, topic)) return {};
+    contract::Error error = not_allowed(action, std::string(topic));
+    error.detail = "The rule that lets you " + action + " it is newer than this session.";
+    error.hint = "Connect again.";
+    return std::unexpected(std::move(error));
+}
+
+ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
+    ipc::TopicList::TopicData topic;
+    topic.name = view.topic->name;
+    topic.id = id_text(view.topic->id);
+    if (const auto origin = metadata::copy_origin_of(topic.name, view.topic->configs)) {
+        topic.origin_id = id_text(origin->topic_id);
+    }
+    topic.partition_count = view.partition_count();
+    topic.schema = as_bytes(setting_of(view, schema::kSetting));
+    topic.is_internal = view.is_internal || topic.name == contract::kNotificationsTopic;
+    topic.is_readable = true;
+    topic.model = metadata::model_of(view.topic->configs);
+    topic.history_ms = view.config.min_compaction_lag_ms;
+    topic.deletions_ms = view.config.delete_retention_ms;
+    topic.strategy = static_cast<std::int8_t>(view.config.compaction_strategy.kind);
+    topic.strategy_source = as_bytes(view.config.compaction_strategy.source);
+    topic.view = as_bytes(setting_of(view, kViewSetting));
+    topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
+    topic.columns = static_cast<std::int8_t>(column_policy_of(view));
+    topic.cleanup_generation = view.topic->cleanup_generation;
+    topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
+    topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
+    topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
+    topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
+    topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
+    topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
+    topic.needs_hashed_claims =
+        core_.view->state().feature_level() < metadata::kOpaqueConstraintsLevel;
+    topic.live_query = as_bytes(setting_of(view, schema::kLiveQuerySetting));
+    if (const auto owner = access::parse_caller(setting_of(view, schema::kLiveOwnerSetting))) {
+        topic.live_owner = as_bytes(setting_of(view, schema::kLiveOwnerSetting));
+        topic.live_inputs = as_bytes(setting_of(view, schema::kLiveInputsSetting));
+        topic.live_error = as_bytes(setting_of(view, schema::kLiveErrorSetting));
+        topic.is_own = owner->principal == rights_.caller().principal &&
+                       owner->is_owner == rights_.caller().is_owner;
+    }
+    if (view.config.encrypts_values) {
+        topic.secrecy = core_.part<keyrings::Keyrings>().version_of(view.topic->id);
+    }
+    return topic;
+}
+
+ipc::TopicList NodeLog::list_topics() const {
+    ipc::TopicList list;
+    if (core_.view == nullptr) return list;
+    list.is_metered = has_fetch_quota();
+    for (const auto& [name, topic] : core_.view->state().topics()) {
+        const node::TopicView* const known = core_.view->find(topic->id);
+        if (known == nullptr || !may(Operation::kDescribe, known->topic->name)) continue;
+        list.topics.push_back(describe(*known));
+        list.topics.back().is_readable = may(Operation::kRead, known->topic->name);
+    }
+    return list;
+}
+
+ipc::TopicList NodeLog::find_topic(std::string_view name) const {
+    ipc::TopicList list;
+    list.version = version();
+    if (core_.view == nullptr) return list;
+    list.is_metered = has_fetch_quota();
+    const node::View& now = *core_.view;
+    const auto may_describe = [&](std::string_view topic) {
+        return may(Operation::kDescribe, topic);
+    };
+    // No topic of another case takes the place of one that is there, but hidden from the user.
+    for (const std::string& exact : {std::string(name), lower_ascii(name)}) {
+        if (now.find(std::string_view(exact)) == nullptr) continue;
+        if (!may_describe(exact)) return list;
+        break;
+    }
+    const node::TopicView* const known =
+        now.find(contract::name_of_topic(now.state().topics(), name, may_describe));
+    if (known == nullptr) return list;
+    list.topics.push_back(describe(*known));
+    list.topics.back().is_writable = may(Operation::kWrite, known->topic->name);
+    return list;
+}
+
+bool NodeLog::may_know(std::string_view name) const {
+    // SQL finds topics by names in small letters too.
+    return core_.view == nullptr || may(Operation::kDescribe, name) ||
+           may(Operation::kDescribe, lower_ascii(name));
+}
+
+contract::Result<void> NodeLog::check_read(std::string_view topic) const {
+    if (core_.view != nullptr && may(Operation::kRead, topic)) return {};
+    DLOG_TRY(check_not_new(Operation::kRead, "read", topic));
+    return std::unexpected(not_allowed("read", std::string(topic)));
+}
+
+contract::Result<void> NodeLog::check_write(std::string_view topic) const {
+    if (core_.view != nullptr && may(Operation::kWrite, topic)) return {};
+    DLOG_TRY(check_not_new(Operation::kWrite, "write to", topic));
+    return std::unexpected(not_allowed("write to", std::string(topic)));
+}
+
+/// Kafka's DeleteTopics cannot be sent only to be checked. It has the last word all the same.
+contract::Result<void> NodeLog::check_drop(std::string_view topic) const {
+    DLOG_TRY(check_not_new(Operation::kDelete, "delete", topic));
+    const bool is_allowed =
+        core_.view != nullptr &&
+        (may(Operation::kDelete, topic) ||
+         core_.view->state().rules().may(core_.config.access, rights_.caller(), Operation::kDelete,
+                                         ResourceType::kCluster, access::kClusterName));
+    if (!is_allowed) return std::unexpected(not_allowed("delete", std::string(topic)));
+    if (core_.config.delete_topic_enable) return {};
+    return std::unexpected(
+        contract::Error{.sqlstate = "55000", .message = "delete.topic.enable is false on this node"});
+}
+
+InnerClient& NodeLog::client() {
+    if (client_ != nullptr && client_->is_ended()) ended_clients_.push_back(std::move(client_));
+    if (client_ == nullptr) {
+        client_ = std::make_unique<InnerClient>(core_, access_, rights_.caller(), is_interrupted_);
+    }
+    return *client_;
+}
+
+access::Caller NodeLog::writing_caller() const {
+    // Rights on topics were the user's to have; those on transactional ids are the node's.
+    access::Caller writer = rights_.caller();
+    writer.is_owner = true;
+    return writer;
+}
+
+std::unique_ptr<InnerClient> NodeLog::make_writing_client() {
+    return std::make_unique<InnerClient>(core_, access_, writing_caller(), is_interrupted_);
+}
+
+port::Task<std::pair<node::InnerAppended, node::InnerProducer>> NodeLog::append(
+    TopicId topic, std::int32_t partition, record::BatchBuilder records) {
+    const access::Caller caller = writing_caller();
+    node::InnerAppend wanted{.caller = caller,
+                             .client_id = kClientId,
+                             .topic = topic,
+                             .partition = partition,
+                             .records = std::move(records),
+                             .producer = std::exchange(producer_, {})};
+    node::InnerAppended appended;
+    if (!*is_interrupted_) appended = co_await access_.append(core_.id(), &wanted);
+    // A later epoch would fence the client that sends the batch again.
+    if (appended.outcome != node::InnerAppended::Outcome::kUndecided) producer_ = wanted.producer;
+    co_return std::pair(std::move(appended), wanted.producer);
+}
+
+port::Task<contract::Result<ipc::TopicRanges>> NodeLog::find_ranges(
+    ipc::FindRanges question) {
+    const std::vector<std::string>& topics = question.topics;
+    question.ids.resize(topics.size());
+    client::TopicSizes sizes;
+    for (const std::string& topic : topics) {
+        DLOG_CO_TRY(check_read(topic));
+        const node::TopicView* const known = core_.view->find(std::string_view(topic));
+        if (known == nullptr) co_return std::unexpected(no_such_topic(topic));
+        if (question.partition >= known->partition_count())
+            co_return std::unexpected(was_dropped(topic));
+        sizes[topic] = known->partition_count();
+    }
+    InnerClient& client = this->client();
+    const port::Gate::Hold hold = client.users().enter();
+    const EndAtInterrupt watch(client);
+    const Instant deadline = client.cluster().default_deadline();
+    const auto found = co_await (
+        question.partition < 0 ? client::list_ranges(client.cluster(), std::move(sizes), deadline)
+                               : client::list_ranges_of(client.cluster(), std::move(sizes),
+                                                        question.partition, deadline));
+    if (!found) co_return std::unexpected(client.error_of(found.error()));
+    ipc::TopicRanges ranges;
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+        // The client has just used these leaders, so it need not ask.
+        const auto led =
+            co_await client.cluster().shape_of(topics[i], client.cluster().default_deadline());
+        if (!led) co_return std::unexpected(client.error_of(led.error()));
+        auto& partitions = ranges.emplace_back();
+        for (const client::RangeAnswer& range : found->at(topics[i])) {
+            // A leader of an earlier version names no id.
+            if (!range.topic_id.is_zero() && id_text(range.topic_id) != question.ids[i]) {
+                co_return std::unexpected(was_dropped(topics[i]));
+            }
+            const std::size_t number = partitions.size();
+            const bool is_led_here = number < (*led)->partitions.size() &&
+                                     (*led)->partitions[number].leader == core_.config.node_id;
+            partitions.push_back({.first = range.first,
+                                  .end = range.end,
+                                  .epoch = range.epoch,
+                                  .is_remote = !is_led_here});
+            if (range.record_count >= 0) partitions.back().record_count = range.record_count;
+        }
+    }
+    co_return ranges;
+}
+
+port::Task<contract::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
+    std::string topic, std::int64_t timestamp_ms) {
+    DLOG_CO_TRY(check_read(topic));
+    const node::TopicView* const known = core_.view->find(std::string_view(topic));
+    if (known == nullptr) co_return std::unexpected(no_such_topic(topic));
+    std::vector<std::int64_t> offsets(static_cast<std::size_t>(known->partition_count()),
+                                      std::numeric_limits<std::int64_t>::max());
+    InnerClient& client = this->client();
+    const port::Gate::Hold hold = client.users().enter();
+    const EndAtInterrupt watch(client);
+    const auto listed = co_await client::list_offsets(
+        client.cluster(), std::move(topic), all_partitions(*known),
+        Timestamp{std::max<std::int64_t>(timestamp_ms, 0)}, client.cluster().default_deadline(),
+        client::Isolation::kReadCommitted);
+    if (!listed) co_return std::unexpected(client.error_of(listed.error()));
+    for (const client::ListedOffset& one : *listed) {
+        if (one.offset == kNoOffset) continue;
+        offsets.at(static_cast<std::size_t>(one.partition)) = one.offset.value;
+    }
+    co_return offsets;
+}
+
+port::Task<contract::Result<bool>> NodeLog::still_has(std::string topic, std::int32_t partition,
+                                                    contract::ReadMark read) {
+    DLOG_CO_TRY(check_read(topic));
+    const node::TopicView* const known = core_.view->find(std::string_view(topic));
+    if (known == nullptr || partition < 0 || partition >= known->partition_count()) {
+        co_return std::unexpected(no_such_topic(topic));
+    }
+    std::vector<LeaderEpoch> epochs(static_cast<std::size_t>(partition) + 1, kNoEpoch);
+    epochs.back() = LeaderEpoch(read.epoch);
+    InnerClient& client = this->client();
+    const port::Gate::Hold hold = client.users().enter();
+    const EndAtInterrupt watch(client);
+    const auto found = co_await client::list_epoch_ends(
+        client.cluster(), std::move(topic), std::move(epochs), client.cluster().default_deadline());
+    if (!found) co_return std::unexpected(client.error_of(found.error()));
+    co_return read.end <= found->back().epoch_end;
+}
+
+port::Task<void> NodeLog::charge(std::size_t bytes) {
+    port::Clock& clock = core_.ports.clock;
+    const auto book = [this](std::size_t booked) {
+        return access_.charge(core_.id(), rights_.caller(), booked);
+    };
+    const Instant end = clock.now() + book(bytes);
+    // The quota may be raised meanwhile.
+    while (!*is_interrupted_ && clock.now() < end && book(0) > Duration{}) {
+        co_await port::sleep_for(clock, std::min(end - clock.now(), kQuotaInterval));
+    }
+}
+
+port::Task<contract::Result<void>> NodeLog::create(ipc::CreateTopic wanted) {
+    DLOG_CO_TRY(check_not_new(Operation::kCreate, "create", wanted.name));
+    client::NewTopic topic{.name = std::move(wanted.name)};
+    std::map<std::string, std::string> settings;
+    for (auto& [name, value] : wanted.settings) settings.emplace(std::move(name), std::move(value));
+    const auto partitions = take_number(settings, "partitions");
+    const auto replicas = take_number(settings, "replication_factor");
+    if (partitions) topic.partition_count = *partitions;
+    if (replicas) topic.replication_factor = static_cast<std::int16_t>(*replicas);
+    for (auto& [name, value] : settings) topic.configs.emplace_back(name, std::move(value));
+    if (!wanted.schema.empty()) {
+        topic.configs.emplace_back(schema::kSetting, as_text(wanted.schema));
+    }
+    const std::string name = topic.name;
+    InnerClient& client = this->client();
+    const port::Gate::Hold hold = client.users().enter();
+    if (wanted.is_check) {
+        co_return engine_result(
+            co_await client::check_new_topic(client.cluster(), std::move(topic),
+                                             client.cluster().default_deadline()),
+            "create", name);
+    }
+    std::vector<client::NewTopic> topics;
+    topics.push_back(std::move(topic));
+    const auto created = co_await client::create_topics(client.cluster(), std::move(topics),
+                                                        client.cluster().default_deadline());
+    co_return engine_result(created ? created->at(0).result : std::unexpected(created.error()),
+                            "create", name);
+}
+
+port::Task<contract::Result<void>> NodeLog::drop(std::string topic) {
+    DLOG_CO_TRY(check_not_new(Operation::kDelete, "delete", topic));
+    InnerClient& client = this->client();
+    const port::Gate::Hold hold = client.users().enter();
+    const auto deleted = co_await client::delete_topics(client.cluster(), {topic},
+                                                        client.cluster().default_deadline());
+    co_return engine_result(deleted ? deleted->at(0).result : std::unexpected(deleted.error()),
+                            "delete", topic);
+}
+
+port::Task<contract::Result<void>> NodeLog::alter(std::string topic,
+                                                std::vector<client::SettingChange> changes,
+                                                bool is_check) {
+    DLOG_CO_TRY(check_not_new(Operation::kAlterConfigs, "change", topic));
+    InnerClient& client = this->client();
+    const port::Gate::Hold hold = client.users().enter();
+    co_return engine_result(
+        co_await client::alter_settings(
+            client.cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = topic},
+            std::move(changes), is_check, client.cluster().default_deadline()),
+        "change", topic);
+}
+
+port::Task<contract::Result<void>> NodeLog::truncate(ipc::TruncateTopic wanted) {
+    const std::string action = "delete records of";
+    DLOG_CO_TRY(check_not_new(Operation::kDelete, action, wanted.name));
+    if (core_.view == nullptr || !may(Operation::kDelete, wanted.name)) {
+        co_return std::unexpected(not_allowed(action, wanted.name));
+    }
+    InnerClient& client = this->client();
+    const port::Gate::Hold hold = client.users().enter();
+    for (std::size_t i = 0; i < wanted.ends.size(); ++i) {
+        // These offsets would be those of other records in a later topic.
+        if (!is_there(core_, wanted.name, wanted.id)) {
+            co_return std::unexpected(was_dropped(wanted.name));
+        }
+        auto done = co_await client::delete_records(
+            client.cluster(), wanted.name, static_cast<std::int32_t>(i),
+            Offset(std::max<std::int64_t>(wanted.ends[i], 0)), client.cluster().default_deadline());
+        if (!done && done.error().code == protocol::ErrorCode::kPolicyViolation) {
+            co_return std::unexpected(
+                contract::Error{.sqlstate = "0A000",
+                              .message = "the records of \"" + wanted.name + "\" cannot be deleted",
+                              .hint = "The topic's cleanup.policy does not include delete."});
+        }
+        DLOG_CO_TRY(engine_result(std::move(done), action, wanted.name));
+    }
+    co_return contract::Result<void>();
+}
+
+void NodeLog::end() {
+    set_interrupted(true);
+    if (client_ != nullptr) client_->end();
+}
+
+port::Task<void> NodeLog::close() {
+    if (client_ != nullptr) ended_clients_.push_back(std::move(client_));
+    for (auto& client : ended_clients_) co_await client->close();
+    ended_clients_.clear();
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,119 @@
+#include "supervisor/requests/range_reader.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "supervisor/requests/topic_identity.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+constexpr std::int64_t kFetchBytes = 2 << 20;
+/// A fetch for a few offsets asks for so much for each. It gets a whole batch however large that
+/// is.
+constexpr std::int64_t kRecordBytes = 16 << 10;
+
+std::int32_t fetch_bytes_for(const RecordRange& range) {
+    const std::int64_t count = range.end <= range.first ? 1 : range.end - range.first;
+    return static_cast<std::int32_t>(std::min(count, kFetchBytes / kRecordBytes) * kRecordBytes);
+}
+
+/// Batches that follow one another in the frame are one piece.
+std::vector<Buffer> pieces_of(const client::Fetched& fetched) {
+    std::vector<Buffer> pieces;
+    ByteView piece;
+    for (const ByteView batch : fetched.batches) {
+        if (!piece.empty() && piece.data() + piece.size() == batch.data()) {
+            piece = {piece.data(), piece.size() + batch.size()};
+            continue;
+        }
+        if (!piece.empty()) pieces.push_back(fetched.frame.slice_of(piece));
+        piece = batch;
+    }
+    if (!piece.empty()) pieces.push_back(fetched.frame.slice_of(piece));
+    return pieces;
+}
+
+}  // namespace
+
+RangeReader::RangeReader(InnerClient& client, RecordRange range)
+    : client_(client),
+      range_(std::move(range)),
+      fetcher_(client.cluster(), {.bytes_max = fetch_bytes_for(range_),
+                                  .partition_bytes_max = fetch_bytes_for(range_),
+                                  .isolation = client::Isolation::kReadCommitted}),
+      hold_(client.users().enter()) {
+    fetcher_.assign(range_.topic, range_.partition, Offset(range_.first));
+}
+
+bool RangeReader::is_secret() const {
+    const node::ViewPtr& view = client_.core().view;
+    const node::TopicView* const topic =
+        view == nullptr ? nullptr : view->find(std::string_view(range_.topic));
+    return topic == nullptr || topic->config.encrypts_values;
+}
+
+port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
+    const Instant deadline = client_.cluster().default_deadline();
+    const EndAtInterrupt watch(client_);
+    while (!is_closing_ && fetcher_.position(range_.topic, range_.partition).value < range_.end) {
+        auto answers = co_await fetcher_.poll(deadline);
+        if (is_closing_) break;
+        if (client_.is_ended()) {
+            co_return std::unexpected(client::Error{.kind = client::ErrorKind::kTimedOut,
+                                                    .detail = "records of topic " + range_.topic});
+        }
+        if (!answers) co_return std::unexpected(std::move(answers).error());
+        // A later topic of this name has other records, and perhaps none to wait for.
+        if (!is_there(client_.core(), range_.topic, range_.topic_id)) {
+            co_return std::unexpected(
+                client::broker_error(protocol::ErrorCode::kUnknownTopicOrPartition, range_.topic));
+        }
+        if (answers->empty()) continue;
+        client::Fetched& fetched = answers->front();
+        if (!fetched.batches.empty()) {
+            co_return BatchPiece{.batches = pieces_of(fetched),
+                                 .is_end = fetched.next_offset.value >= range_.end};
+        }
+        if (!fetched.error) continue;
+        // Retention has taken the front of the range since the statement began.
+        const bool is_gone = fetched.error->code == protocol::ErrorCode::kOffsetOutOfRange &&
+                             fetched.log_start_offset > fetched.from;
+        if (!is_gone) co_return std::unexpected(*std::move(fetched.error));
+        fetcher_.seek(range_.topic, range_.partition, fetched.log_start_offset);
+    }
+    co_return BatchPiece{.is_end = true};
+}
+
+contract::Error RangeReader::error_of(const client::Error& error) const {
+    contract::Error said = client_.error_of(error);
+    // The topic was there when the statement began.
+    if (said.sqlstate == "42P01") {
+        said.message = "the topic \"" + range_.topic + "\" was deleted while it was read";
+    }
+    return said;
+}
+
+port::Task<contract::Result<BatchPiece>> RangeReader::next() {
+    DLOG_ASSERT(!is_reading_);
+    is_reading_ = true;
+    auto piece = co_await fetch();
+    is_reading_ = false;
+    has_read_.notify_all();
+    if (!piece) co_return std::unexpected(error_of(piece.error()));
+    co_return *std::move(piece);
+}
+
+port::Task<void> RangeReader::close() {
+    is_closing_ = true;
+    co_await fetcher_.close();
+    while (is_reading_) co_await has_read_.wait();
+    // The client may be closed from now on.
+    hold_ = {};
+}
+
+}  // namespace dlog::supervisor

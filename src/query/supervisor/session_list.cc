@@ -1,0 +1,125 @@
+#include "supervisor/session_list.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+#include <variant>
+
+#include "ipc/node_messages.h"
+#include "node/cross_core.h"
+#include "supervisor/engine_lane.h"
+#include "supervisor/engine_session.h"
+#include "supervisor/shared_services.h"
+
+namespace dlog::supervisor {
+
+using contract::SessionInfo;
+
+namespace {
+
+/// No statement runs on the engine's thread that answers.
+constexpr Duration kActivityMost = seconds(1);
+
+/// Adds the sessions of one engine on its core.
+port::Task<void> add_sessions(std::shared_ptr<EngineLane> lane, const Rights* viewer,
+                              std::vector<SessionInfo>* all) {
+    std::map<std::int64_t, std::size_t> places;
+    ipc::AskActivity question;
+    for (const auto& [number, session] : lane->sessions()) {
+        const SessionInfo& info = session->info();
+        if (viewer->oversees(session->rights())) {
+            places.emplace(number, all->size());
+            question.sessions.push_back(number);
+            all->push_back(info);
+        } else if (viewer->may_at_cluster(access::Operation::kDescribe)) {
+            all->push_back({.process = info.process,
+                            .user = info.user,
+                            .user_oid = info.user_oid,
+                            .is_hidden = true});
+        } else {
+            // Not even a failed sign-in tells which users exist.
+            all->push_back({.process = info.process, .is_hidden = true});
+        }
+    }
+    if (places.empty()) co_return;
+    const auto answer = co_await lane->ask_engine(std::move(question), {}, kActivityMost);
+    const auto* const told =
+        answer ? std::get_if<ipc::ActivityList>(&answer->message) : nullptr;
+    if (told == nullptr) co_return;
+    for (const auto& one : told->sessions) {
+        // An engine speaks only for its own sessions.
+        const auto place = places.find(one.session);
+        if (place != places.end()) (*all)[place->second].activity = ipc::activity_in(one);
+    }
+}
+
+port::Task<void> add_sessions_of_core(SharedServices* services, CoreId core, const Rights* viewer,
+                                      std::vector<SessionInfo>* all) {
+    const auto lanes = services->lanes(core);
+    // The lanes last as long as these holds.
+    std::vector<port::Gate::Hold> holds;
+    for (const auto& lane : lanes) holds.push_back(lane->enter());
+    for (const auto& lane : lanes) co_await add_sessions(lane, viewer, all);
+}
+
+contract::Result<bool> signal_at(SharedServices& services, CoreId core, const Rights* sender,
+                               const Signal& signal) {
+    for (const auto& lane : services.lanes(core)) {
+        const auto found = std::ranges::find(lane->sessions(), signal.process, [](const auto& one) {
+            return one.second->info().process;
+        });
+        if (found == lane->sessions().end()) continue;
+        const std::shared_ptr<EngineSession> session = found->second;
+        if (sender != nullptr && !sender->oversees(session->rights())) {
+            return std::unexpected(contract::Error{
+                .sqlstate = "42501",
+                .message = std::string("permission denied to ") +
+                           (signal.end ? "terminate process" : "cancel query"),
+                .detail = "Only its own user and administrators may do that to a session."});
+        }
+        if (signal.end) {
+            session->end(*signal.end);
+        } else {
+            session->interrupt(wire::Interrupt::kRequested);
+        }
+        return true;
+    }
+    return false;
+}
+
+}  // namespace
+
+port::Task<std::vector<SessionInfo>> list_sessions(SharedServices* services, node::Core* home,
+                                                   const Rights* viewer) {
+    std::vector<SessionInfo> all;
+    for (node::Core* const core : home->shared.cores) {
+        co_await node::on(home, core, [&](node::Core& there) {
+            return add_sessions_of_core(services, there.id(), viewer, &all);
+        });
+    }
+    auto waits = co_await node::on(home, &services->first(), [services](node::Core& /*first*/) {
+        return services->locks().table().waits();
+    });
+    for (SessionInfo& session : all) {
+        const auto wait = waits.find(session.process);
+        if (wait == waits.end()) continue;
+        session.waits_for_lock = true;
+        session.blockers = std::move(wait->second);
+    }
+    std::ranges::sort(all, {}, &SessionInfo::process);
+    co_return all;
+}
+
+port::Task<contract::Result<bool>> signal_session(SharedServices* services, node::Core* home,
+                                                const Rights* sender, Signal signal) {
+    for (node::Core* const core : home->shared.cores) {
+        auto found = co_await node::on(home, core, [&](node::Core& there) {
+            return signal_at(*services, there.id(), sender, signal);
+        });
+        if (!found || *found) co_return found;
+    }
+    co_return false;
+}
+
+}  // namespace dlog::supervisor

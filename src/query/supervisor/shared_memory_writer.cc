@@ -1,0 +1,54 @@
+#include "supervisor/shared_memory_writer.h"
+
+#include <cstdint>
+
+#include "partition/committed_range.h"
+
+namespace dlog::supervisor {
+
+void PageWriter::show_version() {
+    if (core_.view == nullptr) return;
+    page_.set_topics_version(static_cast<std::int64_t>(core_.view->version()));
+}
+
+void PageWriter::show_range(TopicId topic, std::int16_t number) {
+    const partition::PartitionPtr partition = core_.shard.find(topic, PartitionId(number));
+    if (partition == nullptr) return;
+    const std::size_t place = shm::Page::place_of(topic, number);
+    const auto known = followers_.find(place);
+    if (known != followers_.end() && !known->second.follows(partition)) followers_.erase(known);
+    followers_.try_emplace(place, page_, partition).first->second.write();
+}
+
+PageWriter::Follower::Follower(shm::Page& page, const partition::PartitionPtr& partition)
+    : page_(page),
+      unknown_{.topic = partition->key().topic_id,
+               .partition = static_cast<std::int16_t>(partition->key().partition.value),
+               .until = {}},
+      partition_(partition) {}
+
+PageWriter::Follower::~Follower() {
+    page_.write(unknown_);
+}
+
+void PageWriter::Follower::write() {
+    const partition::PartitionPtr partition = partition_.lock();
+    const Instant until = partition == nullptr ? Instant{} : partition->promise_reads();
+    if (until == Instant{}) {
+        // The engine asks now. If this node leads again, that brings the range back.
+        stop_listening();
+        return page_.write(unknown_);
+    }
+    const partition::CommittedRange range = partition::committed_range(*partition);
+    page_.write({.topic = unknown_.topic,
+                 .first = range.first.value,
+                 .end = range.end.value,
+                 .record_count = range.record_count.value_or(-1),
+                 .epoch = range.epoch.value,
+                 .has_transactions = partition->has_transactions(),
+                 .partition = unknown_.partition,
+                 .until = until});
+    if (!is_listening()) partition->bounds().add(*this);
+}
+
+}  // namespace dlog::supervisor

@@ -1,0 +1,58 @@
+/// The services that the sessions of all engines of a node share.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <vector>
+
+#include "base/ids.h"
+#include "node/core.h"
+#include "port/task.h"
+#include "supervisor/locks/advisory_locks.h"
+#include "supervisor/internal_client.h"
+#include "supervisor/notifications.h"
+
+namespace dlog::supervisor {
+
+class EngineLane;
+
+/// Outlives all sessions.
+class SharedServices {
+  public:
+    /// Returns the lanes of a core, on that core.
+    using FindLanes = std::function<std::vector<std::shared_ptr<EngineLane>>(CoreId)>;
+
+    /// `access` outlives it.
+    SharedServices(const std::vector<node::Core*>& cores, const InnerAccess& access,
+                   FindLanes find_lanes);
+    SharedServices(const SharedServices&) = delete;
+    SharedServices& operator=(const SharedServices&) = delete;
+
+    /// The core to which `locks` belongs.
+    [[nodiscard]] node::Core& first() const { return first_; }
+    [[nodiscard]] AdvisoryLocks& locks() { return locks_; }
+    [[nodiscard]] Notifications& notifications(CoreId core) { return *notifications_[core.value]; }
+    [[nodiscard]] std::vector<std::shared_ptr<EngineLane>> lanes(CoreId core) const {
+        return find_lanes_(core);
+    }
+
+    /// Any core: a process number for a session of HTTP, until it is given back.
+    [[nodiscard]] std::int32_t take_process_number();
+    void give_back(std::int32_t process);
+
+  private:
+    [[nodiscard]] port::Task<void> end_lock_holder(std::int32_t process);
+
+    node::Core& first_;
+    const FindLanes find_lanes_;
+    AdvisoryLocks locks_;
+    std::vector<std::unique_ptr<Notifications>> notifications_;  ///< by core
+    std::mutex mutex_;
+    std::int32_t last_serial_ = 0;
+    std::set<std::int32_t> processes_;
+};
+
+}  // namespace dlog::supervisor

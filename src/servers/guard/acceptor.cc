@@ -1,0 +1,227 @@
+#include "guard/acceptor.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "metadata/client_quotas.h"
+#include "node/core.h"
+#include "node/peer_address.h"
+#include "port/spawn.h"
+
+namespace dlog::guard {
+
+namespace {
+
+/// Kinds of meters; those of a protocol's requests are smaller.
+constexpr std::uint64_t kAddressMeters = 1001;
+constexpr std::uint64_t kNodeMeter = 1002;
+
+/// How long both sides of a connection may take to know each other, and how many may be at it.
+constexpr Duration kIntroductionMost = seconds(10);
+constexpr std::size_t kHandshakesMost = 256;
+
+/// A connection that came too soon after others of its address is kept waiting, then closed, as
+/// Kafka does: one that is closed at once would be back at once.
+port::Task<void> close_later(node::Core* core, port::ConnectionPtr connection, Admission admission,
+                             Duration wait) {
+    const port::Gate::Hold hold = core->work.enter();
+    // Held meanwhile, and counted.
+    const Admission place = std::move(admission);
+    const port::ConnectionPtr open = std::move(connection);
+    port::Clock& clock = core->ports.clock;
+    const Instant deadline = clock.now() + std::min(wait, seconds(1));
+    (void)co_await core->stopping.pause_until(clock, deadline);
+}
+
+void note_refused(node::Core& core, std::uint64_t& counter, std::string_view peer,
+                  std::string_view limit) {
+    if (counter++ % 100 != 0) return;
+    core.ports.log.warn("refused connections: a limit is reached",
+                        {{"peer", peer}, {"limit", limit}, {"refused", counter}});
+}
+
+/// How many connections of the address may be open.
+std::uint32_t limit_of(const node::NodeConfig& config, std::string_view address) {
+    const auto own = config.connections_per_ip_overrides.find(address);
+    return own == config.connections_per_ip_overrides.end() ? config.connections_per_ip_max
+                                                            : own->second;
+}
+
+}  // namespace
+
+port::Task<port::NetResult<port::Endpoint>> Door::listen(node::Listener listener) {
+    auto listening = co_await guard_.net_of(listener).listen(std::move(listener.listen));
+    if (!listening) co_return std::unexpected(listening.error());
+    listeners_.push_back(*std::move(listening));
+    co_return listeners_.back()->endpoint();
+}
+
+void Door::open(const std::vector<node::Listener>& listeners) {
+    DLOG_ASSERT(listeners.size() <= listeners_.size(), listeners.size(), listeners_.size());
+    for (std::size_t i = 0; i < listeners.size(); ++i) {
+        guard_.core.ports.spawn.spawn(accept_connections(this, listeners_[i].get(), &listeners[i]));
+    }
+}
+
+bool AcceptedClient::is_private() const {
+    return is_encrypted(listener->protocol) || listener->is_for_owner || caller.host == "::1" ||
+           caller.host.starts_with("127.");
+}
+
+void Door::close() {
+    for (const port::ListenerPtr& listener : listeners_) listener->close();
+    handshakes_.close_all();
+}
+
+port::Task<void> Door::drain() {
+    while (work_.held() > 0) co_await work_.left().wait();
+}
+
+std::expected<Admission, LimitReached> Door::count_in(const std::string& peer) {
+    node::Core& core = guard_.core;
+    std::optional<Admission> admission = guard_.node.connections.enter(core.config.connections_max);
+    if (!admission) {
+        note_refused(core, core.metrics.connections_over_max, peer, "max.connections");
+        return std::unexpected(LimitReached{.limit = "max.connections"});
+    }
+    const std::string address = node::address_of_peer(peer);
+    if (!guard_.node.connections.count_address(*admission, address,
+                                               limit_of(core.config, address))) {
+        note_refused(core, core.metrics.connections_over_ip_max, peer, "max.connections.per.ip");
+        return std::unexpected(LimitReached{.limit = "max.connections.per.ip"});
+    }
+    const metadata::ClientQuotas* quotas = core.view->state().client_quotas().get();
+    const auto rate = quotas == nullptr
+                          ? std::nullopt
+                          : quotas->find_of_address(metadata::kConnectionCreationRate, address);
+    if (!rate) return *std::move(admission);
+    QuotaMeters& meters = *guard_.node.meters;
+    const Duration wait = meters.try_charge(meters.key_of(kAddressMeters, address, {}),
+                                            cost_of(1, *rate), core.ports.clock.now());
+    if (wait == Duration{}) return *std::move(admission);
+    note_refused(core, core.metrics.connections_over_ip_rate, peer, "connection_creation_rate");
+    return std::unexpected(LimitReached{
+        .limit = "connection_creation_rate", .wait = wait, .place = *std::move(admission)});
+}
+
+std::optional<Admission> Door::admit(port::ConnectionPtr& connection) {
+    auto admission = count_in(connection->peer());
+    if (admission) return *std::move(admission);
+    LimitReached& reached = admission.error();
+    if (reached.wait.ns > 0) {
+        guard_.core.ports.spawn.spawn(close_later(&guard_.core, std::move(connection),
+                                                  std::move(reached.place), reached.wait));
+    }
+    return std::nullopt;
+}
+
+/// Waits as long as max.connection.creation.rate asks. False when the node stops.
+port::Task<bool> Door::await_creation_rate() {
+    node::Core& core = guard_.core;
+    const std::uint32_t rate = core.config.connection_creation_rate_max;
+    if (rate == node::kNoConnectionLimit) co_return true;
+    QuotaMeters& meters = *guard_.node.meters;
+    port::Clock& clock = core.ports.clock;
+    const Instant now = clock.now();
+    const Duration wait = meters.charge(meters.key_of(kNodeMeter, {}, {}), cost_of(1, rate), now);
+    if (wait.ns > 0) {
+        ++core.metrics.connections_delayed;
+        (void)co_await core.stopping.pause_until(clock, now + wait);
+    }
+    co_return !core.stopping.is_raised();
+}
+
+void Door::let_in(AcceptedClient accepted_client) {
+    ++guard_.core.metrics.connections_accepted;
+    receive_(std::move(accepted_client));
+}
+
+port::Task<void> Door::introduce(Door* self, AcceptedClient accepted_client) {
+    node::Core& core = self->guard_.core;
+    const port::Gate::Hold hold = core.work.enter();
+    const port::Gate::Hold at_door = self->work_.enter();
+    auto* const secured = dynamic_cast<port::Secured*>(accepted_client.connection.get());
+    DLOG_ASSERT(secured != nullptr);
+    std::optional<OpenConnections<port::Connection>::Entry> handshake(
+        std::in_place, self->handshakes_, *accepted_client.connection);
+    // Honest clients finish within milliseconds.
+    if (self->handshake_count_ > kHandshakesMost) self->handshakes_.close_oldest();
+    const auto agreement = co_await secured->introduce(kIntroductionMost);
+    handshake.reset();
+    if (core.stopping.is_raised()) co_return;
+    if (!agreement || !self->recognize(accepted_client, *agreement)) {
+        ++core.metrics.tls_failures;
+        co_return;
+    }
+    ++core.metrics.tls_connections["version=\"" + agreement->version + "\",cipher=\"" +
+                                   agreement->cipher + "\",group=\"" + agreement->group + "\""];
+    core.ports.log.debug("a client is known",
+                         {{"peer", accepted_client.connection->peer()},
+                          {"listener", accepted_client.listener->name},
+                          {"principal", accepted_client.caller.principal.text()},
+                          {"version", agreement->version},
+                          {"cipher", agreement->cipher},
+                          {"group", agreement->group}});
+    self->let_in(std::move(accepted_client));
+}
+
+/// Takes the caller's name from its certificate. False when no rule gives it one.
+bool Door::recognize(AcceptedClient& accepted_client, const port::Agreement& agreement) {
+    // A client that signs in bears the name that it signs in with.
+    const bool is_named_by_it =
+        accepted_client.listener->protocol == protocol::SecurityProtocol::kSsl;
+    if (agreement.subject.empty() || !is_named_by_it) return true;
+    std::optional<std::string> name = guard_.node.names.name_of(agreement.subject);
+    if (name) {
+        accepted_client.caller.principal.name = *std::move(name);
+        return true;
+    }
+    guard_.core.ports.log.warn(
+        "a client is refused: no rule of ssl.principal.mapping.rules gives it a name",
+        {{"peer", accepted_client.connection->peer()}, {"subject", agreement.subject}});
+    return false;
+}
+
+port::Task<void> Door::accept_connections(Door* self, port::Listener* from,
+                                          const node::Listener* listener) {
+    node::Core& core = self->guard_.core;
+    const port::Gate::Hold hold = core.work.enter();
+    const port::Gate::Hold at_door = self->work_.enter();
+    while (!core.stopping.is_raised()) {
+        auto accepted = co_await from->accept();
+        if (!accepted) {
+            if (core.stopping.is_raised() || accepted.error() == port::NetError::kClosed) break;
+            core.ports.log.warn("a connection could not be accepted",
+                                {{"error", port::net_error_name(accepted.error())}});
+            // Too many open files, most likely: it gets no better by asking again at once.
+            (void)co_await core.stopping.pause_for(core.ports.clock, milliseconds(100));
+            continue;
+        }
+        // The owner comes in however many others are there.
+        std::optional<Admission> admission(std::in_place);
+        if (!listener->is_for_owner && self->limits_ == Limits::kForAll) {
+            if (!co_await self->await_creation_rate()) break;
+            admission = self->admit(*accepted);
+            if (!admission) continue;
+        }
+        const std::string host = node::address_of_peer((*accepted)->peer());
+        AcceptedClient accepted_client{
+            .connection = *std::move(accepted),
+            .admission = *std::move(admission),
+            .listener = listener,
+            .caller = {.host = host, .is_owner = listener->is_for_owner}};
+        if (is_encrypted(listener->protocol)) {
+            core.ports.spawn.spawn(introduce(self, std::move(accepted_client)));
+        } else {
+            self->let_in(std::move(accepted_client));
+        }
+    }
+}
+
+}  // namespace dlog::guard

@@ -1,0 +1,164 @@
+#include "kafka/authorization.h"
+
+#include <string>
+
+#include "access/caller_text.h"
+#include "access/principal.h"
+#include "access/rules.h"
+#include "base/assert.h"
+#include "kafka/api_table.h"
+#include "kafka/audited.h"
+#include "kafka/gateway.h"
+#include "kafka/transactional_id.h"
+#include "node/core.h"
+
+namespace dlog::kafka {
+
+using access::Operation;
+using access::ResourceType;
+using protocol::ErrorCode;
+
+namespace {
+
+const access::Rules& rules_of(const Request& request) {
+    return request.core->view->state().rules();
+}
+
+/// For what a request names itself: a refusal is noted in the audit, and so is all that is changed.
+bool demand(const Request& request, Operation operation, ResourceType type, std::string_view name) {
+    DLOG_ASSERT(operation != Operation::kAny, request.api->name);
+    const bool is_allowed = may(request, operation, type, name);
+    if (is_allowed && request.trail == nullptr) return true;
+    const std::string resource = std::string(access::name_of(type)) + ":" + std::string(name);
+    if (request.trail != nullptr) {
+        note_subject(request, resource);
+        request.trail->is_partly_allowed |= is_allowed && operation != Operation::kDescribe;
+        return is_allowed;
+    }
+    request.gateway->guard().audit.note(
+        {.event = "refusal",
+         .caller = request.caller,
+         .client_id = request.client_id,
+         .action = request.api->name,
+         .resources = resource,
+         .outcome = std::string(access::name_of(operation)) + " is not allowed"});
+    return false;
+}
+
+}  // namespace
+
+bool may(const Request& request, Operation operation, ResourceType type, std::string_view name) {
+    return rules_of(request).may(request.core->config.access, *request.caller, operation, type,
+                                 name);
+}
+
+bool is_super(const Request& request) {
+    const access::Reason reason =
+        rules_of(request).without_rules(request.core->config.access, *request.caller);
+    return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
+}
+
+metadata::Author author_of(const Request& request) {
+    // In an open cluster everybody is an administrator, and the first rule must not break all
+    // views.
+    const bool is_open =
+        rules_of(request).size() == 0 && request.core->config.access.is_open_without_rules;
+    return {.user = access::caller_text(is_open ? access::Caller{.principal = {}, .is_owner = true}
+                                                : *request.caller),
+            .may_add_others =
+                may(request, Operation::kDescribe, ResourceType::kCluster, access::kClusterName),
+            .is_super = is_open || is_super(request)};
+}
+
+bool may_use_topic(const Request& request, std::string_view name) {
+    return demand(request, request.api->on_topics, ResourceType::kTopic, name);
+}
+
+bool may_use_group(const Request& request, std::string_view group_id) {
+    return demand(request, request.api->on_groups, ResourceType::kGroup, group_id);
+}
+
+bool may_use_transactional_id(const Request& request, std::string_view id) {
+    return demand(request, request.api->on_transactional_ids, ResourceType::kTransactionalId, id);
+}
+
+bool may_use_cluster(const Request& request) {
+    return demand(request, request.api->on_cluster, ResourceType::kCluster, access::kClusterName);
+}
+
+bool is_topic_listed(const Request& request, std::string_view name) {
+    return may(request, request.api->on_topics, ResourceType::kTopic, name);
+}
+
+bool is_group_listed(const Request& request, std::string_view group_id) {
+    return may(request, request.api->on_groups, ResourceType::kGroup, group_id);
+}
+
+bool is_transactional_id_listed(const Request& request, std::string_view id) {
+    return may(request, request.api->on_transactional_ids, ResourceType::kTransactionalId, id);
+}
+
+bool is_cluster_described(const Request& request) {
+    return may(request, request.api->on_cluster, ResourceType::kCluster, access::kClusterName);
+}
+
+bool may_any_topic(const Request& request, Operation operation) {
+    return rules_of(request).may_any(request.core->config.access, *request.caller, operation,
+                                     ResourceType::kTopic);
+}
+
+ErrorCode check_config_access(const Request& request, metadata::ConfigResource type,
+                              std::string_view name) {
+    switch (type) {
+        case metadata::ConfigResource::kTopic:
+            return may_use_topic(request, name) ? ErrorCode::kNone
+                                                : ErrorCode::kTopicAuthorizationFailed;
+        case metadata::ConfigResource::kGroup:
+            return may_use_group(request, name) ? ErrorCode::kNone
+                                                : ErrorCode::kGroupAuthorizationFailed;
+        case metadata::ConfigResource::kCaller:
+            return ErrorCode::kNone;  // every client may see its own name and rights
+        case metadata::ConfigResource::kRole: {
+            // Giving roles means giving rights, so it takes the right that CreateAcls takes.
+            const bool is_altered = request.api->on_cluster == Operation::kAlterConfigs;
+            return may(request, is_altered ? Operation::kAlter : Operation::kDescribe,
+                       ResourceType::kCluster, access::kClusterName)
+                       ? ErrorCode::kNone
+                       : ErrorCode::kClusterAuthorizationFailed;
+        }
+        default:
+            return may_use_cluster(request) ? ErrorCode::kNone
+                                            : ErrorCode::kClusterAuthorizationFailed;
+    }
+}
+
+std::int32_t allowed_operations(const Request& request, ResourceType type, std::string_view name) {
+    return rules_of(request).authorized_operations(request.core->config.access, *request.caller,
+                                                   type, name);
+}
+
+std::vector<const node::TopicView*> found_among(std::span<const NamedTopic> topics) {
+    std::vector<const node::TopicView*> found;
+    for (const NamedTopic& named : topics) {
+        if (named.topic != nullptr) found.push_back(named.topic);
+    }
+    return found;
+}
+
+NamedTopic find_topic(const Request& request, const node::View& view, std::string_view name) {
+    if (!may_use_topic(request, name)) return {.error = ErrorCode::kTopicAuthorizationFailed};
+    const node::TopicView* const topic = view.find(name);
+    if (topic == nullptr) return {.error = ErrorCode::kUnknownTopicOrPartition};
+    return {.topic = topic};
+}
+
+NamedTopic find_topic(const Request& request, const node::View& view, TopicId id) {
+    const node::TopicView* const topic = view.find(id);
+    if (topic == nullptr) return {.error = ErrorCode::kUnknownTopicId};
+    if (!may_use_topic(request, topic->topic->name)) {
+        return {.error = ErrorCode::kTopicAuthorizationFailed};
+    }
+    return {.topic = topic};
+}
+
+}  // namespace dlog::kafka

@@ -1,0 +1,184 @@
+#include "kafka/handshake.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "kafka/api_table.h"
+#include "kafka/client_throttle.h"
+#include "kafka/frame_reader.h"
+#include "kafka/gateway.h"
+#include "kafka/handlers/handlers.h"
+#include "node/core.h"
+#include "node/peer_address.h"
+#include "port/close_after.h"
+#include "protocol/frame.h"
+#include "protocol/messages/sasl_authenticate.h"
+#include "protocol/messages/sasl_handshake.h"
+
+namespace dlog::kafka {
+
+namespace {
+
+using protocol::ApiKey;
+using protocol::ErrorCode;
+using Parts = std::vector<port::OutPart>;
+
+constexpr std::string_view kNobodyKnows = "the directory of users does not answer";
+/// A token with its frame around it.
+constexpr std::size_t kFrameBytesMax = sasl::kMessageBytesMax + (4 << 10);
+
+/// The answer to one message of the client.
+struct Said {
+    Parts parts = {};
+    std::optional<SignedIn> client = {};
+    /// Why this is the last that is said; empty if the client may go on.
+    std::string end = {};
+};
+
+class FirstRequests {
+  public:
+    FirstRequests(Gateway& gateway, std::string host, bool is_private)
+        : gateway_(gateway), sign_in_(gateway.guard(), std::move(host), is_private) {}
+
+    [[nodiscard]] port::Task<Said> handle(const Buffer* frame) {
+        if (is_bare_) co_return co_await take_bare(std::string(as_text(frame->view())));
+        protocol::Reader reader(frame->view());
+        const auto start = protocol::read_request_start(frame->view());
+        const auto header =
+            start ? protocol::decode_request_header(reader) : std::unexpected(start.error());
+        if (!header) co_return Said{.end = "its first request has a broken header"};
+        switch (static_cast<ApiKey>(start->api_key)) {
+            case ApiKey::kApiVersions:
+                co_return co_await tell_versions(*start, frame->view().last(reader.remaining()));
+            case ApiKey::kSaslHandshake:
+                co_return greet(*start, reader);
+            case ApiKey::kSaslAuthenticate:
+                co_return co_await authenticate(*start, &reader);
+            default:
+                co_return Said{.end = "it asks for something before it has signed in"};
+        }
+    }
+
+  private:
+    template <class Response>
+    static Parts frame_of(const protocol::RequestStart& start, const Response& response) {
+        protocol::Writer writer;
+        const auto encoded = protocol::encode_response_frame(writer, start.api_version,
+                                                             start.correlation_id, response);
+        DLOG_ASSERT(encoded.has_value());
+        Parts parts;
+        parts.emplace_back(writer.take());
+        return parts;
+    }
+    [[nodiscard]] static std::optional<SignedIn> client_of(SignIn::Answer& answer) {
+        if (!answer.caller) return std::nullopt;
+        return SignedIn{.caller = *std::move(answer.caller), .session = answer.session};
+    }
+    [[nodiscard]] static bool is_served(const protocol::RequestStart& start) {
+        const ApiEntry* const api = find_api(start.api_key);
+        return api != nullptr && api->serves(start.api_version);
+    }
+
+    port::Task<Said> tell_versions(protocol::RequestStart start, ByteView body) {
+        ClientThrottle throttle(gateway_.guard(), {});
+        RequestQuota quota = throttle.begin({}, {});
+        Response response = co_await handle_api_versions({.core = &gateway_.core(),
+                                                          .gateway = &gateway_,
+                                                          .api = find_api(start.api_key),
+                                                          .version = start.api_version,
+                                                          .correlation_id = start.correlation_id,
+                                                          .body = body,
+                                                          .quota = &quota});
+        co_return Said{.parts = std::move(response.parts), .end = std::move(response.broken)};
+    }
+
+    Said greet(const protocol::RequestStart& start, protocol::Reader& reader) {
+        if (!is_served(start)) return {.end = "no such version of SaslHandshake is known"};
+        const auto request = protocol::SaslHandshakeRequest::decode(reader, start.api_version);
+        if (!request) return {.end = "its SaslHandshake is broken"};
+        const auto response = kafka::greet(sign_in_, request->mechanism);
+        // Since version 1 what follows are Kafka's messages (KIP-152).
+        is_bare_ = start.api_version == 0 && response.error_code == ErrorCode::kNone;
+        return {.parts = frame_of(start, response),
+                .end = response.error_code == ErrorCode::kNone ? "" : "it wants another mechanism"};
+    }
+
+    port::Task<Said> authenticate(protocol::RequestStart start, protocol::Reader* reader) {
+        if (!is_served(start))
+            co_return Said{.end = "no such version of SaslAuthenticate is known"};
+        const auto request = protocol::SaslAuthenticateRequest::decode(*reader, start.api_version);
+        if (!request) co_return Said{.end = "its SaslAuthenticate is broken"};
+        SignIn::Answer answer = co_await sign_in_.answer(std::string(as_text(request->auth_bytes)));
+        if (answer.outcome == SignIn::Outcome::kNobodyKnows)
+            co_return Said{.end = std::string(kNobodyKnows)};
+        co_return Said{
+            .parts = frame_of(start, response_of(answer)),
+            .client = client_of(answer),
+            .end = error_of(answer) == ErrorCode::kNone ? "" : "its sign-in was refused"};
+    }
+
+    port::Task<Said> take_bare(std::string message) {
+        SignIn::Answer answer = co_await sign_in_.answer(std::move(message));
+        if (error_of(answer) != ErrorCode::kNone) co_return Said{.end = "its sign-in was refused"};
+        Buffer frame = Buffer::allocate(sizeof(std::uint32_t) + answer.message.size());
+        store_big_endian(frame.mutable_data(), static_cast<std::uint32_t>(answer.message.size()));
+        std::ranges::copy(answer.message, frame.mutable_data() + sizeof(std::uint32_t));
+        Said said{.client = client_of(answer)};
+        said.parts.emplace_back(std::move(frame));
+        co_return said;
+    }
+
+    Gateway& gateway_;
+    SignIn sign_in_;
+    bool is_bare_ = false;
+};
+
+}  // namespace
+
+port::Task<std::optional<SignedIn>> let_sign_in(Gateway* gateway, port::Connection* connection,
+                                                bool is_private) {
+    node::Core& core = gateway->core();
+    const Instant deadline = core.ports.clock.now() + core.config.sign_in.limit;
+    const port::CloseAtStop at_stop(core.stopping, *connection);
+    const port::CloseAfter closer(core.ports.clock, *connection, core.config.sign_in.limit);
+    FrameReader reader(*connection, gateway->guard().budget, kFrameBytesMax);
+    // All clients that have not authenticated yet have one share together.
+    reader.charge_to("");
+    FirstRequests requests(*gateway, node::address_of_peer(connection->peer()), is_private);
+    std::string end;
+    while (end.empty()) {
+        Frame frame;
+        if (!reader.take(frame)) {
+            auto next = co_await reader.next();
+            if (!next) {
+                end = next.error() == FrameEnd::kBadLength ? "its first bytes are no request"
+                                                           : "it went away";
+                break;
+            }
+            frame = *std::move(next);
+        }
+        Said said = co_await requests.handle(&frame.bytes);
+        end = std::move(said.end);
+        if (!said.parts.empty() && !co_await connection->write(std::move(said.parts))) {
+            end = "it went away";
+        }
+        if (said.client && end.empty()) {
+            said.client->unread = reader.take_unread();
+            co_return std::move(said.client);
+        }
+    }
+    const bool is_late = core.ports.clock.now() >= deadline;
+    if (core.metrics.connections_not_signed_in++ % 100 == 0) {
+        core.ports.log.warn("closed a connection that has not signed in",
+                            {{"peer", connection->peer()},
+                             {"reason", is_late ? "it took too long" : end},
+                             {"closed", core.metrics.connections_not_signed_in}});
+    }
+    co_return std::nullopt;
+}
+
+}  // namespace dlog::kafka

@@ -1,0 +1,16 @@
+#include "kafka/topic_privileges.h"
+
+#include "kafka/authorization.h"
+#include "node/core.h"
+
+namespace dlog::kafka {
+
+RequestRights::RequestRights(const Request& request)
+    : view_(request.core->view), policy_(request.core->config.access), caller_(*request.caller) {}
+
+bool RequestRights::may_describe(std::string_view topic) const {
+    return view_->state().rules().may(policy_, caller_, access::Operation::kDescribe,
+                                      access::ResourceType::kTopic, topic);
+}
+
+}  // namespace dlog::kafka

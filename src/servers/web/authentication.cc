@@ -1,0 +1,170 @@
+#include "web/authentication.h"
+
+#include <algorithm>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/json.h"
+#include "guard/authentication.h"
+#include "node/core.h"
+#include "port/clock.h"
+#include "sasl/bearer.h"
+#include "sasl/json.h"
+#include "sasl/plain.h"
+#include "web/cookie.h"
+#include "web/json_response.h"
+
+namespace dlog::web {
+
+using http::Response;
+using port::Task;
+
+namespace {
+
+constexpr std::string_view kSignInPath = "/v1/sign-in";
+constexpr std::size_t kSignInBodyBytesMax = 16 << 10;
+constexpr Duration kCookieLifetime = seconds(12 * 3'600);
+constexpr std::string_view kChallenge = "WWW-Authenticate";
+/// The client's reply to a refused token, to hear the reason (RFC 7628 §3.2.3).
+constexpr std::string_view kAcknowledgement = "\x01";
+
+void set_cookie(const node::Core& core, Response& response, std::string_view value,
+                Duration lifetime, bool is_https) {
+    std::string line = cookie_name(core.view->state()) + '=' + std::string(value);
+    line += "; Path=/; HttpOnly; SameSite=Strict; Max-Age=" + std::to_string(lifetime.ms() / 1'000);
+    if (is_https) line += "; Secure";
+    response.headers.emplace_back("Set-Cookie", std::move(line));
+}
+
+std::optional<Credentials> credentials_in(std::string_view body) {
+    const auto json = sasl::Json::parse(body);
+    if (!json) return std::nullopt;
+    if (auto token = json->text("token")) {
+        return Credentials{sasl::Mechanism::kOauthBearer,
+                           sasl::BearerClient(*std::move(token)).begin()};
+    }
+    const auto user = json->text("user");
+    const auto password = json->text("password");
+    if (!user || !password || user->contains('\0') || password->contains('\0')) return std::nullopt;
+    return Credentials{sasl::Mechanism::kPlain, sasl::PlainClient(*user, *password).begin()};
+}
+
+Task<Response> give_cookie(guard::CoreGuard* guard, http::Request request,
+                           const guard::AcceptedClient* client) {
+    node::Core& core = guard->core;
+    const port::Gate::Hold hold = core.work.enter();
+    auto credentials = credentials_in(request.body);
+    if (!credentials)
+        co_return json_refusal(400, R"(Send {"user": …, "password": …} or {"token": …}.)");
+    // A node may take passwords on any connection, if it is told so. It never sends a cookie there.
+    if (!client->is_private())
+        co_return json_refusal(403, "A password could be read on its way.",
+                               "Ask by HTTPS, or on the node's own machine.");
+    // If the password changes during the check, the cookie ends with the old one.
+    const node::ViewPtr view = core.view;
+    auto user = co_await sign_in(guard, client, *std::move(credentials));
+    if (!user) co_return leave_to_page(std::move(user).error());
+    const Duration lifetime = std::min(user->ends - core.ports.clock.now(), kCookieLifetime);
+    const Timestamp end{core.ports.clock.wall_now().ms + lifetime.ms()};
+    const auto cookie = make_cookie(view->state(), user->caller, end);
+    if (!cookie) {
+        co_return json_refusal(
+            503, "The node cannot make a cookie for you.",
+            "Either not all nodes are upgraded yet, or too many of your groups have roles.");
+    }
+    Response response =
+        json_answer(json_object({{"user", json_string(user->caller.principal.name)}}));
+    // A proxy on the same machine may do the encryption.
+    const std::string* const origin = request.head.header("origin");
+    const bool is_https = is_encrypted(client->listener->protocol) ||
+                          (origin != nullptr && origin->starts_with("https://"));
+    set_cookie(core, response, *cookie, lifetime, is_https);
+    co_return response;
+}
+
+Task<Response> take_cookie(const node::Core* core) {
+    Response response{.status = 204};
+    remove_cookie(*core, response);
+    co_return response;
+}
+
+}  // namespace
+
+Task<std::expected<SignedIn, Response>> sign_in(guard::CoreGuard* guard,
+                                                const guard::AcceptedClient* client,
+                                                Credentials credentials) {
+    using Outcome = guard::SignIn::Outcome;
+    guard::SignIn exchange(*guard, client->caller.host, client->is_private());
+    if (!exchange.begin(sasl::name_of(credentials.mechanism), {})) {
+        co_return std::unexpected(
+            ask_who(*guard, *client, "That way of signing in is not taken here."));
+    }
+    guard::SignIn::Answer answer = co_await exchange.answer(std::move(credentials.message));
+    if (answer.outcome == Outcome::kGoesOn && !answer.caller) {
+        answer = co_await exchange.answer(std::string(kAcknowledgement));
+    }
+    if (answer.outcome == Outcome::kNobodyKnows) {
+        co_return std::unexpected(
+            http::come_later(503, "The directory of users does not answer.", Duration{}));
+    }
+    if (!answer.caller)
+        co_return std::unexpected(ask_who(*guard, *client, std::move(answer.error_message)));
+    co_return SignedIn{.caller = *std::move(answer.caller), .ends = answer.session.ends};
+}
+
+Response ask_who(guard::CoreGuard& guard, const guard::AcceptedClient& client,
+                 std::string sentence) {
+    const guard::SignIn exchange(guard, client.caller.host, client.is_private());
+    std::string schemes;
+    for (const sasl::Mechanism mechanism : exchange.mechanisms()) {
+        const bool is_token = mechanism == sasl::Mechanism::kOauthBearer;
+        if (!is_token && mechanism != sasl::Mechanism::kPlain) continue;
+        if (!schemes.empty()) schemes += ", ";
+        schemes += is_token ? R"(Bearer realm="dlog")" : R"(Basic realm="dlog", charset="UTF-8")";
+    }
+    if (schemes.empty()) {
+        return http::say(
+            403, client.is_private()
+                     ? "This node lets nobody sign in by HTTP: sasl.enabled.mechanisms has "
+                       "neither PLAIN nor OAUTHBEARER."
+                     : "A password could be read on its way: ask by HTTPS, or on the node's "
+                       "own machine.");
+    }
+    Response response = http::say(401, std::move(sentence));
+    response.headers.emplace_back(kChallenge, std::move(schemes));
+    return response;
+}
+
+Response leave_to_page(Response response) {
+    for (auto& [name, value] : response.headers) {
+        // Browsers show their own dialog for Basic. The page has a form for each of these ways.
+        if (name != kChallenge) continue;
+        const std::string ways = std::string(value.contains("Basic") ? " password" : "") +
+                                 (value.contains("Bearer") ? " token" : "");
+        value = R"(Cookie realm="dlog", ways=")" + ways.substr(1) + '"';
+    }
+    return response;
+}
+
+void remove_cookie(const node::Core& core, Response& response) {
+    set_cookie(core, response, "", Duration{}, false);
+}
+
+Route sign_in_route(guard::CoreGuard& guard) {
+    return {.method = "POST",
+            .path = std::string(kSignInPath),
+            .body_bytes_max = kSignInBodyBytesMax,
+            .answer_unknown = [&guard](http::Request request, const guard::AcceptedClient* client) {
+                return give_cookie(&guard, std::move(request), client);
+            }};
+}
+
+Route sign_out_route(guard::CoreGuard& guard) {
+    return {
+        .method = "DELETE",
+        .path = std::string(kSignInPath),
+        .answer_unknown = [&guard](const auto&, const auto*) { return take_cookie(&guard.core); }};
+}
+
+}  // namespace dlog::web

@@ -1,0 +1,87 @@
+#include "web/origin_policy.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "access/host.h"
+#include "base/ascii.h"
+
+namespace dlog::web {
+
+namespace {
+
+constexpr std::string_view kMarkOfScheme = "://";
+
+bool is_port(std::string_view text) {
+    return !text.empty() &&
+           std::ranges::all_of(text, [](char digit) { return digit >= '0' && digit <= '9'; });
+}
+
+bool contains(const std::vector<std::string>& names, std::string_view name) {
+    return std::ranges::find(names, name) != names.end();
+}
+
+}  // namespace
+
+std::optional<std::string> host_of(std::string_view authority) {
+    const bool is_bracketed = authority.starts_with('[');
+    const std::size_t end = std::min(authority.find(is_bracketed ? ']' : ':'), authority.size());
+    std::string_view host = authority.substr(0, end);
+    std::string_view rest = authority.substr(end);
+    if (is_bracketed) {
+        if (rest.empty()) return std::nullopt;
+        host.remove_prefix(1);
+        rest.remove_prefix(1);
+    }
+    if (!rest.empty() && (rest[0] != ':' || !is_port(rest.substr(1)))) return std::nullopt;
+    // "localhost." is the same name, written out.
+    if (host.ends_with('.')) host.remove_suffix(1);
+    if (host.empty() || host.find_first_of("/ @\\") != host.npos) return std::nullopt;
+    return lower_ascii(host);
+}
+
+Site::Site(std::vector<std::string> hosts, std::vector<std::string> origins)
+    : hosts_(std::move(hosts)), origins_(std::move(origins)) {
+    hosts_.emplace_back("localhost");
+    for (std::string& host : hosts_) host = lower_ascii(host);
+    for (std::string& origin : origins_) {
+        origin = lower_ascii(origin);
+        if (auto host = host_of(origin)) hosts_.push_back(*std::move(host));
+    }
+}
+
+/// An address is the node's own if the request came here by it. A name may be anybody's, who had it
+/// lead to this node after the page was loaded (DNS rebinding).
+bool Site::is_called(std::string_view host) const {
+    const auto name = host_of(host);
+    if (!name) return false;
+    return contains(hosts_, *name) || access::is_normal_address(access::normal_host(*name));
+}
+
+/// Returns true if the page was loaded from where the request goes to, or through a known proxy.
+bool Site::has_page(std::string_view origin, const std::string* host) const {
+    const std::size_t mark = origin.find(kMarkOfScheme);
+    // Pages without a place of their own say "null".
+    if (mark == origin.npos) return false;
+    const std::string place = lower_ascii(origin.substr(mark + kMarkOfScheme.size()));
+    return (host != nullptr && place == lower_ascii(*host)) || contains(origins_, place);
+}
+
+std::optional<std::string> Site::refuse(const http::RequestHead& head) const {
+    const std::string* const host = head.header("host");
+    if (host != nullptr && !is_called(*host)) {
+        return "This node is not known by the name that it is called by here. If the name is the "
+               "node's, add it to the setting http.allowed.hosts.";
+    }
+    const std::string* const origin = head.header("origin");
+    const std::string* const relation = head.header("sec-fetch-site");
+    const bool is_own_page = (origin == nullptr || has_page(*origin, host)) &&
+                             (relation == nullptr || *relation == "same-origin" ||
+                              *relation == "none");  // typed by the user
+    if (is_own_page) return std::nullopt;
+    return "Only the node's own pages may ask it. If this is one behind a proxy, add its host to "
+           "the setting http.allowed.hosts.";
+}
+
+}  // namespace dlog::web

@@ -1,0 +1,414 @@
+#include "builtins/jsonb.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "base/hex.h"
+#include "builtins/characters.h"
+#include "builtins/decimal.h"
+#include "builtins/result.h"
+
+namespace dlog::builtins {
+namespace {
+
+using enum JsonKind;
+
+/// Exponents may add so many digits to one value: 1e99999 is short, and its digits are not.
+constexpr std::size_t kAddedDigitsMost = std::size_t{1} << 20;
+
+struct ShorterFirst {
+    bool operator()(const std::string& one, const std::string& other) const {
+        return one.size() != other.size() ? one.size() < other.size() : one < other;
+    }
+};
+
+class Parser {
+  public:
+    explicit Parser(std::string_view text) : rest_(text) {}
+
+    Result<std::string> parse() {
+        std::string jsonb;
+        DLOG_TRY(read_value(jsonb, 0));
+        skip_blanks();
+        if (!rest_.empty()) return invalid();
+        return jsonb;
+    }
+
+  private:
+    [[nodiscard]] std::unexpected<contract::Error> invalid() const {
+        auto error = fail("22P02", "invalid input syntax for type json");
+        error.error().detail = rest_.empty() ? "The input string ended unexpectedly."
+                                             : "It cannot go on with " + cited(rest_) + ".";
+        return error;
+    }
+
+    void skip_blanks() {
+        rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n"), rest_.size()));
+    }
+    bool take(std::string_view word) {
+        skip_blanks();
+        if (!rest_.starts_with(word)) return false;
+        rest_.remove_prefix(word.size());
+        return true;
+    }
+    [[nodiscard]] char at(std::size_t place) const {
+        return place < rest_.size() ? rest_[place] : '\0';
+    }
+
+    Done read_value(std::string& to, std::size_t level) {
+        skip_blanks();
+        if ((at(0) == '[' || at(0) == '{') && level == kJsonbLevelsMost)
+            return fail("54001", "the JSON has more than " + std::to_string(kJsonbLevelsMost) +
+                                     " levels, one within the other");
+        if (take("[")) return read_array(to, level + 1);
+        if (take("{")) return read_object(to, level + 1);
+        if (at(0) == '"') {
+            DLOG_TRY_ASSIGN(const std::string text, read_string());
+            append_string(to, text);
+            return {};
+        }
+        for (const std::string_view word : {"true", "false", "null"}) {
+            if (!take(word)) continue;
+            to += word;
+            return {};
+        }
+        return read_number(to);
+    }
+
+    Done read_array(std::string& to, std::size_t level) {
+        to += '[';
+        for (bool is_first = true; !take("]"); is_first = false) {
+            if (!is_first && !take(",")) return invalid();
+            if (!is_first) to += ", ";
+            DLOG_TRY(read_value(to, level));
+        }
+        to += ']';
+        return {};
+    }
+
+    Done read_object(std::string& to, std::size_t level) {
+        std::map<std::string, std::string, ShorterFirst> members;
+        while (!take("}")) {
+            if (!members.empty() && !take(",")) return invalid();
+            DLOG_TRY_ASSIGN(std::string key, read_string());
+            if (!take(":")) return invalid();
+            std::string& value = members[std::move(key)];
+            value.clear();
+            DLOG_TRY(read_value(value, level));
+        }
+        to += '{';
+        for (const auto& [key, value] : members) {
+            if (&key != &members.begin()->first) to += ", ";
+            append_string(to, key);
+            to.append(": ").append(value);
+        }
+        to += '}';
+        return {};
+    }
+
+    /// The unit of UTF-16 in the \uXXXX at this place, or kNoCharacter.
+    [[nodiscard]] char32_t unit_at(std::size_t place) const {
+        if (at(place) != '\\' || at(place + 1) != 'u') return kNoCharacter;
+        char32_t unit = 0;
+        for (std::size_t i = 2; i < 6; ++i) {
+            const int digit = hex_value(at(place + i));
+            if (digit < 0) return kNoCharacter;
+            unit = unit * 16 + static_cast<char32_t>(digit);
+        }
+        return unit;
+    }
+    /// Returns 0 if there is no valid escape at this place.
+    [[nodiscard]] std::size_t escape_size(std::size_t place) const {
+        if (std::string_view("\"\\/bfnrt").contains(at(place + 1))) return 2;
+        if (is_character(unit_at(place))) return 6;
+        return join_surrogates(unit_at(place), unit_at(place + 6)) == kNoCharacter ? 0 : 12;
+    }
+
+    Result<std::string> read_string() {
+        skip_blanks();
+        if (at(0) != '"') return invalid();
+        std::size_t end = 1;
+        while (at(end) != '"') {
+            const std::size_t size = at(end) == '\\' ? escape_size(end) : 1;
+            if (size == 0 || static_cast<std::uint8_t>(at(end)) < ' ') return invalid();
+            end += size;
+        }
+        const std::string_view quoted = rest_.substr(0, end + 1);
+        rest_.remove_prefix(quoted.size());
+        return string_in(quoted);
+    }
+
+    Done read_number(std::string& to) {
+        std::size_t end = at(0) == '-' ? 1 : 0;
+        const auto skip_digits = [&] {
+            const std::size_t first = end;
+            while (is_digit(at(end))) ++end;
+            return end > first;
+        };
+        const bool has_leading_zero = at(end) == '0' && is_digit(at(end + 1));
+        if (has_leading_zero || !skip_digits()) return invalid();
+        if (at(end) == '.') {
+            ++end;
+            if (!skip_digits()) return invalid();
+        }
+        if (lower_ascii(at(end)) == 'e') {
+            end += at(end + 1) == '+' || at(end + 1) == '-' ? 2 : 1;
+            if (!skip_digits()) return invalid();
+        }
+        const auto number = Decimal::parse(rest_.substr(0, end));
+        const std::string text = number ? number->text() : "";
+        added_digits_ += std::max(text.size(), end) - end;
+        if (!number || added_digits_ > kAddedDigitsMost)
+            return fail("22003", "value overflows numeric format");
+        to += text;
+        rest_.remove_prefix(end);
+        return {};
+    }
+
+    std::string_view rest_;
+    std::size_t added_digits_ = 0;
+};
+
+// ---- Order
+
+void append_count(std::string& key, std::size_t count) {
+    for (int shift = 24; shift >= 0; shift -= 8) key += static_cast<char>(count >> shift);
+}
+
+/// Ends with two zeros, which no text has within it.
+void append_text_key(std::string& key, std::string_view quoted) {
+    for (const char c : string_in(quoted)) {
+        key += c;
+        if (c == '\0') key += '\1';
+    }
+    key.append(2, '\0');
+}
+
+void append_number_key(std::string& key, std::string_view text) {
+    Decimal number = Decimal::parse(text).value_or(Decimal{});
+    number.trim_zeros();
+    key += number.is_negative ? '\0' : '\1';
+    const std::size_t start = key.size();
+    append_count(key, number.whole.size());
+    key.append(number.whole).append(number.fraction).append(1, '\0');
+    if (!number.is_negative) return;
+    for (std::size_t at = start; at < key.size(); ++at) key[at] = static_cast<char>(~key[at]);
+}
+
+void append_key(std::string& key, std::string_view jsonb) {
+    const JsonKind kind = kind_of(jsonb);
+    key += static_cast<char>(kind);
+    if (kind == kString) append_text_key(key, jsonb);
+    if (kind == kNumber) append_number_key(key, jsonb);
+    if (kind == kBoolean) key += jsonb[0];
+    if (is_scalar(kind)) return;
+    append_count(key, count_children(jsonb));
+    for (JsonChildren children(jsonb); const auto child = children.next();) {
+        if (kind == kObject) append_text_key(key, child->key);
+        append_key(key, child->value);
+    }
+}
+
+// ---- Containment
+
+/// Below the top, an array does not contain a scalar.
+bool contains_alike(std::string_view whole, std::string_view part) {
+    const JsonKind kind = kind_of(part);
+    if (kind_of(whole) != kind) return false;
+    if (is_scalar(kind)) return whole == part || sort_key(whole) == sort_key(part);
+    if (kind == kObject) {
+        // Both have their keys in the same order.
+        JsonChildren members(whole);
+        for (JsonChildren wanted(part); const auto child = wanted.next();) {
+            auto member = members.next();
+            while (member && member->key != child->key) member = members.next();
+            if (!member || !contains_alike(member->value, child->value)) return false;
+        }
+        return true;
+    }
+    std::set<std::string> scalars;
+    std::vector<std::string_view> containers;
+    for (JsonChildren elements(whole); const auto element = elements.next();) {
+        if (is_scalar(kind_of(element->value)))
+            scalars.insert(sort_key(element->value));
+        else
+            containers.push_back(element->value);
+    }
+    for (JsonChildren wanted(part); const auto child = wanted.next();) {
+        const auto has_it = [&](std::string_view one) { return contains_alike(one, child->value); };
+        const bool is_there = is_scalar(kind_of(child->value))
+                                  ? scalars.contains(sort_key(child->value))
+                                  : std::ranges::any_of(containers, has_it);
+        if (!is_there) return false;
+    }
+    return true;
+}
+
+// ---- Changes
+
+/// The text is JSON, and a `jsonb` too unless a key was added.
+std::string joined(JsonKind kind, std::span<const JsonChild> children) {
+    std::string json = kind == kObject ? "{" : "[";
+    for (const JsonChild& child : children) {
+        if (json.size() > 1) json += ", ";
+        if (kind == kObject) json.append(child.key).append(": ");
+        json += child.value;
+    }
+    return json + (kind == kObject ? '}' : ']');
+}
+
+std::string quoted(std::string_view text) {
+    std::string string;
+    append_string(string, text);
+    return string;
+}
+
+class Editor {
+  public:
+    Editor(std::span<const Step> path, Edit edit, std::string_view value)
+        : path_(path), edit_(edit), value_(value) {}
+
+    [[nodiscard]] Result<std::string> edit(std::string_view json, std::size_t level) const {
+        const std::string position = "path element at position " + std::to_string(level + 1);
+        if (!path_[level]) return fail("22004", position + " is null");
+        const JsonKind kind = kind_of(json);
+        if (is_scalar(kind)) return std::string(json);
+        std::vector<JsonChild> children = children_of(json);
+        const std::string key = quoted(*path_[level]);
+        std::int64_t index = std::ranges::find(children, key, &JsonChild::key) - children.begin();
+        if (kind == kArray) {
+            const auto given = index_in(*path_[level]);
+            if (!given)
+                return fail("22P02", position + " is not an integer: " + cited(*path_[level]));
+            index = *given < 0 ? *given + std::ssize(children) : *given;
+        }
+        const bool is_there = index >= 0 && index < std::ssize(children);
+        const auto place =
+            children.begin() + std::clamp<std::int64_t>(index, 0, std::ssize(children));
+        std::string inner;
+        if (level + 1 < path_.size()) {
+            if (!is_there) return std::string(json);
+            DLOG_TRY_ASSIGN(inner, edit(place->value, level + 1));
+            place->value = inner;
+        } else if (!is_there) {
+            if (edit_ >= Edit::kReplaceOrAdd) children.insert(place, {key, value_});
+        } else if (edit_ == Edit::kDelete) {
+            children.erase(place);
+        } else if (edit_ <= Edit::kReplaceOrAdd) {
+            place->value = value_;
+        } else if (kind == kObject) {
+            return fail("22023", "cannot replace existing key",
+                        "Try using the function jsonb_set to replace key value.");
+        } else {
+            children.insert(place + (edit_ == Edit::kInsertAfter ? 1 : 0), {key, value_});
+        }
+        return joined(kind, children);
+    }
+
+  private:
+    std::span<const Step> path_;
+    Edit edit_;
+    std::string_view value_;
+};
+
+Done append_pretty(std::string& to, std::string_view jsonb, std::size_t level, HasRoom has_room) {
+    constexpr std::size_t kIndent = 4;
+    if (is_scalar(kind_of(jsonb))) {
+        to += jsonb;
+        return {};
+    }
+    to += jsonb.front();
+    const char* separator = "\n";
+    for (JsonChildren children(jsonb); const auto child = children.next(); separator = ",\n") {
+        if (!has_room(to.size())) return too_long();
+        to.append(separator).append(kIndent * (level + 1), ' ');
+        if (!child->key.empty()) to.append(child->key).append(": ");
+        DLOG_TRY(append_pretty(to, child->value, level + 1, has_room));
+    }
+    to.append("\n").append(kIndent * level, ' ').append(1, jsonb.back());
+    return {};
+}
+
+}  // namespace
+
+Result<std::string> to_jsonb(std::string_view json) {
+    return Parser(json).parse();
+}
+
+std::string sort_key(std::string_view jsonb) {
+    std::string key;
+    // PostgreSQL 15 §8.14.4 has all arrays behind null, but an empty one at the top comes first.
+    if (jsonb != "[]") append_key(key, jsonb);
+    return key;
+}
+
+bool contains(std::string_view whole, std::string_view part) {
+    if (kind_of(whole) == kArray && is_scalar(kind_of(part)))
+        return contains_alike(whole, '[' + std::string(part) + ']');
+    return contains_alike(whole, part);
+}
+
+bool has_key(std::string_view jsonb, std::string_view key) {
+    const std::string string = quoted(key);
+    for (JsonChildren children(jsonb); const auto child = children.next();)
+        if ((child->key.empty() ? child->value : child->key) == string) return true;
+    return jsonb == string;
+}
+
+Result<std::string> concatenated(std::string_view first, std::string_view second) {
+    const JsonKind kind =
+        kind_of(first) == kObject && kind_of(second) == kObject ? kObject : kArray;
+    std::vector<JsonChild> all;
+    for (const std::string_view part : {first, second}) {
+        if (kind_of(part) != kind) {
+            all.push_back({.key = {}, .value = part});
+            continue;
+        }
+        for (JsonChildren children(part); const auto child = children.next();)
+            all.push_back(*child);
+    }
+    return to_jsonb(joined(kind, all));
+}
+
+Result<std::string> without_keys(std::string_view jsonb, std::span<const Step> keys) {
+    if (is_scalar(kind_of(jsonb))) return fail("22023", "cannot delete from scalar");
+    std::set<std::string, std::less<>> strings;
+    for (const Step& key : keys)
+        if (key) strings.insert(quoted(*key));
+    std::vector<JsonChild> children = children_of(jsonb);
+    std::erase_if(children, [&](const JsonChild& child) {
+        return strings.contains(child.key.empty() ? child.value : child.key);
+    });
+    return joined(kind_of(jsonb), children);
+}
+
+Result<std::string> without_element(std::string_view jsonb, std::int64_t index) {
+    if (is_scalar(kind_of(jsonb))) return fail("22023", "cannot delete from scalar");
+    if (kind_of(jsonb) == kObject)
+        return fail("22023", "cannot delete from object using integer index");
+    std::vector<JsonChild> children = children_of(jsonb);
+    if (index < 0) index += std::ssize(children);
+    if (index >= 0 && index < std::ssize(children)) children.erase(children.begin() + index);
+    return joined(kArray, children);
+}
+
+Result<std::string> edited(std::string_view jsonb, std::span<const Step> path, Edit edit,
+                           std::string_view value) {
+    if (is_scalar(kind_of(jsonb)))
+        return fail("22023", edit == Edit::kDelete ? "cannot delete path in scalar"
+                                                   : "cannot set path in scalar");
+    const bool is_empty = !JsonChildren(jsonb).next();
+    if (path.empty() || (is_empty && edit < Edit::kReplaceOrAdd)) return std::string(jsonb);
+    DLOG_TRY_ASSIGN(const std::string json, Editor(path, edit, value).edit(jsonb, 0));
+    return to_jsonb(json);
+}
+
+Result<std::string> pretty(std::string_view jsonb, HasRoom has_room) {
+    std::string text;
+    DLOG_TRY(append_pretty(text, jsonb, 0, has_room));
+    return text;
+}
+
+}  // namespace dlog::builtins

@@ -1,0 +1,64 @@
+#include "contract/log.h"
+
+#include <charconv>
+#include <utility>
+
+#include "base/result.h"
+#include "base/trim.h"
+
+namespace dlog::contract {
+
+Topic changed_topic(Topic topic, const TopicChange& change) {
+    if (change.fields) topic.fields = *change.fields;
+    for (const auto& [name, value] : change.settings) {
+        if (name == "model") topic.model = value;
+        // The node reports the keyring's version only once the topic exists.
+        if (name == "encryption" && trim(value) == "per-key" && topic.secrecy.empty())
+            topic.secrecy = "new";
+        if (name == "view") topic.view = value;
+        if (name == "indexes") topic.indexes = value;
+        if (name == "constraints") topic.constraints = value;
+        if (name == "comments") topic.comments = value;
+        if (name == "sequence") topic.sequence = value;
+        if (name == "live.query") topic.live.query = value;
+        if (name == "live.inputs") topic.live.inputs = value;
+        if (name == "live.error") topic.live.error = value;
+        if (name == "min.compaction.lag.ms") {
+            topic.history_ms = 0;
+            std::from_chars(value.data(), value.data() + value.size(), topic.history_ms);
+        }
+    }
+    return topic;
+}
+
+Result<void> Writer::commit_if_unchanged(std::span<const TopicEnds> /*read*/) {
+    return std::unexpected(
+        Error{.sqlstate = "0A000", .message = "this log cannot tell what others have written"});
+}
+
+Result<OffsetRange> Log::range_of(const TopicPtr& topic, std::int32_t partition) {
+    DLOG_TRY_ASSIGN(const auto all, ranges({&topic, 1}));
+    return all.at(0).at(static_cast<std::size_t>(partition));
+}
+
+Result<bool> Log::is_granted(std::string_view /*user*/, Privilege /*privilege*/,
+                             std::string_view /*topic*/) {
+    return true;
+}
+
+Result<void> Log::truncate(const TopicPtr& topic) {
+    DLOG_TRY_ASSIGN(const auto seen, ranges({&topic, 1}));
+    TopicEnds all{.topic = topic, .ends = {}};
+    for (const OffsetRange& range : seen.at(0)) all.ends.push_back(range.end);
+    return delete_before(all);
+}
+
+Result<void> Log::set_fields(const TopicPtr& topic, std::vector<Field> fields) {
+    return alter(topic, {.fields = std::move(fields)});
+}
+
+Result<void> Log::set_indexes(const TopicPtr& topic, std::string indexes) {
+    return alter(topic, {.settings = {{"indexes", std::move(indexes)}}});
+}
+
+}  // namespace dlog::contract

@@ -1,0 +1,361 @@
+/// How a `StagedLog` commits. The log changes records atomically, but topics one by one. So the
+/// steps come in an order in which a crash between two of them loses no committed row:
+///
+/// 1. New topics, and changes that can be taken back.
+/// 2. All records, in one transaction of the log. If it fails, step 1 is taken back.
+/// 3. What cannot be taken back: deleted records, other changes, dropped topics.
+/// 4. New topics whose names step 3 has freed, and their records. If these may stem from the
+///    dropped topic, step 2 has also put them into a spare topic, which is dropped last.
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "contract/staged_log.h"
+
+namespace dlog::contract {
+namespace {
+
+Error changed_meanwhile(const Topic& topic) {
+    return {.sqlstate = "40001",
+            .message = "could not serialize access: another transaction has altered or dropped \"" +
+                       topic.name + '"',
+            .hint = "Run the transaction again."};
+}
+
+/// Under a ranked strategy a row's new record could lose against its old one. A deletion before it
+/// ends the key's contest, and takes over the expectation.
+std::vector<NewRecord> with_deletions(std::vector<NewRecord> records) {
+    const auto could_lose = [](const NewRecord& record) {
+        return record.topic->strategy.is_ranked() && record.value &&
+               record.expected.value_or(kNoRecord) != kNoRecord;
+    };
+    if (std::ranges::none_of(records, could_lose)) return records;
+    std::vector<NewRecord> all;
+    for (NewRecord& record : records) {
+        if (could_lose(record)) {
+            all.push_back({.topic = record.topic,
+                           .partition = record.partition,
+                           .key = record.key,
+                           .expected = std::exchange(record.expected, std::nullopt)});
+        }
+        all.push_back(std::move(record));
+    }
+    return all;
+}
+
+/// The settings whose values a `Topic` tells.
+std::map<std::string, std::string> known_settings(const Topic& topic) {
+    return {{"model", topic.model},       {"view", topic.view},
+            {"indexes", topic.indexes},   {"constraints", topic.constraints},
+            {"comments", topic.comments}, {"sequence", topic.sequence}};
+}
+
+/// The change may write definitions of `seen` that the topic has lost since. Unless it names their
+/// authors, this user would become the author.
+TopicChange with_authors(const Topic& seen, TopicChange change) {
+    const bool writes_sql = change.fields || change.settings.contains("view");
+    if (writes_sql && !seen.authors.empty()) change.settings.emplace("sql.authors", seen.authors);
+    return change;
+}
+
+/// The change that takes this one back. Returns nothing if there is none. A new key has none: it
+/// hides the rows that are there, until the records that replace them are committed.
+std::optional<TopicChange> revert_of(const Topic& topic, const TopicChange& change) {
+    if (changed_topic(topic, change).is_keyed() != topic.is_keyed()) return std::nullopt;
+    const auto known = known_settings(topic);
+    TopicChange revert;
+    if (change.fields) revert.fields = topic.fields;
+    for (const auto& [name, value] : change.settings) {
+        if (!known.contains(name)) return std::nullopt;
+        revert.settings[name] = known.at(name);
+    }
+    return with_authors(topic, std::move(revert));
+}
+
+/// Whether rows that were written for the first definition may be wrong for the second.
+bool outdates_rows(const Topic& before, const Topic& after) {
+    const auto stays = [&](const Field& field) {
+        const Field* const now = after.find_field(field.name);
+        return now != nullptr && now->type == field.type;
+    };
+    const auto asks_more = [&](const Field& field) {
+        const Field* const was = before.find_field(field.name);
+        return was == nullptr ? field.is_required || !field.default_value.empty()
+                              : field.is_required && !was->is_required;
+    };
+    return before.constraints != after.constraints || before.is_keyed() != after.is_keyed() ||
+           !std::ranges::all_of(before.fields, stays) ||
+           std::ranges::any_of(after.fields, asks_more);
+}
+
+/// The topics whose definitions commits of this process are changing. The log has no conditional
+/// change of settings, so two commits at one moment would both pass their checks.
+class Claims {
+  public:
+    Claims() = default;
+    Claims(const Claims&) = delete;
+    Claims& operator=(const Claims&) = delete;
+    ~Claims() {
+        if (own_.empty()) return;
+        const std::lock_guard lock(all().mutex);
+        for (const std::string& id : own_) all().ids.erase(id);
+    }
+
+    /// Returns false if another commit has the topic.
+    [[nodiscard]] bool take(const Topic& topic) {
+        const std::lock_guard lock(all().mutex);
+        if (!all().ids.insert(topic.id).second) return false;
+        own_.push_back(topic.id);
+        return true;
+    }
+
+  private:
+    struct All {
+        std::mutex mutex;
+        std::set<std::string> ids;
+    };
+    static All& all() {
+        static All claims;
+        return claims;
+    }
+
+    std::vector<std::string> own_;
+};
+
+}  // namespace
+
+/// No other thread uses the `StagedLog` meanwhile.
+class StagedLog::Commit {
+  public:
+    Commit(StagedLog& staged, const CommitRequest& request)
+        : staged_(staged), log_(*staged.log_), request_(request) {}
+
+    Result<void> run() {
+        DLOG_TRY(check_definitions());
+        for (const StagedTopic& topic : all())
+            if (!topic.is_dropped) DLOG_TRY(prepare(topic));
+        DLOG_TRY(write_records());
+        Result<void> finished = finish();
+        if (finished || !is_decided_) return finished;
+        return std::unexpected(partly_committed(finished.error()));
+    }
+
+  private:
+    /// A new topic with the name of one that is dropped.
+    struct Replacement {
+        std::vector<NewRecord> records;
+        TopicPtr spare;  ///< null if there is none
+    };
+
+    std::span<const StagedTopic> all() const { return staged_.staged_.all(); }
+
+    Result<void> check_definitions() {
+        for (const StagedTopic& topic : all()) {
+            const bool changes = topic.is_dropped || topic.is_altered();
+            if (topic.committed && changes && !claims_.take(*topic.committed))
+                return std::unexpected(changed_meanwhile(*topic.committed));
+        }
+        if (!all().empty()) log_.forget_topics();
+        for (const StagedTopic& topic : all()) {
+            if (!topic.committed) continue;
+            const Topic& seen = *topic.committed;
+            DLOG_TRY_ASSIGN(const TopicPtr now, log_.find(seen.name));
+            if (!now || now->id != seen.id || now->fields != seen.fields ||
+                known_settings(*now) != known_settings(seen))
+                return std::unexpected(changed_meanwhile(seen));
+        }
+        return {};
+    }
+
+    /// The rows were not made for a definition that is newer than the transaction.
+    Result<void> check_constraints(const Topic& topic) {
+        if (!request_.checks_constraints || staged_.staged_.find(topic.id) != nullptr) return {};
+        DLOG_TRY_ASSIGN(const TopicPtr now, log_.find(topic.name));
+        if (now && now->id == topic.id && outdates_rows(topic, *now))
+            return std::unexpected(changed_meanwhile(topic));
+        return {};
+    }
+
+    Result<void> prepare(const StagedTopic& topic) {
+        if (staged_.replaced_by(topic) != nullptr) {
+            replacements_.try_emplace(topic.now->id);
+            return {};
+        }
+        const TopicPtr there = staged_.in_log(topic);
+        if (!there) {
+            DLOG_TRY(staged_.make(topic.now->id, topic.to_create()));
+            return {};
+        }
+        if (!topic.is_altered()) return {};
+        auto revert = revert_of(*there, topic.change);
+        if (!revert) {
+            late_changes_.push_back(&topic);
+            return {};
+        }
+        DLOG_TRY(log_.alter(there, with_authors(*there, topic.change)));
+        staged_.reverts_.emplace_back(there, *std::move(revert));
+        return {};
+    }
+
+    /// Keeps the records for step 4. Returns the spare topic, or null if they need none.
+    Result<TopicPtr> keep_for_later(const StagedTopic& topic,
+                                    const std::vector<NewRecord>& records) {
+        Replacement& replacement = replacements_.at(topic.now->id);
+        replacement.records.insert(replacement.records.end(), records.begin(), records.end());
+        if (replacement.spare || !request_.was_read(*staged_.replaced_by(topic)->now))
+            return replacement.spare;
+        NewTopic spare = topic.to_create();
+        spare.name = spare_name(topic);
+        // They would name the same indexes and constraints twice.
+        for (const char* const name : {"indexes", "constraints"}) spare.settings.erase(name);
+        if (Result<void> checked = log_.check_create(spare); !checked) {
+            checked.error().hint = "COMMIT keeps the new rows of \"" + topic.now->name +
+                                   "\" in \"" + spare.name + "\" while it replaces the table.";
+            return std::unexpected(std::move(checked).error());
+        }
+        DLOG_TRY_ASSIGN(replacement.spare,
+                        staged_.make("spare-" + topic.now->id, std::move(spare)));
+        return replacement.spare;
+    }
+
+    static void address(std::vector<NewRecord>& records, const TopicPtr& topic) {
+        const bool is_keyed = topic->is_keyed();
+        for (NewRecord& record : records) {
+            record.topic = topic;
+            // Only a compacted topic compares. `unchanged` stands in for that.
+            if (!is_keyed) record.expected.reset();
+        }
+    }
+
+    /// All records are of one topic.
+    Result<void> write(std::vector<NewRecord> records) {
+        const TopicPtr& topic = records.front().topic;
+        DLOG_ASSERT(records.back().topic->id == topic->id, topic->name);
+        if (const StagedTopic* const staged = staged_.staged_.find(topic->id)) {
+            if (staged->is_dropped) return {};
+            TopicPtr target = staged_.in_log(*staged);
+            if (!target) {
+                DLOG_TRY_ASSIGN(target, keep_for_later(*staged, records));
+            }
+            if (!target) return {};
+            address(records, target);
+        }
+        return staged_.writer().add(std::move(records));
+    }
+
+    /// Rows that others have written to a topic would be lost or wrong if the transaction has
+    /// copied, rewritten or checked its rows, and then drops or alters it.
+    std::vector<TopicEnds> unchanged() const {
+        std::map<std::string, TopicPtr> topics;
+        for (const TopicPtr& topic : request_.unchanged) topics.emplace(topic->id, topic);
+        for (const StagedTopic& topic : all()) {
+            if (!topic.committed || !request_.was_read(*topic.now)) continue;
+            if (topic.is_dropped || outdates_rows(*topic.committed, *topic.now))
+                topics.emplace(topic.now->id, topic.committed);
+        }
+        std::vector<TopicEnds> ends;
+        for (const auto& [id, topic] : topics)
+            if (staged_.snapshots_.contains(id) && !StagedTopic::is_new(*topic))
+                ends.push_back(staged_.ends_of(topic));
+        return ends;
+    }
+
+    Result<void> write_records() {
+        for (auto& [id, own] : staged_.own_) {
+            DLOG_TRY(check_constraints(*own.topic));
+            for (HeldRecords::Batch& batch : own.held.take())
+                if (batch.number >= staged_.first_batch(*own.topic))
+                    DLOG_TRY(write(std::move(batch.records)));
+        }
+        for (auto records = request_.more(); !records.empty(); records = request_.more()) {
+            records = with_deletions(std::move(records));
+            DLOG_TRY(check_constraints(*records.front().topic));
+            DLOG_TRY(write(std::move(records)));
+        }
+        const bool has_records = staged_.writer_ != nullptr;
+        const std::vector<TopicEnds> read = unchanged();
+        if (!has_records && read.empty()) return {};
+        Writer& writer = staged_.writer();
+        const Result<void> committed =
+            read.empty() ? writer.commit() : writer.commit_if_unchanged(read);
+        // If the end is unknown, the new topics may have rows.
+        if (has_records && (committed || committed.error().sqlstate == "08007")) decide();
+        return committed;
+    }
+
+    /// Nothing is taken back from now on.
+    void decide() {
+        is_decided_ = true;
+        made_.merge(staged_.made_);
+        staged_.reverts_.clear();
+    }
+
+    Result<void> decided_by(Result<void> step) {
+        if (step) decide();
+        return step;
+    }
+
+    TopicPtr in_log(const StagedTopic& topic) const {
+        const auto made = made_.find(topic.now->id);
+        return made == made_.end() ? staged_.in_log(topic) : made->second;
+    }
+
+    Result<void> finish() {
+        for (const StagedTopic& topic : all())
+            if (topic.committed && topic.is_truncated && !topic.is_dropped)
+                DLOG_TRY(decided_by(log_.delete_before(staged_.ends_of(topic.committed))));
+        for (const StagedTopic* const topic : late_changes_)
+            DLOG_TRY(
+                decided_by(log_.alter(in_log(*topic), with_authors(*topic->now, topic->change))));
+        for (const StagedTopic& topic : all())
+            if (const TopicPtr there = topic.is_dropped ? in_log(topic) : nullptr)
+                DLOG_TRY(decided_by(log_.drop(there)));
+        decide();
+        return replacements_.empty() ? Result<void>() : replace();
+    }
+
+    Result<void> replace() {
+        const std::unique_ptr<Writer> writer = log_.write();
+        for (auto& [id, replacement] : replacements_) {
+            DLOG_TRY_ASSIGN(const TopicPtr made,
+                            staged_.make(id, staged_.staged_.find(id)->to_create()));
+            decide();
+            address(replacement.records, made);
+            DLOG_TRY(writer->add(std::move(replacement.records)));
+        }
+        DLOG_TRY(writer->commit());
+        // The transaction is complete whether that works or not.
+        for (const auto& [id, replacement] : replacements_)
+            if (replacement.spare) (void)log_.drop(replacement.spare);
+        return {};
+    }
+
+    Error partly_committed(const Error& cause) const {
+        Error error{.sqlstate = "40003",  // statement_completion_unknown
+                    .message = "the transaction is committed only in part: " + cause.message,
+                    .detail = "Not all tables are emptied, altered, dropped or replaced."};
+        for (const auto& [id, replacement] : replacements_)
+            if (replacement.spare)
+                error.detail += " The topic " + replacement.spare->name + " has the new rows.";
+        return error;
+    }
+
+    StagedLog& staged_;
+    Log& log_;
+    const CommitRequest& request_;
+    Claims claims_;
+    std::vector<const StagedTopic*> late_changes_;
+    // By the id of the staged topic.
+    std::map<std::string, Replacement> replacements_;
+    std::map<std::string, TopicPtr> made_;  ///< those that no rollback drops any more
+    bool is_decided_ = false;
+};
+
+Result<void> StagedLog::commit(const CommitRequest& request) {
+    // Without the mutex: the request's functions may read.
+    return Commit(*this, request).run();
+}
+
+}  // namespace dlog::contract

@@ -1,0 +1,586 @@
+#include "contract/staged_log.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <limits>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/result.h"
+
+namespace dlog::contract {
+namespace {
+
+/// Records that cannot go to the log before COMMIT may take so many times the usual limit.
+constexpr std::size_t kWaitingFactor = 8;
+constexpr std::int64_t kNoOffset = std::numeric_limits<std::int64_t>::max();
+
+std::int64_t now_ms() {
+    using std::chrono::milliseconds;
+    return duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
+}
+
+Error too_many_rows(const std::string& action, std::string hint) {
+    return {.sqlstate = "54000",
+            .message = "cannot " + action + ": this transaction has inserted too many rows",
+            .detail =
+                "Rows of tables without a PRIMARY KEY stay in memory up to a limit. Beyond "
+                "it they go to the log, which shows them at COMMIT.",
+            .hint = std::move(hint)};
+}
+
+Error unreadable(const Topic& topic) {
+    return too_many_rows("read \"" + topic.name + '"', "COMMIT first.");
+}
+
+/// The committed records of a range, then the transaction's own.
+class JoinedCursor : public Cursor {
+  public:
+    JoinedCursor(std::unique_ptr<Cursor> committed, Result<RecordsPtr> own)
+        : committed_(std::move(committed)), own_(std::move(own)) {}
+
+    Result<RecordsPtr> next() override {
+        if (committed_) {
+            DLOG_TRY_ASSIGN(RecordsPtr records, committed_->next());
+            if (records) return records;
+            committed_.reset();
+        }
+        return std::exchange(own_, RecordsPtr());
+    }
+
+  private:
+    std::unique_ptr<Cursor> committed_;  ///< null if there are none left
+    Result<RecordsPtr> own_;
+};
+
+class StagedWriter : public Writer {
+  public:
+    explicit StagedWriter(StagedLog& log) : log_(log) {}
+
+    Result<void> add(std::vector<NewRecord> records) override {
+        for (const NewRecord& record : records) DLOG_TRY(log_.check_write(record.topic));
+        std::ranges::move(records, std::back_inserter(records_));
+        return {};
+    }
+    Result<void> commit() override {
+        DLOG_TRY(log_.add(std::exchange(records_, {}), true));
+        log_.show_added();
+        return {};
+    }
+
+  private:
+    StagedLog& log_;
+    std::vector<NewRecord> records_;
+};
+
+}  // namespace
+
+// ---- Topics
+
+Result<std::vector<TopicPtr>> StagedLog::topics() {
+    DLOG_TRY_ASSIGN(std::vector<TopicPtr> all, log_->topics());
+    const std::lock_guard lock(mutex_);
+    staged_.overlay(all);
+    return all;
+}
+
+Result<TopicPtr> StagedLog::find(std::string_view name) {
+    const std::lock_guard lock(mutex_);
+    if (TopicPtr own = staged_.find_name(name, nullptr); own && own->name == name) return own;
+    const auto known = found_.find(name);
+    if (known != found_.end()) return staged_.find_name(name, known->second);
+    DLOG_TRY_ASSIGN(TopicPtr topic, log_->find(name));
+    if (topic) {
+        // If the transaction knows the topic by another spelling, its columns stay as they were.
+        topic = found_.try_emplace(topic->name, topic).first->second;
+        if (topic->name != name) found_.emplace(name, topic);
+    }
+    return staged_.find_name(name, topic);
+}
+
+void StagedLog::forget(std::string_view name) {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(found_, [&](const auto& known) { return known.second->name == name; });
+}
+
+TopicPtr StagedLog::committed(const TopicPtr& topic) {
+    const std::lock_guard lock(mutex_);
+    const StagedTopic* const staged = staged_.find(topic->id);
+    return staged == nullptr ? topic : staged->committed;
+}
+
+Result<StagedTopic> StagedLog::entry_for(const TopicPtr& topic) const {
+    const StagedTopic* const staged = staged_.find(topic->id);
+    if (staged != nullptr && !staged->is_dropped) return *staged;
+    if (staged == nullptr && !staged_.hides(*topic) && !StagedTopic::is_new(*topic))
+        return StagedTopic{.committed = topic, .now = topic};
+    return std::unexpected(
+        Error{.sqlstate = "42P01", .message = "relation \"" + topic->name + "\" does not exist"});
+}
+
+void StagedLog::put(StagedTopic topic) {
+    staged_.put(std::move(topic), present_step());
+    ++version_;
+}
+
+TopicPtr StagedLog::in_log(const StagedTopic& topic) const {
+    const auto made = made_.find(topic.now->id);
+    return made == made_.end() ? topic.committed : made->second;
+}
+
+const StagedTopic* StagedLog::replaced_by(const StagedTopic& topic) const {
+    if (in_log(topic)) return nullptr;
+    for (const StagedTopic& other : staged_.all())
+        if (other.is_dropped && other.now->name == topic.now->name && in_log(other)) return &other;
+    return nullptr;
+}
+
+Result<void> StagedLog::check_new(const StagedTopic& topic) {
+    NewTopic wanted = topic.to_create();
+    const Result<void> checked = log_->check_create(wanted);
+    const bool is_own_name = in_log(topic) || replaced_by(topic) != nullptr;
+    if (checked || checked.error().sqlstate != "42P07" || !is_own_name) return checked;
+    // The log has judged the rights, but judges the settings only under a name that is free.
+    wanted.name = spare_name(topic);
+    const Result<void> spare = log_->check_create(wanted);
+    return spare || spare.error().sqlstate != "22023" ? Result<void>() : spare;
+}
+
+Result<void> StagedLog::check_create(const NewTopic& topic) {
+    const std::lock_guard lock(mutex_);
+    if (const TopicPtr own = staged_.find_name(topic.name, nullptr); own && own->name == topic.name)
+        return std::unexpected(Error{.sqlstate = "42P07",
+                                     .message = "relation \"" + topic.name + "\" already exists"});
+    return check_new(StagedTopic::of(topic));
+}
+
+Result<void> StagedLog::create(NewTopic topic) {
+    DLOG_TRY(check_create(topic));
+    const std::lock_guard lock(mutex_);
+    put(StagedTopic::of(std::move(topic)));
+    return {};
+}
+
+Result<void> StagedLog::check_drop(const TopicPtr& topic) {
+    const std::lock_guard lock(mutex_);
+    DLOG_TRY_ASSIGN(const StagedTopic staged, entry_for(topic));
+    const TopicPtr there = in_log(staged);
+    return there ? log_->check_drop(there) : Result<void>();
+}
+
+Result<void> StagedLog::drop(const TopicPtr& topic) {
+    DLOG_TRY(check_drop(topic));
+    const std::lock_guard lock(mutex_);
+    DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
+    staged.is_dropped = true;
+    put(std::move(staged));
+    return {};
+}
+
+Result<void> StagedLog::check_alter(const TopicPtr& topic, TopicChange change) {
+    const std::lock_guard lock(mutex_);
+    DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
+    staged.alter(change);
+    const TopicPtr there = in_log(staged);
+    return there ? log_->check_alter(there, staged.change) : check_new(staged);
+}
+
+Result<void> StagedLog::alter(const TopicPtr& topic, TopicChange change) {
+    DLOG_TRY(check_alter(topic, change));
+    const std::lock_guard lock(mutex_);
+    DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
+    const bool was_keyed = staged.now->is_keyed();
+    staged.alter(change);
+    if (staged.now->is_keyed() && !was_keyed) staged.first_batch = batch_count_;
+    put(std::move(staged));
+    return {};
+}
+
+Result<void> StagedLog::truncate(const TopicPtr& topic) {
+    const std::lock_guard lock(mutex_);
+    DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
+    if (staged.now->is_keyed())
+        return std::unexpected(Error{.sqlstate = "0A000",
+                                     .message = "only DELETE empties a table with a PRIMARY KEY"});
+    if (const auto own = own_.find(topic->id); own != own_.end() && own->second.has_sent)
+        return std::unexpected(too_many_rows("empty \"" + topic->name + '"', "COMMIT first."));
+    // No record is before offset 0, so this only checks the rights and the topic's settings.
+    if (staged.committed) DLOG_TRY(log_->delete_before({.topic = topic, .ends = {0}}));
+    DLOG_TRY(fix_ranges({&topic, 1}));
+    staged.is_truncated = true;
+    staged.first_batch = batch_count_;
+    put(std::move(staged));
+    return {};
+}
+
+Result<void> StagedLog::delete_before(const TopicEnds& /*ends*/) {
+    return std::unexpected(
+        Error{.sqlstate = "0A000", .message = "a transaction can only delete all records"});
+}
+
+std::vector<TopicPtr> StagedLog::dropped() {
+    const std::lock_guard lock(mutex_);
+    std::vector<TopicPtr> topics;
+    for (const StagedTopic& topic : staged_.all())
+        if (topic.is_dropped && topic.committed) topics.push_back(topic.committed);
+    return topics;
+}
+
+// ---- Reading
+
+Result<void> StagedLog::fix_ranges(std::span<const TopicPtr> topics) {
+    std::vector<TopicPtr> asked;
+    for (const TopicPtr& topic : topics) {
+        if (snapshots_.contains(topic->id)) continue;
+        if (StagedTopic::is_new(*topic))
+            snapshots_[topic->id].committed.assign(static_cast<std::size_t>(topic->partition_count),
+                                                   {.record_count = 0});
+        else
+            asked.push_back(topic);
+    }
+    if (asked.empty()) return {};
+    DLOG_TRY_ASSIGN(auto answers, log_->ranges(asked));
+    DLOG_ASSERT(answers.size() == asked.size(), answers.size(), asked.size());
+    for (std::size_t i = 0; i < asked.size(); ++i)
+        snapshots_[asked[i]->id].committed = std::move(answers[i]);
+    return {};
+}
+
+Result<void> StagedLog::take_snapshot(std::span<const TopicPtr> topics) {
+    const std::lock_guard lock(mutex_);
+    return fix_ranges(topics);
+}
+
+bool StagedLog::has_snapshot(const Topic& topic) {
+    const std::lock_guard lock(mutex_);
+    return snapshots_.contains(topic.id);
+}
+
+bool StagedLog::has_any_snapshot() {
+    const std::lock_guard lock(mutex_);
+    return !snapshots_.empty();
+}
+
+const StagedLog::OwnRecords* StagedLog::readable_records(const Topic& topic) const {
+    const auto own = own_.find(topic.id);
+    if (own == own_.end() || topic.is_keyed()) return nullptr;
+    return own->second.held.has_shown() || own->second.is_unreadable ? &own->second : nullptr;
+}
+
+std::uint64_t StagedLog::first_batch(const Topic& topic) const {
+    const StagedTopic* const staged = staged_.find(topic.id);
+    return staged == nullptr ? 0 : staged->first_batch;
+}
+
+Result<const std::vector<OffsetRange>*> StagedLog::shown_ranges(const TopicPtr& topic) {
+    DLOG_TRY(fix_ranges({&topic, 1}));
+    Snapshot& snapshot = snapshots_.at(topic->id);
+    const StagedTopic* const staged = staged_.find(topic->id);
+    const bool is_truncated = staged != nullptr && staged->is_truncated;
+    const OwnRecords* const own = readable_records(*topic);
+    if (own == nullptr && !is_truncated) return &snapshot.committed;
+    if (own != nullptr && own->is_unreadable) return std::unexpected(unreadable(*topic));
+    if (snapshot.version == version_) return &snapshot.shown;
+    snapshot.shown = snapshot.committed;
+    std::vector<std::int64_t> counts(snapshot.shown.size());
+    if (own != nullptr) counts = own->held.count(first_batch(*topic), counts.size());
+    for (std::size_t i = 0; i < counts.size(); ++i) {
+        OffsetRange& range = snapshot.shown[i];
+        if (is_truncated) {
+            range.first = range.end;
+            range.record_count = 0;
+        }
+        range.end += counts[i];
+        if (range.record_count) *range.record_count += counts[i];
+    }
+    snapshot.version = version_;
+    return &snapshot.shown;
+}
+
+Result<const std::vector<OffsetRange>*> StagedLog::ranges_of(const TopicPtr& topic) {
+    const std::lock_guard lock(mutex_);
+    return shown_ranges(topic);
+}
+
+Result<std::vector<std::vector<OffsetRange>>> StagedLog::ranges(std::span<const TopicPtr> topics) {
+    const std::lock_guard lock(mutex_);
+    DLOG_TRY(fix_ranges(topics));
+    std::vector<std::vector<OffsetRange>> all;
+    for (const TopicPtr& topic : topics) {
+        DLOG_TRY_ASSIGN(const auto* const shown, shown_ranges(topic));
+        all.push_back(*shown);
+    }
+    return all;
+}
+
+TopicEnds StagedLog::ends_of(const TopicPtr& topic) const {
+    TopicEnds all{.topic = topic, .ends = {}};
+    for (const OffsetRange& range : snapshots_.at(topic->id).committed)
+        all.ends.push_back(range.end);
+    return all;
+}
+
+std::vector<std::int64_t> StagedLog::committed_ends(const Topic& topic) {
+    const std::lock_guard lock(mutex_);
+    std::vector<std::int64_t> ends;
+    for (const OffsetRange& range : snapshots_.at(topic.id).committed) ends.push_back(range.end);
+    return ends;
+}
+
+std::uint64_t StagedLog::version() {
+    const std::lock_guard lock(mutex_);
+    return version_;
+}
+
+Result<std::vector<std::int64_t>> StagedLog::first_at(const TopicPtr& topic,
+                                                      std::int64_t timestamp_ms) {
+    std::vector<std::int64_t> offsets(static_cast<std::size_t>(topic->partition_count));
+    if (!StagedTopic::is_new(*topic)) {
+        DLOG_TRY_ASSIGN(offsets, log_->first_at(topic, timestamp_ms));
+    }
+    const std::lock_guard lock(mutex_);
+    const OwnRecords* const own = readable_records(*topic);
+    if (own == nullptr) return offsets;
+    DLOG_TRY(fix_ranges({&topic, 1}));
+    const std::vector<std::int64_t> ends = ends_of(topic).ends;
+    for (std::size_t i = 0; i < std::min(offsets.size(), ends.size()); ++i) {
+        // Behind the snapshot, the log's offsets are those of records that the transaction misses.
+        if (offsets[i] < ends[i]) continue;
+        offsets[i] = ends[i];
+        const RecordsPtr records = own->held.read(first_batch(*topic), static_cast<std::int32_t>(i),
+                                                  ends[i], {.end = kNoOffset});
+        if (!records) continue;
+        const auto is_late = [&](const Record& one) { return one.timestamp_ms >= timestamp_ms; };
+        offsets[i] += std::ranges::find_if(records->all(), is_late) - records->all().begin();
+    }
+    return offsets;
+}
+
+std::unique_ptr<Cursor> StagedLog::read(Scan scan) {
+    std::unique_lock lock(mutex_);
+    const OwnRecords* const own = readable_records(*scan.topic);
+    const auto snapshot = snapshots_.find(scan.topic->id);
+    if (own == nullptr || snapshot == snapshots_.end()) {
+        if (StagedTopic::is_new(*scan.topic))
+            return std::make_unique<JoinedCursor>(nullptr, RecordsPtr());
+        lock.unlock();
+        return log_->read(std::move(scan));
+    }
+    if (own->is_unreadable)
+        return std::make_unique<JoinedCursor>(nullptr, std::unexpected(unreadable(*scan.topic)));
+    const std::int64_t base =
+        snapshot->second.committed.at(static_cast<std::size_t>(scan.partition)).end;
+    RecordsPtr records = own->held.read(first_batch(*scan.topic), scan.partition, base, scan.range);
+    lock.unlock();
+    if (scan.range.first >= base)
+        return std::make_unique<JoinedCursor>(nullptr, std::move(records));
+    scan.range = scan.range.part(scan.range.first, std::min(scan.range.end, base));
+    return std::make_unique<JoinedCursor>(log_->read(std::move(scan)), std::move(records));
+}
+
+Result<bool> StagedLog::still_has(const TopicPtr& topic, std::int32_t partition,
+                                  const ReadMark& read) {
+    if (StagedTopic::is_new(*topic)) return true;
+    return log_->still_has(topic, partition, read);
+}
+
+std::unique_ptr<TableCopy> StagedLog::find_copy(const TopicPtr& topic, const std::string& version,
+                                                std::int64_t least) {
+    return StagedTopic::is_new(*topic) ? nullptr : log_->find_copy(topic, version, least);
+}
+
+// ---- Writing
+
+std::unique_ptr<Writer> StagedLog::write() {
+    return std::make_unique<StagedWriter>(*this);
+}
+
+Writer& StagedLog::writer() {
+    if (!writer_) writer_ = log_->write();
+    return *writer_;
+}
+
+Result<void> StagedLog::check_right(const TopicPtr& topic) {
+    if (writable_.contains(topic->id)) return {};
+    // Nothing is written without a commit. Rights go by the name, so the topic need not exist.
+    const Result<void> checked = log_->write()->add({{.topic = topic}});
+    if (!checked && (checked.error().sqlstate == "42501" || !StagedTopic::is_new(*topic)))
+        return checked;
+    writable_.insert(topic->id);
+    return {};
+}
+
+Result<void> StagedLog::check_write(const TopicPtr& topic) {
+    const std::lock_guard lock(mutex_);
+    return check_right(topic);
+}
+
+Result<void> StagedLog::add(std::vector<NewRecord> records, bool may_be_read) {
+    const std::lock_guard lock(mutex_);
+    if (!may_be_read && staged_.all().empty()) return writer().add(std::move(records));
+    while (!records.empty()) {
+        const auto end = std::ranges::find_if(records, [&](const NewRecord& record) {
+            return record.topic != records.front().topic;
+        });
+        std::vector<NewRecord> rest(std::make_move_iterator(end),
+                                    std::make_move_iterator(records.end()));
+        records.erase(end, records.end());
+        DLOG_TRY(hold(std::exchange(records, std::move(rest)), may_be_read));
+    }
+    return make_room();
+}
+
+Result<void> StagedLog::hold(std::vector<NewRecord> records, bool may_be_read) {
+    const TopicPtr topic = records.front().topic;
+    DLOG_TRY(check_right(topic));
+    OwnRecords& own = own_.try_emplace(topic->id, topic).first->second;
+    own.held.add({.records = std::move(records),
+                  .time_ms = now_ms(),
+                  .step = present_step(),
+                  .number = batch_count_++});
+    const bool is_needed =
+        has_savepoints_ || (!own.has_sent && (may_be_read || StagedTopic::is_new(*topic)));
+    return is_needed || !can_send(*topic) ? Result<void>() : send_early(own);
+}
+
+bool StagedLog::can_send(const Topic& topic) const {
+    const StagedTopic* const staged = staged_.find(topic.id);
+    return staged == nullptr || staged->is_dropped || replaced_by(*staged) == nullptr;
+}
+
+Result<void> StagedLog::make_room() {
+    for (;;) {
+        std::size_t bytes = 0;
+        for (const auto& [id, own] : own_) bytes += own.held.bytes();
+        if (bytes <= held_bytes_most_) return {};
+        std::size_t waiting_bytes = 0;
+        OwnRecords* largest = nullptr;
+        for (auto& [id, own] : own_) {
+            if (!can_send(*own.topic))
+                waiting_bytes += own.held.bytes();
+            else if (largest == nullptr || own.held.bytes() > largest->held.bytes())
+                largest = &own;
+        }
+        if (waiting_bytes > kWaitingFactor * held_bytes_most_)
+            return std::unexpected(too_many_rows("fill a table that was dropped and created again",
+                                                 "COMMIT after DROP TABLE."));
+        if (bytes - waiting_bytes <= held_bytes_most_) return {};
+        DLOG_TRY(send_early(*largest));
+    }
+}
+
+Result<void> StagedLog::send_early(OwnRecords& own) {
+    const StagedTopic* const staged = staged_.find(own.topic->id);
+    const bool is_dropped = staged != nullptr && staged->is_dropped;
+    TopicPtr target = staged == nullptr ? own.topic : in_log(*staged);
+    if (!target && !is_dropped) {
+        // A savepoint may yet undo the later changes, so COMMIT applies those.
+        DLOG_TRY_ASSIGN(target, make(own.topic->id, staged->created));
+    }
+    own.has_sent = true;
+    own.is_unreadable = own.is_unreadable || own.held.has_shown();
+    std::vector<HeldRecords::Batch> batches = own.held.take();
+    DLOG_ASSERT(!batches.empty(), own.topic->name);
+    SentSteps steps = sent_.value_or(SentSteps{.least = last_step_});
+    for (const HeldRecords::Batch& batch : batches) steps.least = std::min(steps.least, batch.step);
+    // If the writer fails, records may be missing in it: no savepoint may keep any of them.
+    sent_ = SentSteps{.least = steps.least, .most = last_step_};
+    for (HeldRecords::Batch& batch : batches) {
+        const bool is_void = is_dropped || batch.number < first_batch(*own.topic);
+        // Going back could make rows of void records again.
+        steps.most = std::max(steps.most, is_void ? last_step_ : batch.step);
+        if (is_void) continue;
+        for (NewRecord& record : batch.records) record.topic = target;
+        DLOG_TRY(writer().add(std::move(batch.records)));
+    }
+    sent_ = steps;
+    return {};
+}
+
+Result<TopicPtr> StagedLog::make(const std::string& id, NewTopic topic) {
+    const std::string name = topic.name;
+    if (Result<void> created = log_->create(std::move(topic)); !created) {
+        if (created.error().sqlstate != "42P07") return std::unexpected(std::move(created).error());
+        return std::unexpected(
+            Error{.sqlstate = "40001",
+                  .message = "could not serialize access: \"" + name + "\" was created meanwhile",
+                  .hint = "Run the transaction again."});
+    }
+    // A user may have the right to create a topic, and none to see it.
+    TopicPtr& made = made_[id] = std::make_shared<const Topic>(Topic{.name = name});
+    DLOG_TRY_ASSIGN(const TopicPtr found, log_->find(name));
+    if (found && found->name == name) made = found;
+    return made;
+}
+
+void StagedLog::show_added() {
+    const std::lock_guard lock(mutex_);
+    for (auto& [id, own] : own_) {
+        own.held.show();
+        own.is_unreadable = own.has_sent;
+    }
+    ++version_;
+}
+
+bool StagedLog::has_changes() {
+    const std::lock_guard lock(mutex_);
+    return writer_ || !staged_.all().empty() ||
+           std::ranges::any_of(own_, [](const auto& own) { return !own.second.held.is_empty(); });
+}
+
+std::span<const Appended> StagedLog::appended() const {
+    return writer_ ? writer_->appended() : std::span<const Appended>();
+}
+
+// ---- Going back
+
+Step StagedLog::set_savepoint() {
+    const std::lock_guard lock(mutex_);
+    has_savepoints_ = true;
+    return ++last_step_;
+}
+
+Step StagedLog::step() {
+    const std::lock_guard lock(mutex_);
+    return present_step();
+}
+
+void StagedLog::release_savepoints() {
+    const std::lock_guard lock(mutex_);
+    has_savepoints_ = false;
+    staged_.forget_history();
+}
+
+Result<void> StagedLog::roll_back_to(Step step) {
+    const std::lock_guard lock(mutex_);
+    DLOG_ASSERT(has_savepoints_ && 0 < step && step <= last_step_, step, last_step_);
+    if (sent_ && sent_->most >= step) {
+        if (sent_->least < step)
+            return std::unexpected(
+                too_many_rows("go back to the savepoint", "ROLLBACK takes back all of them."));
+        take_back();
+    }
+    staged_.roll_back_to(step);
+    for (auto& [id, own] : own_) own.held.roll_back_to(step);
+    std::erase_if(
+        own_, [](const auto& own) { return own.second.held.is_empty() && !own.second.has_sent; });
+    ++version_;
+    return {};
+}
+
+void StagedLog::take_back() {
+    writer_.reset();
+    sent_.reset();
+    for (auto& [id, own] : own_) own.has_sent = own.is_unreadable = false;
+    // Nobody could do anything about an error here. A topic that stays is empty.
+    for (auto& [topic, change] : std::exchange(reverts_, {})) (void)log_->alter(topic, change);
+    for (const auto& [id, topic] : std::exchange(made_, {})) (void)log_->drop(topic);
+}
+
+void StagedLog::roll_back() {
+    const std::lock_guard lock(mutex_);
+    take_back();
+}
+
+}  // namespace dlog::contract

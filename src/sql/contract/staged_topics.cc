@@ -1,0 +1,144 @@
+#include "contract/staged_topics.h"
+
+#include <algorithm>
+#include <atomic>
+#include <charconv>
+#include <map>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/assert.h"
+#include "base/rank.h"
+#include "contract/topic_name.h"
+
+namespace dlog::contract {
+namespace {
+
+/// The ids of the log's topics do not begin so.
+constexpr const char* kNewId = "staged-";
+/// Kafka's names have at most 249 characters.
+constexpr std::size_t kSpareStemMost = 200;
+
+std::string_view setting_of(const NewTopic& topic, const std::string& name) {
+    const auto found = topic.settings.find(name);
+    return found == topic.settings.end() ? std::string_view() : found->second;
+}
+
+/// The log derives the model from the columns unless a setting names it.
+Topic with_model(Topic topic) {
+    const bool is_plain = topic.model.empty() || topic.model == "log" || topic.model == "table";
+    if (is_plain) topic.model = topic.is_keyed() ? "table" : "log";
+    return topic;
+}
+
+}  // namespace
+
+StagedTopic StagedTopic::of(NewTopic topic) {
+    // Sessions share caches by the id.
+    static std::atomic<std::uint64_t> made = 0;
+    Topic now = changed_topic({.name = topic.name, .id = kNewId + std::to_string(++made)},
+                              {.fields = topic.fields, .settings = topic.settings});
+    now.authors = setting_of(topic, "sql.authors");
+    const std::string_view partitions = setting_of(topic, "partitions");
+    std::from_chars(partitions.begin(), partitions.end(), now.partition_count);
+    now.partition_count = std::max(now.partition_count, 1);
+    const auto setting = [&](std::string_view name) {
+        return setting_of(topic, std::string(name));
+    };
+    now.strategy = parse_strategy(setting(kStrategySetting), setting(kStrategyHeaderSetting),
+                                  setting(kStrategyFieldSetting))
+                       .value_or(CompactionStrategy());
+    const bool is_compacted = setting_of(topic, "cleanup.policy").contains("compact");
+    if (setting_of(topic, "columns") == "never" || (is_compacted && !now.is_keyed()))
+        now.columns = ColumnPolicy::kNever;
+    return {.now = std::make_shared<const Topic>(with_model(std::move(now))),
+            .created = std::move(topic)};
+}
+
+bool StagedTopic::is_new(const Topic& topic) {
+    return topic.id.starts_with(kNewId);
+}
+
+void StagedTopic::alter(const TopicChange& more) {
+    if (more.fields) change.fields = more.fields;
+    for (const auto& [name, value] : more.settings) change.settings[name] = value;
+    now = std::make_shared<const Topic>(with_model(changed_topic(*now, more)));
+}
+
+NewTopic StagedTopic::to_create() const {
+    DLOG_ASSERT(committed == nullptr, now->name);
+    NewTopic topic = created;
+    if (change.fields) topic.fields = *change.fields;
+    for (const auto& [name, value] : change.settings) {
+        topic.settings[name] = value;
+        if (value.empty()) topic.settings.erase(name);
+    }
+    return topic;
+}
+
+std::string spare_name(const StagedTopic& topic) {
+    return topic.now->name.substr(0, kSpareStemMost) + "__replacement";
+}
+
+const StagedTopic* StagedTopics::find(std::string_view id) const {
+    const auto found = std::ranges::find_if(
+        topics_, [&](const StagedTopic& topic) { return topic.now->id == id; });
+    return found == topics_.end() ? nullptr : &*found;
+}
+
+void StagedTopics::put(StagedTopic topic, Step step) {
+    const StagedTopic* const known = find(topic.now->id);
+    const auto place = known ? static_cast<std::size_t>(known - topics_.data()) : topics_.size();
+    if (step > 0) history_.push_back({step, place, known ? std::optional(*known) : std::nullopt});
+    if (known == nullptr) topics_.emplace_back();
+    topics_[place] = std::move(topic);
+}
+
+void StagedTopics::roll_back_to(Step step) {
+    for (; !history_.empty() && history_.back().step >= step; history_.pop_back()) {
+        Earlier& earlier = history_.back();
+        DLOG_ASSERT(earlier.topic || earlier.place + 1 == topics_.size(), earlier.place);
+        if (earlier.topic)
+            topics_[earlier.place] = *std::move(earlier.topic);
+        else
+            topics_.pop_back();
+    }
+}
+
+bool StagedTopics::hides(const Topic& committed) const {
+    return std::ranges::any_of(
+        topics_, [&](const StagedTopic& topic) { return topic.now->name == committed.name; });
+}
+
+TopicPtr StagedTopics::find_name(std::string_view name, const TopicPtr& committed) const {
+    if (topics_.empty()) return committed;
+    std::map<std::string, TopicPtr, std::less<>> similar;
+    if (committed && !hides(*committed)) similar.emplace(committed->name, committed);
+    for (const StagedTopic& topic : topics_)
+        if (!topic.is_dropped && equal_ignoring_case(topic.now->name, name))
+            similar.emplace(topic.now->name, topic.now);
+    const auto found = similar.find(name_of_topic(similar, name, [](auto&&) { return true; }));
+    return found == similar.end() ? nullptr : found->second;
+}
+
+void StagedTopics::overlay(std::vector<TopicPtr>& topics) const {
+    if (topics_.empty()) return;
+    std::map<std::string, TopicPtr> by_name;
+    for (TopicPtr& topic : topics) by_name[topic->name] = topic;
+    std::map<std::string, TopicPtr> staged;
+    for (const StagedTopic& topic : topics_) {
+        const auto listed = by_name.extract(topic.now->name);
+        if (topic.is_dropped) continue;
+        staged[topic.now->name] = topic.now;
+        // Only the list tells whether the user may read a topic.
+        if (!topic.committed || listed.empty() || listed.mapped()->is_readable) continue;
+        auto unreadable = std::make_shared<Topic>(*topic.now);
+        unreadable->is_readable = false;
+        staged[topic.now->name] = std::move(unreadable);
+    }
+    by_name.merge(staged);
+    topics.clear();
+    for (auto& [name, topic] : by_name) topics.push_back(std::move(topic));
+}
+
+}  // namespace dlog::contract

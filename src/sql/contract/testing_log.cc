@@ -1,0 +1,382 @@
+#include "contract/testing_log.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "base/key_partition.h"
+#include "contract/topic_name.h"
+
+namespace dlog::contract {
+namespace {
+
+constexpr std::size_t kRecordsAtOnce = 1000;
+
+Error no_topic(std::string_view name) {
+    return {.sqlstate = "42P01", .message = "there is no topic \"" + std::string(name) + "\""};
+}
+
+Error topic_exists(const std::string& name) {
+    return {.sqlstate = "42P07", .message = "topic \"" + name + "\" already exists"};
+}
+
+std::string new_id() {
+    static std::atomic<int> made = 0;
+    return "testing-" + std::to_string(++made);
+}
+
+}  // namespace
+
+/// Hands out the records that lay in the range when it was opened.
+class TestingCursor : public Cursor {
+  public:
+    TestingCursor(TestingLog& log, std::vector<TestingLog::StoredPtr> records)
+        : log_(log), records_(std::move(records)) {}
+
+    Result<RecordsPtr> next() override {
+        const std::size_t count = std::min(kRecordsAtOnce, records_.size() - next_);
+        if (count == 0) return RecordsPtr();
+        auto piece = std::make_shared<Piece>();
+        piece->held.assign(records_.begin() + static_cast<std::ptrdiff_t>(next_),
+                           records_.begin() + static_cast<std::ptrdiff_t>(next_ + count));
+        for (const auto& record : piece->held) piece->views.push_back(record->view);
+        piece->show();
+        next_ += count;
+        log_.records_read_ += static_cast<std::int64_t>(count);
+        return RecordsPtr(std::move(piece));
+    }
+
+  private:
+    struct Piece : Records {
+        std::vector<TestingLog::StoredPtr> held;
+        std::vector<Record> views;
+        void show() { records_ = views; }
+    };
+
+    TestingLog& log_;
+    std::vector<TestingLog::StoredPtr> records_;
+    std::size_t next_ = 0;
+};
+
+class TestingWriter : public Writer {
+  public:
+    explicit TestingWriter(TestingLog& log) : log_(log) {}
+
+    Result<void> add(std::vector<NewRecord> records) override {
+        log_.greatest_write_ = std::max<std::size_t>(log_.greatest_write_, records.size());
+        std::lock_guard lock(log_.mutex_);
+        for (NewRecord& record : records) {
+            const auto state = log_.state_locked(record.topic->name);
+            if (!state) return std::unexpected(state.error());
+            records_.push_back(std::move(record));
+        }
+        return {};
+    }
+
+    Result<void> commit() override { return commit_if_unchanged({}); }
+
+    Result<void> commit_if_unchanged(std::span<const TopicEnds> read) override {
+        std::lock_guard lock(log_.mutex_);
+        for (const auto& [topic, ends] : read) {
+            const auto state = log_.state_locked(topic->name);
+            if (!state || (*state)->topic->id != topic->id ||
+                !std::ranges::equal((*state)->partitions, ends, {}, &TestingLog::Partition::end))
+                return std::unexpected(Error{.sqlstate = "40001", .message = "it has changed"});
+        }
+        if (auto checked = log_.check_locked(records_); !checked) return checked;
+        std::set<std::string> scattered;
+        for (const auto& stored : log_.append_locked(std::exchange(records_, {})))
+            if (!note(*stored)) scattered.insert(stored->source.topic->id);
+        std::erase_if(appended_,
+                      [&](const Appended& run) { return scattered.contains(run.topic_id); });
+        return {};
+    }
+
+    std::span<const Appended> appended() const override { return appended_; }
+
+  private:
+    /// Returns false if an earlier record of the topic went to another partition.
+    bool note(const TestingLog::Stored& stored) {
+        const std::string& id = stored.source.topic->id;
+        auto run = std::ranges::find(appended_, id, &Appended::topic_id);
+        if (run == appended_.end())
+            run = appended_.insert(run, {.topic_id = id,
+                                         .partition = *stored.source.partition,
+                                         .first = stored.view.offset,
+                                         .epoch = stored.epoch});
+        run->timestamps_ms.push_back(stored.view.timestamp_ms);
+        return run->partition == *stored.source.partition;
+    }
+
+    TestingLog& log_;
+    std::vector<NewRecord> records_;
+    std::vector<Appended> appended_;
+};
+
+void TestingLog::add_topic(Topic topic) {
+    std::lock_guard lock(mutex_);
+    State state;
+    if (topic.id.empty()) topic.id = new_id();
+    state.partitions.resize(static_cast<std::size_t>(topic.partition_count));
+    state.topic = std::make_shared<const Topic>(std::move(topic));
+    topics_.insert_or_assign(state.topic->name, std::move(state));
+}
+
+void TestingLog::append(std::string_view topic, std::int32_t partition,
+                        std::vector<NewRecord> records) {
+    std::lock_guard lock(mutex_);
+    for (NewRecord& record : records) {
+        record.topic = topics_.find(topic)->second.topic;
+        record.partition = partition;
+    }
+    append_locked(std::move(records));
+}
+
+void TestingLog::append(std::string_view topic, std::int32_t partition, std::string value) {
+    std::vector<NewRecord> records(1);
+    records.front().value = std::move(value);
+    append(topic, partition, std::move(records));
+}
+
+void TestingLog::erase(std::string_view topic, std::int32_t partition, std::int64_t offset) {
+    std::lock_guard lock(mutex_);
+    std::erase_if(
+        topics_.find(topic)->second.partitions[static_cast<std::size_t>(partition)].records,
+        [&](const StoredPtr& record) { return record->view.offset == offset; });
+}
+
+void TestingLog::lose_end(std::string_view topic, std::int32_t partition, std::int64_t end) {
+    std::lock_guard lock(mutex_);
+    auto& lost = topics_.find(topic)->second.partitions[static_cast<std::size_t>(partition)];
+    std::erase_if(lost.records,
+                  [&](const StoredPtr& record) { return record->view.offset >= end; });
+    lost.end = end;
+    ++epoch_;
+}
+
+void TestingLog::forbid(std::string_view topic) {
+    std::lock_guard lock(mutex_);
+    forbidden_.emplace(topic);
+    const auto known = topics_.find(topic);
+    if (known == topics_.end()) return;
+    auto unreadable = std::make_shared<Topic>(*known->second.topic);
+    unreadable->is_readable = false;
+    known->second.topic = std::move(unreadable);
+}
+
+std::vector<NewRecord> TestingLog::records(std::string_view topic) {
+    std::lock_guard lock(mutex_);
+    std::vector<NewRecord> all;
+    for (const Partition& partition : topics_.find(topic)->second.partitions)
+        for (const auto& record : partition.records) all.push_back(record->source);
+    return all;
+}
+
+std::map<std::string, std::string> TestingLog::settings(std::string_view topic) {
+    std::lock_guard lock(mutex_);
+    return topics_.find(topic)->second.settings;
+}
+
+std::vector<TestingLog::StoredPtr> TestingLog::append_locked(std::vector<NewRecord> records) {
+    std::vector<StoredPtr> appended;
+    for (NewRecord& record : records) {
+        const auto found = topics_.find(record.topic->name);
+        if (found == topics_.end()) continue;
+        auto& partitions = found->second.partitions;
+        const auto count = static_cast<std::int32_t>(partitions.size());
+        if (!record.partition)
+            record.partition = record.key ? partition_for_key(as_bytes(*record.key), count)
+                                          : static_cast<std::int32_t>(next_partition_++ % count);
+        Partition& partition = partitions[static_cast<std::size_t>(*record.partition)];
+        if (!record.timestamp_ms) record.timestamp_ms = kStartMs + partition.end * 1000;
+
+        auto stored = std::make_shared<Stored>();
+        stored->epoch = epoch_;
+        stored->source = std::move(record);
+        for (const auto& [name, value] : stored->source.headers)
+            stored->headers.push_back(
+                {name, value ? std::optional<std::string_view>(*value) : std::nullopt});
+        stored->view.offset = partition.end++;
+        stored->view.timestamp_ms = *stored->source.timestamp_ms;
+        if (stored->source.key) stored->view.key = *stored->source.key;
+        if (stored->source.value) stored->view.value = *stored->source.value;
+        stored->view.headers = stored->headers;
+        appended.push_back(partition.records.emplace_back(std::move(stored)));
+    }
+    return appended;
+}
+
+Result<void> TestingLog::check_locked(const std::vector<NewRecord>& records) {
+    // By topic, partition and key.
+    std::map<std::pair<std::string, std::int32_t>, std::map<std::string, std::int64_t>> newest;
+    for (const NewRecord& record : records) {
+        const auto topic = topics_.find(record.topic->name);
+        if (!record.expected || topic == topics_.end()) continue;
+        const auto& partitions = topic->second.partitions;
+        const std::string key = record.key.value_or("");
+        const std::int32_t number = record.partition.value_or(
+            partition_for_key(as_bytes(key), static_cast<std::int32_t>(partitions.size())));
+        const auto [known, is_new] = newest.try_emplace({topic->first, number});
+        auto& keys = known->second;
+        if (is_new) {
+            for (const auto& stored : partitions.at(static_cast<std::size_t>(number)).records)
+                if (stored->source.key)
+                    keys[*stored->source.key] =
+                        stored->source.value ? stored->view.offset : kNoRecord;
+        }
+        const auto found = keys.find(key);
+        if ((found == keys.end() ? kNoRecord : found->second) != *record.expected)
+            return std::unexpected(
+                Error{.sqlstate = "40001", .message = "the newest record of the key is another"});
+    }
+    return {};
+}
+
+Result<TestingLog::State*> TestingLog::state_locked(std::string_view topic) {
+    if (forbidden_.contains(topic))
+        return std::unexpected(Error{
+            .sqlstate = "42501", .message = "not allowed for topic \"" + std::string(topic) + '"'});
+    const auto found = topics_.find(topic);
+    if (found == topics_.end()) return std::unexpected(no_topic(topic));
+    return &found->second;
+}
+
+Result<std::vector<TopicPtr>> TestingLog::topics() {
+    std::lock_guard lock(mutex_);
+    std::vector<TopicPtr> all;
+    for (const auto& [name, state] : topics_) all.push_back(state.topic);
+    return all;
+}
+
+Result<TopicPtr> TestingLog::find(std::string_view name) {
+    std::lock_guard lock(mutex_);
+    const auto found =
+        topics_.find(name_of_topic(topics_, name, [](std::string_view) { return true; }));
+    return found == topics_.end() ? TopicPtr() : found->second.topic;
+}
+
+Result<std::vector<std::vector<OffsetRange>>> TestingLog::ranges(std::span<const TopicPtr> topics) {
+    ++calls_of_ranges_;
+    std::lock_guard lock(mutex_);
+    std::vector<std::vector<OffsetRange>> all;
+    for (const TopicPtr& topic : topics) {
+        const auto state = state_locked(topic->name);
+        if (!state) return std::unexpected(state.error());
+        auto& ranges = all.emplace_back();
+        for (const Partition& partition : (*state)->partitions) {
+            const auto count = static_cast<std::int64_t>(partition.records.size());
+            ranges.push_back({.first = partition.first,
+                              .end = partition.end,
+                              .record_count = count,
+                              .epoch = count == 0 ? kNoEpoch : partition.records.back()->epoch});
+        }
+    }
+    return all;
+}
+
+Result<std::vector<std::int64_t>> TestingLog::first_at(const TopicPtr& topic,
+                                                       std::int64_t timestamp_ms) {
+    std::lock_guard lock(mutex_);
+    const auto state = state_locked(topic->name);
+    if (!state) return std::unexpected(state.error());
+    std::vector<std::int64_t> offsets;
+    for (const Partition& partition : (*state)->partitions) {
+        const auto found = std::ranges::find_if(partition.records, [&](const StoredPtr& record) {
+            return record->view.timestamp_ms >= timestamp_ms;
+        });
+        offsets.push_back(found == partition.records.end() ? partition.end : (*found)->view.offset);
+    }
+    return offsets;
+}
+
+std::unique_ptr<Cursor> TestingLog::read(Scan scan) {
+    std::lock_guard lock(mutex_);
+    std::vector<StoredPtr> chosen;
+    if (const auto found = topics_.find(scan.topic->name); found != topics_.end())
+        for (const auto& record :
+             found->second.partitions[static_cast<std::size_t>(scan.partition)].records)
+            if (scan.range.first <= record->view.offset && record->view.offset < scan.range.end)
+                chosen.push_back(record);
+    return std::make_unique<TestingCursor>(*this, std::move(chosen));
+}
+
+Result<bool> TestingLog::still_has(const TopicPtr& topic, std::int32_t partition,
+                                   const ReadMark& read) {
+    std::lock_guard lock(mutex_);
+    const auto state = state_locked(topic->name);
+    if (!state) return std::unexpected(state.error());
+    if (read.end == 0) return true;
+    const Partition& now = (*state)->partitions[static_cast<std::size_t>(partition)];
+    const auto [first, last] = std::ranges::equal_range(
+        now.records, read.epoch, {}, [](const StoredPtr& record) { return record->epoch; });
+    if (first == last) return false;
+    return read.end <= (last == now.records.end() ? now.end : (*last)->view.offset);
+}
+
+std::unique_ptr<Writer> TestingLog::write() {
+    return std::make_unique<TestingWriter>(*this);
+}
+
+Result<void> TestingLog::create(NewTopic topic) {
+    std::lock_guard lock(mutex_);
+    if (topics_.contains(topic.name)) return std::unexpected(topic_exists(topic.name));
+    State state;
+    const auto partitions = topic.settings.extract("partitions");
+    const std::int32_t count = partitions ? std::stoi(partitions.mapped()) : 1;
+    state.partitions.resize(static_cast<std::size_t>(count));
+    state.settings = std::move(topic.settings);
+    Topic created{.name = topic.name, .partition_count = count, .id = new_id()};
+    created.live.is_own = true;
+    state.topic = std::make_shared<const Topic>(changed_topic(
+        std::move(created), {.fields = std::move(topic.fields), .settings = state.settings}));
+    topics_.emplace(topic.name, std::move(state));
+    return {};
+}
+
+Result<void> TestingLog::drop(const TopicPtr& topic) {
+    std::lock_guard lock(mutex_);
+    if (const auto state = state_locked(topic->name); !state) return std::unexpected(state.error());
+    topics_.erase(topic->name);
+    return {};
+}
+
+Result<void> TestingLog::alter(const TopicPtr& topic, TopicChange change) {
+    std::lock_guard lock(mutex_);
+    const auto state = state_locked(topic->name);
+    if (!state) return std::unexpected(state.error());
+    Topic changed = changed_topic(*(*state)->topic, change);
+    if (change.settings.contains("cleanup.policy")) ++changed.cleanup_generation;
+    (*state)->topic = std::make_shared<const Topic>(std::move(changed));
+    return {};
+}
+
+Result<void> TestingLog::delete_before(const TopicEnds& ends) {
+    std::lock_guard lock(mutex_);
+    const auto state = state_locked(ends.topic->name);
+    if (!state) return std::unexpected(state.error());
+    for (std::size_t i = 0; i < ends.ends.size(); ++i) {
+        Partition& partition = (*state)->partitions.at(i);
+        partition.first = std::max(partition.first, ends.ends[i]);
+        std::erase_if(partition.records,
+                      [&](const StoredPtr& record) { return record->view.offset < ends.ends[i]; });
+    }
+    return {};
+}
+
+Result<void> TestingLog::check_create(const NewTopic& topic) {
+    std::lock_guard lock(mutex_);
+    if (topics_.contains(topic.name)) return std::unexpected(topic_exists(topic.name));
+    return {};
+}
+
+Result<void> TestingLog::check_drop(const TopicPtr& topic) {
+    std::lock_guard lock(mutex_);
+    if (const auto state = state_locked(topic->name); !state) return std::unexpected(state.error());
+    return {};
+}
+
+Result<void> TestingLog::check_alter(const TopicPtr& topic, TopicChange /*change*/) {
+    return TestingLog::check_drop(topic);
+}
+
+}  // namespace dlog::contract

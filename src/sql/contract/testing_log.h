@@ -1,0 +1,103 @@
+/// A small log in memory, for tests of the SQL engine and of the doors that lead to it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "contract/log.h"
+
+namespace dlog::contract {
+
+/// Any thread may call it. Offsets are dense until `erase` makes gaps, as compaction does.
+class TestingLog : public Log {
+  public:
+    /// Records of 2020-01-01T00:00:00Z, a second apart, unless they say when they are of.
+    static constexpr std::int64_t kStartMs = 1577836800000;
+
+    void add_topic(Topic topic);
+    /// To the end of one partition, seen at once.
+    void append(std::string_view topic, std::int32_t partition, std::vector<NewRecord> records);
+    /// A record with this value alone.
+    void append(std::string_view topic, std::int32_t partition, std::string value);
+    /// Removes one record, as compaction does.
+    void erase(std::string_view topic, std::int32_t partition, std::int64_t offset);
+    /// The effect of a node that is restored from an old copy: the records from `end` on are gone,
+    /// and another leader epoch begins.
+    void lose_end(std::string_view topic, std::int32_t partition, std::int64_t end);
+    /// Every later call for this topic fails with 42501.
+    void forbid(std::string_view topic);
+
+    /// Records that cursors have handed out.
+    [[nodiscard]] std::int64_t records_read() const { return records_read_; }
+    [[nodiscard]] std::int64_t calls_of_ranges() const { return calls_of_ranges_; }
+    /// The most records that a writer has been given at once.
+    [[nodiscard]] std::size_t greatest_write() const { return greatest_write_; }
+    /// The records of all partitions, in the order of partitions.
+    [[nodiscard]] std::vector<NewRecord> records(std::string_view topic);
+    [[nodiscard]] std::map<std::string, std::string> settings(std::string_view topic);
+
+    Result<std::vector<TopicPtr>> topics() override;
+    Result<TopicPtr> find(std::string_view name) override;
+    Result<std::vector<std::vector<OffsetRange>>> ranges(std::span<const TopicPtr> topics) override;
+    Result<std::vector<std::int64_t>> first_at(const TopicPtr& topic,
+                                               std::int64_t timestamp_ms) override;
+    std::unique_ptr<Cursor> read(Scan scan) override;
+    Result<bool> still_has(const TopicPtr& topic, std::int32_t partition,
+                           const ReadMark& read) override;
+    std::unique_ptr<Writer> write() override;
+    Result<void> create(NewTopic topic) override;
+    Result<void> drop(const TopicPtr& topic) override;
+    Result<void> alter(const TopicPtr& topic, TopicChange change) override;
+    Result<void> delete_before(const TopicEnds& ends) override;
+    Result<void> check_create(const NewTopic& topic) override;
+    Result<void> check_drop(const TopicPtr& topic) override;
+    Result<void> check_alter(const TopicPtr& topic, TopicChange change) override;
+
+  private:
+    friend class TestingWriter;
+    friend class TestingCursor;
+
+    /// A record and the memory that it lies in.
+    struct Stored {
+        std::int32_t epoch = 0;
+        NewRecord source;
+        std::vector<Header> headers;
+        Record view;
+    };
+    using StoredPtr = std::shared_ptr<const Stored>;
+    struct Partition {
+        std::vector<StoredPtr> records;
+        std::int64_t first = 0;
+        std::int64_t end = 0;
+    };
+    struct State {
+        TopicPtr topic;
+        std::map<std::string, std::string> settings;
+        std::vector<Partition> partitions;
+    };
+
+    std::vector<StoredPtr> append_locked(std::vector<NewRecord> records);
+    /// Whether the newest records of their keys are those that the records expect.
+    Result<void> check_locked(const std::vector<NewRecord>& records);
+    Result<State*> state_locked(std::string_view topic);
+
+    std::mutex mutex_;
+    std::map<std::string, State, std::less<>> topics_;
+    std::set<std::string, std::less<>> forbidden_;
+    std::int64_t next_partition_ = 0;
+    std::int32_t epoch_ = 0;
+    std::atomic<std::int64_t> records_read_ = 0;
+    std::atomic<std::int64_t> calls_of_ranges_ = 0;
+    std::atomic<std::size_t> greatest_write_ = 0;
+};
+
+}  // namespace dlog::contract

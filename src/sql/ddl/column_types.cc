@@ -1,0 +1,180 @@
+#include "ddl/column_types.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+#include "base/ascii.h"
+#include "base/quotes.h"
+#include "base/result.h"
+#include "ddl/syntax.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+namespace {
+
+/// A type that the engine has not, or has without its length or precision.
+struct KeptType {
+    std::string_view written;  ///< its words, without the number
+    std::string_view name;
+    std::string_view engine;
+    /// The bounds of the number behind the name; it takes none if `most` is 0.
+    std::int64_t least = 0;
+    std::int64_t most = 0;
+    std::string_view ending = {};  ///< behind the number
+};
+
+constexpr std::int64_t kLengthMost = 10'485'760;
+constexpr std::string_view kZone = " WITH TIME ZONE";
+constexpr std::string_view kZonedTime = "TIME WITH TIME ZONE";
+constexpr std::string_view kZonedTimestamp = "TIMESTAMP WITH TIME ZONE";
+
+constexpr std::array<KeptType, 28> kKept = {{
+    {"text", "TEXT", "VARCHAR"},
+    {"varchar", "VARCHAR", "VARCHAR", 1, kLengthMost},
+    {"character varying", "VARCHAR", "VARCHAR", 1, kLengthMost},
+    {"char varying", "VARCHAR", "VARCHAR", 1, kLengthMost},
+    {"char", "CHAR", "VARCHAR", 1, kLengthMost},
+    {"character", "CHAR", "VARCHAR", 1, kLengthMost},
+    {"bpchar", "CHAR", "VARCHAR", 1, kLengthMost},
+    // A topic's BIT without a length has any: earlier versions stored it for all three.
+    {"bit", "BIT", "BIT", 1, kLengthMost},
+    {"varbit", "VARBIT", "BIT", 1, kLengthMost},
+    {"bit varying", "VARBIT", "BIT", 1, kLengthMost},
+    {"timestamp", "TIMESTAMP", "TIMESTAMP", 0, 6},
+    {"timestamp without time zone", "TIMESTAMP", "TIMESTAMP", 0, 6},
+    {"timestamptz", "TIMESTAMP", kZonedTimestamp, 0, 6, kZone},
+    {"timestamp with time zone", "TIMESTAMP", kZonedTimestamp, 0, 6, kZone},
+    {"time", "TIME", "TIME", 0, 6},
+    {"time without time zone", "TIME", "TIME", 0, 6},
+    {"timetz", "TIME", kZonedTime, 0, 6, kZone},
+    {"time with time zone", "TIME", kZonedTime, 0, 6, kZone},
+    {"interval", "INTERVAL", "INTERVAL", 0, 6},
+    {"name", "NAME", "VARCHAR"},
+    {"inet", "INET", "VARCHAR"},
+    {"cidr", "CIDR", "VARCHAR"},
+    {"macaddr", "MACADDR", "VARCHAR"},
+    {"xml", "XML", "VARCHAR"},
+    {"oid", "OID", "BIGINT"},
+    // The engine's `float` has four bytes.
+    {"float", "DOUBLE", "DOUBLE", 1, 53},
+    {"jsonb", "JSONB", "JSONB"},
+    {"json", "JSON", "JSON"},
+}};
+
+/// A type in its parts: `timestamp(3) with time zone[]`.
+struct Parts {
+    const KeptType* kept = nullptr;  ///< null for the engine's own types
+    std::optional<std::int64_t> number = {};
+    std::string brackets = {};
+};
+
+Parts parts_of(std::string_view type) {
+    SqlReader reader(type);
+    if (reader.take({"pg_catalog"}) && !reader.take_sign('.')) return {};
+    Parts parts;
+    std::string words;
+    while (!reader.is_at_end()) {
+        const bool is_array = reader.take({"array"});
+        if (reader.take_sign('[')) {
+            (void)schema::take_integer(reader);
+            if (!reader.take_sign(']')) return {};
+            parts.brackets += "[]";
+        } else if (is_array) {
+            parts.brackets += "[]";
+        } else if (!parts.number && reader.take_sign('(')) {
+            parts.number = schema::take_integer(reader);
+            if (!parts.number || !reader.take_sign(')')) return {};
+        } else if (const auto word = schema::take_identifier(reader)) {
+            words += (words.empty() ? "" : " ") + *word;
+        } else {
+            return {};
+        }
+    }
+    const auto* const found = std::ranges::find(kKept, words, &KeptType::written);
+    if (found != kKept.end()) parts.kept = found;
+    return parts;
+}
+
+}  // namespace
+
+Result<std::string> declared_type(Database& database, std::string_view written) {
+    auto [kept, number, brackets] = parts_of(written);
+    if (kept == nullptr) return database.type_name(written);
+    if (number && (*number < kept->least || *number > kept->most || kept->most == 0))
+        return fail("22023", "type " + std::string(kept->written) + " cannot have the size " +
+                                 std::to_string(*number));
+    if (kept->written == "float") {
+        constexpr std::int64_t kRealBits = 24;
+        return (number && *number <= kRealBits ? "FLOAT" : "DOUBLE") + brackets;
+    }
+    // Records have no padding, so only a length can restore it.
+    if (!number && kept->written == "bpchar")
+        return refuse("a column of type bpchar needs a length", "Use text, or char(n).");
+    if (!number && (kept->name == "CHAR" || kept->name == "BIT")) number = 1;
+    const std::string size = number ? '(' + std::to_string(*number) + ')' : "";
+    return std::string(kept->name) + size + std::string(kept->ending) + brackets;
+}
+
+std::string engine_type(std::string_view declared) {
+    const Parts parts = parts_of(declared);
+    // A topic's FLOAT is the engine's.
+    if (parts.kept == nullptr || parts.kept->written == "float") return std::string(declared);
+    return std::string(parts.kept->engine) + parts.brackets;
+}
+
+std::string parsed_type(Database& database, const contract::Field& field) {
+    return database.type_name(engine_type(field.type)).value_or("VARCHAR");
+}
+
+bool is_padded(std::string_view declared) {
+    // Most types need no parsing.
+    if (declared.empty() || !std::string_view("bcp").contains(lower_ascii(declared[0])))
+        return false;
+    const Parts parts = parts_of(declared);
+    return parts.kept != nullptr && parts.kept->name == "CHAR";
+}
+
+bool is_varchar(std::string_view declared) {
+    const Parts parts = parts_of(declared);
+    return parts.kept != nullptr && parts.kept->name == "VARCHAR";
+}
+
+std::optional<std::size_t> length_of(std::string_view declared) {
+    if (!declared.contains('(')) return std::nullopt;
+    const Parts parts = parts_of(declared);
+    if (parts.kept == nullptr || parts.kept->most != kLengthMost || parts.number < 1)
+        return std::nullopt;
+    return static_cast<std::size_t>(*parts.number);
+}
+
+std::optional<std::int64_t> precision_of(std::string_view declared) {
+    if (!declared.contains('(')) return std::nullopt;
+    const Parts parts = parts_of(declared);
+    const bool is_time = parts.kept != nullptr &&
+                         (parts.kept->name.starts_with("TIME") || parts.kept->name == "INTERVAL");
+    return is_time ? parts.number : std::nullopt;
+}
+
+bool has_modifier(std::string_view declared) {
+    return length_of(declared) || precision_of(declared) || is_padded(declared);
+}
+
+std::string assignment_cast(const std::string& value, const std::string& declared) {
+    std::string type = engine_type(declared);
+    if (type.starts_with("BIT")) type.insert(0, "VAR");  // In a cast, BIT means BIT(1).
+    const std::string cast = "CAST((" + value + ") AS " + type + ')';
+    if (!has_modifier(declared)) return cast;
+    return R"("pg:fit_type"()" + cast + ", " + in_quotes(declared, '\'') + ')';
+}
+
+std::string_view sequence_type(std::string_view type) {
+    const std::string word = lower_ascii(type);
+    if (word == "smallserial" || word == "serial2" || word == "smallint") return "smallint";
+    if (word == "serial" || word == "serial4" || word == "integer") return "integer";
+    if (word == "bigserial" || word == "serial8" || word == "bigint") return "bigint";
+    return {};
+}
+
+}  // namespace dlog::ddl

@@ -1,0 +1,41 @@
+/// Columns as CREATE TABLE and ADD COLUMN define them.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ddl/table.h"
+
+namespace dlog::ddl {
+
+struct Identity {
+    bool is_always = false;
+    schema::SequenceOptions options = {};
+};
+
+struct ColumnDefinition {
+    /// Its default is as the statement has it.
+    contract::Field field;
+    bool is_serial = false;
+    std::optional<Identity> identity = {};
+    std::vector<schema::Constraint> constraints = {};
+};
+
+[[nodiscard]] Result<ColumnDefinition> read_column(Database& database, SqlReader& reader);
+/// Reads a type and its COLLATE, and returns it as `declared_type` does.
+[[nodiscard]] Result<std::string> read_type(Database& database, SqlReader& reader);
+/// Reads what follows GENERATED.
+[[nodiscard]] Result<Identity> read_identity(SqlReader& reader);
+
+/// Adds the column with its default and its sequence, but without its constraints.
+[[nodiscard]] Done add_column(Database& database, Table& table, const ColumnDefinition& column);
+/// Fails unless the table can keep the default, and the column can hold it.
+[[nodiscard]] Done set_default(Database& database, contract::Field& field, std::string_view sql);
+[[nodiscard]] Done add_identity(Database& database, Table& table, contract::Field& field,
+                                const Identity& identity);
+/// Null if the column is no identity column.
+[[nodiscard]] schema::Constraint* find_identity(Table& table, const std::string& column);
+
+}  // namespace dlog::ddl

@@ -1,0 +1,374 @@
+#include "ddl/constraints.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/result.h"
+#include "ddl/column_types.h"
+#include "ddl/violations.h"
+#include "ddl/syntax.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+using schema::Constraint;
+using schema::ConstraintKind;
+
+namespace {
+
+/// Each is checked at every write, and all lie in one setting.
+constexpr std::size_t kConstraintsMost = 1000;
+
+bool is_same_set(const std::vector<std::string>& first, const std::vector<std::string>& second) {
+    return std::ranges::is_permutation(first, second, [](const auto& one, const auto& other) {
+        return equal_ignoring_case(one, other);
+    });
+}
+
+/// Spells the columns as the table does. An empty one is an expression.
+Done resolve_columns(Table& table, std::vector<std::string>& columns) {
+    for (std::string& column : columns) {
+        if (column.empty()) continue;
+        DLOG_TRY_ASSIGN(const contract::Field* const field, table.field(column));
+        column = field->name;
+    }
+    return {};
+}
+
+Done check_expressions(Database& database, const Table& table, const Constraint& constraint) {
+    const auto row =
+        std::make_shared<contract::Topic>(contract::Topic{.name = table.name, .fields = table.fields});
+    if (!constraint.condition.empty())
+        DLOG_TRY(database.check_expression(row, constraint.condition));
+    // Other indexes are never computed.
+    if (constraint.kind != ConstraintKind::kIndex || !constraint.is_unique) return {};
+    for (const std::string& key : unique_keys(constraint))
+        DLOG_TRY(database.check_expression(row, key));
+    return {};
+}
+
+bool has_index(const Constraint& constraint) {
+    return constraint.kind != ConstraintKind::kCheck &&
+           constraint.kind != ConstraintKind::kForeignKey;
+}
+
+Done name_constraint(Database& database, Table& table, Constraint& constraint) {
+    if (!constraint.name.empty()) {
+        if (has_index(constraint)) DLOG_TRY(check_free(database, constraint.name, &table));
+        if (table.find_constraint(constraint.name) == nullptr) return {};
+        return fail("42710", "constraint " + quoted(constraint.name) + " for relation " +
+                                 quoted(table.name) + " already exists");
+    }
+    std::vector<std::string> columns = constraint.columns;
+    std::string_view ending = constraint.kind == ConstraintKind::kUnique ? "key" : "idx";
+    if (constraint.kind == ConstraintKind::kForeignKey) ending = "fkey";
+    if (constraint.kind == ConstraintKind::kPrimaryKey) ending = "pkey";
+    if (constraint.kind == ConstraintKind::kCheck) {
+        ending = "check";
+        for (const contract::Field& field : table.fields) {
+            DLOG_TRY_ASSIGN(const bool is_used,
+                            uses_column(database, table, constraint, field.name));
+            if (is_used) columns.push_back(field.name);
+        }
+    }
+    if (ending == "pkey" || (ending == "check" && columns.size() > 1)) columns.clear();
+    DLOG_TRY_ASSIGN(const auto taken, relation_names(database, &table));
+    constraint.name = choose_name(table.name, columns, ending, [&](const std::string& name) {
+        return taken.contains(lower_ascii(name)) || table.find_constraint(name) != nullptr;
+    });
+    return {};
+}
+
+Done add_key(Table& table, Constraint key) {
+    if (!table.key_columns().empty())
+        return fail("42P16",
+                    "multiple primary keys for table " + quoted(table.name) + " are not allowed");
+    if (key.is_deferrable)
+        return refuse("a PRIMARY KEY is checked at once", "Leave out DEFERRABLE.");
+    for (const std::string& column : key.columns) {
+        contract::Field& field = *table.find_field(column);
+        if (field.is_key)
+            return fail("42701", "column " + quoted(column) + " appears twice in the primary key");
+        field.is_key = true;
+        field.is_required = false;
+    }
+    // Most keys need no line, and older nodes know no such setting.
+    if (key.name != table.key_name() || key.columns != table.key_columns())
+        table.constraints.push_back(std::move(key));
+    return {};
+}
+
+bool is_unique_in(const Table& table, const std::vector<std::string>& columns) {
+    return is_same_set(table.key_columns(), columns) ||
+           std::ranges::any_of(table.constraints, [&](const Constraint& other) {
+               return other.is_unique && !other.is_deferrable && other.condition.empty() &&
+                      is_same_set(other.columns, columns);
+           });
+}
+
+bool is_comparable(const std::string& first, const std::string& second) {
+    const auto is_number = [](const std::string& type) {
+        return !sequence_type(type).empty() || type.starts_with("DECIMAL");
+    };
+    return first == second || (is_number(first) && is_number(second));
+}
+
+/// Makes the key name the referenced table and its columns as they are.
+Done resolve_key(Table& table, Constraint& key, Table& referenced) {
+    key.table = referenced.name;
+    if (key.table_columns.empty()) key.table_columns = referenced.key_columns();
+    if (key.table_columns.empty())
+        return fail("42704", "there is no primary key for referenced table " + quoted(key.table));
+    DLOG_TRY(resolve_columns(referenced, key.table_columns));
+    if (key.table_columns.size() != key.columns.size())
+        return fail("42830",
+                    "number of referencing and referenced columns for foreign key disagree");
+    if (!is_unique_in(referenced, key.table_columns))
+        return fail("42830",
+                    "there is no unique constraint matching given keys for referenced table " +
+                        quoted(key.table));
+    for (std::size_t i = 0; i < key.columns.size(); ++i) {
+        const std::string& own = table.find_field(key.columns[i])->type;
+        const std::string& other = referenced.find_field(key.table_columns[i])->type;
+        if (is_comparable(engine_type(own), engine_type(other))) continue;
+        return fail("42804", "foreign key constraint " + quoted(key.name) +
+                                 " cannot be implemented: " + own + " and " + other +
+                                 " cannot be compared");
+    }
+    return {};
+}
+
+Done add_reference(Database& database, Table& table, Constraint& key) {
+    const bool is_own = equal_ignoring_case(key.table, table.name);
+    Table other{.name = ""};
+    if (!is_own) {
+        DLOG_TRY_ASSIGN(other, load_table(database, key.table));
+    }
+    Table& referenced = is_own ? table : other;
+    DLOG_TRY(resolve_key(table, key, referenced));
+    const Constraint line{
+        .name = key.name, .kind = ConstraintKind::kReferencedBy, .table = table.name};
+    // A table that was deleted as a topic has left its line behind.
+    std::erase(referenced.constraints, line);
+    referenced.constraints.push_back(line);
+    return is_own ? Done() : save_table(database, other);
+}
+
+/// Lets the check of a unique key find its rows.
+void add_backing_index(Table& table, const Constraint& unique) {
+    if (table.key_columns().empty() || std::ranges::count(unique.columns, "") > 0) return;
+    schema::Index& index =
+        table.indexes.emplace_back(unique.name, std::string(schema::kBtreeIndex));
+    for (const std::string& column : unique.columns) index.columns.push_back({.name = column});
+}
+
+std::string joined(const std::vector<std::string>& parts, std::string_view between) {
+    std::string text;
+    for (const std::string& part : parts) text.append(text.empty() ? "" : between).append(part);
+    return text;
+}
+
+Done check_unique_rows(Database& database, const Table& table, const Constraint& unique) {
+    const std::vector<std::string> keys = unique_keys(unique);
+    const std::string list = joined(keys, ", ");
+    std::string condition = unique.condition.empty() ? "true" : '(' + unique.condition + ')';
+    if (!unique.has_equal_nulls)
+        condition += " AND " + joined(keys, " IS NOT NULL AND ") + " IS NOT NULL";
+    DLOG_TRY_ASSIGN(
+        const auto values,
+        database.ask("SELECT concat_ws(', ', " + list + ") FROM public." + quoted(table.name) +
+                     " WHERE " + condition + " GROUP BY " + list + " HAVING count(*) > 1 LIMIT 1"));
+    if (!values) return {};
+    contract::Error error = duplicate_key(unique, *values);
+    error.message = "could not create unique index " + quoted(unique.name);
+    error.detail.replace(error.detail.rfind("already"), std::string::npos, "is duplicated.");
+    return Failure(std::move(error));
+}
+
+Done check_key_rows(Database& database, const Table& table, const Constraint& key) {
+    std::vector<std::string> own;
+    std::vector<std::string> pairs;
+    for (std::size_t i = 0; i < key.columns.size(); ++i) {
+        own.push_back("own." + quoted(key.columns[i]));
+        pairs.push_back(own.back() + " = other." + quoted(key.table_columns[i]));
+    }
+    DLOG_TRY_ASSIGN(
+        const auto values,
+        database.ask("SELECT concat_ws(', ', " + joined(own, ", ") + ") FROM public." +
+                     quoted(table.name) + " own WHERE " + joined(own, " IS NOT NULL AND ") +
+                     " IS NOT NULL AND NOT EXISTS (SELECT 1 FROM public." + quoted(key.table) +
+                     " other WHERE " + joined(pairs, " AND ") + ") LIMIT 1"));
+    return values ? Failure(missing_key(table.name, key, *values)) : Done();
+}
+
+}  // namespace
+
+bool is_at_constraint(const SqlReader& reader) {
+    SqlReader ahead = reader;
+    return ahead.take({"constraint"}) || ahead.take({"primary", "key"}) || ahead.take({"unique"}) ||
+           ahead.take({"check"}) || ahead.take({"foreign", "key"});
+}
+
+Result<Constraint> read_named_constraint(SqlReader& reader, std::string_view column) {
+    std::string name;
+    if (reader.take({"constraint"})) {
+        DLOG_TRY_ASSIGN(name, read_name(reader));
+    }
+    if (reader.peek().is("exclude"))
+        return refuse("EXCLUDE constraints are not possible", "UNIQUE and CHECK are.");
+    auto constraint = schema::read_constraint(reader, column);
+    if (!constraint) return syntax_error(reader);
+    constraint->name = std::move(name);
+    return *std::move(constraint);
+}
+
+void sort_for_adding(std::vector<Constraint>& constraints) {
+    std::multimap<ConstraintKind, Constraint> by_kind;
+    for (Constraint& each : std::exchange(constraints, {}))
+        by_kind.emplace(each.kind, std::move(each));
+    for (auto& [kind, each] : by_kind) constraints.push_back(std::move(each));
+}
+
+Done add_constraint(Database& database, Table& table, Constraint constraint, bool checks_rows) {
+    if (table.constraints.size() >= kConstraintsMost)
+        return fail("54000",
+                    "a table has at most " + std::to_string(kConstraintsMost) + " constraints");
+    DLOG_TRY(resolve_columns(table, constraint.columns));
+    DLOG_TRY(name_constraint(database, table, constraint));
+    if (constraint.kind == ConstraintKind::kPrimaryKey)
+        return add_key(table, std::move(constraint));
+    if (constraint.kind == ConstraintKind::kForeignKey)
+        DLOG_TRY(add_reference(database, table, constraint));
+    DLOG_TRY(checks_rows ? check_rows(database, table, constraint)
+                         : check_expressions(database, table, constraint));
+    if (constraint.is_unique) add_backing_index(table, constraint);
+    table.constraints.push_back(std::move(constraint));
+    return {};
+}
+
+Done check_rows(Database& database, const Table& table, const Constraint& constraint) {
+    // A stored constraint may have been written as a topic setting, without any check.
+    DLOG_TRY(check_expressions(database, table, constraint));
+    if (table.topic == nullptr) return {};
+    if (constraint.is_unique) return check_unique_rows(database, table, constraint);
+    if (constraint.kind == ConstraintKind::kForeignKey)
+        return check_key_rows(database, table, constraint);
+    if (constraint.kind != ConstraintKind::kCheck) return {};
+    DLOG_TRY_ASSIGN(const bool is_broken,
+                    has_rows(database, table, "NOT (" + constraint.condition + ')'));
+    if (!is_broken) return {};
+    return fail("23514", "check constraint " + quoted(constraint.name) + " of relation " +
+                             quoted(table.name) + " is violated by some row");
+}
+
+Done drop_constraint(Database& database, Table& table, const std::string& name, bool cascades) {
+    const Constraint* const found = table.find_constraint(name);
+    if (found == nullptr) return {};
+    const Constraint dropped = *found;
+    std::erase(table.constraints, dropped);
+    table.set_comment("constraint", name, "");
+    if (dropped.kind == ConstraintKind::kForeignKey) {
+        return change_referenced(database, table, dropped, [](Table& referenced, Constraint& line) {
+            std::erase(referenced.constraints, Constraint(line));
+        });
+    }
+    if (!has_index(dropped)) return {};
+    table.set_comment("index", name, "");
+    std::erase_if(table.indexes, [&](const auto& index) { return index.name == dropped.name; });
+    return drop_referring_keys(database, table, "constraint " + name + " on table " + table.name,
+                               cascades, [&](const Table&, const Constraint& key) {
+                                   return !is_unique_in(table, key.table_columns);
+                               });
+}
+
+Done rename_constraint(Database& database, Table& table, const std::string& from,
+                       const std::string& to) {
+    if (table.find_constraint(to) != nullptr)
+        return fail("42710", "constraint " + quoted(to) + " for relation " + quoted(table.name) +
+                                 " already exists");
+    const bool is_key = !table.key_columns().empty() && equal_ignoring_case(table.key_name(), from);
+    if (is_key && table.find_constraint(from) == nullptr)
+        table.constraints.push_back({from, ConstraintKind::kPrimaryKey, table.key_columns()});
+    Constraint* const found = table.find_constraint(from);
+    if (found == nullptr || has_index(*found)) DLOG_TRY(check_free(database, to, &table));
+    for (schema::Index& index : table.indexes)
+        if (equal_ignoring_case(index.name, from)) index.name = to;
+    for (schema::Comment& comment : table.comments)
+        if (comment.kind != "column" && equal_ignoring_case(comment.name, from)) comment.name = to;
+    if (found == nullptr) return {};
+    const Constraint before = *found;
+    found->name = to;
+    if (before.kind != ConstraintKind::kForeignKey) return {};
+    return change_referenced(database, table, before,
+                             [&](Table&, Constraint& line) { line.name = to; });
+}
+
+Done change_referring_keys(Database& database, Table& table, const KeyChange& change) {
+    for (const Constraint& line : std::vector(table.constraints)) {
+        if (line.kind != ConstraintKind::kReferencedBy) continue;
+        const bool is_own = line.table == table.name;
+        auto other = is_own ? Table{.name = ""} : load_table(database, line.table);
+        if (!other && other.error().sqlstate == "42P01") continue;
+        if (!other && other.error().sqlstate == "42501") return Failure(hidden_reference());
+        if (!other) return Failure(std::move(other).error());
+        Table& referring = is_own ? table : *other;
+        Constraint* const key = referring.find_constraint(line.name);
+        if (key == nullptr || key->table != table.name) continue;
+        DLOG_TRY(change(referring, *key));
+        if (!is_own) DLOG_TRY(save_table(database, referring));
+    }
+    return {};
+}
+
+Done change_referenced(Database& database, Table& table, const Constraint& key,
+                       const LineChange& change) {
+    const bool is_own = key.table == table.name;
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(key.table));
+    if (topic == nullptr) return {};
+    Table other = table_of(topic);
+    Table& referenced = is_own ? table : other;
+    const auto line = std::ranges::find(
+        referenced.constraints,
+        Constraint{.name = key.name, .kind = ConstraintKind::kReferencedBy, .table = table.name});
+    if (line == referenced.constraints.end()) return {};
+    change(referenced, *line);
+    return is_own ? Done() : save_table(database, other);
+}
+
+Done drop_referring_keys(Database& database, Table& table, const std::string& dropped,
+                         bool cascades,
+                         const std::function<bool(const Table&, const Constraint&)>& depends) {
+    return change_referring_keys(database, table, [&](Table& referring, Constraint& found) -> Done {
+        const Constraint key = found;
+        if (!depends(referring, key)) return {};
+        const std::string dependent = "constraint " + key.name + " on table " + referring.name;
+        if (!cascades)
+            return Failure(contract::Error{
+                .sqlstate = "2BP01",
+                .message = "cannot drop " + dropped + " because other objects depend on it",
+                .detail = dependent + " depends on " + dropped,
+                .hint = "Use DROP ... CASCADE to drop the dependent objects too."});
+        database.notice("drop cascades to " + dependent);
+        const Constraint line{
+            .name = key.name, .kind = ConstraintKind::kReferencedBy, .table = referring.name};
+        std::erase(referring.constraints, key);
+        std::erase(table.constraints, line);
+        return {};
+    });
+}
+
+Result<bool> uses_column(Database& database, const Table& table, const Constraint& constraint,
+                         const std::string& column) {
+    if (std::ranges::count(constraint.columns, column) > 0) return true;
+    std::vector<std::string_view> expressions = {constraint.condition};
+    for (const std::string& key : constraint.keys) expressions.push_back(key_expression(key));
+    for (const std::string_view sql : expressions) {
+        DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(sql, table.name, column));
+        if (!tokens.empty()) return true;
+    }
+    return false;
+}
+
+}  // namespace dlog::ddl

@@ -1,0 +1,200 @@
+#include <algorithm>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/result.h"
+#include "ddl/column_types.h"
+#include "ddl/columns.h"
+#include "ddl/constraints.h"
+#include "ddl/sequences.h"
+#include "ddl/tables.h"
+#include "ddl/syntax.h"
+#include "schema/authors.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+using schema::Constraint;
+using schema::ConstraintKind;
+
+namespace {
+
+struct Definition {
+    std::vector<ColumnDefinition> columns;
+    /// With those of the columns.
+    std::vector<Constraint> constraints;
+    Settings settings;
+    bool drops_at_commit = false;
+};
+
+Done read_element(Database& database, SqlReader& reader, Definition& definition) {
+    if (reader.peek().is("like"))
+        return refuse("CREATE TABLE ... LIKE is not possible",
+                      "CREATE TABLE new AS SELECT * FROM old LIMIT 0 copies the columns.");
+    SqlReader ahead = reader;
+    const bool is_exclusion =
+        ahead.take({"exclude"}) && (ahead.take({"using"}) || ahead.take_sign('('));
+    if (is_at_constraint(reader) || is_exclusion) {
+        DLOG_TRY_ASSIGN(definition.constraints.emplace_back(), read_named_constraint(reader));
+        return {};
+    }
+    DLOG_TRY_ASSIGN(ColumnDefinition column, read_column(database, reader));
+    std::ranges::move(column.constraints, std::back_inserter(definition.constraints));
+    definition.columns.push_back(std::move(column));
+    return {};
+}
+
+Result<Definition> read_definition(Database& database, SqlReader& reader) {
+    Definition definition;
+    if (!reader.take_sign('(')) return syntax_error(reader);
+    while (!reader.take_sign(')')) {
+        DLOG_TRY(read_element(database, reader, definition));
+        if (!reader.take_sign(',') && !reader.peek().is_sign(')')) return syntax_error(reader);
+    }
+    if (definition.columns.empty())
+        return refuse("a table needs a column", "dlog topic create makes a topic without any.");
+    if (reader.peek().is("inherits")) return refuse("a table cannot inherit from another one");
+    if (reader.peek().is("partition") || reader.peek().is("partitioned") ||
+        reader.peek().is("sorted"))
+        return refuse("a topic is partitioned by its records' keys and sorted by offset",
+                      "WITH (partitions = 3) says how many partitions it has.");
+    reader.take({"using", "heap"});
+    reader.take({"without", "oids"});
+    if (reader.take({"with"})) {
+        DLOG_TRY_ASSIGN(definition.settings, read_settings(database, reader));
+    }
+    reader.take({"on", "commit", "preserve", "rows"});
+    definition.drops_at_commit = reader.take({"on", "commit", "drop"});
+    reader.take({"tablespace", "pg_default"});
+    DLOG_TRY(expect_end(reader));
+    sort_for_adding(definition.constraints);
+    return definition;
+}
+
+/// Returns false if there is such a table and the statement says IF NOT EXISTS.
+Result<bool> is_new(Database& database, const std::string& name, bool exists, bool is_optional) {
+    if (!exists) return true;
+    const std::string message = "relation " + quoted(name) + " already exists";
+    if (!is_optional) return fail("42P07", message);
+    database.notice(message + ", skipping");
+    return false;
+}
+
+Result<std::string> read_setting_value(Database& database, SqlReader& reader) {
+    const std::string_view sql = schema::take_until(reader);
+    if (sql.empty()) return syntax_error(reader);
+    SqlReader simple(sql);
+    auto value = simple.take_name();
+    if (!value) value = schema::take_string(simple);
+    if (value && simple.is_at_end()) return *std::move(value);
+    DLOG_TRY_ASSIGN(value, database.ask("SELECT (" + std::string(sql) + ")::VARCHAR"));
+    return value.value_or("");
+}
+
+/// A document is stored as the record's value, without conversion.
+Done check_document_column(const Table& table, const Settings& settings) {
+    const auto model = settings.find("model");
+    if (model == settings.end() || model->second != "document") return {};
+    for (const contract::Field& field : table.fields) {
+        const std::string type = engine_type(field.type);
+        if (field.is_key || type == "VARCHAR" || type == "JSON" || type == "JSONB") continue;
+        return fail("42804", "document column " + quoted(field.name) +
+                                 " must be JSON or text, not " + field.type);
+    }
+    return {};
+}
+
+}  // namespace
+
+Result<Settings> read_settings(Database& database, SqlReader& reader) {
+    Settings settings;
+    if (!reader.take_sign('(')) return syntax_error(reader);
+    do {
+        auto name = schema::take_string(reader);
+        if (!name) name = schema::take_identifier(reader);
+        if (!name) return syntax_error(reader);
+        while (reader.take_sign('.')) *name += '.' + schema::take_identifier(reader).value_or("");
+        // A staged table uses it before the controller has checked it, which would reveal the
+        // privileges of the users that it names.
+        if (name == schema::kAuthorsSetting)
+            return refuse("sql.authors cannot be set in SQL", "Use dlog topic alter.");
+        std::string value = "true";
+        if (reader.take_sign('=')) {
+            DLOG_TRY_ASSIGN(value, read_setting_value(database, reader));
+        }
+        const bool is_storage = name == "fillfactor" || name == "oids" ||
+                                name->starts_with("autovacuum_") || name->starts_with("toast");
+        if (!is_storage) settings[*name] = std::move(value);
+    } while (reader.take_sign(','));
+    if (!reader.take_sign(')')) return syntax_error(reader);
+    return settings;
+}
+
+Done create_table(Database& database, SqlReader& reader) {
+    const bool is_optional = reader.take({"if", "not", "exists"});
+    Table table;
+    DLOG_TRY_ASSIGN(table.name, read_relation(reader));
+    DLOG_TRY_ASSIGN(Definition definition, read_definition(database, reader));
+    if (definition.drops_at_commit)
+        return fail("42P16", "ON COMMIT can only be used on temporary tables");
+    if (table.name.ends_with(schema::kCompanionEnding))
+        return fail("42939", "names that end with " + std::string(schema::kCompanionEnding) +
+                                 " are those of companions");
+    DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(table.name));
+    DLOG_TRY_ASSIGN(const bool creates, is_new(database, existing ? existing->name : "",
+                                               existing != nullptr, is_optional));
+    if (!creates) return {};
+    for (const ColumnDefinition& column : definition.columns)
+        DLOG_TRY(add_column(database, table, column));
+    for (Constraint& constraint : definition.constraints) {
+        // As in PostgreSQL, the key's index serves for both.
+        const bool is_key = constraint.kind == ConstraintKind::kUnique && constraint.name.empty() &&
+                            constraint.columns == table.key_columns();
+        if (!is_key) DLOG_TRY(add_constraint(database, table, std::move(constraint)));
+    }
+    Settings& settings = definition.settings;
+    if (table.key_columns().empty()) {
+        // A table keeps its rows for ever, while a topic's default is one week.
+        settings.emplace("retention.ms", "-1");
+        return save_table(database, table, std::move(settings));
+    }
+    DLOG_TRY(check_document_column(table, settings));
+    // With the time of the append, the last record would always win.
+    if (const auto strategy = settings.find("compaction.strategy");
+        strategy != settings.end() && strategy->second == "timestamp")
+        settings.emplace("message.timestamp.type", "CreateTime");
+    settings.merge(keyed_settings());
+
+    return save_table(database, table, std::move(settings));
+}
+
+/// The engine has these tables, and checks their constraints. It knows no serial columns.
+Done create_temporary_table(Database& database, SqlReader& reader) {
+    const bool is_optional = reader.take({"if", "not", "exists"});
+    Table table;
+    DLOG_TRY_ASSIGN(table.name, read_relation(reader));
+    DLOG_TRY_ASSIGN(Definition definition, read_definition(database, reader));
+    DLOG_TRY_ASSIGN(const bool creates,
+                    is_new(database, table.name, database.is_temporary(table.name), is_optional));
+    if (!creates) return {};
+    std::string elements;
+    for (auto& [field, is_serial, identity, constraints] : definition.columns) {
+        if (is_serial || identity)
+            DLOG_TRY(add_column_sequence(database, table, field,
+                                         identity.value_or(Identity()).options, true));
+        if (const auto sequence = sequence_in(field.default_value))
+            field.default_value = next_value_of(*sequence);
+        elements += (elements.empty() ? "" : ", ") + quoted(field.name) + ' ' +
+                    engine_type(field.type) + (field.is_required ? " NOT NULL" : "");
+        if (!field.default_value.empty()) elements += " DEFAULT (" + field.default_value + ')';
+    }
+    for (const Constraint& constraint : definition.constraints)
+        elements += ", " + schema::constraint_definition(constraint);
+    DLOG_TRY(database.ask("CREATE TEMP TABLE " + quoted(table.name) + " (" + elements + ')'));
+    for (const ColumnDefinition& column : definition.columns)
+        DLOG_TRY(database.set_temporary_type(table.name, column.field.name, column.field.type));
+    if (definition.drops_at_commit) database.drop_at_commit(table.name);
+    return {};
+}
+
+}  // namespace dlog::ddl

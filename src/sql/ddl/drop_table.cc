@@ -1,0 +1,114 @@
+#include <algorithm>
+#include <utility>
+
+#include "base/result.h"
+#include "ddl/constraints.h"
+#include "ddl/sequences.h"
+#include "ddl/tables.h"
+#include "ddl/views.h"
+#include "ddl/syntax.h"
+
+namespace dlog::ddl {
+
+using schema::Constraint;
+using schema::ConstraintKind;
+
+namespace {
+
+bool has(const std::vector<std::string>& names, const std::string& name) {
+    return std::ranges::find(names, name) != names.end();
+}
+
+/// Has the engine run `verb` for the temporary tables. Returns the topics' names for the others.
+Result<std::vector<std::string>> find_topics(Database& database,
+                                             const std::vector<std::string>& names,
+                                             const std::string& verb, bool is_optional) {
+    std::vector<std::string> found;
+    for (const std::string& name : names) {
+        if (database.is_temporary(name)) {
+            DLOG_TRY(database.ask(verb + quoted(name)));
+            continue;
+        }
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
+        if (topic == nullptr && !is_optional) return Failure(database.missing(name));
+        if (topic == nullptr)
+            database.notice("table " + quoted(name) + " does not exist, skipping");
+        else if (!topic->sequence.empty())
+            return fail("42809", quoted(name) + " is not a table", "It is a sequence.");
+        else if (!has(found, topic->name))
+            found.push_back(topic->name);
+    }
+    return found;
+}
+
+Done drop_table(Database& database, const std::string& name, const std::vector<std::string>& all,
+                bool cascades) {
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
+    // It was a view of an earlier table of the list.
+    if (topic == nullptr) return {};
+    DLOG_TRY(check_is_table(*topic));
+    DLOG_TRY(cascades ? drop_views_of(database, name) : check_no_view(database, name));
+    Table table = table_of(topic);
+    DLOG_TRY(drop_referring_keys(
+        database, table, "table " + name, cascades,
+        [&](const Table& referring, const Constraint&) { return !has(all, referring.name); }));
+    for (const Constraint& key : std::vector(table.constraints))
+        if (key.kind == ConstraintKind::kForeignKey && !has(all, key.table))
+            DLOG_TRY(drop_constraint(database, table, key.name, true));
+    DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, name));
+    for (const contract::TopicPtr& sequence : sequences) DLOG_TRY(database.drop(sequence));
+    if (!table.topic->constraints.empty()) DLOG_TRY(drop_companion(database, name));
+    return database.drop(table.topic);
+}
+
+/// Adds the tables whose foreign keys point at one of the list, or fails without CASCADE.
+Done add_referring(Database& database, std::vector<std::string>& names, bool cascades) {
+    for (std::size_t i = 0; i < names.size(); ++i) {
+        DLOG_TRY_ASSIGN(Table table, load_table(database, names[i]));
+        DLOG_TRY(change_referring_keys(database, table, [&](Table& other, Constraint&) -> Done {
+            if (has(names, other.name)) return {};
+            if (!cascades)
+                return refuse("cannot truncate a table referenced in a foreign key constraint",
+                              "Truncate table " + quoted(other.name) +
+                                  " at the same time, or use TRUNCATE ... CASCADE.");
+            database.notice("truncate cascades to table " + quoted(other.name));
+            names.push_back(other.name);
+            return {};
+        }));
+    }
+    return {};
+}
+
+}  // namespace
+
+Done drop_tables(Database& database, SqlReader& reader) {
+    const bool is_optional = reader.take({"if", "exists"});
+    DLOG_TRY_ASSIGN(auto names, read_relations(reader));
+    const bool cascades = take_cascade(reader);
+    DLOG_TRY(expect_end(reader));
+    DLOG_TRY_ASSIGN(names, find_topics(database, names, "DROP TABLE temp.", is_optional));
+    for (const std::string& name : names) DLOG_TRY(drop_table(database, name, names, cascades));
+    return {};
+}
+
+Done truncate_tables(Database& database, SqlReader& reader) {
+    reader.take({"table"});
+    DLOG_TRY_ASSIGN(auto names, read_relations(reader));
+    const bool restarts =
+        !reader.take({"continue", "identity"}) && reader.take({"restart", "identity"});
+    const bool cascades = take_cascade(reader);
+    DLOG_TRY(expect_end(reader));
+    DLOG_TRY_ASSIGN(names, find_topics(database, names, "DELETE FROM temp.", false));
+    DLOG_TRY(add_referring(database, names, cascades));
+    for (const std::string& name : names) {
+        DLOG_TRY(database.empty(name));
+        if (!restarts) continue;
+        DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, name));
+        for (const contract::TopicPtr& sequence : sequences)
+            DLOG_TRY(
+                change_sequence(database, sequence, {.restart = std::optional<std::int64_t>()}));
+    }
+    return {};
+}
+
+}  // namespace dlog::ddl

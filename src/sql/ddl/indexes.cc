@@ -1,0 +1,183 @@
+#include "ddl/indexes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/result.h"
+#include "ddl/constraints.h"
+#include "ddl/syntax.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+using schema::Constraint;
+using schema::ConstraintKind;
+
+namespace {
+
+/// Returns the index as the engine serves it. Returns nothing if the engine has no such kind.
+std::optional<schema::Index> served_index(const Constraint& read) {
+    const bool is_ordered = read.method == schema::kBtreeIndex || read.method == schema::kHashIndex;
+    if (!is_ordered && read.method != schema::kPropertyIndex) return std::nullopt;
+    if (!read.condition.empty()) return std::nullopt;
+    schema::Index index{.name = read.name, .kind = read.method};
+    for (const std::string& key : read.keys) {
+        SqlReader reader(key);
+        auto name = reader.take_name();
+        if (!name) return std::nullopt;
+        // Django sends these. They ask for the order of bytes, which each index has.
+        if (!reader.take({"text_pattern_ops"})) reader.take({"varchar_pattern_ops"});
+        schema::read_index_order(reader, index.columns.emplace_back(*std::move(name)));
+        if (!reader.is_at_end()) return std::nullopt;
+    }
+    return index;
+}
+
+Done add_read_index(Database& database, Table& table, Constraint read, std::string label) {
+    auto served = served_index(read);
+    if (served && !read.is_unique) {
+        served->label = std::move(label);
+        return add_index(database, table, *std::move(served));
+    }
+    if (read.method == schema::kPropertyIndex)
+        return refuse("an index of properties has only their names", "USING property User (name)");
+    if (!table.topic->view.empty())
+        return refuse("a view can have no index",
+                      "Make the index of the table that the view reads.");
+    if (!served)
+        database.notice("the index is kept" + std::string(read.is_unique ? " and checked" : "") +
+                        ", but makes no statement faster: only a btree or hash index of columns, "
+                        "without WHERE, does that");
+    return add_constraint(database, table, std::move(read));
+}
+
+Done drop_index(Database& database, const std::string& name, bool cascades) {
+    DLOG_TRY_ASSIGN(Table table, table_of_index(database, name));
+    const Constraint* const constraint = table.find_constraint(name);
+    const bool is_key = table.topic->is_keyed() && equal_ignoring_case(table.key_name(), name);
+    if (is_key || (constraint != nullptr && constraint->kind == ConstraintKind::kUnique))
+        return fail("2BP01",
+                    "cannot drop index " + name + " because constraint " + name + " on table " +
+                        table.name + " requires it",
+                    "Use ALTER TABLE ... DROP CONSTRAINT.");
+    if (constraint != nullptr && constraint->kind == ConstraintKind::kIndex)
+        DLOG_TRY(drop_constraint(database, table, name, cascades));
+    std::erase_if(table.indexes, [&](const schema::Index& index) {
+        return equal_ignoring_case(index.name, name);
+    });
+    table.set_comment("index", name, "");
+    return save_table(database, table);
+}
+
+/// Makes a notice of the error if it says that an index is missing.
+Done skip_missing(Database& database, Done done) {
+    if (done || done.error().sqlstate != "42704") return done;
+    database.notice(done.error().message + ", skipping");
+    return {};
+}
+
+}  // namespace
+
+Done add_index(Database& database, Table& table, schema::Index index) {
+    DLOG_TRY(database.check_index(*table.topic, index));
+    if (index.name.empty()) {
+        std::vector<std::string> parts;
+        if (!index.label.empty()) parts.push_back(index.label);
+        for (const schema::IndexColumn& column : index.columns) parts.push_back(column.name);
+        DLOG_TRY_ASSIGN(const auto taken, relation_names(database));
+        index.name = choose_name(table.name, parts, "idx", [&](const std::string& name) {
+            return taken.contains(lower_ascii(name));
+        });
+    }
+    DLOG_TRY(check_free(database, index.name));
+    table.indexes.push_back(std::move(index));
+    return {};
+}
+
+Done create_index(Database& database, SqlReader& reader, bool is_unique, const std::string& text) {
+    // No statement ever waits for an index.
+    reader.take({"concurrently"});
+    const bool is_optional = reader.take({"if", "not", "exists"});
+    Constraint read{.name = "", .is_unique = is_unique, .method = std::string(schema::kBtreeIndex)};
+    if (is_optional && reader.peek().is("on")) return syntax_error(reader);
+    if (!reader.peek().is("on")) {
+        DLOG_TRY_ASSIGN(read.name, read_name(reader));
+    }
+    if (!reader.take({"on"})) return syntax_error(reader);
+    reader.take({"only"});
+    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+    if (database.is_temporary(name)) {
+        DLOG_TRY(database.ask(text));
+        return {};
+    }
+    if (reader.take({"using"})) {
+        DLOG_TRY_ASSIGN(read.method, read_name(reader));
+    }
+    const bool has_label = read.method == schema::kPropertyIndex;
+    std::string label = has_label ? reader.take_name().value_or("") : "";
+    if ((has_label && label.empty()) || !schema::read_index_keys(reader, read))
+        return syntax_error(reader);
+    DLOG_TRY(expect_end(reader));
+    DLOG_TRY_ASSIGN(Table table, load_table(database, name));
+    if (const Done is_free = check_free(database, read.name); is_optional && !is_free) {
+        database.notice(is_free.error().message + ", skipping");
+        return {};
+    }
+    DLOG_TRY(add_read_index(database, table, std::move(read), std::move(label)));
+    return save_table(database, table);
+}
+
+Done alter_index(Database& database, SqlReader& reader) {
+    const bool is_optional = reader.take({"if", "exists"});
+    DLOG_TRY_ASSIGN(const std::string from, read_relation(reader));
+    if (!reader.take({"rename", "to"}))
+        return refuse("an index can only be renamed", "Use DROP INDEX, then CREATE INDEX.");
+    DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
+    DLOG_TRY(expect_end(reader));
+    auto table = table_of_index(database, from);
+    if (!table)
+        return is_optional ? skip_missing(database, Failure(table.error()))
+                           : Failure(table.error());
+    DLOG_TRY(database.check_deferred());
+    DLOG_TRY(rename_constraint(database, *table, from, to));
+    return save_table(database, *table);
+}
+
+Done drop_indexes(Database& database, SqlReader& reader) {
+    reader.take({"concurrently"});
+    const bool is_optional = reader.take({"if", "exists"});
+    DLOG_TRY_ASSIGN(const auto names, read_relations(reader));
+    const bool cascades = take_cascade(reader);
+    DLOG_TRY(expect_end(reader));
+    for (const std::string& name : names) {
+        if (database.is_temporary(name)) {
+            DLOG_TRY(database.ask("DROP INDEX temp." + quoted(name)));
+            continue;
+        }
+        Done dropped = drop_index(database, name, cascades);
+        DLOG_TRY(is_optional ? skip_missing(database, std::move(dropped)) : std::move(dropped));
+    }
+    return {};
+}
+
+Result<Table> table_of_index(Database& database, const std::string& index) {
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    std::vector<std::string> owners;
+    const auto is_it = [&](const std::string& name) { return equal_ignoring_case(name, index); };
+    for (const contract::TopicPtr& topic : topics)
+        if (std::ranges::any_of(table_of(topic).index_names(), is_it))
+            owners.push_back(topic->name);
+    if (owners.empty()) return fail("42704", "index " + quoted(index) + " does not exist");
+    // An index of this name on another user's table must not block the statement.
+    const auto is_foreign = [&](const std::string& table) { return !database.may_alter(table); };
+    if (owners.size() > 1 && !std::ranges::all_of(owners, is_foreign))
+        std::erase_if(owners, is_foreign);
+    if (owners.size() == 1) return load_table(database, owners[0]);
+    return fail("42P09",
+                "both " + quoted(owners[0]) + " and " + quoted(owners[1]) + " have an index " +
+                    quoted(index),
+                "Take its line out of the setting \"indexes\" of the topic.");
+}
+
+}  // namespace dlog::ddl

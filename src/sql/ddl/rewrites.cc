@@ -1,0 +1,360 @@
+#include "ddl/rewrites.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/quotes.h"
+#include "base/result.h"
+#include "ddl/column_types.h"
+#include "ddl/constraints.h"
+#include "ddl/sequences.h"
+#include "ddl/tables.h"
+#include "ddl/views.h"
+#include "ddl/violations.h"
+#include "ddl/syntax.h"
+#include "schema/authors.h"
+#include "schema/names.h"
+
+namespace dlog::ddl {
+
+using schema::Constraint;
+using schema::ConstraintKind;
+
+namespace {
+
+/// The name of a column, or of a temporary table, that holds values for the time of a statement.
+constexpr const char* kSpare = "dlog_spare";
+
+std::string sql_name(const Table& table) {
+    return "public." + quoted(table.name);
+}
+
+Failure refuse_log(const Table& table, const std::string& change) {
+    return refuse("the rows of " + quoted(table.name) + " never change, so " + change +
+                      ": it has no PRIMARY KEY",
+                  "Give it one first: ALTER TABLE ... ADD COLUMN id BIGSERIAL PRIMARY KEY.");
+}
+
+/// Runs an UPDATE of all rows while the table has these columns, of which none is NOT NULL.
+Done update_as(Database& database, Table& table, std::vector<contract::Field> fields,
+               const std::string& assignments) {
+    using enum CompactionStrategy::Kind;
+    if (table.topic->strategy.kind == kTimestamp || table.topic->strategy.kind == kHeader)
+        return refuse("the rows of " + quoted(table.name) +
+                          " cannot be rewritten: they would lose the ranks that its "
+                          "compaction.strategy gives them",
+                      "Add columns without a default, or copy the records to a new table.");
+    for (contract::Field& field : fields) field.is_required = false;
+    Table meanwhile = table_of(table.topic);
+    meanwhile.fields = std::move(fields);
+    DLOG_TRY(save_table(database, meanwhile));
+    table.topic = meanwhile.topic;
+    return database.rewrite("UPDATE " + sql_name(table) + " SET " + assignments);
+}
+
+void rename_in(std::vector<std::string>& columns, const std::string& from, const std::string& to) {
+    std::ranges::replace(columns, from, to);
+}
+
+std::string with_tokens_replaced(std::string_view sql, const std::set<std::size_t>& tokens,
+                                 const std::string& name) {
+    std::string replaced;
+    const char* copied = sql.data();
+    SqlReader reader(sql);
+    for (std::size_t number = 0; !reader.is_at_end(); reader.skip(), ++number) {
+        if (!tokens.contains(number)) continue;
+        const std::string_view token = reader.peek().text;
+        replaced.append(copied, token.data()).append(schema::quoted_name(name));
+        copied = token.data() + token.size();
+    }
+    return replaced.append(copied, sql.data() + sql.size());
+}
+
+/// In all of the definition but the fields.
+Done rename_in(Database& database, Table& table, const std::string& from, const std::string& to) {
+    const auto rename = [&](std::string& sql, std::string_view expression) -> Done {
+        DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(expression, table.name, from));
+        sql = with_tokens_replaced(sql, tokens, to);
+        return {};
+    };
+    for (Constraint& constraint : table.constraints) {
+        rename_in(constraint.columns, from, to);
+        DLOG_TRY(rename(constraint.condition, constraint.condition));
+        for (std::string& key : constraint.keys) DLOG_TRY(rename(key, key_expression(key)));
+    }
+    for (schema::Index& index : table.indexes)
+        for (schema::IndexColumn& column : index.columns)
+            if (index.label.empty() && column.name == from) column.name = to;
+    for (schema::Comment& comment : table.comments)
+        if (comment.kind == "column" && comment.name == from) comment.name = to;
+    return {};
+}
+
+/// Whether a record's value for the one type is that for the other too, if it fits.
+bool is_written_alike(const std::string& first, const std::string& second) {
+    const auto family = [](const std::string& declared) {
+        const std::string type = engine_type(declared);
+        return !sequence_type(type).empty() ? "BIGINT" : type == "JSONB" ? "JSON" : type;
+    };
+    return family(first) == family(second);
+}
+
+/// Selects the rows whose records may have trailing spaces that only a `char(n)` hides. Kafka
+/// producers and older versions write them. A keyed table does not show its records.
+std::string may_hide_padding(const Table& table, const contract::Field& field) {
+    const std::string has_value = quoted(field.name) + " IS NOT NULL";
+    const bool hides_records =
+        table.topic != nullptr &&
+        (table.topic->is_keyed() || table.topic->find_field("_value") != nullptr);
+    if (hides_records) return has_value;
+    return "CASE WHEN " + has_value + " THEN (_value::json -> " + in_quotes(field.name, '\'') +
+           R"sql()::text ~ ' "\s*($|[],])' END)sql";
+}
+
+Done change_owner(Database& database, const std::vector<contract::TopicPtr>& sequences,
+                  const std::string& table, const std::string& column) {
+    for (const contract::TopicPtr& topic : sequences) {
+        const auto before = schema::parse_sequence(topic->sequence).value_or(schema::Sequence());
+        DLOG_TRY(change_sequence(
+            database, topic,
+            {.owner_table = table, .owner_column = column.empty() ? before.owner_column : column}));
+    }
+    return {};
+}
+
+/// Fails if records have members in a STRUCT column that its type does not declare, because a
+/// rewrite from the column's values would lose them. Only keyed tables have `_rest`.
+Done check_members_declared(Database& database, const Table& table, const contract::Field& field) {
+    const std::string type = lower_ascii(field.type);
+    if (!type.contains("struct") && !type.contains("row")) return {};
+    if (table.topic == nullptr || !table.topic->is_keyed() || table.topic->is_document()) return {};
+    const std::string condition =
+        "list_contains(json_keys(_rest), " + in_quotes(field.name, '\'') + ')';
+    DLOG_TRY_ASSIGN(const bool has_undeclared, has_rows(database, table, condition));
+    if (!has_undeclared) return {};
+    return refuse(
+        "column " + quoted(field.name) + " of " + quoted(table.name) +
+            " has members that its type does not declare, and this change would lose them",
+        "Declare them first with dlog topic alter --config schema=..., which rewrites no record.");
+}
+
+/// Fails if SQL cannot copy the table's rows as they are.
+Done check_copy(Database& database, const Table& table, const std::string& change) {
+    const bool is_keyed = table.topic->is_keyed();
+    for (const contract::Field& field : table.topic->fields) {
+        const std::string name = lower_ascii(field.name);
+        const bool hides_record =
+            name == "_error" || (is_keyed ? name == "_rest" : name == "_value" || name == "_key");
+        if (!hides_record) continue;
+        DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database, table));
+        if (!is_filled) return {};
+        return refuse("table " + quoted(table.name) + " cannot " + change + ": its column " +
+                          quoted(field.name) + " hides that part of its records",
+                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    }
+    const std::string condition =
+        is_keyed ? "_error IS NOT NULL" : "_error IS NOT NULL OR _key IS NOT NULL";
+    DLOG_TRY_ASSIGN(const bool has_others, has_rows(database, table, condition));
+    if (!has_others) return {};
+    return refuse("table " + quoted(table.name) + " cannot " + change + ": it has records that " +
+                      (is_keyed ? "" : "have keys or ") + "do not fit its columns",
+                  "Create a new table, and fill it with INSERT INTO ... SELECT.");
+}
+
+/// Adds the authors of the old topic's defaults to the settings of a topic that replaces it.
+/// Otherwise this user would become their author.
+Settings with_inherited_authors(const contract::Topic& old, Settings settings) {
+    if (!old.authors.empty()) settings[std::string(schema::kAuthorsSetting)] = old.authors;
+    return settings;
+}
+
+/// An unusable default is reported here, before the table is copied.
+Done check_inherited_defaults(Database& database, const Table& table) {
+    for (const contract::Field& field : table.fields)
+        DLOG_TRY(database.check_default(table.topic, field));
+    return {};
+}
+
+Done copy_table(Database& database, const contract::Topic& from, const Table& to) {
+    const std::string source = " FROM public." + quoted(from.name);
+    if (from.is_keyed()) return database.copy_rows(to.name, "SELECT *, _rest" + source);
+    std::string parts = "_value";
+    for (const std::string part : {"_timestamp", "_headers"})
+        if (from.find_field(part) == nullptr) parts += ", " + part;
+    return database.rewrite("INSERT INTO " + sql_name(to) + " (" + parts + ") SELECT " + parts +
+                            source);
+}
+
+}  // namespace
+
+Done fill_column(Database& database, Table& table, const std::string& column) {
+    DLOG_TRY_ASSIGN(const bool is_needed, has_rows(database, table));
+    if (is_needed && table.key_columns().empty())
+        return refuse_log(table, "they cannot get a default");
+    if (is_needed)
+        DLOG_TRY(update_as(database, table, table.fields, quoted(column) + " = DEFAULT"));
+    return save_table(database, table);
+}
+
+Done rename_column(Database& database, Table& table, const std::string& from,
+                   const std::string& to) {
+    DLOG_TRY(check_no_view_names(database, table.name, from));
+    if (table.topic->strategy == CompactionStrategy{CompactionStrategy::Kind::kValue, from})
+        return refuse("column " + quoted(from) + " is the table's compaction.strategy.field",
+                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    // Records may still have a member of the new name, from a column that was dropped.
+    const std::string rest = table.topic->is_keyed() ? " OR _rest IS NOT NULL" : "";
+    DLOG_TRY_ASSIGN(const bool has_values,
+                    has_rows(database, table, quoted(from) + " IS NOT NULL" + rest));
+    if (has_values && table.key_columns().empty())
+        return refuse_log(table, "their members keep their names");
+    contract::Field& field = *table.find_field(from);
+    DLOG_TRY(check_members_declared(database, table, field));
+    field.name = to;
+    if (has_values && !table.topic->is_document()) {
+        std::vector<contract::Field> both = table.fields;
+        both.push_back({.name = from, .type = field.type});
+        const std::string copy = field.is_key ? "" : quoted(to) + " = " + quoted(from) + ", ";
+        DLOG_TRY(update_as(database, table, std::move(both), copy + quoted(from) + " = NULL"));
+    }
+    DLOG_TRY(rename_in(database, table, from, to));
+    DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
+        rename_in(key.table_columns, from, to);
+        return Done();
+    }));
+    DLOG_TRY(save_table(database, table));
+    DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, table.name, from));
+    return change_owner(database, sequences, table.name, to);
+}
+
+Done change_type(Database& database, Table& table, const std::string& column,
+                 const std::string& type, const std::string& value) {
+    const std::string name = quoted(column);
+    const std::string cast = assignment_cast(value, type);
+    contract::Field& field = *table.find_field(column);
+    DLOG_TRY(check_members_declared(database, table, field));
+    std::string differs = is_written_alike(field.type, type)
+                              ? cast + "::VARCHAR IS DISTINCT FROM " + name + "::VARCHAR"
+                              : cast + " IS NOT NULL OR " + name + " IS NOT NULL";
+    if (is_padded(field.type) && !is_padded(type) && !field.is_key)
+        differs += " OR " + may_hide_padding(table, field);
+    DLOG_TRY_ASSIGN(const bool is_rewritten, has_rows(database, table, differs));
+    if (is_rewritten && table.key_columns().empty())
+        return refuse_log(table, "their values keep their types");
+    if (is_rewritten && field.is_key)
+        return refuse("the values of column " + name + " cannot change: it is part of the key",
+                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    std::vector<contract::Field> fields = table.fields;
+    fields.push_back({.name = kSpare, .type = type});
+    const auto move = [&](const std::string& to, const std::string& what, const std::string& from) {
+        return update_as(database, table, fields, to + " = " + what + ", " + from + " = NULL");
+    };
+    if (is_rewritten) DLOG_TRY(move(kSpare, cast, name));
+    std::ranges::find(fields, column, &contract::Field::name)->type = field.type = type;
+    if (is_rewritten) DLOG_TRY(move(name, kSpare, kSpare));
+    DLOG_TRY(save_table(database, table));
+    if (!is_rewritten) return {};
+    for (const Constraint& constraint : table.constraints)
+        DLOG_TRY(check_rows(database, table, constraint));
+    return change_referring_keys(database, table, [&](Table& referring, Constraint& key) {
+        return check_rows(database, referring, key);
+    });
+}
+
+Done add_primary_key(Database& database, Table& table, Constraint key, const std::string& serial) {
+    DLOG_TRY(add_constraint(database, table, std::move(key)));
+
+    DLOG_TRY(check_copy(database, table, "get a PRIMARY KEY"));
+    DLOG_TRY_ASSIGN(const bool is_copied, has_rows(database, table));
+    const std::string spare = kSpare;
+    if (is_copied)
+        DLOG_TRY(database.ask("CREATE TEMP TABLE " + spare + " AS SELECT *, _value FROM " +
+                              sql_name(table)));
+    Settings settings = keyed_settings();
+    settings.erase("partitions");
+    if (table.topic->strategy.kind == CompactionStrategy::Kind::kTimestamp)
+        settings.erase("message.timestamp.type");
+    DLOG_TRY(save_table(database, table, std::move(settings)));
+    if (!is_copied) return {};
+    std::string columns;
+    for (const contract::Field& field : table.fields) {
+        const std::string initial = field.default_value.empty() ? "NULL" : field.default_value;
+        columns += '(' + (field.name == serial ? initial : quoted(field.name)) + "), ";
+    }
+    Done copied = database.copy_rows(table.name, "SELECT " + columns + "_value FROM temp." + spare);
+    if (!copied && copied.error().sqlstate == "23505")
+        copied.error().message = "could not create unique index " + quoted(table.key_name());
+    DLOG_TRY(std::move(copied));
+    DLOG_TRY(database.ask("DROP TABLE temp." + spare));
+    return {};
+}
+
+Done drop_primary_key(Database& database, Table& table, bool cascades) {
+    const std::vector<std::string> columns = table.key_columns();
+    DLOG_TRY(drop_referring_keys(database, table, "constraint " + table.key_name(), cascades,
+                                 [&](const Table&, const Constraint& key) {
+                                     return std::ranges::is_permutation(key.table_columns, columns);
+                                 }));
+    DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database, table));
+    if (is_filled || !table.topic->secrecy.empty())
+        return refuse("the PRIMARY KEY of " + quoted(table.name) + " is the key of its records",
+                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+    DLOG_TRY(check_inherited_defaults(database, table));
+    // The topic's old records would be rows of a log.
+    database.notice("the topic " + quoted(table.name) +
+                    " is made anew, without its history and Kafka's settings");
+    const std::string partitions = std::to_string(table.topic->partition_count);
+    Settings settings =
+        with_inherited_authors(*table.topic, {{"partitions", partitions}, {"retention.ms", "-1"}});
+    DLOG_TRY(database.drop(std::exchange(table.topic, nullptr)));
+    std::erase_if(table.constraints,
+                  [](const Constraint& line) { return line.kind == ConstraintKind::kPrimaryKey; });
+    for (contract::Field& field : table.fields)
+        field.is_required = std::exchange(field.is_key, false) || field.is_required;
+    return save_table(database, table, std::move(settings));
+}
+
+/// A topic keeps its name, so a new one gets the rows.
+Done rename_table(Database& database, Table& table, const std::string& name) {
+    const contract::TopicPtr old = table.topic;
+    const bool is_plain = old->model == "table" || old->model == "log" || old->model.empty();
+    if (!is_plain || !old->secrecy.empty() || !old->view.empty() || old->fields.empty() ||
+        old->strategy.is_ranked())
+        return refuse("only a plain table can be renamed: a new topic gets its rows",
+                      "Create the new one, and fill it with INSERT INTO ... SELECT.");
+    DLOG_TRY(check_free(database, name));
+    DLOG_TRY(check_no_view_names(database, old->name));
+    DLOG_TRY(check_copy(database, table, "be renamed"));
+    DLOG_TRY(check_inherited_defaults(database, table));
+    DLOG_TRY(database.check_deferred());
+    DLOG_TRY(change_referring_keys(database, table, [&](Table&, Constraint& key) {
+        key.table = name;
+        return Done();
+    }));
+    for (const Constraint& key : std::vector(table.constraints)) {
+        if (key.kind != ConstraintKind::kForeignKey || key.table == name) continue;
+        DLOG_TRY(change_referenced(database, table, key,
+                                   [&](Table&, Constraint& line) { line.table = name; }));
+    }
+    for (Constraint& line : table.constraints)
+        if (line.table == old->name) line.table = name;
+    if (old->is_keyed() && table.find_constraint(table.key_name()) == nullptr)
+        table.constraints.push_back(
+            {table.key_name(), ConstraintKind::kPrimaryKey, table.key_columns()});
+    table.name = name;
+    table.topic = nullptr;
+    Settings settings = old->is_keyed() ? keyed_settings() : Settings{{"retention.ms", "-1"}};
+    settings["partitions"] = std::to_string(old->partition_count);
+    DLOG_TRY(save_table(database, table, with_inherited_authors(*old, std::move(settings))));
+    DLOG_TRY(copy_table(database, *old, table));
+    DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, old->name));
+    DLOG_TRY(change_owner(database, sequences, name, {}));
+    database.notice("the new topic " + quoted(name) + " has the rows of " + quoted(old->name) +
+                    ", but not its history, its access rules or Kafka's settings");
+    DLOG_TRY(drop_companion(database, old->name));
+    return database.drop(old);
+}
+
+}  // namespace dlog::ddl

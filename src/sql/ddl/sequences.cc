@@ -1,0 +1,289 @@
+#include "ddl/sequences.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/assert.h"
+#include "base/quotes.h"
+#include "base/result.h"
+#include "ddl/column_types.h"
+#include "ddl/syntax.h"
+#include "schema/names.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+using schema::Sequence;
+using schema::SequenceOptions;
+
+namespace {
+
+Result<Sequence> checked(std::expected<Sequence, std::string> sequence) {
+    if (!sequence) return fail("22023", std::move(sequence).error());
+    return *std::move(sequence);
+}
+
+Result<SequenceOptions> read_options(SqlReader& reader) {
+    SequenceOptions options;
+    if (!schema::read_sequence_options(reader, options)) return syntax_error(reader);
+    DLOG_TRY(expect_end(reader));
+    return options;
+}
+
+/// Returns null if there is none and it `is_optional`.
+Result<contract::TopicPtr> find_sequence(Database& database, const std::string& name,
+                                       bool is_optional) {
+    DLOG_TRY_ASSIGN(contract::TopicPtr topic, database.find(name));
+    if (topic != nullptr && topic->sequence.empty())
+        return fail("42809", quoted(name) + " is not a sequence");
+    if (topic != nullptr) return topic;
+    if (!is_optional) return Failure(database.missing(name));
+    database.notice("sequence " + quoted(name) + " does not exist, skipping");
+    return topic;
+}
+
+/// The columns are those that PostgreSQL's sequences show, and a key.
+Done add_topic(Database& database, const std::string& name, const Sequence& sequence,
+               SequenceValue value) {
+    Table table{.name = name,
+                .fields = {{.name = "last_value", .type = "BIGINT"},
+                           {.name = "log_cnt", .type = "BIGINT"},
+                           {.name = "is_called", .type = "BOOLEAN"},
+                           {.name = "id", .type = "INTEGER", .is_key = true}}};
+    Settings settings = keyed_settings();
+    settings[std::string(schema::kSequenceSetting)] = schema::sequence_text(sequence);
+    DLOG_TRY(save_table(database, table, std::move(settings)));
+    return database.set_value(table.topic, value);
+}
+
+/// Spells the owner as its table does.
+Done resolve_owner(Database& database, Sequence& sequence) {
+    if (sequence.owner_table.empty()) return {};
+    DLOG_TRY_ASSIGN(Table owner, load_table(database, sequence.owner_table));
+    DLOG_TRY_ASSIGN(const contract::Field* const column, owner.field(sequence.owner_column));
+    sequence.owner_table = owner.name;
+    sequence.owner_column = column->name;
+    return {};
+}
+
+/// Calls `change` for each column whose default is the sequence's next value, and saves its table.
+Done change_users(Database& database, const std::string& sequence,
+                  const std::function<Done(Table&, contract::Field&)>& change) {
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    for (const contract::TopicPtr& topic : topics) {
+        const auto uses = [&](const contract::Field& field) {
+            if (sequence_in(field.default_value) != sequence) return false;
+            // A default whose author may not use the sequence is no dependency.
+            const Done checked_use = database.check_default(topic, field);
+            return checked_use || checked_use.error().sqlstate != "42501";
+        };
+        if (std::ranges::none_of(topic->fields, uses)) continue;
+        DLOG_TRY_ASSIGN(Table table, load_table(database, topic->name));
+        for (contract::Field& field : table.fields)
+            if (uses(field)) DLOG_TRY(change(table, field));
+        DLOG_TRY(save_table(database, table));
+    }
+    return {};
+}
+
+Done drop_sequence(Database& database, const contract::TopicPtr& topic, bool cascades) {
+    DLOG_TRY(change_users(database, topic->name, [&](Table& table, contract::Field& field) -> Done {
+        const bool is_identity = std::ranges::any_of(table.constraints, [&](const auto& line) {
+            return line.kind == schema::ConstraintKind::kIdentity && line.name == topic->name;
+        });
+        if (is_identity || !cascades)
+            return fail("2BP01",
+                        "cannot drop sequence " + topic->name + " because column " + field.name +
+                            " of table " + table.name + " requires it",
+                        is_identity ? "Use ALTER COLUMN ... DROP IDENTITY."
+                                    : "Use DROP ... CASCADE to drop the column's default too.");
+        field.default_value.clear();
+        return {};
+    }));
+    return database.drop(topic);
+}
+
+/// A topic's name has fewer letters than a column's.
+std::string as_topic_name(std::string name) {
+    const auto is_foreign = [](char c) {
+        const char letter = lower_ascii(c);
+        return (letter < 'a' || letter > 'z') && (c < '0' || c > '9');
+    };
+    std::ranges::replace_if(name, is_foreign, '_');
+    return name;
+}
+
+}  // namespace
+
+Result<SequenceRange> next_range(const std::string& name, const Sequence& sequence,
+                                 SequenceValue value, std::int64_t wanted) {
+    DLOG_ASSERT(wanted > 0 && sequence.increment != 0, wanted, sequence.increment);
+    const bool is_rising = sequence.increment > 0;
+    const std::int64_t begin = is_rising ? sequence.least : sequence.most;
+    const std::int64_t end = is_rising ? sequence.most : sequence.least;
+    // No sum of two of the numbers overflows in it.
+    __extension__ using Wide = __int128;
+    Wide next = Wide(value.last) + (value.is_called ? sequence.increment : 0);
+    const bool is_beyond = is_rising ? next > end : next < end;
+    if (is_beyond && !sequence.is_cycling)
+        return fail("2200H", std::string("nextval: reached ") +
+                                 (is_rising ? "maximum" : "minimum") + " value of sequence " +
+                                 quoted(name) + " (" + std::to_string(end) + ')');
+    if (next < sequence.least || next > sequence.most) next = begin;
+    const Wide count = std::min<Wide>(wanted, (end - next) / sequence.increment + 1);
+    return SequenceRange{.next = static_cast<std::int64_t>(next),
+                         .last = static_cast<std::int64_t>(next + (count - 1) * sequence.increment),
+                         .count = static_cast<std::int64_t>(count)};
+}
+
+Done create_sequence(Database& database, SqlReader& reader, bool is_temporary) {
+    const bool is_optional = reader.take({"if", "not", "exists"});
+    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+    DLOG_TRY_ASSIGN(const SequenceOptions options, read_options(reader));
+    DLOG_TRY_ASSIGN(Sequence sequence, checked(schema::make_sequence(options)));
+    Done is_free = is_temporary ? Done() : check_free(database, name);
+    if (is_temporary && database.temporary_sequence(name) != nullptr)
+        is_free = fail("42P07", "relation " + quoted(name) + " already exists");
+    if (!is_free && is_optional && is_free.error().sqlstate == "42P07") {
+        database.notice(is_free.error().message + ", skipping");
+        return {};
+    }
+    DLOG_TRY(std::move(is_free));
+    if (is_temporary) return database.set_temporary_sequence(name, std::move(sequence));
+    DLOG_TRY(resolve_owner(database, sequence));
+    return add_topic(database, name, sequence, {.last = sequence.start});
+}
+
+Done alter_sequence(Database& database, SqlReader& reader) {
+    const bool is_optional = reader.take({"if", "exists"});
+    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+    if (database.temporary_sequence(name) != nullptr)
+        return refuse("a temporary sequence cannot be changed", "Use setval, or create it anew.");
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sequence(database, name, is_optional));
+    if (topic == nullptr) return {};
+    if (reader.take({"owner", "to"})) {
+        database.notice("topics have no owners: access rules say who may use them");
+        return {};
+    }
+    if (reader.take({"rename", "to"})) {
+        DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
+        DLOG_TRY(expect_end(reader));
+        return rename_sequence(database, topic, to);
+    }
+    DLOG_TRY_ASSIGN(const SequenceOptions options, read_options(reader));
+    return change_sequence(database, topic, options);
+}
+
+Done drop_sequences(Database& database, SqlReader& reader) {
+    const bool is_optional = reader.take({"if", "exists"});
+    DLOG_TRY_ASSIGN(const auto names, read_relations(reader));
+    const bool cascades = take_cascade(reader);
+    DLOG_TRY(expect_end(reader));
+    for (const std::string& name : names) {
+        if (database.temporary_sequence(name) != nullptr) {
+            DLOG_TRY(database.set_temporary_sequence(name, std::nullopt));
+            continue;
+        }
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sequence(database, name, is_optional));
+        if (topic != nullptr) DLOG_TRY(drop_sequence(database, topic, cascades));
+    }
+    return {};
+}
+
+Result<std::string> add_column_sequence(Database& database, const Table& table,
+                                        contract::Field& column, SequenceOptions options,
+                                        bool is_temporary) {
+    options.type = sequence_type(column.type);
+    if (options.type->empty())
+        return fail("22023", "identity column type must be smallint, integer, or bigint");
+    options.owner_table = table.name;
+    options.owner_column = column.name;
+    DLOG_TRY_ASSIGN(const Sequence sequence, checked(schema::make_sequence(options)));
+    std::string name = options.name;
+    if (name.empty()) {
+        DLOG_TRY_ASSIGN(const auto taken, relation_names(database, &table));
+        const std::string stem = is_temporary ? as_topic_name(table.name) : table.name;
+        name = choose_name(stem, {as_topic_name(column.name)}, "seq",
+                           [&](const auto& one) { return taken.contains(lower_ascii(one)); });
+    }
+    column.default_value = next_value_of(name);
+    column.is_required = !column.is_key;
+    if (is_temporary) {
+        DLOG_TRY(database.set_temporary_sequence(name, sequence));
+        return name;
+    }
+    DLOG_TRY(check_free(database, name, &table));
+    DLOG_TRY(add_topic(database, name, sequence, {.last = sequence.start}));
+    return name;
+}
+
+Done change_sequence(Database& database, const contract::TopicPtr& topic,
+                     const SequenceOptions& options) {
+    DLOG_TRY_ASSIGN(const Sequence before, checked(schema::parse_sequence(topic->sequence)));
+    DLOG_TRY_ASSIGN(Sequence sequence, checked(schema::make_sequence(options, before)));
+    if (options.owner_table) DLOG_TRY(resolve_owner(database, sequence));
+    Table table = table_of(topic);
+    if (sequence != before)
+        DLOG_TRY(save_table(database, table,
+                            {{std::string(schema::kSequenceSetting), sequence_text(sequence)}}));
+    if (!options.restart) return {};
+    const std::int64_t value = options.restart->value_or(sequence.start);
+    if (value < sequence.least || value > sequence.most)
+        return fail("22023", "RESTART value (" + std::to_string(value) +
+                                 ") is outside of the sequence's bounds");
+    return database.set_value(table.topic, {.last = value});
+}
+
+Done rename_sequence(Database& database, const contract::TopicPtr& topic, const std::string& name) {
+    DLOG_TRY(check_free(database, name));
+    DLOG_TRY_ASSIGN(const Sequence sequence, checked(schema::parse_sequence(topic->sequence)));
+    DLOG_TRY_ASSIGN(const SequenceValue value, database.value_of(topic));
+    DLOG_TRY(add_topic(database, name, sequence, value));
+    DLOG_TRY(change_users(database, topic->name, [&](Table& table, contract::Field& field) {
+        field.default_value = next_value_of(name);
+        for (schema::Constraint& line : table.constraints)
+            if (line.kind == schema::ConstraintKind::kIdentity && line.name == topic->name)
+                line.name = name;
+        return Done();
+    }));
+    return database.drop(topic);
+}
+
+Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database, const std::string& table,
+                                                      std::string_view column) {
+    DLOG_TRY_ASSIGN(auto topics, database.topics());
+    DLOG_TRY_ASSIGN(const contract::TopicPtr owner, database.find(table));
+    // Anybody can name any table in the setting of a sequence, which must not block that table.
+    const auto is_foreign = [&](const std::string& name) {
+        const auto uses = [&](const contract::Field& field) {
+            return sequence_in(field.default_value) == name;
+        };
+        return owner && std::ranges::none_of(owner->fields, uses) && !database.may_alter(name);
+    };
+    std::erase_if(topics, [&](const contract::TopicPtr& topic) {
+        if (topic->sequence.empty()) return true;
+        const auto sequence = schema::parse_sequence(topic->sequence);
+        return !sequence || sequence->owner_table != table ||
+               (!column.empty() && sequence->owner_column != column) || is_foreign(topic->name);
+    });
+    return topics;
+}
+
+std::optional<std::string> sequence_in(std::string_view default_value) {
+    SqlReader reader(default_value);
+    if (reader.take({"pg_catalog"})) reader.take_sign('.');
+    if (!reader.take({"nextval"}) || !reader.take_sign('(')) return std::nullopt;
+    const auto text = schema::take_string(reader);
+    while (reader.take_sign(':') || reader.take({"regclass"}) || reader.take({"text"})) {
+    }
+    if (!text || !reader.take_sign(')') || !reader.is_at_end()) return std::nullopt;
+    SqlReader name(*text);
+    return schema::take_relation(name);
+}
+
+std::string next_value_of(const std::string& sequence) {
+    return "nextval(" + in_quotes(schema::quoted_name(sequence), '\'') + ')';
+}
+
+}  // namespace dlog::ddl

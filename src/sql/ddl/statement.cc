@@ -1,0 +1,255 @@
+#include "ddl/statement.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/assert.h"
+#include "base/result.h"
+#include "ddl/indexes.h"
+#include "ddl/sequences.h"
+#include "ddl/tables.h"
+#include "ddl/views.h"
+#include "ddl/syntax.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+namespace {
+
+/// A statement whose first words are read.
+struct Call {
+    Database& database;
+    SqlReader& reader;
+    const std::string& text;
+};
+
+/// Reads `public.users.name`, and returns the table and the column.
+Result<std::pair<std::string, std::string>> read_column_name(SqlReader& reader) {
+    auto table = schema::take_relation(reader);
+    if (!table || !reader.take_sign('.')) return syntax_error(reader);
+    DLOG_TRY_ASSIGN(std::string column, read_name(reader));
+    return std::pair(*std::move(table), std::move(column));
+}
+
+/// Reads what stands between COMMENT ON and IS. Returns the table that keeps the comment.
+Result<Table> read_commented(Database& database, SqlReader& reader, schema::Comment& comment) {
+    comment.kind = reader.peek().value();
+    if (reader.take({"column"})) {
+        DLOG_TRY_ASSIGN(const auto names, read_column_name(reader));
+        DLOG_TRY_ASSIGN(Table table, load_table(database, names.first));
+        DLOG_TRY_ASSIGN(const contract::Field* const field, table.field(names.second));
+        comment.name = field->name;
+        return table;
+    }
+    if (reader.take({"index"})) {
+        DLOG_TRY_ASSIGN(comment.name, read_relation(reader));
+        return table_of_index(database, comment.name);
+    }
+    if (reader.take({"constraint"})) {
+        DLOG_TRY_ASSIGN(comment.name, read_name(reader));
+        if (!reader.take({"on"})) return syntax_error(reader);
+    } else if (reader.take({"table"}) || reader.take({"view"}) ||
+               reader.take({"materialized", "view"}) || reader.take({"sequence"})) {
+        comment.kind = "table";
+    } else {
+        return refuse("only tables, sequences, columns, indexes and constraints keep a comment");
+    }
+    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+    DLOG_TRY_ASSIGN(Table table, load_table(database, name));
+    if (comment.name.empty() || comment.name == table.key_name() ||
+        table.find_constraint(comment.name) != nullptr)
+        return table;
+    return fail("42704", "constraint " + quoted(comment.name) + " for table " + quoted(name) +
+                             " does not exist");
+}
+
+Done comment_on(const Call& call) {
+    SqlReader& reader = call.reader;
+    // pg_dump writes these by itself.
+    if (reader.take({"schema"}) || reader.take({"extension"})) {
+        call.database.notice("the comment is not kept: only tables and their parts have some");
+        return {};
+    }
+    schema::Comment comment;
+    DLOG_TRY_ASSIGN(Table table, read_commented(call.database, reader, comment));
+    if (!reader.take({"is"})) return syntax_error(reader);
+    const auto text = reader.take({"null"}) ? "" : schema::take_string(reader);
+    if (!text) return syntax_error(reader);
+    DLOG_TRY(expect_end(reader));
+    table.set_comment(comment.kind, comment.name, *text);
+    return save_table(call.database, table);
+}
+
+/// ANALYZE and VACUUM only look whether the tables exist: the node keeps them in order by itself.
+Done maintain(const Call& call) {
+    SqlReader& reader = call.reader;
+    (void)schema::take_bracketed(reader);
+    for (const std::string_view word : {"full", "freeze", "verbose", "analyze"})
+        reader.take({word});
+    while (!reader.is_at_end() && !reader.peek().is_sign(';')) {
+        DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+        if (!call.database.is_temporary(name)) DLOG_TRY(load_table(call.database, name));
+        (void)schema::take_identifiers(reader);
+        if (!reader.take_sign(',')) break;
+    }
+    return expect_end(reader);
+}
+
+/// Frameworks ask for uuid-ossp or pgcrypto before they give a key a random default.
+Done create_extension(const Call& call) {
+    call.reader.take({"if", "not", "exists"});
+    DLOG_TRY_ASSIGN(const std::string name, read_name(call.reader));
+    // Each schema that Rails has dumped from PostgreSQL asks for it.
+    if (name == "plpgsql") {
+        call.database.notice("extension \"plpgsql\" is left out: there are no procedures");
+        return {};
+    }
+    if (name != "uuid-ossp" && name != "pgcrypto")
+        return refuse("extension " + quoted(name) + " is not available",
+                      "DLog has no extensions of PostgreSQL's.");
+    call.database.notice("of extension " + quoted(name) + " there is only " +
+                         (name == "pgcrypto" ? "gen_random_uuid()" : "uuid_generate_v4()") +
+                         ", which needs no CREATE EXTENSION");
+    return {};
+}
+
+Done set_constraints(const Call& call) {
+    SqlReader& reader = call.reader;
+    std::vector<std::string> names;
+    if (!reader.take({"all"})) {
+        DLOG_TRY_ASSIGN(names, read_relations(reader));
+    }
+    const bool is_deferred = reader.take({"deferred"});
+    if (!is_deferred && !reader.take({"immediate"})) return syntax_error(reader);
+    DLOG_TRY(expect_end(reader));
+    return call.database.defer(std::move(names), is_deferred);
+}
+
+struct Form {
+    Kind kind;
+    Done (*run)(const Call& call);
+};
+
+template <Done (*Run)(Database&, SqlReader&)>
+Done with_reader(const Call& call) {
+    return Run(call.database, call.reader);
+}
+
+/// Whether columns follow the table's name, and no query.
+bool defines_columns(SqlReader reader) {
+    reader.take({"if", "not", "exists"});
+    do {
+        reader.skip();
+    } while (reader.take_sign('.'));
+    if (!reader.peek().is_sign('(')) return false;
+    while (!reader.is_at_end() && !reader.peek().is("as"))
+        if (!schema::take_bracketed(reader)) {
+            // An open bracket would be read to the end again and again.
+            if (reader.peek().is_sign('(')) return true;
+            reader.skip();
+        }
+    return reader.is_at_end();
+}
+
+template <bool kReplaces>
+Done create_stored_view(const Call& call) {
+    return create_view(call.database, call.reader, kReplaces);
+}
+
+template <ViewKind kKind>
+Done drop_views_of_kind(const Call& call) {
+    return drop_views(call.database, call.reader, kKind);
+}
+
+std::optional<Form> read_create(SqlReader& reader) {
+    if (reader.take({"view"})) return Form{{"CREATE VIEW"}, create_stored_view<false>};
+    if (reader.take({"or", "replace", "view"}))
+        return Form{{"CREATE VIEW"}, create_stored_view<true>};
+    if (!reader.take({"local"})) reader.take({"global"});
+    const bool is_temporary = reader.take({"temp"}) || reader.take({"temporary"});
+    // Every table is a log.
+    reader.take({"unlogged"});
+    if (reader.take({"table"})) {
+        if (!defines_columns(reader)) return std::nullopt;
+        SqlReader ahead = reader;
+        const bool is_own =
+            (ahead.take({"pg_temp"}) || ahead.take({"temp"})) && ahead.take_sign('.');
+        return Form{{"CREATE TABLE"},
+                    is_temporary || is_own ? with_reader<create_temporary_table>
+                                           : with_reader<create_table>};
+    }
+    if (is_temporary && reader.take({"sequence"}))
+        return Form{{"CREATE SEQUENCE"}, [](const Call& call) {
+                        return create_sequence(call.database, call.reader, true);
+                    }};
+    if (reader.take({"sequence"}))
+        return Form{{"CREATE SEQUENCE"}, [](const Call& call) {
+                        return create_sequence(call.database, call.reader, false);
+                    }};
+    if (reader.take({"index"}))
+        return Form{{"CREATE INDEX"}, [](const Call& call) {
+                        return create_index(call.database, call.reader, false, call.text);
+                    }};
+    if (reader.take({"unique", "index"}))
+        return Form{{"CREATE INDEX"}, [](const Call& call) {
+                        return create_index(call.database, call.reader, true, call.text);
+                    }};
+    if (reader.take({"extension"})) return Form{{"CREATE EXTENSION"}, create_extension};
+    return std::nullopt;
+}
+
+std::optional<Form> read_form(SqlReader& reader) {
+    // Nearly all statements end here.
+    const SqlToken first = reader.peek();
+    if (first.is("select") || first.is("insert") || first.is("update")) return std::nullopt;
+    if (reader.take({"create"})) return read_create(reader);
+    if (reader.take({"alter", "table"}))
+        return Form{{"ALTER TABLE"}, [](const Call& call) {
+                        return alter_table(call.database, call.reader, call.text);
+                    }};
+    if (reader.take({"alter", "sequence"}))
+        return Form{{"ALTER SEQUENCE"}, with_reader<alter_sequence>};
+    if (reader.take({"alter", "index"})) return Form{{"ALTER INDEX"}, with_reader<alter_index>};
+    if (reader.take({"drop", "table"})) return Form{{"DROP TABLE"}, with_reader<drop_tables>};
+    if (reader.take({"drop", "sequence"}))
+        return Form{{"DROP SEQUENCE"}, with_reader<drop_sequences>};
+    if (reader.take({"alter", "view"}) || reader.take({"alter", "materialized", "view"}))
+        return Form{{"ALTER VIEW"}, [](const Call& call) {
+                        return alter_view(call.database, call.reader, call.text);
+                    }};
+    if (reader.take({"drop", "view"}))
+        return Form{{"DROP VIEW"}, drop_views_of_kind<ViewKind::kStored>};
+    if (reader.take({"drop", "materialized", "view"}))
+        return Form{{"DROP MATERIALIZED VIEW"}, drop_views_of_kind<ViewKind::kMaterialized>};
+    if (reader.take({"drop", "continuous", "query"}))
+        return Form{{"DROP CONTINUOUS QUERY"}, drop_views_of_kind<ViewKind::kContinuous>};
+    if (reader.take({"drop", "index"})) return Form{{"DROP INDEX"}, with_reader<drop_indexes>};
+    if (reader.take({"truncate"})) return Form{{"TRUNCATE TABLE"}, with_reader<truncate_tables>};
+    if (reader.take({"comment", "on"})) return Form{{"COMMENT"}, comment_on};
+    if (reader.take({"analyze"})) return Form{{"ANALYZE", false}, maintain};
+    if (reader.take({"vacuum"})) return Form{{"VACUUM", false}, maintain};
+    if (reader.take({"reindex"}))
+        return Form{{"REINDEX", false}, [](const Call&) { return Done(); }};
+    if (reader.take({"set", "constraints"}))
+        return Form{{"SET CONSTRAINTS", false}, set_constraints};
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Kind> kind_of(std::string_view text) {
+    SqlReader reader(text);
+    const auto form = read_form(reader);
+    return form ? std::optional(form->kind) : std::nullopt;
+}
+
+Done run(Database& database, const std::string& text) {
+    SqlReader reader(text);
+    const auto form = read_form(reader);
+    DLOG_ASSERT(form.has_value(), text.size());
+    return form->run({.database = database, .reader = reader, .text = text});
+}
+
+}  // namespace dlog::ddl

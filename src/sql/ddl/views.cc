@@ -1,0 +1,227 @@
+#include "ddl/views.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "ddl/table.h"
+#include "ddl/syntax.h"
+#include "schema/live.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+namespace {
+
+constexpr std::array<std::string_view, 3> kKindNames = {"view", "materialized view",
+                                                        "continuous query"};
+constexpr std::array<std::string_view, 3> kDrops = {"DROP VIEW", "DROP MATERIALIZED VIEW",
+                                                    "DROP CONTINUOUS QUERY"};
+
+std::string name_of(ViewKind kind) {
+    return std::string(kKindNames.at(std::to_underlying(kind)));
+}
+
+std::optional<ViewKind> view_kind_of(const contract::Topic& topic) {
+    if (topic.is_live())
+        return topic.is_materialized() ? ViewKind::kMaterialized : ViewKind::kContinuous;
+    return topic.view.empty() ? std::nullopt : std::optional(ViewKind::kStored);
+}
+
+Failure is_no(const contract::Topic& topic, ViewKind wanted) {
+    const auto kind = view_kind_of(topic);
+    return fail(
+        "42809", quoted(topic.name) + " is not a " + name_of(wanted),
+        std::string(kind ? kDrops.at(std::to_underlying(*kind)) : "DROP TABLE") + " removes it.");
+}
+
+bool reads(Database& database, const contract::Topic& view, const std::string& table,
+           const std::string& column) {
+    return view.name != table && database.view_refers_to(view, table, column);
+}
+
+/// Other sessions would read a table of their own by that name, or none.
+Done check_no_temporary(Database& database, std::string_view query) {
+    for (SqlReader reader(query); !reader.is_at_end();) {
+        if (!reader.take({"from"}) && !reader.take({"join"})) {
+            reader.skip();
+            continue;
+        }
+        SqlReader ahead = reader;
+        const auto name = schema::take_identifier(ahead);
+        if (name && database.is_temporary(*name))
+            return refuse("a stored view cannot read the temporary table " + quoted(*name),
+                          "CREATE TEMP VIEW makes a view for this session.");
+    }
+    return {};
+}
+
+Done check_query(Database& database, const SqlReader& reader, const std::string& query) {
+    const SqlToken& first = reader.peek();
+    const bool is_query = first.is("select") || first.is("with") || first.is("values") ||
+                          first.is("from") || first.is("table") || first.is_sign('(');
+    if (!is_query) return syntax_error(reader);
+    // This checks only the syntax. A topic whose setting is no SELECT would show its own records.
+    DLOG_TRY(database.ask("WITH unused AS (" + query + ") SELECT 1"));
+    return check_no_temporary(database, query);
+}
+
+/// Reads `[(a, b)]`. Returns an empty text if there is no such list.
+Result<std::string> read_view_columns(SqlReader& reader) {
+    if (!reader.peek().is_sign('(')) return std::string();
+    const auto names = schema::take_identifiers(reader);
+    if (!names) return syntax_error(reader);
+    return schema::identifiers_text(*names);
+}
+
+std::string with_view_columns(std::string_view query, const std::string& columns) {
+    if (columns.empty()) return std::string(query);
+    return "SELECT * FROM (" + std::string(query) + ") AS named (" + columns + ')';
+}
+
+Done refuse_if_read(Database& database, const std::string& table, const std::string& column,
+                    const std::string& verb, const char* hint) {
+    DLOG_TRY_ASSIGN(const auto topics, database.topics());
+    for (const contract::TopicPtr& topic : topics) {
+        if (!reads(database, *topic, table, column)) continue;
+        const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
+        return fail("2BP01",
+                    "cannot " + verb + ' ' + part + "table " + quoted(table) + " because the " +
+                        name_of(*view_kind_of(*topic)) + ' ' + quoted(topic->name) + " reads it",
+                    hint);
+    }
+    return {};
+}
+
+}  // namespace
+
+std::string_view rest_of(SqlReader reader) {
+    const char* const begin = reader.peek().text.data();
+    const char* end = begin;
+    for (; !reader.is_at_end(); reader.skip())
+        if (const std::string_view token = reader.peek().text; !reader.peek().is_sign(';'))
+            end = token.data() + token.size();
+    return {begin, end};
+}
+
+Done create_view(Database& database, SqlReader& reader, bool replaces) {
+    const bool is_optional = reader.take({"if", "not", "exists"});
+    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+    DLOG_TRY_ASSIGN(const std::string columns, read_view_columns(reader));
+    if (reader.peek().is("with"))
+        return refuse("a view has no options", "It reads with the rights of whoever queries it.");
+    if (!reader.take({"as"})) return syntax_error(reader);
+    const std::string query = with_view_columns(rest_of(reader), columns);
+    DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(name));
+    if (existing != nullptr && is_optional) {
+        database.notice("relation " + quoted(name) + " already exists, skipping");
+        return {};
+    }
+    if (existing != nullptr && replaces && view_kind_of(*existing) != ViewKind::kStored)
+        return is_no(*existing, ViewKind::kStored);
+    if (existing == nullptr || !replaces) DLOG_TRY(check_free(database, name));
+    DLOG_TRY(check_query(database, reader, query));
+    const Settings settings = {{"view", query}};
+    if (existing != nullptr) {
+        DLOG_TRY(database.alter(existing, {.settings = settings}));
+    } else {
+        contract::NewTopic view{.name = name, .fields = {}, .settings = settings};
+        view.settings.emplace("partitions", "1");
+        DLOG_TRY(database.create(std::move(view)));
+    }
+    // The query may lead back to the view, or call a function that no view may call.
+    DLOG_TRY(database.ask("DESCRIBE SELECT * FROM public." + quoted(name)));
+    return {};
+}
+
+Done drop_view(Database& database, const contract::TopicPtr& view) {
+    DLOG_TRY(database.drop(view));
+    if (!view->is_materialized()) return {};
+    DLOG_TRY_ASSIGN(const contract::TopicPtr late, database.find(schema::late_topic_of(view->name)));
+    const bool is_its_own = late != nullptr && late->find_field("source_offset") != nullptr;
+    return is_its_own ? database.drop(late) : Done();
+}
+
+Done drop_views(Database& database, SqlReader& reader, ViewKind kind) {
+    const bool is_optional = reader.take({"if", "exists"});
+    DLOG_TRY_ASSIGN(const auto names, read_relations(reader));
+    const bool cascades = take_cascade(reader);
+    DLOG_TRY(expect_end(reader));
+    std::vector<std::string> dropped;
+    for (const std::string& name : names) {
+        if (kind == ViewKind::kStored && database.is_temporary(name)) {
+            DLOG_TRY(database.ask("DROP VIEW temp." + quoted(name)));
+            continue;
+        }
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
+        if (topic == nullptr && !is_optional) return Failure(database.missing(name));
+        if (topic == nullptr) {
+            database.notice(name_of(kind) + ' ' + quoted(name) + " does not exist, skipping");
+            continue;
+        }
+        if (view_kind_of(*topic) != kind) return is_no(*topic, kind);
+        DLOG_TRY(drop_view(database, topic));
+        dropped.push_back(topic->name);
+    }
+    // Views of the list may read each other.
+    for (const std::string& name : dropped)
+        DLOG_TRY(cascades ? drop_views_of(database, name) : check_no_view(database, name));
+    return {};
+}
+
+Done drop_views_of(Database& database, const std::string& table) {
+    std::vector<std::string> gone = {table};
+    while (!gone.empty()) {
+        const std::string name = std::move(gone.back());
+        gone.pop_back();
+        DLOG_TRY_ASSIGN(const auto topics, database.topics());
+        for (const contract::TopicPtr& view : topics) {
+            if (!reads(database, *view, name, {})) continue;
+            const bool is_only_a_view = view->is_live() || view->fields.empty();
+            if (!is_only_a_view || !drop_view(database, view)) continue;
+            database.notice("drop cascades to " + name_of(*view_kind_of(*view)) + ' ' + view->name);
+            gone.push_back(view->name);
+        }
+    }
+    return {};
+}
+
+Done check_no_view(Database& database, const std::string& table, const std::string& column) {
+    return refuse_if_read(database, table, column, "drop",
+                          column.empty() ? "With CASCADE at its end the statement drops both."
+                                         : "With CASCADE at its end the statement drops it all the "
+                                           "same. The view cannot be read then.");
+}
+
+Done check_no_view_names(Database& database, const std::string& table, const std::string& column) {
+    return refuse_if_read(database, table, column, "rename",
+                          "Drop the view, and create it with the new name afterwards.");
+}
+
+Done check_is_table(const contract::Topic& topic) {
+    DLOG_TRY(check_not_live(topic));
+    if (topic.view.empty() || !topic.fields.empty()) return {};
+    return fail("42809", quoted(topic.name) + " is not a table", "DROP VIEW removes it.");
+}
+
+Done alter_view(Database& database, SqlReader& reader, const std::string& text) {
+    reader.take({"if", "exists"});
+    DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
+    if (!database.is_temporary(name))
+        return refuse("a view cannot be altered", "Drop it, and create it anew.");
+    DLOG_TRY(database.ask(text));
+    return {};
+}
+
+Done check_not_live(const contract::Topic& topic) {
+    if (!topic.is_live()) return {};
+    const ViewKind kind = *view_kind_of(topic);
+    return fail("42809", "cannot change " + name_of(kind) + ' ' + quoted(topic.name),
+                "The node keeps it up to date. " +
+                    std::string(kDrops.at(std::to_underlying(kind))) + " removes it.");
+}
+
+}  // namespace dlog::ddl

@@ -1,0 +1,85 @@
+#include "ddl/violations.h"
+
+#include "ddl/syntax.h"
+#include "schema/names.h"
+#include "schema/sql_parts.h"
+
+namespace dlog::ddl {
+
+namespace {
+
+/// Whether the rest of an index's key only says how it is ordered.
+bool is_order(const SqlReader& reader) {
+    const SqlToken& token = reader.peek();
+    return token.is("asc") || token.is("desc") || token.is("nulls") || token.is("collate") ||
+           (token.kind == SqlToken::Kind::kWord && token.value().ends_with("_ops"));
+}
+
+std::string key_text(const std::string& keys, const std::string& values) {
+    return "Key (" + keys + ")=(" + values + ")";
+}
+
+}  // namespace
+
+std::string_view key_expression(std::string_view key) {
+    SqlReader reader(key);
+    return schema::take_until(reader, is_order);
+}
+
+std::vector<std::string> unique_keys(const schema::Constraint& unique) {
+    std::vector<std::string> keys;
+    for (std::size_t i = 0; i < unique.columns.size(); ++i) {
+        if (!unique.columns[i].empty()) {
+            keys.push_back(quoted(unique.columns[i]));
+            continue;
+        }
+        keys.push_back('(' + std::string(key_expression(unique.keys.at(i))) + ')');
+    }
+    return keys;
+}
+
+contract::Error duplicate_key(const schema::Constraint& unique, const std::string& values) {
+    std::string keys;
+    for (std::size_t i = 0; i < unique.columns.size(); ++i) {
+        keys += i == 0 ? "" : ", ";
+        keys += unique.columns[i].empty() ? unique.keys[i] : schema::quoted_name(unique.columns[i]);
+    }
+    return {.sqlstate = "23505",
+            .message = "duplicate key value violates unique constraint " + quoted(unique.name),
+            .detail = key_text(keys, values) + " already exists."};
+}
+
+contract::Error missing_key(const std::string& table, const schema::Constraint& key,
+                          const std::string& values) {
+    return {.sqlstate = "23503",
+            .message = "insert or update on table " + quoted(table) +
+                       " violates foreign key constraint " + quoted(key.name),
+            .detail = key_text(schema::identifiers_text(key.columns), values) +
+                      " is not present in table " + quoted(key.table) + '.'};
+}
+
+contract::Error referenced_key(const std::string& table, const schema::Constraint& key,
+                             const std::string& values) {
+    return {.sqlstate = "23503",
+            .message = "update or delete on table " + quoted(key.table) +
+                       " violates foreign key constraint " + quoted(key.name) + " on table " +
+                       quoted(table),
+            .detail = key_text(schema::identifiers_text(key.table_columns), values) +
+                      " is still referenced from table " + quoted(table) + '.'};
+}
+
+contract::Error failed_check(const std::string& table, const schema::Constraint& check,
+                           const std::string& values) {
+    return {.sqlstate = "23514",
+            .message = "new row for relation " + quoted(table) + " violates check constraint " +
+                       quoted(check.name),
+            .detail = "Failing row contains (" + values + ")."};
+}
+
+contract::Error hidden_reference() {
+    return {.sqlstate = "42501",
+            .message = "permission denied for a table whose foreign key refers to this one",
+            .hint = "Run the statement as a user with privileges on both tables."};
+}
+
+}  // namespace dlog::ddl

@@ -1,0 +1,228 @@
+#include "grants/roles.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include "base/result.h"
+
+namespace dlog::grants {
+
+using access::Operation;
+using access::ResourceType;
+using contract::Error;
+using contract::Result;
+
+namespace {
+
+constexpr std::size_t kGrantsMost = 200'000;
+
+Error no_such_role(const std::string& name) {
+    return {
+        .sqlstate = "42704",
+        .message = "role \"" + name + "\" does not exist",
+        .hint =
+            "Name a user of a directory, a token or a certificate with its type: \"User:ann\"."};
+}
+
+access::Caller caller_of(std::string_view principal) {
+    return {.principal = access::parse_principal(principal).value_or(access::Principal())};
+}
+
+/// Users and roles go by their bare names.
+std::string shown_name(std::string_view principal) {
+    if (principal == access::kEveryUser) return "PUBLIC";
+    const access::Principal parts = caller_of(principal).principal;
+    const bool is_bare = parts.type == access::kUserType || parts.type == access::kRoleType;
+    return is_bare ? parts.name : std::string(principal);
+}
+
+bool is_known_user(const Access& access, const std::string& name) {
+    const access::Caller user{.principal = {.name = name}};
+    if (name == access::kWildcard) return false;
+    return access.users.contains(name) || user.principal == access.caller.principal ||
+           std::ranges::count(access.policy.super_users, user.principal) > 0 ||
+           !access.rules.roles_of(user).empty() ||
+           !access.rules
+                .matching(
+                    {.principal = user.principal.text(), .permission = access::Permission::kAllow})
+                .empty();
+}
+
+/// The caller, and its roles.
+std::set<std::string> own_principals(const Access& access) {
+    std::set<std::string> principals = {access.caller.principal.text()};
+    for (const std::string& role : access.rules.roles_of(access.caller))
+        principals.insert("Role:" + role);
+    return principals;
+}
+
+std::set<std::string> all_principals(const Access& access) {
+    std::set<std::string> principals = own_principals(access);
+    for (const std::string& user : access.users) principals.insert("User:" + user);
+    for (const access::Principal& user : access.policy.super_users) principals.insert(user.text());
+    access.rules.roles().visit_all([&](std::string_view role, const access::NameSet& members) {
+        principals.insert("Role:" + std::string(role));
+        return members.visit_all([&](std::string_view member, std::monostate) {
+            principals.emplace(member);
+            return true;
+        });
+    });
+    for (access::Rule& rule : access.rules.matching({.permission = access::Permission::kAllow})) {
+        if (rule.principal != access::kEveryUser) principals.insert(std::move(rule.principal));
+    }
+    return principals;
+}
+
+/// Adds what a rule that allows gives to one table, unless another rule denies it.
+void add_grant(const Access& access, const access::Rule& rule, const Table& table,
+               contract::TableRights& to) {
+    access::Caller grantee = caller_of(rule.principal);
+    if (rule.host != access::kWildcard) grantee.host = rule.host;
+    const auto gives = [&](Operation operation) {
+        return (rule.operation == operation || rule.operation == Operation::kAll) &&
+               access.rules.may(access.policy, grantee, operation, ResourceType::kTopic, to.table);
+    };
+    to.may_read = to.may_read || gives(Operation::kRead);
+    to.may_write = to.may_write || gives(Operation::kWrite);
+    to.may_empty = to.may_empty || gives(table.is_keyed ? Operation::kWrite : Operation::kDelete);
+}
+
+}  // namespace
+
+std::int32_t role_oid(std::string_view name) {
+    if (name == contract::kOwnerName) return contract::kOwnerOid;
+    // FNV-1a. PostgreSQL keeps the numbers below 16384 for itself.
+    std::uint64_t hash = 0xcbf29ce484222325;
+    for (const char c : name) hash = (hash ^ static_cast<std::uint8_t>(c)) * 0x100000001b3;
+    return static_cast<std::int32_t>(16384 + hash % 2'000'000'000);
+}
+
+bool is_administrator(const Access& access, const access::Caller& caller) {
+    return access.rules.may(access.policy, caller, Operation::kAlter, ResourceType::kCluster,
+                            access::kClusterName);
+}
+
+Result<std::string> principal_named(const Access& access, const std::string& name) {
+    if (name.empty()) return access.caller.principal.text();
+    const auto typed = access::parse_principal(name);
+    if (typed && (typed->type == access::kUserType || typed->type == access::kGroupType))
+        return name;
+    const bool is_typed_role = typed && typed->type == access::kRoleType;
+    const std::string& bare = is_typed_role ? typed->name : name;
+    const access::NameSet* const members = access.rules.roles().find(bare);
+    const bool is_user = !is_typed_role && is_known_user(access, name);
+    if (members == nullptr) {
+        if (is_user) return "User:" + name;
+        return std::unexpected(no_such_role(name));
+    }
+    if (is_user && members->find("User:" + name) == nullptr) {
+        return std::unexpected(
+            Error{.sqlstate = "42P09",  // ambiguous_alias
+                  .message = "\"" + name + "\" is both a user and a role",
+                  .hint = "Write \"User:" + name + "\" or \"Role:" + name + "\"."});
+    }
+    return "Role:" + bare;
+}
+
+std::vector<contract::Role> list_roles(const Access& access, bool may_see_all) {
+    std::vector<contract::Role> roles;
+    std::map<std::string, std::size_t> places;
+    const auto role_named = [&](const std::string& name) -> contract::Role& {
+        const auto [place, is_new] = places.emplace(name, roles.size());
+        if (is_new) roles.push_back({.name = name, .oid = role_oid(name)});
+        return roles[place->second];
+    };
+    const std::string own = access.caller.principal.text();
+    role_named(shown_name(own));
+    for (const std::string& principal :
+         may_see_all ? all_principals(access) : own_principals(access)) {
+        const access::Caller caller = principal == own ? access.caller : caller_of(principal);
+        contract::Role& role = role_named(shown_name(principal));
+        role.is_super = role.is_super || is_administrator(access, caller);
+        role.can_login =
+            role.can_login || principal == own ||
+            (caller.principal.type == access::kUserType && access.users.contains(role.name));
+        for (const std::string& name : access.rules.roles_of(caller)) {
+            if (name != role.name) role.member_of.push_back(role_oid(name));
+        }
+    }
+    if (const std::string owner(contract::kOwnerName); !places.contains(owner))
+        role_named(owner).is_super = true;
+    return roles;
+}
+
+Result<std::vector<contract::TableRights>> list_grants(const Access& access, const Tables& tables,
+                                                     bool may_see_all) {
+    std::set<std::string> principals =
+        may_see_all ? all_principals(access) : own_principals(access);
+    principals.emplace(access::kEveryUser);
+    std::map<std::pair<std::string, std::string>, contract::TableRights> found;
+    std::size_t count = 0;
+    for (const std::string& principal : principals) {
+        const std::string grantee = shown_name(principal);
+        for (const access::Rule& rule :
+             access.rules.matching({.resource_type = ResourceType::kTopic,
+                                    .principal = principal,
+                                    .permission = access::Permission::kAllow})) {
+            const bool is_prefix = rule.pattern_type == access::PatternType::kPrefixed;
+            const bool is_every = !is_prefix && rule.resource_name == access::kWildcard;
+            access::Caller caller = caller_of(principal);
+            caller.host = rule.host;
+            if ((is_every || is_prefix) && is_administrator(access, caller)) continue;
+            const std::string start = is_every ? std::string() : rule.resource_name;
+            for (auto at = tables.lower_bound(start); at != tables.end(); ++at) {
+                if (is_every || is_prefix ? !at->first.starts_with(start) : at->first != start)
+                    break;
+                if (++count > kGrantsMost) {
+                    return std::unexpected(Error{.sqlstate = "54000",
+                                                 .message = "there are too many grants to list",
+                                                 .hint = "`dlog acl list` shows the rules."});
+                }
+                contract::TableRights& rights = found[{at->first, grantee}];
+                rights.table = at->first;
+                rights.grantee = grantee;
+                add_grant(access, rule, at->second, rights);
+            }
+        }
+    }
+    std::vector<contract::TableRights> grants;
+    for (auto& [key, rights] : found) grants.push_back(std::move(rights));
+    return grants;
+}
+
+Result<contract::UserRights> rights_of(const Access& access, const Tables& tables,
+                                     const std::string& role, bool may_see_all) {
+    access::Caller caller = caller_of(access::kEveryUser);
+    if (role == contract::kOwnerName && !(may_see_all && principal_named(access, role))) {
+        caller.is_owner = true;
+    } else if (role != "public") {
+        // Others do not learn which users exist.
+        if (!may_see_all && !own_principals(access).contains("Role:" + role)) {
+            return std::unexpected(no_such_role(role));
+        }
+        DLOG_TRY_ASSIGN(const std::string principal,
+                        principal_named(access, may_see_all ? role : "Role:" + role));
+        caller = caller_of(principal);
+        // A role that may sign in is a user too, who may have further roles.
+        if (may_see_all && access.users.contains(role)) caller = caller_of("User:" + role);
+    }
+    const auto may = [&](Operation operation, const std::string& table) {
+        return access.rules.may(access.policy, caller, operation, ResourceType::kTopic, table);
+    };
+    contract::UserRights rights{
+        .may_create =
+            access.rules.may_any(access.policy, caller, Operation::kCreate, ResourceType::kTopic) ||
+            access.rules.may(access.policy, caller, Operation::kCreate, ResourceType::kCluster,
+                             access::kClusterName)};
+    for (const auto& [name, table] : tables) {
+        rights.tables.push_back(
+            {.table = name,
+             .may_read = may(Operation::kRead, name),
+             .may_write = may(Operation::kWrite, name),
+             .may_empty = may(table.is_keyed ? Operation::kWrite : Operation::kDelete, name)});
+    }
+    return rights;
+}
+
+}  // namespace dlog::grants

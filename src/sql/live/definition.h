@@ -1,0 +1,29 @@
+/// A live query as its user has written it: `[INTO topic] SELECT ... [EMIT ...]`.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "contract/error.h"
+
+namespace dlog::live {
+
+struct Definition {
+    /// The SELECT alone.
+    std::string query;
+    /// The topic that a continuous query appends to. Empty for views and subscriptions.
+    std::string target = {};
+    /// EMIT FINAL: a window has a row only once it is closed.
+    bool is_final = false;
+    /// SQL for the interval after which a window is closed. Empty if the query names none.
+    std::string within = {};
+
+    [[nodiscard]] bool closes_windows() const { return is_final || !within.empty(); }
+    bool operator==(const Definition&) const = default;
+};
+
+/// INTO may stand anywhere outside of brackets. Fails with 42601.
+[[nodiscard]] contract::Result<Definition> read_definition(std::string_view text);
+[[nodiscard]] std::string definition_text(const Definition& definition);
+
+}  // namespace dlog::live

@@ -1,0 +1,121 @@
+#include "parser/transactions.h"
+
+#include <pg_query.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "base/result.h"
+#include "base/sql_reader.h"
+
+namespace dlog::parser {
+namespace {
+
+using contract::Error;
+using contract::TransactionCommand;
+using nlohmann::json;
+using Kind = TransactionCommand::Kind;
+
+struct Form {
+    std::string_view name;
+    Kind kind;
+    std::string_view tag;
+};
+constexpr Form kForms[] = {{"TRANS_STMT_BEGIN", Kind::kBegin, "BEGIN"},
+                           {"TRANS_STMT_START", Kind::kBegin, "START TRANSACTION"},
+                           {"TRANS_STMT_COMMIT", Kind::kCommit, "COMMIT"},
+                           {"TRANS_STMT_ROLLBACK", Kind::kRollback, "ROLLBACK"},
+                           {"TRANS_STMT_SAVEPOINT", Kind::kSavepoint, "SAVEPOINT"},
+                           {"TRANS_STMT_RELEASE", Kind::kRelease, "RELEASE"},
+                           {"TRANS_STMT_ROLLBACK_TO", Kind::kRollbackTo, "ROLLBACK"},
+                           {"TRANSACTION", Kind::kSetModes, "SET"},
+                           {"SESSION CHARACTERISTICS", Kind::kSetDefaults, "SET"},
+                           {"", Kind::kLock, "LOCK TABLE"}};
+/// This mode and all higher ones exclude writers (PostgreSQL 15 §13.3.1).
+constexpr int kShareLock = 5;
+
+/// Other statements may be in DuckDB's dialect.
+bool is_command(SqlReader reader) {
+    for (const auto* verb :
+         {"begin", "start", "commit", "end", "rollback", "abort", "savepoint", "release", "lock"})
+        if (reader.peek().is(verb)) return true;
+    if (!reader.take({"set"})) return false;
+    (void)(reader.take({"session"}) || reader.take({"local"}));
+    return reader.take({"transaction"}) || reader.take({"characteristics"});
+}
+
+/// Returns the statement's members. libpg_query omits those that are false, zero or empty.
+contract::Result<json> parse_tree(std::string_view text) {
+    // The tree is many times as large as its text, and its memory is not counted.
+    constexpr std::size_t kBytesMax = 256 << 10;
+    if (text.size() > kBytesMax)
+        return std::unexpected(Error{.sqlstate = "54000", .message = "the statement is too long"});
+    Error error{.sqlstate = "42601", .message = "expected one statement in UTF-8"};
+    if (split_statements(text).size() != 1) return std::unexpected(error);
+    const PgQueryParseResult parsed = pg_query_parse(std::string(text).c_str());
+    json tree;
+    if (parsed.error == nullptr) {
+        tree = json::parse(parsed.parse_tree, nullptr, false);
+    } else {
+        error.message = parsed.error->message;
+        error.position = static_cast<std::uint32_t>(parsed.error->cursorpos);
+    }
+    pg_query_free_parse_result(parsed);
+    if (!tree.is_object() || tree["stmts"].size() != 1) return std::unexpected(error);
+    return std::move(tree["stmts"][0]["stmt"].front());
+}
+
+contract::TransactionModes modes_in(json& options) {
+    contract::TransactionModes modes;
+    for (json& option : options) {
+        const json& name = option["DefElem"]["defname"];
+        json& value = option["DefElem"]["arg"]["A_Const"];
+        if (name == "transaction_isolation") modes.isolation = value["sval"].value("sval", "");
+        if (name == "transaction_read_only") modes.is_read_only = value["ival"]["ival"] == 1;
+        if (name == "transaction_deferrable") modes.is_deferrable = value["ival"]["ival"] == 1;
+    }
+    return modes;
+}
+
+/// The tree has only the first 63 bytes of a name, and topics have longer ones.
+TransactionCommand::TableName table_at(std::string_view text, std::size_t location) {
+    SqlReader reader(text.substr(location));
+    TransactionCommand::TableName table;
+    do {
+        table.schema = std::exchange(table.name, reader.peek().value());
+        reader.skip();
+    } while (reader.take_sign('.'));
+    return table;
+}
+
+}  // namespace
+
+contract::Result<std::optional<TransactionCommand>> parse_transaction_command(std::string_view text) {
+    if (!is_command(SqlReader(text))) return std::nullopt;
+    DLOG_TRY_ASSIGN(json node, parse_tree(text));
+    const bool is_set = node.contains("name");
+    const std::string name = node.value(is_set ? "name" : "kind", "");
+    if (name == "TRANSACTION SNAPSHOT")
+        return std::unexpected(Error{
+            .sqlstate = "0A000", .message = "a transaction cannot take another one's snapshot"});
+    if (name.ends_with("_PREPARED"))
+        return std::unexpected(Error{.sqlstate = "0A000",
+                                     .message = "there are no prepared transactions",
+                                     .hint = "End the transaction in the session that began it."});
+    const auto* const form = std::ranges::find(kForms, name, &Form::name);
+    if (form == std::end(kForms)) return std::nullopt;
+    TransactionCommand command{.kind = form->kind,
+                               .tag = form->tag,
+                               .modes = modes_in(node[is_set ? "args" : "options"]),
+                               .is_chained = node.contains("chain"),
+                               .savepoint = node.value("savepoint_name", ""),
+                               .excludes_writers = node.value("mode", 0) >= kShareLock};
+    for (const json& table : node["relations"])
+        command.tables.push_back(table_at(text, table.front().value("location", 0U)));
+    return command;
+}
+
+}  // namespace dlog::parser

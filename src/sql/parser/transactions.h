@@ -1,0 +1,15 @@
+/// Parses BEGIN, COMMIT, ROLLBACK, savepoint statements, SET TRANSACTION and LOCK.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "contract/transaction_command.h"
+
+namespace dlog::parser {
+
+/// Returns nothing if the text is another statement.
+[[nodiscard]] contract::Result<std::optional<contract::TransactionCommand>> parse_transaction_command(
+    std::string_view text);
+
+}  // namespace dlog::parser

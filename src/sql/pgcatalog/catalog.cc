@@ -1,0 +1,486 @@
+#include "pgcatalog/catalog.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <set>
+#include <unordered_set>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/sql_lexer.h"
+#include "pgcatalog/definitions.h"
+#include "pgcatalog/facts.h"
+#include "schema/comments.h"
+#include "schema/foreign_sql.h"
+#include "schema/indexes.h"
+#include "schema/names.h"
+
+namespace dlog::pgcatalog {
+namespace {
+
+/// pg_dump writes the SQL of a rule into its statements. Returns false if that would not be safe.
+bool make_showable(schema::Constraint& rule) {
+    const auto make = [](std::string& sql) {
+        const auto shown = schema::self_contained(sql);
+        sql = shown.value_or("");
+        return shown.has_value();
+    };
+    return make(rule.condition) && std::ranges::all_of(rule.keys, make);
+}
+
+using schema::ConstraintKind;
+
+constexpr std::string_view kTemporaryName = "pg_temp_1";
+/// Oids of topics begin above those of PostgreSQL's own objects and of roles. They end where
+/// clients that read them as `integer` would fail.
+constexpr Oid kFirstOid = 100'000;
+constexpr Oid kOidCount = (Oid{1} << 31) - kFirstOid;
+
+/// FNV-1a, which is the same on all nodes and in all versions.
+std::uint64_t hash_of(std::string_view text, std::uint64_t hash = 0xCBF29CE484222325) {
+    for (const char c : text) hash = (hash ^ static_cast<std::uint8_t>(c)) * 0x100000001B3;
+    return (hash ^ 0xFFU) * 0x100000001B3;
+}
+
+/// The columns of a topic that declares none.
+const std::vector<contract::Field>& record_fields() {
+    static const std::vector<contract::Field> kFields = {
+        {"partition", "INTEGER"}, {"offset", "BIGINT"}, {"timestamp", "TIMESTAMPTZ"},
+        {"key", "TEXT"},          {"value", "TEXT"},    {"headers", "JSON"}};
+    return kFields;
+}
+
+const std::vector<contract::Field>& sequence_fields() {
+    static const std::vector<contract::Field> kFields = {{"last_value", "BIGINT", false, true},
+                                                       {"log_cnt", "BIGINT", false, true},
+                                                       {"is_called", "BOOLEAN", false, true}};
+    return kFields;
+}
+
+/// Returns no numbers if one of the columns is not there.
+Numbers numbers_of(const Relation& table, const Texts& columns) {
+    Numbers numbers;
+    for (const std::string& column : columns) numbers.push_back(table.column_number(column));
+    return std::ranges::count(numbers, 0) > 0 ? Numbers() : numbers;
+}
+
+/// The columns that an expression names, in the order of their first use.
+Numbers columns_in(const Relation& table, std::string_view expression) {
+    Numbers numbers;
+    SqlLexer lexer(expression);
+    for (SqlToken token = lexer.next(), next; token.kind != SqlToken::Kind::kEnd; token = next) {
+        next = lexer.next();
+        const bool is_name =
+            token.kind == SqlToken::Kind::kWord || token.kind == SqlToken::Kind::kName;
+        const auto number = is_name && !next.is_sign('(') ? table.column_number(token.value()) : 0;
+        if (number != 0 && std::ranges::count(numbers, number) == 0) numbers.push_back(number);
+    }
+    return numbers;
+}
+
+std::vector<IndexKey> keys_of(const Relation& table, const Numbers& columns) {
+    std::vector<IndexKey> keys;
+    for (const std::int64_t column : columns)
+        keys.push_back({.column = column, .text = schema::quoted_name(table.column(column)->name)});
+    return keys;
+}
+
+Relation system_relation(const Fact& fact) {
+    Relation relation{.oid = fact["oid"].number(),
+                      .name = std::string(fact["relname"].text()),
+                      .schema = fact["relnamespace"].number(),
+                      .kind = static_cast<Kind>(fact["relkind"].text().at(0)),
+                      .row_type = fact["reltype"].number()};
+    for (const std::string& column : fact["columns"].texts()) {
+        const auto words = parts_of(column, ' ');
+        Oid type = 0;
+        std::from_chars(words.at(1).begin(), words.at(1).end(), type);
+        relation.columns.push_back(
+            {.name = std::string(words[0]), .type = {type}, .is_required = words.at(2) == "1"});
+    }
+    return relation;
+}
+
+}  // namespace
+
+/// Fills a catalog in steps, since objects point at those of other topics.
+class CatalogMaker {
+  public:
+    explicit CatalogMaker(Catalog& catalog) : catalog_(catalog) {}
+
+    void make(std::span<const RelationSource> sources) {
+        std::set<std::string_view> names;
+        for (const RelationSource& source : sources) names.insert(source.topic->name);
+        std::vector<std::pair<const RelationSource*, Relation*>> made;
+        for (const RelationSource& source : sources)
+            if (!is_hidden(*source.topic, names)) made.emplace_back(&source, &add_topic(source));
+        for (const auto& [source, relation] : made) {
+            if (relation->kind == Kind::kTable || relation->kind == Kind::kMaterializedView)
+                add_rules(*relation, *source->topic);
+            if (relation->rule != 0) link_view(*relation, *source);
+            if (relation->kind == Kind::kSequence) link_sequence(*relation);
+        }
+        for (Constraint& constraint : catalog_.constraints_)
+            if (constraint.rule.kind == ConstraintKind::kForeignKey) link_foreign_key(constraint);
+        std::erase_if(catalog_.constraints_, [](const Constraint& constraint) {
+            return constraint.rule.kind == ConstraintKind::kForeignKey &&
+                   constraint.other_table == 0;
+        });
+        for (std::size_t i = 0; i < catalog_.constraints_.size(); ++i)
+            catalog_.constraint_places_.emplace(catalog_.constraints_[i].oid, i);
+        for (const auto& [source, relation] : made) add_comments(*relation, *source->topic);
+        catalog_.version_ = static_cast<std::int64_t>(version_ % kOidCount) + kFirstOid;
+    }
+
+  private:
+    static bool is_hidden(const contract::Topic& topic, const std::set<std::string_view>& names) {
+        const std::string_view name = topic.name;
+        // The topic of a continuous query has nothing but its progress.
+        return topic.is_internal || (topic.is_live() && !topic.is_materialized()) ||
+               (name.ends_with(schema::kCompanionEnding) &&
+                names.contains(name.substr(0, name.size() - schema::kCompanionEnding.size())));
+    }
+
+    /// If the oid of these names is taken, the next free one is.
+    Oid new_oid(Oid parent, std::string_view kind, std::string_view name = {}) {
+        const std::uint64_t hash = hash_of(name, hash_of(kind, hash_of(std::to_string(parent))));
+        auto place = static_cast<Oid>((hash >> 8U) % kOidCount);
+        while (!taken_.insert(place).second) place = (place + 1) % kOidCount;
+        return kFirstOid + place;
+    }
+
+    Relation& add(Relation relation) {
+        const Oid oid = relation.oid;
+        Relation& kept = catalog_.own_.emplace(oid, std::move(relation)).first->second;
+        catalog_.all_.push_back(&kept);
+        catalog_.by_name_.emplace(std::pair<Oid, std::string_view>(kept.schema, kept.name), &kept);
+        return kept;
+    }
+
+    Relation* find_own(Oid schema, std::string_view name) {
+        const Relation* const found = catalog_.find(schema, name);
+        return found == nullptr ? nullptr : &catalog_.own_.at(found->oid);
+    }
+
+    Relation& add_topic(const RelationSource& source) {
+        const contract::Topic& topic = *source.topic;
+        const Oid schema = source.is_temporary ? kTemporarySchema : kPublicSchema;
+        catalog_.has_temporary_ |= source.is_temporary;
+        Relation& relation = add(
+            {.oid = new_oid(schema, "relation", topic.name), .name = topic.name, .schema = schema});
+        for (const std::string* text : {&topic.name, &topic.view, &topic.live.query, &topic.indexes,
+                                        &topic.constraints, &topic.comments, &topic.sequence})
+            version_ = hash_of(*text, version_);
+        if (!topic.sequence.empty())
+            if (const auto sequence = schema::parse_sequence(topic.sequence)) {
+                relation.kind = Kind::kSequence;
+                relation.sequence = *sequence;
+                add_columns(relation, sequence_fields());
+                return relation;
+            }
+        relation.row_type = owned_oid(relation, "type");
+        relation.array_type = owned_oid(relation, "array");
+        if (source.view_columns) {
+            relation.kind = Kind::kView;
+            relation.rule = owned_oid(relation, "rule");
+            relation.query = schema::self_contained(topic.view).value_or(source.qualified_view);
+            relation.qualified_query = source.qualified_view;
+        } else if (topic.is_materialized()) {
+            relation.kind = Kind::kMaterializedView;
+            relation.rule = owned_oid(relation, "rule");
+            // A dump has this text as a part of a statement that a super user may run.
+            relation.query = schema::self_contained(topic.live.query).value_or("SELECT NULL");
+            relation.qualified_query =
+                schema::self_contained(source.qualified_view).value_or(relation.query);
+        }
+        add_columns(relation, source.view_columns    ? *source.view_columns
+                              : topic.fields.empty() ? record_fields()
+                                                     : topic.fields);
+        return relation;
+    }
+
+    Oid owned_oid(const Relation& relation, std::string_view kind) {
+        const Oid oid = new_oid(relation.oid, kind);
+        catalog_.owners_.emplace(oid, &relation);
+        return oid;
+    }
+
+    void add_columns(Relation& relation, const std::vector<contract::Field>& fields) {
+        for (const contract::Field& field : fields) {
+            auto known = types_.find(field.type);
+            if (known == types_.end())
+                known = types_.emplace(field.type, type_of_field(field.type)).first;
+            Attribute column{
+                .name = field.name,
+                .type = known->second,
+                .is_required = field.is_key || field.is_required,
+                .default_value = default_text(
+                    schema::self_contained(field.default_value).value_or(""), known->second)};
+            if (!column.default_value.empty())
+                column.default_oid = new_oid(relation.oid, "default", field.name);
+            for (const std::string* text : {&field.name, &field.type, &field.default_value})
+                version_ = hash_of(*text, version_ + (column.is_required ? 1 : 0));
+            relation.columns.push_back(std::move(column));
+        }
+    }
+
+    Oid add_index(Relation& table, const std::string& name, Index index) {
+        index.table = table.oid;
+        table.has_index = true;
+        Relation relation{.oid = new_oid(table.oid, "index", name),
+                          .name = name,
+                          .schema = table.schema,
+                          .kind = Kind::kIndex};
+        for (const IndexKey& key : index.keys) {
+            const Attribute* const column = table.column(key.column);
+            relation.columns.push_back({.name = column != nullptr ? column->name : "expr",
+                                        .type = column != nullptr ? column->type : Type()});
+        }
+        relation.index = std::move(index);
+        return add(std::move(relation)).oid;
+    }
+
+    void add_constraint(Relation& table, const schema::Constraint& rule) {
+        const bool is_check = rule.kind == ConstraintKind::kCheck;
+        Constraint constraint{.table = table.oid, .rule = rule};
+        constraint.columns =
+            is_check ? columns_in(table, rule.condition) : numbers_of(table, rule.columns);
+        if (!is_check && constraint.columns.empty()) return;
+        constraint.oid = new_oid(table.oid, "constraint", rule.name);
+        table.check_count += is_check ? 1 : 0;
+        if (!is_check && rule.kind != ConstraintKind::kForeignKey) {
+            constraint.index = add_index(table, rule.name,
+                                         {.keys = keys_of(table, constraint.columns),
+                                          .is_unique = true,
+                                          .is_primary = rule.kind == ConstraintKind::kPrimaryKey,
+                                          .has_equal_nulls = rule.has_equal_nulls,
+                                          .is_deferrable = rule.is_deferrable,
+                                          .constraint = constraint.oid});
+        }
+        catalog_.constraints_.push_back(std::move(constraint));
+    }
+
+    /// The fields say which columns the key has. A line may give it a name and an order.
+    void add_key(Relation& table, const contract::Topic& topic,
+                 const std::vector<schema::Constraint>& rules) {
+        schema::Constraint key{.name = topic.name + "_pkey", .kind = ConstraintKind::kPrimaryKey};
+        for (const contract::Field& field : topic.fields)
+            if (field.is_key) key.columns.push_back(field.name);
+        const auto line = std::ranges::find(rules, key.kind, &schema::Constraint::kind);
+        if (line != rules.end()) key.name = line->name;
+        if (line != rules.end() && std::ranges::is_permutation(numbers_of(table, line->columns),
+                                                               numbers_of(table, key.columns)))
+            key.columns = line->columns;
+        add_constraint(table, key);
+    }
+
+    void add_identity(Relation& table, const schema::Constraint& rule) {
+        for (const std::int64_t number : numbers_of(table, rule.columns)) {
+            Attribute& column = table.columns.at(number - 1);
+            column.identity = rule.is_always ? 'a' : 'd';
+            column.default_value.clear();
+            column.default_oid = 0;
+            if (const Relation* const sequence = catalog_.find(table.schema, rule.name);
+                sequence != nullptr && sequence->sequence)
+                column.sequence = sequence->oid;
+        }
+    }
+
+    void add_free_index(Relation& table, const schema::Constraint& rule) {
+        Index index{.method = rule.method,
+                    .condition = rule.condition,
+                    .is_unique = rule.is_unique,
+                    .has_equal_nulls = rule.has_equal_nulls};
+        for (const std::string& text : rule.keys) index.keys.push_back(read_index_key(table, text));
+        add_index(table, rule.name, std::move(index));
+    }
+
+    void add_listed_index(Relation& table, const schema::Index& line) {
+        Index index{.method = line.kind, .label = line.label};
+        for (const schema::IndexColumn& column : line.columns) {
+            // A property is an expression.
+            const std::int64_t number = line.label.empty() ? table.column_number(column.name) : 0;
+            if (number == 0 && line.label.empty()) return;
+            index.keys.push_back({.column = number,
+                                  .text = schema::quoted_name(
+                                      number == 0 ? column.name : table.column(number)->name),
+                                  .is_descending = column.is_descending,
+                                  .has_nulls_first = column.has_nulls_first});
+        }
+        add_index(table, line.name, std::move(index));
+    }
+
+    void add_rules(Relation& table, const contract::Topic& topic) {
+        auto rules = schema::parse_constraints(topic.constraints)
+                         .value_or(std::vector<schema::Constraint>());
+        std::erase_if(rules, [](schema::Constraint& rule) { return !make_showable(rule); });
+        if (topic.is_keyed() && !topic.is_materialized()) add_key(table, topic, rules);
+        std::set<std::string_view> with_index;
+        for (const schema::Constraint& rule : rules) {
+            if (rule.kind == ConstraintKind::kUnique || rule.kind == ConstraintKind::kIndex)
+                with_index.insert(rule.name);
+            if (rule.kind == ConstraintKind::kIdentity)
+                add_identity(table, rule);
+            else if (rule.kind == ConstraintKind::kIndex)
+                add_free_index(table, rule);
+            else if (rule.kind != ConstraintKind::kPrimaryKey &&
+                     rule.kind != ConstraintKind::kReferencedBy)
+                add_constraint(table, rule);
+        }
+        for (const schema::Index& line :
+             schema::parse_indexes(topic.indexes).value_or(std::vector<schema::Index>()))
+            if (!with_index.contains(line.name)) add_listed_index(table, line);
+    }
+
+    void link_view(Relation& view, const RelationSource& source) {
+        for (const std::string& name : source.reads) {
+            const Relation* read = catalog_.find(view.schema, name);
+            if (read == nullptr) read = catalog_.find(kPublicSchema, name);
+            if (read != nullptr && std::ranges::count(view.reads, read->oid) == 0)
+                view.reads.push_back(read->oid);
+        }
+    }
+
+    void link_sequence(const Relation& relation) {
+        Relation* const table = find_own(relation.schema, relation.sequence->owner_table);
+        if (table == nullptr || table->kind != Kind::kTable) return;
+        if (const std::int64_t number = table->column_number(relation.sequence->owner_column))
+            table->columns.at(number - 1).sequence = relation.oid;
+    }
+
+    /// The index of the other table that has these columns, or that of its PRIMARY KEY.
+    const Relation* referenced_index(const Relation& other, const Numbers& columns) {
+        if (unique_indexes_.empty())
+            for (const Relation* relation : catalog_.all_)
+                if (relation->index && relation->index->is_unique)
+                    unique_indexes_.emplace(relation->index->table, relation);
+        const auto [first, end] = unique_indexes_.equal_range(other.oid);
+        for (auto each = first; each != end; ++each) {
+            const Index& index = *each->second->index;
+            Numbers indexed;
+            for (const IndexKey& key : index.keys) indexed.push_back(key.column);
+            if (columns.empty() ? index.is_primary : std::ranges::is_permutation(indexed, columns))
+                return each->second;
+        }
+        return nullptr;
+    }
+
+    /// Leaves `other_table` 0 if the session does not see what the key points at.
+    void link_foreign_key(Constraint& key) {
+        Relation& table = catalog_.own_.at(key.table);
+        Relation* const other = find_own(table.schema, key.rule.table);
+        if (other == nullptr) return;
+        key.other_columns = numbers_of(*other, key.rule.table_columns);
+        const Relation* const index = referenced_index(*other, key.other_columns);
+        if (index != nullptr && key.rule.table_columns.empty())
+            for (const Attribute& column : index->columns) {
+                key.rule.table_columns.push_back(column.name);
+                key.other_columns.push_back(other->column_number(column.name));
+            }
+        if (key.other_columns.size() != key.columns.size()) return;
+        key.index = index == nullptr ? 0 : index->oid;
+        key.other_table = other->oid;
+        table.has_triggers = true;
+        other->has_triggers = true;
+    }
+
+    void add_comments(Relation& relation, const contract::Topic& topic) {
+        for (const schema::Comment& comment :
+             schema::parse_comments(topic.comments).value_or(std::vector<schema::Comment>())) {
+            if (comment.kind == "table") relation.comment = comment.text;
+            if (const auto number =
+                    comment.kind == "column" ? relation.column_number(comment.name) : 0)
+                relation.columns.at(number - 1).comment = comment.text;
+            if (Relation* const index = find_own(relation.schema, comment.name);
+                comment.kind == "index" && index != nullptr && index->index &&
+                index->index->table == relation.oid)
+                index->comment = comment.text;
+            if (comment.kind != "constraint") continue;
+            for (Constraint& constraint : catalog_.constraints_)
+                if (constraint.table == relation.oid && constraint.rule.name == comment.name)
+                    constraint.comment = comment.text;
+        }
+    }
+
+    Catalog& catalog_;
+    std::unordered_set<Oid> taken_;
+    std::unordered_map<std::string, Type> types_;
+    std::multimap<Oid, const Relation*> unique_indexes_;  ///< by their tables
+    std::uint64_t version_ = 0;
+};
+
+std::string_view schema_name(Oid schema) {
+    if (schema == kTemporarySchema) return kTemporaryName;
+    const auto fact = find_fact("pg_namespace", schema);
+    return fact ? (*fact)["nspname"].text() : "";
+}
+
+Oid find_schema(std::string_view name) {
+    if (name == kTemporaryName || name == "pg_temp") return kTemporarySchema;
+    const auto fact = find_fact("pg_namespace", "nspname", name);
+    return fact ? (*fact)["oid"].number() : 0;
+}
+
+std::int64_t Relation::column_number(std::string_view wanted) const {
+    const auto found = std::ranges::find_if(
+        columns, [&](const Attribute& each) { return equal_ignoring_case(each.name, wanted); });
+    return found == columns.end() ? 0 : found - columns.begin() + 1;
+}
+
+const Attribute* Relation::column(std::int64_t number) const {
+    return number < 1 || std::cmp_greater(number, columns.size()) ? nullptr : &columns[number - 1];
+}
+
+const std::vector<Relation>& system_relations() {
+    static const auto& relations = *[] {
+        auto* const all = new std::vector<Relation>();
+        const Rows& rows = fixed_rows("relations");
+        for (std::size_t row = 0; row < rows.size(); ++row)
+            all->push_back(system_relation(Fact(rows, row)));
+        return all;
+    }();
+    return relations;
+}
+
+const Relation* find_system_relation(std::string_view schema, std::string_view name) {
+    // Spares nearly all statements the parsing of the facts.
+    if (schema == "pg_catalog" && !equal_ignoring_case(name.substr(0, 3), "pg_")) return nullptr;
+    const Oid wanted = find_schema(schema);
+    for (const Relation& relation : system_relations())
+        if (relation.schema == wanted && equal_ignoring_case(relation.name, name)) return &relation;
+    return nullptr;
+}
+
+Catalog::Catalog(std::span<const RelationSource> sources) {
+    for (const Relation& relation : system_relations()) {
+        all_.push_back(&relation);
+        by_name_.emplace(std::pair<Oid, std::string_view>(relation.schema, relation.name),
+                         &relation);
+    }
+    CatalogMaker(*this).make(sources);
+}
+
+const Relation* Catalog::relation(Oid oid) const {
+    if (const auto own = own_.find(oid); own != own_.end()) return &own->second;
+    const auto& system = system_relations();
+    const auto found = std::ranges::lower_bound(system, oid, {}, &Relation::oid);
+    return found != system.end() && found->oid == oid ? &*found : nullptr;
+}
+
+const Relation* Catalog::find(Oid schema, std::string_view name) const {
+    const auto found = by_name_.find({schema, name});
+    return found == by_name_.end() ? nullptr : found->second;
+}
+
+const Constraint* Catalog::constraint(Oid oid) const {
+    const auto found = constraint_places_.find(oid);
+    return found == constraint_places_.end() ? nullptr : &constraints_[found->second];
+}
+
+const Relation* Catalog::owner_of(Oid oid) const {
+    const auto found = owners_.find(oid);
+    return found == owners_.end() ? nullptr : found->second;
+}
+
+}  // namespace dlog::pgcatalog

@@ -1,0 +1,61 @@
+/// Days and times as PostgreSQL writes them (its documentation, chapters 8.5.2 and 8.5.5).
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <string_view>
+
+#include "pgtypes/style.h"
+
+namespace dlog::pgtypes {
+
+/// PostgreSQL counts from 2000-01-01, everybody else from 1970-01-01.
+inline constexpr std::int32_t kDaysTo2000 = 10'957;
+inline constexpr std::int64_t kSecondUs = 1'000'000;
+inline constexpr std::int64_t kMinuteUs = 60 * kSecondUs;
+inline constexpr std::int64_t kHourUs = 60 * kMinuteUs;
+inline constexpr std::int64_t kDayUs = 24 * kHourUs;
+inline constexpr std::int64_t kUsTo2000 = kDaysTo2000 * kDayUs;
+
+/// The greatest value stands for infinity, and its negative, or what is less, for -infinity.
+template <class T>
+[[nodiscard]] constexpr bool is_infinity(T value) {
+    return value == std::numeric_limits<T>::max();
+}
+template <class T>
+[[nodiscard]] constexpr bool is_minus_infinity(T value) {
+    return value <= -std::numeric_limits<T>::max();
+}
+
+/// No text that is printed here is longer.
+inline constexpr std::size_t kPrintedBytesMax = 128;
+
+inline constexpr std::array<std::string_view, 12> kMonths = {
+    "January", "February", "March",     "April",   "May",      "June",
+    "July",    "August",   "September", "October", "November", "December"};
+inline constexpr std::array<std::string_view, 7> kWeekdays = {
+    "Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"};
+
+struct Interval {
+    std::int32_t months = 0;
+    std::int32_t days = 0;
+    std::int64_t time_us = 0;
+    bool operator==(const Interval&) const = default;
+};
+
+/// These write to `at` and return the end. Days are counted from 1970-01-01, microseconds from its
+/// midnight; a time from the midnight before.
+[[nodiscard]] char* print_date(char* at, std::int32_t days, const Style& style = {});
+[[nodiscard]] char* print_time(char* at, std::int64_t time_us);
+/// "+05:30"
+[[nodiscard]] char* print_offset(char* at, std::int32_t offset_s);
+/// With `has_zone` it is shown in the style's zone, and ends with the offset.
+[[nodiscard]] char* print_timestamp(char* at, std::int64_t timestamp_us, bool has_zone,
+                                    const Style& style = {});
+/// "1 year 2 mons 3 days 04:05:06.5"
+[[nodiscard]] char* print_interval(char* at, const Interval& interval,
+                                   IntervalStyle style = IntervalStyle::kPostgres);
+
+}  // namespace dlog::pgtypes

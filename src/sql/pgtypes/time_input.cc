@@ -1,0 +1,424 @@
+#include "pgtypes/time_input.h"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <limits>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/calendar.h"
+#include "base/result.h"
+#include "pgtypes/fields.h"
+#include "pgtypes/zones.h"
+
+namespace dlog::pgtypes {
+
+namespace {
+
+using Read = std::expected<void, TimeFault>;
+constexpr auto kSyntax = std::unexpected(TimeFault::kSyntax);
+constexpr auto kRange = std::unexpected(TimeFault::kRange);
+
+bool is_letter(char c) {
+    return lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z';
+}
+
+/// Digits that are too many for any field give a number that is too large for all.
+std::int64_t value_of(std::string_view digits) {
+    constexpr std::size_t kDigitsMax = 15;
+    constexpr std::int64_t kTooLarge = 1'000'000'000'000'000;
+    if (digits.size() > kDigitsMax) return kTooLarge;
+    std::int64_t number = 0;
+    for (const char digit : digits) number = number * 10 + (digit - '0');
+    return number;
+}
+
+/// The digits behind a point as millionths, rounded.
+std::int64_t fraction_us(std::string_view digits) {
+    std::int64_t tenths_of_us = 0;
+    for (std::size_t at = 0; at < 7; ++at) {
+        tenths_of_us = tenths_of_us * 10 + (at < digits.size() ? digits[at] - '0' : 0);
+    }
+    return (tenths_of_us + 5) / 10;
+}
+
+/// Whether the word is the name, or three or more letters of its start.
+bool is_short_for(std::string_view word, std::string_view name) {
+    return word.size() >= 3 && equal_ignoring_case(word, name.substr(0, word.size()));
+}
+
+/// Reads ":MM[:SS][.ffffff]" behind the hours. With a fraction, two numbers are minutes and
+/// seconds.
+std::expected<std::int64_t, TimeFault> read_clock(Scanner& text, std::int64_t hours) {
+    constexpr std::int64_t kHoursMax = std::numeric_limits<std::int64_t>::max() / kHourUs - 1;
+    if (!text.take(':') || !is_digit(text.peek())) return kSyntax;
+    std::int64_t minutes = value_of(text.take_digits());
+    std::int64_t seconds = 0;
+    if (text.take(':')) {
+        if (!is_digit(text.peek())) return kSyntax;
+        seconds = value_of(text.take_digits());
+    } else if (text.peek() == '.') {
+        seconds = std::exchange(minutes, std::exchange(hours, 0));
+    }
+    const std::int64_t us = text.take('.') ? fraction_us(text.take_digits()) : 0;
+    if (hours > kHoursMax || minutes > 59 || seconds > 60) return kRange;
+    return hours * kHourUs + minutes * kMinuteUs + seconds * kSecondUs + us;
+}
+
+class MomentParser {
+  public:
+    MomentParser(std::string_view text, DateOrder order) : text_(text), order_(order) {}
+
+    std::expected<Moment, TimeFault> parse() {
+        while (true) {
+            // DuckDB writes "(BC)".
+            text_.take_while(
+                [](char c) { return c == ',' || c == '(' || c == ')' || kBlanks.contains(c); });
+            if (text_.at_end()) break;
+            const char c = text_.peek();
+            DLOG_TRY(is_digit(c) ? read_number() : is_letter(c) ? read_word() : read_offset());
+        }
+        if (count_ > 0 || month_ > 0) DLOG_TRY(make_date());
+        if (!moment_.days && (!moment_.time_us || has_weekday_)) return kSyntax;
+        return moment_;
+    }
+
+  private:
+    [[nodiscard]] bool has_date() const { return count_ + (month_ > 0 ? 1 : 0) >= 3; }
+
+    Read add_to_date(std::string_view digits) {
+        if (has_date()) return kSyntax;
+        numbers_[count_++] = digits;
+        return {};
+    }
+
+    /// Goes on to the next part of a date. Both separators must be the same sign, or none.
+    Read skip_separator() {
+        if (has_date()) return text_.peek() == '-' ? kSyntax : Read();  // not an offset
+        const bool is_between = std::string_view("-/.").contains(text_.peek()) &&
+                                (is_digit(text_.peek(1)) || is_letter(text_.peek(1)));
+        const char sign = is_between ? text_.take_some(1)[0] : ' ';
+        return std::exchange(separator_, sign).value_or(sign) == sign ? Read() : kSyntax;
+    }
+
+    Read set_time(std::int64_t time_us) {
+        if (moment_.time_us) return kSyntax;
+        if (time_us > kDayUs) return kRange;
+        moment_.time_us = time_us;
+        return {};
+    }
+
+    Read read_number() {
+        const std::string_view digits = text_.take_digits();
+        if (text_.peek() == ':') {
+            DLOG_TRY_ASSIGN(const std::int64_t time_us, read_clock(text_, value_of(digits)));
+            return set_time(time_us);
+        }
+        if (has_date() && (digits.size() == 6 || digits.size() == 4)) {
+            const auto seconds = parse_offset(digits);
+            if (!seconds) return kRange;
+            return set_time(*seconds * kSecondUs +
+                            (text_.take('.') ? fraction_us(text_.take_digits()) : 0));
+        }
+        if (count_ == 0 && month_ == 0 && digits.size() == 8) {
+            numbers_ = {digits.substr(0, 4), digits.substr(4, 2), digits.substr(6)};
+            count_ = 3;
+            return {};
+        }
+        DLOG_TRY(add_to_date(digits));
+        return skip_separator();
+    }
+
+    Read read_offset() {
+        const bool is_west = text_.take('-');
+        if ((!is_west && !text_.take('+')) || moment_.offset_s) return kSyntax;
+        const auto seconds =
+            parse_offset(text_.take_while([](char c) { return is_digit(c) || c == ':'; }));
+        if (!seconds) return kSyntax;
+        if (*seconds >= 16 * 3600) return kRange;
+        moment_.offset_s = is_west ? -*seconds : *seconds;
+        return {};
+    }
+
+    Read read_word() {
+        const std::string_view rest = text_.rest();
+        const std::string_view word = text_.take_while(is_letter);
+        const auto is = [&](std::string_view other) { return equal_ignoring_case(word, other); };
+        const auto names = [&](std::string_view name) { return is_short_for(word, name); };
+        if (is("t")) return is_digit(text_.peek()) || is_digit(text_.peek(1)) ? Read() : kSyntax;
+        if (std::ranges::any_of(kWeekdays, names))
+            return std::exchange(has_weekday_, true) ? kSyntax : Read();
+        if (is("ad") || is("bc")) {
+            is_before_christ_ = is("bc");
+            return std::exchange(has_era_, true) ? kSyntax : Read();
+        }
+        if (is("am") || is("pm")) {
+            if (!moment_.time_us || std::exchange(has_meridiem_, true)) return kSyntax;
+            if (*moment_.time_us >= 13 * kHourUs) return kRange;
+            *moment_.time_us = *moment_.time_us % (12 * kHourUs) + (is("pm") ? 12 * kHourUs : 0);
+            return {};
+        }
+        if (const auto* const month = std::ranges::find_if(kMonths, names);
+            month != kMonths.end()) {
+            if (month_ > 0 || count_ >= 2) return kSyntax;
+            month_ = month - kMonths.begin() + 1;
+            return skip_separator();
+        }
+        if (moment_.offset_s || !moment_.zone.empty()) return kSyntax;
+        const auto more = text_.take_while([](char c) { return c != ')' && !kBlanks.contains(c); });
+        const std::string_view zone = rest.substr(0, word.size() + more.size());
+        moment_.offset_s = fixed_offset_s(zone);
+        if (!moment_.offset_s) moment_.zone = zone;
+        return {};
+    }
+
+    Read make_date() {
+        constexpr std::int64_t kYearMax = 5'874'897;
+        if (!has_date()) return kSyntax;
+        const bool is_year_first = numbers_[0].size() > 2 ||
+                                   (order_ == DateOrder::kYmd && numbers_[count_ - 1].size() <= 2);
+        const std::string_view year = numbers_[is_year_first ? 0 : count_ - 1];
+        const std::size_t rest = is_year_first ? 1 : 0;
+        CivilDate date{.year = value_of(year), .month = month_, .day = value_of(numbers_[rest])};
+        if (month_ == 0) {
+            date.month = value_of(numbers_[rest + 1]);
+            if (is_year_first || order_ != DateOrder::kDmy) std::swap(date.month, date.day);
+        }
+        if (year.size() <= 2 && !is_before_christ_) date.year += date.year < 70 ? 2000 : 1900;
+        if (date.year < 1 || date.year > kYearMax || date.month < 1 || date.month > 12)
+            return kRange;
+        if (is_before_christ_) date.year = 1 - date.year;
+        if (date.day < 1 || date.day > days_in_month(date.year, date.month)) return kRange;
+        const std::int64_t days = days_of(date);
+        if (std::abs(days) >= std::numeric_limits<std::int32_t>::max()) return kRange;
+        moment_.days = static_cast<std::int32_t>(days);
+        return {};
+    }
+
+    Scanner text_;
+    const DateOrder order_;
+    Moment moment_;
+    /// The numbers of the date, in the order in which they came.
+    std::array<std::string_view, 3> numbers_;
+    std::size_t count_ = 0;
+    std::int64_t month_ = 0;  ///< if it came by its name
+    std::optional<char> separator_;
+    bool is_before_christ_ = false;
+    bool has_era_ = false;
+    bool has_weekday_ = false;
+    bool has_meridiem_ = false;
+};
+
+// ---- Intervals
+
+/// One of the three is set.
+struct Unit {
+    std::string_view names;
+    std::int64_t months = 0;
+    std::int64_t days = 0;
+    std::int64_t us = 0;
+};
+
+constexpr Unit kUnits[] = {
+    {.names = " us usec usecs usecond useconds microsecond microseconds ", .us = 1},
+    {.names = " ms msec msecs msecond mseconds millisecond milliseconds ", .us = 1000},
+    {.names = " s sec secs second seconds ", .us = kSecondUs},
+    {.names = " m min mins minute minutes ", .us = kMinuteUs},
+    {.names = " h hr hrs hour hours ", .us = kHourUs},
+    {.names = " d day days ", .days = 1},
+    {.names = " w week weeks ", .days = 7},
+    {.names = " mon mons month months ", .months = 1},
+    {.names = " y yr yrs year years ", .months = 12},
+    {.names = " dec decs decade decades ", .months = 120},
+    {.names = " c cent century centuries ", .months = 1200},
+    {.names = " mil mils millennium millennia ", .months = 12000},
+};
+
+const Unit* find_unit(std::string_view name) {
+    const std::string word = ' ' + lower_ascii(name) + ' ';
+    const auto* const unit =
+        std::ranges::find_if(kUnits, [&](const Unit& each) { return each.names.contains(word); });
+    return unit == std::end(kUnits) ? nullptr : unit;
+}
+
+class IntervalParser {
+  public:
+    explicit IntervalParser(std::string_view text) : text_(text) {}
+
+    std::expected<Interval, TimeFault> parse(bool is_negated) {
+        DLOG_TRY(text_.take('P') ? read_designators() : read_parts());
+        if (is_negated != is_ago_) sums_ = {-sums_.months, -sums_.days, -sums_.us};
+        const Interval interval{.months = static_cast<std::int32_t>(sums_.months),
+                                .days = static_cast<std::int32_t>(sums_.days),
+                                .time_us = static_cast<std::int64_t>(sums_.us)};
+        if (interval.months != sums_.months || interval.days != sums_.days ||
+            interval.time_us != sums_.us) {
+            return kRange;
+        }
+        if (!has_part_) return kSyntax;
+        return interval;
+    }
+
+  private:
+    __extension__ using Wide = __int128;
+    struct Sums {
+        Wide months = 0;
+        Wide days = 0;
+        Wide us = 0;
+    };
+    struct Amount {
+        int sign = 1;
+        std::int64_t whole = 0;
+        double fraction = 0;
+    };
+
+    std::expected<Amount, TimeFault> read_amount() {
+        Amount amount;
+        if (text_.take('-')) amount.sign = -1;
+        if (amount.sign == 1) text_.take('+');
+        text_.skip_blanks();
+        const std::string_view whole = text_.take_digits();
+        const std::string_view fraction = text_.take('.') ? text_.take_digits() : "";
+        if (whole.empty() && fraction.empty()) return kSyntax;
+        const auto number = whole.empty() ? 0 : number_in<std::int64_t>(whole);
+        if (!number) return kRange;
+        amount.whole = *number;
+        amount.fraction = number_in<double>("0." + std::string(fraction) + '0').value_or(0);
+        has_part_ = true;
+        return amount;
+    }
+
+    Read use_once(const Unit* unit) {
+        if (unit == nullptr || std::exchange(is_used_[unit - kUnits], true)) return kSyntax;
+        return {};
+    }
+
+    /// A fraction of a unit goes to the smaller ones, with 30 days a month. That of a year goes
+    /// only to months.
+    Read add(const Amount& amount, const Unit* unit) {
+        DLOG_TRY(use_once(unit));
+        const Wide whole = Wide{amount.sign} * amount.whole;
+        const double fraction = amount.sign * amount.fraction;
+        const double days = fraction * static_cast<double>(unit->months == 1 ? 30 : unit->days);
+        sums_.months += whole * unit->months;
+        if (unit->months > 1) sums_.months += std::llround(fraction * double(unit->months));
+        sums_.days += whole * unit->days + static_cast<std::int64_t>(days);
+        sums_.us += whole * unit->us + std::llround(fraction * static_cast<double>(unit->us)) +
+                    std::llround((days - std::trunc(days)) * static_cast<double>(kDayUs));
+        return {};
+    }
+
+    /// ISO 8601: "1Y2M3DT4H5M6S"
+    Read read_designators() {
+        bool is_time = false;
+        while (!text_.at_end()) {
+            is_time = text_.take('T') || is_time;
+            DLOG_TRY_ASSIGN(const Amount amount, read_amount());
+            const std::string_view letter = text_.take_some(1);
+            if (!std::string_view(is_time ? "HMS" : "YMWD").contains(letter)) return kSyntax;
+            DLOG_TRY(add(amount, find_unit(letter == "M" && !is_time ? "mon" : letter)));
+        }
+        return {};
+    }
+
+    Read read_parts() {
+        text_.take('@');
+        while (true) {
+            text_.take_while([](char c) { return c == ',' || kBlanks.contains(c); });
+            if (text_.at_end()) return {};
+            if (equal_ignoring_case(text_.rest(), "ago")) {
+                is_ago_ = true;
+                return {};
+            }
+            DLOG_TRY(read_part());
+        }
+    }
+
+    Read read_part() {
+        DLOG_TRY_ASSIGN(Amount amount, read_amount());
+        if (text_.peek() == ':' && amount.fraction == 0) {
+            DLOG_TRY_ASSIGN(const std::int64_t us, read_clock(text_, amount.whole));
+            for (const char* const unit : {"h", "m", "s"}) DLOG_TRY(use_once(find_unit(unit)));
+            sums_.us += amount.sign * us;
+            return {};
+        }
+        if (text_.peek() == '-' && is_digit(text_.peek(1))) {
+            DLOG_TRY(add(amount, find_unit("year")));
+            text_.take('-');
+            amount.whole = value_of(text_.take_digits());
+            if (amount.whole > 11) return kRange;
+            return add(amount, find_unit("month"));
+        }
+        text_.skip_blanks();
+        const std::string_view word = text_.take_while(is_letter);
+        if (!word.empty()) return add(amount, find_unit(word));
+        // A number without a unit is days before a time, and seconds at the end.
+        if (text_.at_end()) return add(amount, find_unit("second"));
+        Scanner ahead(text_.rest());
+        ahead.take_while([](char c) { return is_digit(c) || c == '-' || c == '+'; });
+        return add(amount, ahead.peek() == ':' ? find_unit("day") : nullptr);
+    }
+
+    Scanner text_;
+    Sums sums_;
+    bool is_used_[std::size(kUnits)] = {};
+    bool has_part_ = false;
+    bool is_ago_ = false;
+};
+
+}  // namespace
+
+std::optional<std::int64_t> Moment::local_us() const {
+    constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max();
+    if (!days) return std::nullopt;
+    if (is_infinity(*days)) return kMost;
+    if (is_minus_infinity(*days)) return -kMost;
+    // Leaves room for the time and for an offset.
+    if (std::abs(*days) > kMost / kDayUs - 3) return std::nullopt;
+    return *days * kDayUs + time_us.value_or(0);
+}
+
+std::optional<std::int64_t> Moment::utc_us(contract::TimeZone* usual) const {
+    const auto local = local_us();
+    if (!local || !zone.empty()) return std::nullopt;
+    if (is_infinity(*local) || is_minus_infinity(*local)) return local;
+    if (offset_s || usual == nullptr) return *local - offset_s.value_or(0) * kSecondUs;
+    return *local - offset_at_local(*usual, *local) * kSecondUs;
+}
+
+std::expected<Moment, TimeFault> parse_moment(std::string_view text, DateOrder order) {
+    constexpr std::int32_t kInfinity = std::numeric_limits<std::int32_t>::max();
+    text = trim(text, kBlanks);
+    if (equal_ignoring_case(text, "infinity")) return Moment{.days = kInfinity};
+    if (equal_ignoring_case(text, "-infinity")) return Moment{.days = -kInfinity};
+    if (equal_ignoring_case(text, "epoch")) return Moment{.days = 0, .offset_s = 0};
+    if (equal_ignoring_case(text, "allballs")) return Moment{.time_us = 0, .offset_s = 0};
+    return MomentParser(text, order).parse();
+}
+
+std::expected<Interval, TimeFault> parse_interval(std::string_view text, IntervalStyle style) {
+    constexpr std::size_t kBytesMax = 256;
+    text = trim(text, kBlanks);
+    if (text.size() > kBytesMax) return kSyntax;
+    const bool is_negated = style == IntervalStyle::kSqlStandard && text.starts_with('-') &&
+                            !text.contains(" -") && !text.contains(" +");
+    return IntervalParser(text.substr(is_negated ? 1 : 0)).parse(is_negated);
+}
+
+std::optional<std::int32_t> parse_offset(std::string_view text) {
+    std::array<std::int64_t, 3> parts = {};
+    Scanner scanner(text);
+    const bool has_colons = text.contains(':');
+    for (std::size_t at = 0; at < parts.size() && (at == 0 || !scanner.at_end()); ++at) {
+        if (at > 0 && has_colons && !scanner.take(':')) return std::nullopt;
+        const std::size_t width = at == 0 ? 2 - text.size() % 2 : 2;
+        const auto digits = has_colons ? scanner.take_digits() : scanner.take_some(width);
+        if (digits.empty() || !std::ranges::all_of(digits, is_digit)) return std::nullopt;
+        parts[at] = value_of(digits);
+    }
+    if (!scanner.at_end() || parts[0] > 24 || parts[1] > 59 || parts[2] > 59) return std::nullopt;
+    return static_cast<std::int32_t>(parts[0] * 3600 + parts[1] * 60 + parts[2]);
+}
+
+}  // namespace dlog::pgtypes

@@ -1,0 +1,375 @@
+#include "objects/directory.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/hex.h"
+#include "base/result.h"
+#include "port/clock.h"
+#include "port/disk.h"
+#include "port/disk_failure.h"
+#include "port/entropy.h"
+#include "port/spawn.h"
+#include "port/sync.h"
+
+namespace dlog::objects {
+
+using port::DiskError;
+using port::DiskResult;
+using port::Task;
+
+namespace {
+
+/// An unfinished object lies beside its place. Its file has the beginning of the object's name,
+/// this mark, and a random number.
+constexpr std::string_view kUnfinishedMark = "~unfinished-";
+constexpr std::size_t kStemBytesMax = 200;
+constexpr std::string_view kLockName = ".lock~";
+constexpr Duration kLockWaitMost = seconds(60);
+/// The device starts to write after so many bytes, while the caller fetches the next ones.
+constexpr std::uint64_t kSyncAheadBytes = 64 << 20;
+
+Error error_of(std::string_view action, std::string_view path, DiskError error) {
+    std::string text = port::disk_failure(action, path, error);
+    switch (error) {
+        case DiskError::kNotFound:
+            return {Fault::kNotFound, std::move(text), ""};
+        case DiskError::kExists:
+            return {Fault::kExists, std::move(text), ""};
+        case DiskError::kNoSpace:
+            return {Fault::kNoSpace, std::move(text),
+                    "free some space there, or choose a folder on another disk"};
+        case DiskError::kDenied:
+            return {Fault::kDenied, std::move(text),
+                    "check the owner and the permissions of the folder, and that its disk is not "
+                    "read-only"};
+        case DiskError::kTooManyFiles:
+            return {Fault::kUnavailable, std::move(text), "raise the limit with ulimit -n"};
+        case DiskError::kLocked:
+        case DiskError::kIo:
+            break;
+    }
+    return {Fault::kUnavailable, std::move(text), ""};
+}
+
+bool is_missing(const auto& result) {
+    return !result && result.error() == DiskError::kNotFound;
+}
+
+Task<DiskResult<void>> sync_folder(port::Disk* disk, std::string path) {
+    std::vector<std::string> folders;
+    folders.push_back(std::move(path));
+    co_return co_await disk->sync({}, std::move(folders));
+}
+
+/// The files below a folder.
+struct Found {
+    std::vector<Entry> objects;
+    std::vector<std::string> unfinished;
+};
+
+class FolderStore final : public Store {
+  public:
+    FolderStore(const port::Ports& ports, std::string root)
+        : ports_(ports), disk_(ports.disk), root_(std::move(root)) {}
+
+    [[nodiscard]] const std::string& location() const override { return root_; }
+    Task<Result<std::vector<Entry>>> list(std::string prefix) override;
+    Task<Result<Buffer>> read(std::string name, std::uint64_t position,
+                              std::size_t length) override;
+    Task<Result<WriterPtr>> create(std::string name, WriteOptions options) override;
+    Task<Result<void>> remove(std::string name) override;
+    Task<Result<void>> remove_unfinished(std::string prefix) override;
+
+    [[nodiscard]] const port::Ports& ports() const { return ports_; }
+    [[nodiscard]] std::string path_of(std::string_view name) const {
+        return root_ + (root_.ends_with('/') ? "" : "/") + std::string(name);
+    }
+    /// Gives a synced file the object's name, and puts that name on stable storage.
+    Task<DiskResult<void>> publish(std::string unfinished, std::string name, bool only_if_absent);
+    /// Removes a file, and the folders that this leaves empty.
+    Task<DiskResult<void>> remove_file(std::string name);
+
+  private:
+    Task<DiskResult<void>> make_root();
+    Task<DiskResult<port::FilePtr>> create_file(std::string name, port::OpenMode mode);
+    Task<DiskResult<port::FilePtr>> lock();
+    /// `folder` is empty or ends with a slash.
+    Task<Result<void>> walk(std::string folder, std::string prefix, Found* found);
+
+    const port::Ports ports_;
+    port::Disk& disk_;
+    const std::string root_;
+    bool has_root_ = false;
+};
+
+/// A sync that runs beside the writes. It may outlive a writer that is dropped.
+struct SyncAhead {
+    bool is_running = false;
+    DiskResult<void> result;
+    port::Notifier ended;
+};
+
+Task<DiskResult<void>> sync_file(port::Disk* disk, port::FilePtr file) {
+    std::vector<port::FilePtr> files;
+    files.push_back(std::move(file));
+    co_return co_await disk->sync(std::move(files), {});
+}
+
+Task<void> run_sync_ahead(port::Disk* disk, port::FilePtr file, std::shared_ptr<SyncAhead> ahead) {
+    ahead->result = co_await sync_file(disk, std::move(file));
+    ahead->is_running = false;
+    ahead->ended.notify_all();
+}
+
+class FileWriter final : public Writer {
+  public:
+    FileWriter(FolderStore& store, std::string name, std::string unfinished, port::FilePtr file,
+               bool only_if_absent)
+        : store_(store),
+          disk_(store.ports().disk),
+          name_(std::move(name)),
+          unfinished_(std::move(unfinished)),
+          only_if_absent_(only_if_absent),
+          file_(std::move(file)) {}
+
+    Task<Result<void>> write(std::vector<Buffer> parts) override {
+        if (failure_) co_return unexpected(*failure_);
+        DLOG_ASSERT(file_ != nullptr, name_);
+        const std::uint64_t position = size_bytes_;
+        for (const Buffer& part : parts) size_bytes_ += part.size();
+        DiskResult<void> written = ahead_->result;
+        if (written) written = co_await disk_.write(file_, position, std::move(parts));
+        if (!written) co_return co_await fail(written.error());
+        if (size_bytes_ - synced_bytes_ >= kSyncAheadBytes && !ahead_->is_running &&
+            ahead_->result) {
+            synced_bytes_ = size_bytes_;
+            ahead_->is_running = true;
+            store_.ports().spawn.spawn(run_sync_ahead(&disk_, file_, ahead_));
+        }
+        co_return {};
+    }
+
+    Task<Result<void>> commit() override {
+        if (failure_) co_return unexpected(*failure_);
+        DLOG_ASSERT(file_ != nullptr, name_);
+        // The system reports a failed write-back to one sync only.
+        while (ahead_->is_running) co_await ahead_->ended.wait();
+        DiskResult<void> done = ahead_->result;
+        if (done) done = co_await sync_file(&disk_, file_);
+        if (done) done = co_await store_.publish(unfinished_, name_, only_if_absent_);
+        if (!done) co_return co_await fail(done.error());
+        file_ = nullptr;
+        co_return {};
+    }
+
+    Task<void> abort() override {
+        if (file_ == nullptr) co_return;
+        while (ahead_->is_running) co_await ahead_->ended.wait();
+        file_ = nullptr;
+        (void)co_await store_.remove_file(unfinished_);
+    }
+
+  private:
+    Task<Result<void>> fail(DiskError error) {
+        failure_ = error_of("cannot write", store_.path_of(name_), error);
+        co_await abort();
+        co_return unexpected(*failure_);
+    }
+
+    FolderStore& store_;
+    port::Disk& disk_;
+    const std::string name_;
+    const std::string unfinished_;
+    const bool only_if_absent_;
+    port::FilePtr file_;  ///< Null after `commit` and `abort`.
+    std::uint64_t size_bytes_ = 0;
+    std::uint64_t synced_bytes_ = 0;
+    const std::shared_ptr<SyncAhead> ahead_ = std::make_shared<SyncAhead>();
+    std::optional<Error> failure_;
+};
+
+Task<Result<void>> FolderStore::walk(std::string folder, std::string prefix, Found* found) {
+    const auto names = co_await disk_.list(path_of(folder));
+    if (is_missing(names)) co_return {};
+    if (!names) co_return unexpected(error_of("cannot list", path_of(folder), names.error()));
+    for (const std::string& last : *names) {
+        const std::string name = folder + last;
+        if (!name.starts_with(prefix) && !prefix.starts_with(name + '/')) continue;
+        if (last.contains(kUnfinishedMark)) found->unfinished.push_back(name);
+        // This also ends a loop of symbolic links, since names have a greatest depth.
+        if (!is_valid_name(name)) continue;
+        const auto info = co_await disk_.stat_path(path_of(name));
+        if (is_missing(info)) continue;
+        if (!info) co_return unexpected(error_of("cannot list", path_of(name), info.error()));
+        if (info->is_directory) {
+            // A file system has this folder at its top, and only root may read it.
+            if (name != "lost+found") DLOG_CO_TRY(co_await walk(name + '/', prefix, found));
+        } else if (name.starts_with(prefix)) {
+            found->objects.push_back({name, info->size_bytes});
+        }
+    }
+    co_return {};
+}
+
+Task<Result<std::vector<Entry>>> FolderStore::list(std::string prefix) {
+    DLOG_CO_TRY(check_prefix(prefix));
+    Found found;
+    DLOG_CO_TRY(co_await walk("", std::move(prefix), &found));
+    std::ranges::sort(found.objects, {}, &Entry::name);
+    co_return std::move(found.objects);
+}
+
+Task<DiskResult<Buffer>> read_range(port::Disk* disk, std::string path, std::uint64_t position,
+                                    std::size_t length) {
+    // Opening a named pipe would wait for ever. Pipes and devices have no size.
+    DLOG_CO_TRY_ASSIGN(port::FileInfo info, co_await disk->stat_path(path));
+    if (info.is_directory) co_return unexpected(DiskError::kNotFound);
+    if (position >= info.size_bytes) co_return Buffer();
+    DLOG_CO_TRY_ASSIGN(const port::FilePtr file, co_await disk->open(path, port::OpenMode::kRead));
+    DLOG_CO_TRY_ASSIGN(info, co_await disk->stat(file));  // It may have been replaced meanwhile.
+    if (position >= info.size_bytes || length == 0) co_return Buffer();
+    Buffer bytes = Buffer::allocate(std::min<std::uint64_t>(length, info.size_bytes - position));
+    DLOG_CO_TRY_ASSIGN(const std::size_t count,
+                       co_await disk->read(file, position, bytes.mutable_view()));
+    co_return bytes.slice(0, count);
+}
+
+Task<Result<Buffer>> FolderStore::read(std::string name, std::uint64_t position,
+                                       std::size_t length) {
+    DLOG_CO_TRY(check_name(name));
+    auto bytes = co_await read_range(&disk_, path_of(name), position, length);
+    if (!bytes) co_return unexpected(error_of("cannot read", path_of(name), bytes.error()));
+    co_return *std::move(bytes);
+}
+
+Task<DiskResult<void>> FolderStore::make_root() {
+    if (has_root_) co_return {};
+    std::vector<std::string> parents = {port::parent_path(root_)};
+    while (parents.back() != "." && parents.back() != "/") {
+        if (!is_missing(co_await disk_.stat_path(parents.back()))) break;
+        parents.push_back(port::parent_path(parents.back()));
+    }
+    DLOG_CO_TRY(co_await disk_.make_directories(root_));
+    for (std::string& parent : parents) {
+        // A user may own a folder within one that the user cannot open.
+        const auto synced = co_await sync_folder(&disk_, std::move(parent));
+        if (!synced && synced.error() != DiskError::kDenied) co_return synced;
+    }
+    has_root_ = true;
+    co_return {};
+}
+
+Task<DiskResult<port::FilePtr>> FolderStore::create_file(std::string name, port::OpenMode mode) {
+    DLOG_CO_TRY(co_await make_root());
+    const std::string path = path_of(name);
+    // `remove_file` may take the folder away while it is still empty.
+    for (int tries = 1;; ++tries) {
+        const auto made = co_await disk_.make_directories(port::parent_path(path));
+        DiskResult<port::FilePtr> file;
+        if (made) {
+            file = co_await disk_.open(path, mode);
+        } else {
+            file = unexpected(made.error());
+        }
+        if (!is_missing(file) || tries == 10) co_return file;
+    }
+}
+
+Task<Result<WriterPtr>> FolderStore::create(std::string name, WriteOptions options) {
+    DLOG_CO_TRY(check_name(name));
+    const std::size_t last = name.rfind('/') + 1;  // 0 without a slash
+    std::string unfinished = name.substr(0, last + kStemBytesMax);
+    unfinished.append(kUnfinishedMark).append(hex(ports_.entropy.next(), 16));
+    auto file = co_await create_file(
+        unfinished, options.is_secret ? port::OpenMode::kCreateSecret : port::OpenMode::kCreateNew);
+    if (file) {
+        co_return std::make_unique<FileWriter>(*this, std::move(name), std::move(unfinished),
+                                               *std::move(file), options.only_if_absent);
+    }
+    Error error = error_of("cannot write", path_of(name), file.error());
+    if (error.fault == Fault::kNotFound || error.fault == Fault::kExists) {
+        error.fault = Fault::kInvalid;
+        error.hint = "a part of this path is a file, and has to be a folder";
+    }
+    co_return unexpected(std::move(error));
+}
+
+Task<DiskResult<port::FilePtr>> FolderStore::lock() {
+    const Instant deadline = ports_.clock.now() + kLockWaitMost;
+    while (true) {
+        auto held = co_await disk_.lock(path_of(kLockName));
+        if (held || held.error() != DiskError::kLocked || ports_.clock.now() > deadline) {
+            co_return held;
+        }
+        co_await port::sleep_for(ports_.clock, milliseconds(2));
+    }
+}
+
+Task<DiskResult<void>> FolderStore::publish(std::string unfinished, std::string name,
+                                            bool only_if_absent) {
+    {
+        // A lock works where links and RENAME_NOREPLACE do not, as on exFAT and NFS.
+        port::FilePtr held;
+        if (only_if_absent) {
+            DLOG_CO_TRY_ASSIGN(held, co_await lock());
+            const auto there = co_await disk_.stat_path(path_of(name));
+            if (!is_missing(there))
+                co_return unexpected(there ? DiskError::kExists : there.error());
+        }
+        DLOG_CO_TRY(co_await disk_.rename(path_of(unfinished), path_of(name)));
+    }
+    // One by one: a sync of many folders would wait for all files of the file system.
+    for (std::string_view rest = name; !rest.empty();) {
+        rest = rest.substr(0, rest.contains('/') ? rest.rfind('/') : 0);
+        DLOG_CO_TRY(co_await sync_folder(&disk_, rest.empty() ? root_ : path_of(rest)));
+    }
+    co_return {};
+}
+
+Task<DiskResult<void>> FolderStore::remove_file(std::string name) {
+    DLOG_CO_TRY(co_await disk_.remove(path_of(name)));
+    while (name.contains('/')) {
+        const std::string folder = name.substr(0, name.rfind('/'));
+        // Removing a symbolic link to a folder would succeed even if that folder has objects.
+        const auto left = co_await disk_.list(path_of(folder));
+        if (!left || !left->empty()) break;
+        if (!co_await disk_.remove(path_of(folder))) break;
+        name = folder;
+    }
+    const auto synced = co_await sync_folder(&disk_, port::parent_path(path_of(name)));
+    co_return is_missing(synced) ? DiskResult<void>() : synced;
+}
+
+Task<Result<void>> FolderStore::remove(std::string name) {
+    DLOG_CO_TRY(check_name(name));
+    const auto info = co_await disk_.stat_path(path_of(name));
+    if (info && info->is_directory) co_return {};
+    const auto removed = co_await remove_file(name);
+    if (removed || is_missing(removed)) co_return {};
+    co_return unexpected(error_of("cannot remove", path_of(name), removed.error()));
+}
+
+Task<Result<void>> FolderStore::remove_unfinished(std::string prefix) {
+    DLOG_CO_TRY(check_prefix(prefix));
+    Found found;
+    DLOG_CO_TRY(co_await walk("", std::move(prefix), &found));
+    for (const std::string& name : found.unfinished) {
+        const auto removed = co_await remove_file(name);
+        if (removed || is_missing(removed)) continue;
+        co_return unexpected(error_of("cannot remove", path_of(name), removed.error()));
+    }
+    co_return {};
+}
+
+}  // namespace
+
+StorePtr open_folder(const port::Ports& ports, std::string path) {
+    DLOG_ASSERT(!path.empty());
+    while (path.size() > 1 && path.ends_with('/')) path.pop_back();
+    return std::make_unique<FolderStore>(ports, std::move(path));
+}
+
+}  // namespace dlog::objects
